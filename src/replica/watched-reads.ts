@@ -1,6 +1,7 @@
 /** C9: clients that watch keys. This node tells each of them once the answer to one of its queries has changed. */
-import { byteText, equalBytes, prefixRange } from '../base/bytes.ts';
+import { equalBytes, prefixRange } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
+import { PrefixTree } from '../base/prefix-tree.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { Read } from '../consensus/model/message.ts';
 import { decodeWatchQuery, encodeChanged, isWatchQuery, seenOf } from '../wire/watch-query.ts';
@@ -40,12 +41,9 @@ export class WatchedReads {
   readonly #deps: WatchedReadsDeps;
   readonly #questions = new Map<ClientId, Map<string, Question>>();
   /** The queries for single keys. */
-  readonly #keys = new Map<string, Watchers>();
-  /**
-   * The queries for all keys with a prefix, by its length, and then by the prefix. So a write finds them without a
-   * search, however many there are.
-   */
-  readonly #prefixes = new Map<number, Map<string, Watchers>>();
+  readonly #keys = new PrefixTree<Watchers>();
+  /** The queries for all keys with a prefix. */
+  readonly #prefixes = new PrefixTree<Watchers>();
   /** Those that are marked since the last entry. An entry may write many keys with the same prefix. */
   readonly #marked = new Set<Watchers>();
   readonly #due = new Set<Question>();
@@ -108,10 +106,8 @@ export class WatchedReads {
   /** An entry writes or deletes a key. */
   wrote(key: Uint8Array): void {
     if (this.#questions.size === 0) return;
-    const name = byteText(key);
-    this.#mark(this.#keys.get(name));
-    for (const [length, prefixes] of this.#prefixes)
-      if (length <= name.length) this.#mark(prefixes.get(name.slice(0, length)));
+    this.#mark(this.#keys.get(key));
+    this.#prefixes.visitPrefixes(key, this.#mark);
   }
 
   /** Reads see all writes of the last entry. */
@@ -148,17 +144,13 @@ export class WatchedReads {
     for (const client of this.#questions.keys()) this.drop(client);
   }
 
-  /** The map that has the queries for these keys, and their name there. */
+  /** The tree that has the queries for these keys, and their name there. */
   #groupOf({
     start,
     end,
-  }: Pick<Watched, 'start' | 'end'>): readonly [Map<string, Watchers>, string] {
+  }: Pick<Watched, 'start' | 'end'>): readonly [PrefixTree<Watchers>, Uint8Array] {
     const isKey = end?.at(-1) === 0 && equalBytes(end.subarray(0, -1), start);
-    if (isKey) return [this.#keys, byteText(start)];
-    const prefix = prefixOf(start, end);
-    const prefixes = this.#prefixes.get(prefix.length) ?? new Map<string, Watchers>();
-    this.#prefixes.set(prefix.length, prefixes);
-    return [prefixes, prefix];
+    return isKey ? [this.#keys, start] : [this.#prefixes, prefixOf(start, end)];
   }
 
   #register(question: Question, place: number, watched: Watched): void {
@@ -174,8 +166,6 @@ export class WatchedReads {
     const watchers = group.get(name);
     watchers?.delete(question);
     if (watchers?.size === 0) group.delete(name);
-    // Each write looks at all of these lengths.
-    if (group.size === 0 && group !== this.#keys) this.#prefixes.delete(name.length);
   }
 
   #forget(client: ClientId, question: Question): void {
@@ -191,14 +181,14 @@ export class WatchedReads {
     this.#bytes -= question.read.query.length;
   }
 
-  #mark(watchers: Watchers | undefined): void {
+  readonly #mark = (watchers: Watchers | undefined): void => {
     if (watchers === undefined || this.#marked.has(watchers)) return;
     this.#marked.add(watchers);
     for (const [question, places] of watchers) {
       for (const place of places) question.due.add(place);
       this.#due.add(question);
     }
-  }
+  };
 
   #look(question: Question): void {
     this.#due.add(question);
@@ -245,10 +235,10 @@ export class WatchedReads {
 }
 
 /** The prefix of all keys from `start` up to `end`. Keys outside of such a range may have it, too. */
-function prefixOf(start: Uint8Array, end: Uint8Array | null): string {
+function prefixOf(start: Uint8Array, end: Uint8Array | null): Uint8Array {
   const { end: last } = prefixRange(start);
   const isPrefix = end === null || last === null ? end === last : equalBytes(end, last);
-  if (isPrefix) return byteText(start);
+  if (isPrefix) return start;
   const length = start.findIndex((byte, at) => byte !== end?.[at]);
-  return byteText(length < 0 ? start : start.subarray(0, length));
+  return length < 0 ? start : start.subarray(0, length);
 }

@@ -249,7 +249,7 @@ test('C9: a voter looks again after each write in a range, and prefixes cost no 
   );
 });
 
-test('C9: a write looks only for prefixes that somebody still watches', async () => {
+test('C9: a write costs no more steps, however many other prefixes are watched', async () => {
   const voter = new Voter();
   const lookups = (): number => {
     const get = vi.spyOn(Map.prototype, 'get');
@@ -262,7 +262,5 @@ test('C9: a write looks only for prefixes that somebody still watches', async ()
   const before = lookups();
   const prefixes = Array.from({ length: 50 }, (_, length) => `${'p'.repeat(length)}/`);
   await voter.ask(Object.fromEntries(prefixes.map((prefix) => [prefix, ''] as const)));
-  expect(lookups()).toBe(before + 50);
-  await voter.ask({ a: 'a,1' });
   expect(lookups()).toBe(before);
 });

@@ -1,0 +1,93 @@
+/**
+ * A map whose keys are bytes, as a radix tree. It finds the values of all prefixes of a key in one pass over the key,
+ * and allocates nothing for that.
+ */
+
+/** Each node but the root has a value, or at least two children. So there are at most two nodes for each key. */
+interface Node<Value> {
+  /** The bytes from the root to this node. */
+  readonly path: Uint8Array;
+  /** By the byte that follows `path`. */
+  readonly children: Map<number, Node<Value>>;
+  value: Value | undefined;
+}
+
+export class PrefixTree<Value> {
+  readonly #root: Node<Value> = nodeOf(new Uint8Array());
+
+  /** How many nodes the tree has besides its root. */
+  get nodes(): number {
+    const all = [this.#root];
+    for (const { children } of all) all.push(...children.values());
+    return all.length - 1;
+  }
+
+  get(key: Uint8Array): Value | undefined {
+    let node: Node<Value> | undefined = this.#root;
+    while (node !== undefined && node.path.length < key.length) node = towards(key, node);
+    return node?.value;
+  }
+
+  /** Visits the value of each prefix of `key`, from the empty one to the key itself. */
+  visitPrefixes(key: Uint8Array, visit: (value: Value) => void): void {
+    for (let node: Node<Value> | undefined = this.#root; node; node = towards(key, node))
+      if (node.value !== undefined) visit(node.value);
+  }
+
+  set(key: Uint8Array, value: Value): void {
+    let node = this.#root;
+    while (node.path.length < key.length) node = towards(key, node) ?? branch(key, node);
+    node.value = value;
+  }
+
+  delete(key: Uint8Array): void {
+    const line: Node<Value>[] = [];
+    for (let node: Node<Value> | undefined = this.#root; node; node = towards(key, node))
+      line.push(node);
+    const [node, parent, grandparent] = line.reverse();
+    if (node?.path.length !== key.length) return;
+    node.value = undefined;
+    if (parent !== undefined) prune(node, parent);
+    if (parent !== undefined && grandparent !== undefined) prune(parent, grandparent);
+  }
+}
+
+/** Copies `path`, which may be a view of a large frame. */
+function nodeOf<Value>(path: Uint8Array): Node<Value> {
+  return { path: new Uint8Array(path), children: new Map(), value: undefined };
+}
+
+/** The length of the prefix that two keys share. They are known to share `from` bytes. */
+function sharedLength(a: Uint8Array, b: Uint8Array, from: number): number {
+  const end = Math.min(a.length, b.length);
+  let length = from;
+  while (length < end && a[length] === b[length]) length++;
+  return length;
+}
+
+/** The child of `node` whose path is a prefix of `key`. */
+function towards<Value>(key: Uint8Array, { path, children }: Node<Value>): Node<Value> | undefined {
+  const child = path.length < key.length ? children.get(key[path.length] as number) : undefined;
+  if (child === undefined) return undefined;
+  return sharedLength(key, child.path, path.length) === child.path.length ? child : undefined;
+}
+
+/** Gives `parent` a child whose path is a prefix of `key`: the key itself, or the part that it shares with a child. */
+function branch<Value>(key: Uint8Array, { path, children }: Node<Value>): Node<Value> {
+  const byte = key[path.length] as number;
+  const other = children.get(byte);
+  const length = other === undefined ? key.length : sharedLength(key, other.path, path.length);
+  const node = nodeOf<Value>(key.subarray(0, length));
+  if (other !== undefined) node.children.set(other.path[length] as number, other);
+  children.set(byte, node);
+  return node;
+}
+
+/** Removes a node that has no value and fewer than two children. Its child takes its place. */
+function prune<Value>({ path, children, value }: Node<Value>, parent: Node<Value>): void {
+  if (value !== undefined || children.size > 1) return;
+  const byte = path[parent.path.length] as number;
+  const [child] = children.values();
+  if (child === undefined) parent.children.delete(byte);
+  else parent.children.set(byte, child);
+}
