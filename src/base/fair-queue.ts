@@ -23,16 +23,24 @@ const ITEM_OVERHEAD_BYTES = 576;
 export class FairQueue<Key, Item> {
   readonly #laneBytesMax: number;
   readonly #bytesMax: number;
+  readonly #onDropped: (item: Item) => void;
   /** In the order of their turns: a lane moves to the end when it is served, and is removed when it is empty. */
   readonly #lanes = new Map<Key, Lane<Item>>();
   #length = 0;
   #bytes = 0;
 
-  /** Both bounds include the overhead of each item; `bytesMax` is for all lanes together. */
-  constructor(options: { readonly laneBytesMax: number; readonly bytesMax: number }) {
+  /**
+   * Both bounds include the overhead of each item; `bytesMax` is for all lanes together. `onDropped` gets each item for
+   * which `push` has no room.
+   */
+  constructor(
+    options: { readonly laneBytesMax: number; readonly bytesMax: number },
+    onDropped: (item: Item) => void = () => undefined,
+  ) {
     assert(options.laneBytesMax <= options.bytesMax, 'one lane may fill');
     this.#laneBytesMax = options.laneBytesMax;
     this.#bytesMax = options.bytesMax;
+    this.#onDropped = onDropped;
   }
 
   get length(): number {
@@ -52,9 +60,11 @@ export class FairQueue<Key, Item> {
   push(key: Key, item: Item, bytes: number): number {
     const cost = bytes + ITEM_OVERHEAD_BYTES;
     const used = this.#lanes.get(key)?.bytes ?? 0;
-    if (used + cost > this.#laneBytesMax) return 1;
     const missing = this.#bytes + cost - this.#bytesMax;
-    if (missing > 0 && missing > this.#spare(used + cost)) return 1;
+    if (used + cost > this.#laneBytesMax || (missing > 0 && missing > this.#spare(used + cost))) {
+      this.#onDropped(item);
+      return 1;
+    }
     let lost = 0;
     while (this.#bytes + cost > this.#bytesMax)
       lost += this.#makeRoom(...this.#fullest(), used + cost, cost);
@@ -134,6 +144,7 @@ export class FairQueue<Key, Item> {
     while (lane.bytes > wanted && this.#bytes + cost > this.#bytesMax) {
       const newest = lane.items.pop() as Waiting<Item>;
       this.#count(lane, -1, -newest.bytes - ITEM_OVERHEAD_BYTES);
+      this.#onDropped(newest.item);
       lost++;
     }
     if (lane.head === lane.items.length) this.#lanes.delete(key);

@@ -7,7 +7,12 @@ import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import type { ClientAccounts } from './client-accounts.ts';
 
-type Read = () => Promise<void>;
+/** The queue calls one of the two functions, unless it is cleared before. */
+export interface QueuedRead {
+  readonly run: () => Promise<void>;
+  /** Too many reads wait. A read may also lose its place later, to a client that has fewer of them. */
+  readonly refuse: () => void;
+}
 
 export interface ReadQueueDeps {
   readonly accounts: Pick<ClientAccounts, 'isTurnOver'>;
@@ -19,10 +24,10 @@ export interface ReadQueueDeps {
 
 export class ReadQueue {
   readonly #deps: ReadQueueDeps;
-  readonly #waiting = new FairQueue<ClientId, Read>({
-    laneBytesMax: limits.clientQueueBytesMax,
-    bytesMax: limits.queuesBytesMax,
-  });
+  readonly #waiting = new FairQueue<ClientId, QueuedRead>(
+    { laneBytesMax: limits.clientQueueBytesMax, bytesMax: limits.queuesBytesMax },
+    (read) => read.refuse(),
+  );
   #running = 0;
 
   constructor(deps: ReadQueueDeps) {
@@ -38,12 +43,10 @@ export class ReadQueue {
     return this.#running < limits.readsAtOnceMax && this.#waiting.hasFor(this.#deps.mayServe);
   }
 
-  /** Returns false if too many reads of this client wait already. */
-  add(client: ClientId, bytes: number, read: Read): boolean {
-    if (this.#waiting.lengthOf(client) >= limits.readsPerClientMax) return false;
-    if (this.#waiting.push(client, read, bytes) > 0) return false;
+  add(client: ClientId, bytes: number, read: QueuedRead): void {
+    if (this.#waiting.lengthOf(client) >= limits.readsPerClientMax) return read.refuse();
+    this.#waiting.push(client, read, bytes);
     this.begin();
-    return true;
   }
 
   begin(): void {
@@ -52,7 +55,7 @@ export class ReadQueue {
       const next = this.#waiting.take(mayServe);
       if (next === null) return;
       this.#running++;
-      next.item().then(() => {
+      next.item.run().then(() => {
         this.#running--;
         this.begin();
         wake();

@@ -7,6 +7,7 @@ import type { Read } from '../consensus/model/message.ts';
 import { decodeWatchQuery, encodeChanged, isWatchQuery, seenOf } from '../wire/watch-query.ts';
 import type { Watched, WatchQuery } from '../wire/watch-query.ts';
 import type { Answers } from './answers.ts';
+import type { QueuedRead } from './read-queue.ts';
 import type { PartDeps } from './replica-deps.ts';
 import { WORK_US } from './work.ts';
 
@@ -33,8 +34,8 @@ export interface WatchedReadsDeps extends Pick<
 > {
   readonly answers: Pick<Answers, 'readReply'>;
   readonly charge: (client: ClientId, us: number) => void;
-  /** Has a client's read take its turn. Returns false if the client has too many waiting. */
-  readonly readSoon: (client: ClientId, read: () => Promise<void>) => boolean;
+  /** Has a client's read take its turn. */
+  readonly readSoon: (client: ClientId, read: QueuedRead) => void;
 }
 
 export class WatchedReads {
@@ -195,8 +196,11 @@ export class WatchedReads {
     if (question.isLooking || this.#deps.machine.applied.index < question.since) return;
     const { client } = question.read.statement;
     question.isLooking = true;
-    // If the client has too many reads waiting, the next `tick` tries again.
-    if (!this.#deps.readSoon(client, () => this.#evaluate(question))) question.isLooking = false;
+    this.#deps.readSoon(client, {
+      run: () => this.#evaluate(question),
+      // The question is still due, so the next `tick` tries again.
+      refuse: () => (question.isLooking = false),
+    });
   }
 
   /** Evaluates the queries with the client's present rights. */

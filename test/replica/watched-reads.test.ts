@@ -6,6 +6,7 @@ import { limits } from '../../src/base/limits.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
 import type { Read } from '../../src/consensus/model/message.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
+import type { QueuedRead } from '../../src/replica/read-queue.ts';
 import { WatchedReads } from '../../src/replica/watched-reads.ts';
 import type { WatchedReadsDeps } from '../../src/replica/watched-reads.ts';
 import { decodeChanged, encodeWatchQuery, seenOf } from '../../src/wire/watch-query.ts';
@@ -43,10 +44,7 @@ class Voter {
           if (changed.ok) this.told.push(changed.value);
         },
       },
-      readSoon: (_: unknown, read: () => Promise<void>) => {
-        if (this.hasRoom) void read();
-        return this.hasRoom;
-      },
+      readSoon: (_: unknown, { run, refuse }: QueuedRead) => (this.hasRoom ? run() : refuse()),
     } as unknown as WatchedReadsDeps;
     this.watched = new WatchedReads(deps);
     this.machine.onItem((key) => this.watched.wrote(key));
