@@ -24,6 +24,7 @@ export interface ProgressDeps {
 export class ProgressFeed {
   readonly #deps: ProgressDeps;
   readonly #listeners = new Set<(progress: Progress) => void>();
+  readonly #onEmptied = new Set<() => void>();
   #now: Omit<Progress, 'applied'> = { term: 0, leader: null, statesInstalled: 0 };
   #willTell = false;
 
@@ -40,6 +41,17 @@ export class ProgressFeed {
     const isNew = term !== this.#now.term || this.#now.leader === null;
     const leader = isNew ? this.#deps.leader() : this.#now.leader;
     this.#change({ term, leader });
+  }
+
+  /** K6: the old state is gone, and the new one cannot be read yet. Listeners hear of this at once. */
+  stateEmptied(): void {
+    for (const listener of this.#onEmptied) listener();
+  }
+
+  /** Calls `listener` from `stateEmptied`, until the returned function is called. */
+  watchEmptying(listener: () => void): () => void {
+    this.#onEmptied.add(listener);
+    return () => this.#onEmptied.delete(listener);
   }
 
   stateInstalled(): void {

@@ -19,7 +19,7 @@ import type { HostPartDeps } from './host-parts.ts';
 import type { NodeData } from '../storage/node-data.ts';
 import type { NodeKeys } from '../storage/node-keys.ts';
 import { restoreState } from '../storage/restore-state.ts';
-import type { StateTables } from '../storage/restore-state.ts';
+import type { RestoreDeps, StateTables } from '../storage/restore-state.ts';
 
 /** The part of a node's data that snapshots need. */
 export interface SnapshotData extends Pick<NodeData, 'self' | 'openParts'> {
@@ -31,6 +31,7 @@ export interface NodeSnapshotsDeps
   extends
     Pick<HostPartDeps, 'context' | 'log' | 'clock' | 'ed25519'>,
     Pick<SnapshotsDeps, 'sizes' | 'lastCut'>,
+    Required<Pick<RestoreDeps, 'onEmptied'>>,
     Pick<SignerDeps, 'onSigned'> {
   readonly machine: ReplicatedMachine & Pick<Executor, 'reopen'>;
 }
@@ -133,10 +134,11 @@ export class NodeSnapshots {
   /** Replaces the state by a snapshot. Returns false if a part is missing. */
   async restore({ manifest, checkpoints }: Arrived): Promise<boolean> {
     const { hash } = (checkpoints[0] as Checkpoint).statement;
-    const { state } = this.#data;
-    this.#deps.lastCut.forget();
-    const isWhole = await restoreState(manifest, hash, { database: state, store: this.#parts });
-    if (isWhole) this.#deps.machine.reopen();
+    const { lastCut, machine, onEmptied } = this.#deps;
+    lastCut.forget();
+    const deps = { database: this.#data.state, store: this.#parts, onEmptied };
+    const isWhole = await restoreState(manifest, hash, deps);
+    if (isWhole) machine.reopen();
     return isWhole;
   }
 

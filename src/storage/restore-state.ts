@@ -40,20 +40,22 @@ export async function dropUnfinished(database: StateTables): Promise<void> {
   if (database.getSync(APPLIED_KEY) === undefined) await database.clear(ALL);
 }
 
+export interface RestoreDeps {
+  readonly database: StateTables;
+  readonly store: Pick<PartStore, 'has' | 'read'>;
+  /** Called when the old state can no longer be read, and the new one not yet. */
+  readonly onEmptied?: () => void;
+}
+
 /** Restores the state. Returns false if a part is missing. */
 export async function restoreState(
   { header, stateDigest, parts }: Manifest,
   hash: Hash,
-  {
-    database,
-    store,
-  }: {
-    readonly database: StateTables;
-    readonly store: Pick<PartStore, 'has' | 'read'>;
-  },
+  { database, store, onEmptied }: RestoreDeps,
 ): Promise<boolean> {
   if (parts.some((part) => !store.has(part))) return false;
   await database.clear({ ...ALL, lt: Uint8Array.of(1) });
+  onEmptied?.();
   await database.clear(RECORDS);
   const reader = new RecordReader();
   let batch = database.batch();

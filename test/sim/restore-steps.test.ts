@@ -1,4 +1,4 @@
-/** K6: tests that a crash at any write during the replacement of a state leaves the old state, the new one, or none. */
+/** K6: tests what a crash leaves, and what readers see, while a state is replaced. */
 import { expect, test } from 'vitest';
 import type { Random } from '../../src/base/random.ts';
 import { Writer } from '../../src/base/writer.ts';
@@ -7,6 +7,9 @@ import { Cutter } from '../../src/replica/snapshots/parts.ts';
 import type { StateRecord } from '../../src/replica/snapshots/parts.ts';
 import { APPLIED, APPLIED_KEY } from '../../src/machine/layout.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
+import { DistantNode, type DistantNodeDeps } from '../../src/server/etcd/distant-node.ts';
+import { SharedNumbers, shareProgress } from '../../src/server/etcd/shared.ts';
+import { ProgressFeed } from '../../src/server/progress.ts';
 import { dropUnfinished, restoreState } from '../../src/storage/restore-state.ts';
 import type { Manifest } from '../../src/wire/snapshot.ts';
 import { makeTestCluster } from '../fixtures-crypto.ts';
@@ -71,3 +74,37 @@ function isSame(one: DiskImage, other: DiskImage): boolean {
   const bytesOf = (image: DiskImage): Buffer => Buffer.concat(image.flat());
   return one.length === other.length && bytesOf(one).equals(bytesOf(other));
 }
+
+test('K6: the etcd server knows of a new state as soon as it can read it, before any message says so', async () => {
+  const store = new MemoryParts();
+  const manifest = await snapshotOf(2, store);
+  const disk = new SimDisk(new Scheduler(), { syncMs: () => 0 });
+  await disk.load(imageOf(1));
+  const database = disk.open();
+  const progress = new ProgressFeed({
+    applied: () => 1,
+    leader: () => null,
+    defer: () => undefined,
+  });
+  const shared = new SharedNumbers();
+  shareProgress(progress, shared, () => undefined);
+  const node = new DistantNode(
+    { progress: progress.now, shared: shared.buffer },
+    {} as DistantNodeDeps,
+  );
+  const seen = new Set<string>();
+  const look = (): void => {
+    const position = database.getSync(APPLIED_KEY);
+    if (position === undefined) return;
+    const { index } = APPLIED.decode(APPLIED_KEY, position);
+    seen.add(`state ${index} after ${node.progress.statesInstalled} replacements`);
+  };
+  const onEmptied = (): void => {
+    progress.stateEmptied();
+    look();
+  };
+  look();
+  await restoreState(manifest, digest(Uint8Array.of(2)), { database, store, onEmptied });
+  look();
+  expect([...seen]).toEqual(['state 1 after 0 replacements', 'state 2 after 1 replacements']);
+});
