@@ -59,12 +59,16 @@ export class ProcessSession {
     return this.isOpen && !this.isNamed && this.#leader.takesSessions;
   }
 
-  /** Learns which numbers are free. Returns false if the session is open, or another call is opening it. */
+  /**
+   * Learns which numbers are free. Returns false if the session is open, or another call is opening it. It also does so
+   * while the nodes of a new cluster are not linked yet: processes that start with them would all use the shared session.
+   */
   async open(): Promise<boolean> {
-    if (this.#state !== 'closed') return false;
+    if (this.#state !== 'closed' || this.#leader.isUndecided) return false;
     this.#state = 'opening';
     try {
       const used = await this.#highestUsed();
+      if (this.#leader.isUndecided) return false;
       if (this.#leader.takesSessions) this.#id ??= toHex(this.#deps.randomBytes(SESSION_BYTES));
       // Another process may have outstanding requests. Their numbers lie within a window above the used ones.
       this.#passOver(used + BigInt(limits.sessionWindow));

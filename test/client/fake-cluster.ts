@@ -59,6 +59,8 @@ export class FakeCluster {
   isCrowded = false;
   /** C2: false if some nodes are of an earlier release. */
   takesSessions = true;
+  /** Whether nodes report that they have links to each other. */
+  isLinked = true;
   readonly #waiting = new Map<Hash, ClientRequest>();
   #seed = 1;
 

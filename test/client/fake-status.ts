@@ -36,7 +36,9 @@ export function statusOf(node: FakeNode, cluster: FakeCluster): Uint8Array {
   const applied = { index: cluster.machine.index };
   const links = cluster.genesis.configuration.voters.map((peer) => ({
     peer,
-    connected: cluster.nodes.find(({ id }) => id === peer)?.up === true,
+    connected:
+      (node.isLinked ?? cluster.isLinked) &&
+      cluster.nodes.find(({ id }) => id === peer)?.up === true,
   }));
   const next = toHex(cluster.ed25519.publicKey(node.nextKey));
   const report = { core: { ...said, evidence }, applied, links, keys: { next }, ...features };

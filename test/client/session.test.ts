@@ -125,7 +125,23 @@ describe('C2: processes that share a key', () => {
     expect((await clock.until(client.get('a', { timeoutMs: 400 }))).text()).toBe('2');
   });
 
-  test('a process that started before all nodes were linked gets its own session later', async () => {
+  test('C2: processes that start before the nodes are linked wait, and get a session each', async () => {
+    const cluster = Object.assign(new FakeCluster(), { takesSessions: false, isLinked: false });
+    const counted = [cluster.client(), cluster.client()].map((client) => client.increment('n'));
+    await cluster.clock.advance(1_000);
+    Object.assign(cluster, { takesSessions: true, isLinked: true });
+    await cluster.until(Promise.all(counted), 500);
+    const sessions = new Set(cluster.leader.requests.map(({ statement }) => statement.session));
+    expect([...sessions]).toEqual([expect.any(String), expect.any(String)]);
+  });
+
+  test('C2: one node that claims to have no links delays no process', async () => {
+    const cluster = olderCluster();
+    cluster.node(2).isLinked = false;
+    expect((await cluster.until(cluster.client().increment('n'), 100)).value).toBe(1n);
+  });
+
+  test('a process that started beside a node of an earlier release gets its own session later', async () => {
     const { cluster, client } = await opened(olderCluster());
     cluster.takesSessions = true;
     const work = async (): Promise<void> => {
