@@ -1,25 +1,51 @@
-/** Writes keys of its own once, and watches them: `follower.mjs CLUSTER PREFIX COUNT`. Ends with an error if a watch ends. */
-import process from 'node:process';
+/** A process that watches keys of its own, while its parent wants it to. It ends with an error if a watch ends. */
 import { openClient, readCluster } from '../../dist/server/index.js';
+import { serveParent } from './worker.mjs';
 
-const [directory = '', prefix = '', count = ''] = process.argv.slice(2);
+/** @typedef {{ type: 'write' | 'watch' | 'leave', home: string, keys: readonly string[] }} Request */
+/** @typedef {ReturnType<typeof openClient>} Client */
+
 const PATIENCE = { timeoutMs: 120_000 };
 
-// The writers are the load, so this is another client.
-const client = openClient(await readCluster(directory, 'admin'));
-const keys = Array.from({ length: Number(count) }, (_, at) => `${prefix}/${at}`);
-// One request, because all these processes share a client key.
-const puts = keys.map((key) => /** @type {const} */ ({ type: 'put', key, value: 'quiet' }));
-await client.transaction({ then: puts }, PATIENCE);
+/** @type {Client | null} */
+let watching = null;
 
-let watched = 0;
+/** The writers are the load, so this is another client. @param {string} home */
+const open = async (home) => openClient(await readCluster(home, 'admin'));
 
-/** @param {string} key */
-async function follow(key) {
+/** @param {Request} request */
+async function write({ home, keys }) {
+  const client = await open(home);
+  const puts = keys.map((key) => /** @type {const} */ ({ type: 'put', key, value: 'quiet' }));
+  await client.transaction({ then: puts }, PATIENCE);
+  await client.close();
+}
+
+/** @param {Client} client @param {string} key @param {(value: unknown) => void} onFirst */
+async function follow(client, key, onFirst) {
   let answers = 0;
-  for await (const _ of client.watch(key)) {
-    if (++answers > 1) throw new Error(`${key} has changed, and nobody writes to it`);
-    if (++watched === keys.length) process.send?.('all keys are watched');
+  try {
+    for await (const answer of client.watch(key)) {
+      if (++answers > 1) throw new Error(`${key} has changed, and nobody writes to it`);
+      onFirst(answer);
+    }
+  } catch (error) {
+    if (watching === client) throw error;
   }
 }
-await Promise.all(keys.map(follow));
+
+/** Resolves when each watch has its first answer. @param {Request} request */
+async function watch({ home, keys }) {
+  if (watching !== null) return;
+  const client = await open(home);
+  watching = client;
+  await Promise.all(keys.map((key) => new Promise((resolve) => void follow(client, key, resolve))));
+}
+
+async function leave() {
+  const client = watching;
+  watching = null;
+  await client?.close();
+}
+
+serveParent((/** @type {Request} */ request) => ({ write, watch, leave })[request.type](request));

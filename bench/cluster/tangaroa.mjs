@@ -1,5 +1,5 @@
 /** This project's own nodes, started like a user's: `tangaroa init`, then `tangaroa start` for each. */
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { run } from './command.mjs';
 import { startNodeCluster } from './node-cluster.mjs';
 import { freePorts } from '../../dist/network/free-ports.js';
@@ -26,6 +26,10 @@ const clientNames = (count) => Array.from({ length: count }, (_, at) => `writer$
 
 /** @param {string} nodeDirectory @returns {readonly string[]} */
 const startArgs = (nodeDirectory) => ['start', nodeDirectory];
+
+/** The folder that `tangaroa init` made for the cluster. @param {import('../contract.mjs').Cluster} cluster */
+export const homeOf = ({ target }) =>
+  dirname(/** @type {{ genesisFile: string }} */ (target).genesisFile);
 
 /** Starts nodes with an etcd API each, with the driver for etcd. @type {import('../contract.mjs').Subject['start']} */
 export async function startEtcdApi(directory, nodes, context) {

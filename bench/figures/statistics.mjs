@@ -27,6 +27,23 @@ export function median(values) {
   return (low + high) / 2;
 }
 
+/**
+ * A confidence interval of at least 95 % for the median, by the sign test, which assumes no distribution. Null for
+ * fewer than six values.
+ *
+ * @param {readonly number[]} values
+ * @returns {[number, number] | null}
+ */
+export function medianBounds(values) {
+  const ascending = [...values].sort((a, b) => a - b);
+  const { length } = ascending;
+  // `chance`: that exactly `rank` values lie below the true median. `tail`: that at most so many do.
+  let [rank, chance, tail] = [0, 0.5 ** length, 0.5 ** length];
+  for (; tail <= 0.025; tail += chance) chance *= (length - rank) / ++rank;
+  const [low, high] = [ascending[rank - 1], ascending[length - rank]];
+  return low === undefined || high === undefined ? null : [low, high];
+}
+
 /** @typedef {{ median: number, min: number, max: number }} Figure a figure over the rounds */
 
 /** @param {readonly number[]} values one of each round; at least one @returns {Figure} */

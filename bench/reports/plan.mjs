@@ -91,8 +91,8 @@ export function planLoads(options, names, inFlight, operations) {
   return planRows(rowsOf(subjectsFor(options, names), loads), options);
 }
 
-/** @param {readonly Row[]} rows @param {Options} options @returns {Plan} */
-export function planRows(rows, options) {
+/** @param {readonly Row[]} rows @param {Options} options @param {typeof runRounds} [run] @returns {Plan} */
+export function planRows(rows, options, run = runRounds) {
   const { clients } = options;
   const chosen = rows.map((row) =>
     clients === null ? row : { ...row, workload: { ...row.workload, clients } },
@@ -100,6 +100,6 @@ export function planRows(rows, options) {
   const pace = paceOf(options);
   return {
     pace,
-    measure: async (context) => findingsOf(chosen, await runRounds(chosen, pace, context)),
+    measure: async (context) => findingsOf(chosen, await run(chosen, pace, context)),
   };
 }

@@ -1,45 +1,79 @@
 /** The cost of watches: the same cluster without any, and with a thousand of quiet keys. */
-import { quietWatches } from '../cluster/quiet-watches.mjs';
 import { parseSubject } from '../cluster/subjects.mjs';
+import { median, medianBounds } from '../figures/statistics.mjs';
+import { quietWatches, runWatches } from '../run/watches.mjs';
 import { formatRatio } from '../text/format.mjs';
-import { AT_REST } from '../workloads.mjs';
 import { loadsFor, planRows, refuseSubjects, rowsOf } from './plan.mjs';
 import { throughputPlot } from './plots.mjs';
-import { besideSections, ratioOf } from './ratios.mjs';
 import { figureSections } from './sections.mjs';
 
+/** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
+
 const BASE = 'tangaroa:4';
-const IN_FLIGHT = [64, 256];
+const IN_FLIGHT = [256];
+/** Clients renew their questions every eight seconds (C9), so each measurement contains one renewal. */
+const SECONDS = 8;
+const ROUNDS = 30;
+
+/**
+ * For each load, the puts per second with watches divided by those without, in each round.
+ *
+ * @param {readonly MeasuredRow[]} rows
+ */
+function pairsOf(rows) {
+  return rows
+    .filter(({ subject }) => subject.id === quietWatches.id)
+    .flatMap(({ workload, rounds }) => {
+      const base = rows.find((row) => row.subject.id === BASE && row.workload.id === workload.id);
+      const ratios = rounds.flatMap(({ perSecond }, at) => {
+        const without = base?.rounds[at];
+        return without === undefined ? [] : [perSecond / without.perSecond];
+      });
+      return ratios.length === 0 ? [] : [{ label: workload.label, ratios }];
+    });
+}
+
+/** @param {readonly MeasuredRow[]} rows @returns {import('../text/table.mjs').Table} */
+const pairsTable = (rows) => ({
+  columns: [
+    { title: '', left: true },
+    { title: 'rounds' },
+    { title: 'ops/s' },
+    { title: '95 % bounds' },
+  ],
+  rows: pairsOf(rows).map(({ label, ratios }) => [
+    label,
+    String(ratios.length),
+    formatRatio(median(ratios)),
+    medianBounds(ratios)?.map(formatRatio).join(' to ') ?? 'too few rounds',
+  ]),
+});
 
 /** @type {import('./plan.mjs').Report} */
 export const watches = {
   name: 'watches',
-  summary: 'a cluster with a thousand watches of quiet keys, beside one without',
+  summary:
+    'one cluster, in turn with a thousand watches of quiet keys and without: 30 rounds of 8 s',
   title: 'What quiet watches cost',
   lead: ({ rows }) => {
-    const [base, other] = [BASE, quietWatches.id].map((id) =>
-      rows.findLast(({ subject }) => subject.id === id),
-    );
-    const rate = ratioOf(base, other, 'perSecond');
-    const told =
-      rate === undefined || rate === null ? '' : `: puts per second ${formatRatio(rate)}`;
+    const last = pairsOf(rows).at(-1);
+    const told = last === undefined ? '' : `: puts per second ${formatRatio(median(last.ratios))}`;
     return `A thousand watches of keys to which nobody writes, in ten processes${told}.`;
   },
   plan: (options) => {
     refuseSubjects(options, 'watches');
-    const loads = [AT_REST, ...loadsFor(options, IN_FLIGHT)];
-    return planRows(rowsOf([parseSubject(BASE), quietWatches], loads), options);
+    const subjects = [parseSubject(BASE), quietWatches];
+    const rows = loadsFor(options, IN_FLIGHT).flatMap((load) => rowsOf(subjects, [load]));
+    const pace = { seconds: options.seconds ?? SECONDS, rounds: options.rounds ?? ROUNDS };
+    return planRows(rows, options.quick ? options : { ...options, ...pace }, runWatches);
   },
   sections: ({ rows }) => [
+    { title: 'Puts per second, by how many are in flight', plot: () => throughputPlot(rows) },
     {
-      title: 'Puts per second, by how many are in flight',
-      plot: () => throughputPlot(rows.filter(({ workload }) => workload.id !== AT_REST.id)),
+      title: 'With watches, to without',
+      text: 'The median of the ratios within each round, and its confidence interval. The ten processes run on the same machine, and use some of its cores.',
+      table: pairsTable(rows),
     },
-    ...besideSections(
-      rows,
-      [{ base: BASE, other: quietWatches.id }],
-      'The ten processes run on the same machine, and use some of its cores.',
-    ),
     ...figureSections(rows),
   ],
 };

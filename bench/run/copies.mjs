@@ -2,6 +2,7 @@
 import { dirname, join } from 'node:path';
 import { freePorts } from '../../dist/network/free-ports.js';
 import { run } from '../cluster/command.mjs';
+import { homeOf } from '../cluster/tangaroa.mjs';
 import { attempt, withCluster } from './rounds.mjs';
 
 /** @typedef {import('../contract.mjs').Subject} Subject */
@@ -47,9 +48,6 @@ const backupCommand = (home) => {
   const target = join(dirname(home), 'backup');
   return ['backup', target, '--cluster', home, '--key', 'admin', '--json', ...PATIENCE];
 };
-
-/** @param {Cluster} cluster */
-const homeOf = ({ target }) => dirname(/** @type {{ genesisFile: string }} */ (target).genesisFile);
 
 /**
  * Restores a cluster from the backup.

@@ -133,7 +133,7 @@ export async function runRounds(rows, pace, context) {
 const reads = ({ operation }) => ['get', 'get-local', 'mixed'].includes(operation);
 
 /** @param {readonly Workload[]} workloads at least one @param {string} name @param {Pace} pace @returns {Wish} */
-function wishFor(workloads, name, { warmUpSeconds }) {
+export function wishFor(workloads, name, { warmUpSeconds }) {
   const reading = workloads.find(reads);
   return {
     name,

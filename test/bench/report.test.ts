@@ -122,6 +122,14 @@ describe.each(REPORTS.map(({ name }) => name))('%s', (name) => {
   });
 });
 
+test('the cost of watches is the median of the ratios within each round', () => {
+  const load = closed('put', 256, 200);
+  const without = rowOf('tangaroa:4', 'without', load);
+  const rounds = [measurement(0.9), measurement(0.75), measurement(1.9)];
+  const rows = [without, { ...rowOf('quiet-watches:4', 'with', load), rounds }];
+  expect(told({ ...resultOf('watches'), rows }).lead).toContain('× 0.90');
+});
+
 test('notes about a busy machine and a late end come before the figures', () => {
   const result = resultOf('overhead');
   const busy = { ...result.machine, loadAtStart: 3 };

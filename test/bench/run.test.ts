@@ -57,6 +57,14 @@ test('the programs of the ablation serve puts', async () => {
   expect(rows.map(({ subject }) => subject.id)).toEqual(['broadcast:4', 'phases:4']);
 });
 
+test('one cluster is measured with and without watches', async () => {
+  const json = join(directory, 'result.json');
+  await bench(['watches', ...SMALL, '--directory', directory, '--json', json]);
+  const { rows, failures } = JSON.parse(readFileSync(json, 'utf8')) as Result;
+  expect(failures).toEqual([]);
+  expect(rows.map(({ subject }) => subject.id)).toEqual(['tangaroa:4', 'quiet-watches:4']);
+});
+
 test('over links with a delay, no put is faster than the delays of its path', async () => {
   const json = join(directory, 'result.json');
   const far = ['--delay=20ms', '--subjects=raft:3', '--in-flight=1', '--directory', directory];

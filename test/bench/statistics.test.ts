@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   CURVE_PERCENTS,
   median,
+  medianBounds,
   percentile,
   spread,
   summarizeLatency,
@@ -31,4 +32,15 @@ test('latencies are sorted as numbers, and the curve ends with the slowest', () 
   expect(latency.curve).toHaveLength(CURVE_PERCENTS.length);
   expect(latency.curve[0]).toBe(3);
   expect(latency.curve.at(-1)).toBe(100);
+});
+
+// The ranks are those of the binomial distribution with p = 1/2.
+test.each([
+  [5, null],
+  [6, [1, 6]],
+  [10, [2, 9]],
+  [30, [10, 21]],
+  [100, [40, 61]],
+])('the confidence interval of the median of 1 to %i is %j', (count, bounds) => {
+  expect(medianBounds(Array.from({ length: count }, (_, at) => count - at))).toEqual(bounds);
 });
