@@ -173,7 +173,7 @@ export class ClusterState {
 
   /** Reads the history from a write on that the cluster has made. */
   async #history(query: Question & { readonly type: 'history' }): Promise<Answer> {
-    const judge: Judge<Answer> = (...said) => {
+    const judge: Judge<AnswerOf<'history'>> = (...said) => {
       const history = followingIn(...said)?.history ?? null;
       return history !== null && isBefore(query.from, endOf(history)) ? history : null;
     };
@@ -181,7 +181,9 @@ export class ClusterState {
       const found = await this.poll(query, this.#known.index, judge);
       if (found === null) return await this.#ordered(query);
       this.learn({ revision: found.revision });
-      return found;
+      const { revision } = this.#known;
+      // W12: the shared part may end early. The answer says so, or watches would wait for the rest until the next write.
+      return found.revision < revision ? { ...found, revision, next: endOf(found) } : found;
     } catch (error) {
       // The server asks next from where on there is a history.
       if (isCompacted(error)) await this.ask({ type: 'state' }, null);
