@@ -63,7 +63,8 @@ class WatchStream {
       if (create_request !== null) this.#create(create_request, revision);
       else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
       // Like etcd, the server does not answer on a stream without watches.
-      else if (this.#watches.size > 0) this.#deps.hub.askProgress(this.#outbox, revision);
+      else if (this.#watches.size > 0)
+        this.#deps.hub.askProgress(this.#outbox, { revision, watches: this.#watches });
     }
     // A client that sends no more requests still receives events.
     await ended(this.#exchange.signal);
