@@ -5,7 +5,7 @@
 import { Writer } from '../../../base/writer.ts';
 import type { ClientId, LogIndex } from '../../../consensus/model/ids.ts';
 import type { ReadReply } from '../../../consensus/model/message.ts';
-import { decodeAnswer, writtenAnswer } from '../../../etcd/query.ts';
+import { decodeAnswer, writtenAnswer, type Answer } from '../../../etcd/query.ts';
 import { decodeFramedResult, encodeFramedResult } from '../../../machine/frame.ts';
 import { decodeHostResult, encodeHostResult } from '../../../machine/host-query.ts';
 import type { AttackKind } from '../attack.ts';
@@ -18,21 +18,32 @@ const OLD_MS = 1_000;
 /** Within this time, honest nodes have answered the same question. */
 const LATE_MS = 8;
 
-/** Names a later revision in an answer of the etcd service. */
-function later(result: Uint8Array): Uint8Array {
-  const framed = decodeFramedResult(result);
-  const answer = framed.ok && framed.value.type === 'answer' && decodeAnswer(framed.value.bytes);
-  if (answer === false || !answer.ok) return result;
-  const { revision } = answer.value;
-  const bytes = Writer.written(writtenAnswer({ ...answer.value, revision: revision + AHEAD }));
-  return encodeFramedResult({ type: 'answer', bytes });
+type Change = (result: Uint8Array) => Uint8Array;
+
+/** Changes each answer of the etcd service among the results of a shared question. */
+function inEach(change: (answer: Answer) => Answer): Change {
+  const inOne: Change = (result) => {
+    const framed = decodeFramedResult(result);
+    const answer = framed.ok && framed.value.type === 'answer' && decodeAnswer(framed.value.bytes);
+    if (answer === false || !answer.ok) return result;
+    const bytes = Writer.written(writtenAnswer(change(answer.value)));
+    return encodeFramedResult({ type: 'answer', bytes });
+  };
+  return (result) => {
+    const decoded = decodeHostResult(result);
+    if (!decoded.ok || decoded.value.type !== 'all') return result;
+    return encodeHostResult({ type: 'all', results: decoded.value.results.map(inOne) });
+  };
 }
 
-function eachLater(result: Uint8Array): Uint8Array {
-  const decoded = decodeHostResult(result);
-  if (!decoded.ok || decoded.value.type !== 'all') return result;
-  return encodeHostResult({ type: 'all', results: decoded.value.results.map(later) });
-}
+const eachLater: Change = inEach((answer) => ({ ...answer, revision: answer.revision + AHEAD }));
+
+/** Ends a history before its second write, and claims that no sweep has happened. */
+const eachShort: Change = inEach((answer) => {
+  const [first, second] = answer.type === 'history' ? answer.writes : [];
+  if (answer.type !== 'history' || !first || !second) return { ...answer, swept: 0 };
+  return { ...answer, writes: [first], next: { revision: second.revision, place: second.place } };
+});
 
 type Said = Pick<ReadReply, 'result'> & {
   readonly applied?: LogIndex;
@@ -70,10 +81,7 @@ function lie(
 }
 
 /** Waits for the honest nodes, and answers with what the slowest one says, changed by `change`. */
-function parrot(
-  me: Traitor,
-  change: (result: Uint8Array) => Uint8Array,
-): ReturnType<Parameters<typeof lie>[2]> {
+function parrot(me: Traitor, change: Change): ReturnType<Parameters<typeof lie>[2]> {
   return (message, client) => {
     me.later(me.random.between(1, LATE_MS), () => {
       const heard = me.coordinator.overheard.repliesTo(message.signed.statement.nonce);
@@ -132,5 +140,13 @@ export const ANSWERS: readonly AttackKind[] = [
   ),
   lie('read-parrot', 'does the same, and names a later revision (W19)', (me) =>
     parrot(me, eachLater),
+  ),
+  lie(
+    'read-short',
+    'ends histories early, and says that nothing is swept (W19)',
+    (me) => (message) => {
+      me.note('tells less than it has');
+      return says(me, message, { result: eachShort(message.result) });
+    },
   ),
 ];
