@@ -5,7 +5,8 @@
 import { openClient, readCluster } from 'tangaroa';
 import { TIMES } from './web.js';
 
-const [code = '', user = '', folder = 'data/login'] = process.argv.slice(2);
+const [typed = '', user = '', folder = 'data/login'] = process.argv.slice(2);
+const code = typed.toUpperCase();
 if (!/^[A-Z]{8}$/u.test(code) || user === '') {
   console.error('usage: node examples/login/confirm.js CODE USER');
   process.exit(2);
