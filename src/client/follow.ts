@@ -8,7 +8,8 @@ import { seenOf, type Watched } from '../wire/watch-query.ts';
 import { resultOf } from './answers.ts';
 import type { Bytes, GetAnswer, ScanPage } from './api.ts';
 import { toBytes, toScan } from './commands.ts';
-import { refusedHere, TangaroaError } from './errors.ts';
+import { forCaller, TangaroaError } from './errors.ts';
+import { failed } from './explain.ts';
 import type { AbortSignalLike } from './ports.ts';
 import type { Watches } from './watches.ts';
 
@@ -31,7 +32,7 @@ export function targetOf(what: Bytes | { readonly prefix: Bytes }): Target {
 
 export interface Followed<A> extends Target {
   /** Reads linearizably. */
-  readonly read: () => Promise<A>;
+  readonly read: (isFirst: boolean) => Promise<A>;
   /** Makes what the caller gets from an answer. C9 needs the answer as the nodes gave it. */
   readonly show: (answer: A) => A;
   readonly signal: AbortSignalLike | undefined;
@@ -72,16 +73,17 @@ async function* answersTo<A extends GetAnswer | ScanPage>(
   wait: Wait,
 ): AsyncGenerator<A, void, undefined> {
   const query = encodeCommand(command);
-  let answer = whole(await read());
+  const named = <T>(work: Promise<T>): Promise<T> => forCaller(work, 'watch', start);
+  let answer = await named(read(true).then(whole));
   let result = resultOf(answer);
   yield show(answer);
   while (!wait.isOver) {
     wait.watched = { query, start, end, seen: seenOf(digest(result)) };
-    await watches.changed(wait.watched, Number(answer.index), signal);
+    await named(watches.changed(wait.watched, Number(answer.index), signal));
     if (wait.isOver) return;
-    const next = await read().catch(ignoreOutage);
+    const next = await named(read(false).then(whole, ignoreOutage));
     if (next === null) continue;
-    answer = whole(next);
+    answer = next;
     const latest = resultOf(next);
     if (equalBytes(latest, result)) continue;
     result = latest;
@@ -92,9 +94,9 @@ async function* answersTo<A extends GetAnswer | ScanPage>(
 /** A watch shows all items of a prefix or none, because a part of them would look like a deletion. */
 function whole<A extends GetAnswer | ScanPage>(answer: A): A {
   if (!('next' in answer) || answer.next === null) return answer;
-  throw refusedHere(
-    'invalid-argument',
-    `the prefix has more items than one page holds (${answer.items.length}): watch a longer prefix, or single keys`,
+  throw failed(
+    'value-too-large',
+    `a watch shows up to ${limits.scanLimitMax} items with about 1 MiB together, and this prefix has more: watch longer prefixes, or single keys`,
   );
 }
 

@@ -5,7 +5,7 @@
 import { fromUtf8, toHex } from '../base/bytes.ts';
 import type { Value } from '../key-value/value.ts';
 import type { Readable, Revision } from './api.ts';
-import { TangaroaError } from './errors.ts';
+import { nameOf, TangaroaError } from './errors.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -36,8 +36,9 @@ function fieldsOf(answer: object, json: typeof jsonOf): Json {
   return Object.assign({}, ...Object.entries(answer).map((field) => json(...field))) as Json;
 }
 
-function notAs(form: string, cause?: unknown): TangaroaError {
-  const message = `the value is not ${form}: the field of the answer has it as it was stored`;
+function notAs(form: string, { key }: Holder, cause?: unknown): TangaroaError {
+  const which = key === undefined ? 'the value' : `the value of ${nameOf(key)}`;
+  const message = `${which} is not ${form}: read it as it was stored, without text() or json()`;
   return new TangaroaError('wrong-type', message, {
     outcome: 'not-applied',
     retryable: false,
@@ -45,25 +46,26 @@ function notAs(form: string, cause?: unknown): TangaroaError {
   });
 }
 
-function textOf(value: Value): string {
+function textOf(value: Value, holder: Holder): string {
   const text = typeof value === 'bigint' ? value.toString() : fromUtf8(value);
-  if (text === null) throw notAs('text in UTF-8');
+  if (text === null) throw notAs('text in UTF-8', holder);
   return text;
 }
 
-function parsed(value: Value): unknown {
+function parsed(value: Value, holder: Holder): unknown {
   if (typeof value === 'bigint' && BigInt(Number(value)) !== value)
-    throw notAs('a number that JSON can hold exactly');
-  const text = textOf(value);
+    throw notAs('a number that JSON can hold exactly', holder);
+  const text = textOf(value, holder);
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw notAs('JSON', error);
+    throw notAs('JSON', holder, error);
   }
 }
 
 /** An item, or the answer to a `get` or from a machine. */
 interface Holder {
+  readonly key?: Uint8Array;
   readonly value?: Value | null;
   readonly result?: Uint8Array;
 }
@@ -83,13 +85,13 @@ const READ = {
   text: {
     value(this: Holder): string | null {
       const value = heldBy(this);
-      return value === null ? null : textOf(value);
+      return value === null ? null : textOf(value, this);
     },
   },
   json: {
     value(this: Holder): unknown {
       const value = heldBy(this);
-      return value === null ? null : parsed(value);
+      return value === null ? null : parsed(value, this);
     },
   },
   toJSON: {

@@ -9,6 +9,7 @@ import { TangaroaError } from './errors.ts';
 import { incompatible } from './explain.ts';
 import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
+import { printable } from './readable.ts';
 import type { Asking, Reads, Round } from './reads.ts';
 
 /** Nodes answer questions about themselves at once, so a short timeout suffices. */
@@ -37,7 +38,7 @@ export async function askStatus(
   const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_QUERY), soon, asking);
   const report = parseReport(result);
   if (report === null) throw incompatible('not-applied');
-  return { node, appliedIndex: BigInt(index), report };
+  return printable({ node, appliedIndex: BigInt(index), report });
 }
 
 /** Asks each node, and returns the results in their order. */

@@ -41,7 +41,9 @@ function expiryProblem({ ttlMs, expiresAtMs }: Lasting, edition: Edition): Comma
   if (ttlMs !== undefined && expiresAtMs !== undefined)
     return invalid('a value has either ttlMs or expiresAtMs');
   if (!isWhole(ttlMs ?? 1, 1, EXPIRY_MS_MAX))
-    return invalid(`ttlMs is a whole number of milliseconds from 1 on, and not ${ttlMs}`);
+    return invalid(
+      `ttlMs is a whole number of milliseconds from 1 to ${EXPIRY_MS_MAX}, and not ${ttlMs}`,
+    );
   if (!isWhole(expiresAtMs ?? 0, 0, EXPIRY_MS_MAX))
     return invalid(
       `expiresAtMs is a whole number of milliseconds since 1970, such as Date.now() gives, and not ${expiresAtMs}`,

@@ -47,7 +47,7 @@ test('X4: in a cluster of an earlier release, nothing is sent', async () => {
 });
 
 test.each([
-  [{ ttlMs: 0 }, 'ttlMs is a whole number of milliseconds from 1 on, and not 0'],
+  [{ ttlMs: 0 }, 'ttlMs is a whole number of milliseconds from 1 to 8640000000000000, and not 0'],
   [{ ttlMs: 0.5 }, 'ttlMs is a whole number'],
   [{ ttlMs: Infinity }, 'ttlMs is a whole number'],
   [{ expiresAtMs: -1 }, 'expiresAtMs is a whole number of milliseconds since 1970'],

@@ -134,7 +134,7 @@ const RIGHT: Readonly<Record<string, readonly unknown[]>> = {
     { ...read, limit: 5, pageSize: 5 },
   ],
   'client.scanPage': [{ prefix: 'a' }, { ...read, limit: 5 }],
-  'client.watch': [{ prefix: 'a' }, { signal: options.signal }],
+  'client.watch': [{ prefix: 'a' }, { signal: options.signal, timeoutMs: options.timeoutMs }],
   'client.propose': ['command', options],
   'client.read': ['query', read],
   'client.status': ['n1', options],

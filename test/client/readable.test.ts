@@ -27,6 +27,11 @@ describe('text() and json()', () => {
     expect(readable({ result: new TextEncoder().encode('[1]') }).json()).toEqual([1]);
   });
 
+  test('name the item whose value they refuse', () => {
+    const item = readable({ key: new TextEncoder().encode('user/7'), value: bytes });
+    expect(() => item.json()).toThrow('the value of "user/7" is not text');
+  });
+
   test('refuse a value that would come out wrong', () => {
     expect(() => readable({ value: bytes }).text()).toThrow(/not text/u);
     expect(() => readable({ value: new TextEncoder().encode('a') }).json()).toThrow(/not JSON/u);
@@ -44,6 +49,16 @@ test('an answer becomes JSON as the command line prints it', () => {
     index: '1152921504606846976',
   });
   expect(JSON.stringify(readable({ value: null }))).toBe('{"value":null}');
+});
+
+test('the reports of nodes become JSON, too', async () => {
+  const { cluster, client } = await opened();
+  const report = { ok: true, status: { appliedIndex: expect.stringMatching(/^\d+$/u) } };
+  const [all, { nodes }] = await cluster.until(
+    Promise.all([client.statusAll(), client.evidence()]),
+  );
+  for (const reports of [all, nodes])
+    expect(JSON.parse(JSON.stringify(reports))[0]).toMatchObject(report);
 });
 
 test('programs compare and copy the fields alone', () => {

@@ -1,6 +1,8 @@
 /** C9: tests live updates, with voters that lie, are silent, or are of an earlier release. */
 import { expect, test } from 'vitest';
+import type { ScanPage } from '../../src/client/api.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
+import { follow as followKeys, targetOf } from '../../src/client/follow.ts';
 import { opened } from './fake-cluster.ts';
 import type { FakeCluster } from './fake-cluster.ts';
 
@@ -114,4 +116,45 @@ test('a watch ends when its caller leaves, although nothing changes', async () =
   const reads = cluster.node(1).reads.length;
   await cluster.clock.advance(30_000);
   expect(cluster.node(1).reads.length).toBe(reads);
+});
+
+test('a watch waits for its first answer as long as timeoutMs says, and for later ones without end', async () => {
+  const { cluster, client, clock } = await opened();
+  setWatched(cluster, null);
+  const running = client.watch('a', { timeoutMs: 1_000 });
+  await clock.until(running.next());
+  const { plan } = cluster;
+  cluster.plan = () => [];
+  const next = running.next();
+  const begun = clock.monotonicMs();
+  const error = await clock.failureOf(client.watch('a', { timeoutMs: 2_000 }).next());
+  expect(error).toMatchObject({ retryable: true, call: 'watch "a"' });
+  expect(clock.monotonicMs() - begun).toBeLessThan(3_000);
+  await clock.advance(40_000);
+  cluster.plan = plan;
+  await clock.until(client.put('a', '2'));
+  expect((await clock.until(next)).value?.text()).toBe('2');
+});
+
+test('the error that ends a waiting watch names its key, and leads to the caller', async () => {
+  const { cluster, client, clock } = await opened();
+  setWatched(cluster, 'nothing changed');
+  const showLogin = async (): Promise<void> => {
+    for await (const _ of client.watch('a'));
+  };
+  const failed = clock.failureOf(showLogin());
+  await clock.advance(1_000);
+  await client.close();
+  expect(await failed).toMatchObject({ code: 'closed', call: 'watch "a"' });
+  expect((await failed).stack).toContain('showLogin');
+});
+
+test('a prefix that does not fit into one answer ends its watch, and the error names the limits', async () => {
+  const page = { items: [{}], next: Uint8Array.of(1) } as unknown as ScanPage;
+  const followed = { ...targetOf({ prefix: 'p/' }), read: () => Promise.resolve(page) };
+  const answers = followKeys({ ...followed, show: (all) => all, signal: undefined }, {} as never);
+  await expect(answers.next()).rejects.toMatchObject({
+    ...{ code: 'value-too-large', call: 'watch "p/"' },
+    message: expect.stringMatching(/2048 items.*1 MiB/u),
+  });
 });
