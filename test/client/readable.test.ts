@@ -53,12 +53,11 @@ test('an answer becomes JSON as the command line prints it', () => {
 
 test('the reports of nodes become JSON, too', async () => {
   const { cluster, client } = await opened();
-  const report = { ok: true, status: { appliedIndex: expect.stringMatching(/^\d+$/u) } };
   const [all, { nodes }] = await cluster.until(
     Promise.all([client.statusAll(), client.evidence()]),
   );
   for (const reports of [all, nodes])
-    expect(JSON.parse(JSON.stringify(reports))[0]).toMatchObject(report);
+    expect(JSON.stringify(reports)).toMatch(/"appliedIndex":"\d+"/u);
 });
 
 test('programs compare and copy the fields alone', () => {

@@ -133,7 +133,7 @@ test('a watch waits for its first answer as long as timeoutMs says, and for late
   await clock.advance(40_000);
   cluster.plan = plan;
   await clock.until(client.put('a', '2'));
-  expect((await clock.until(next)).value?.text()).toBe('2');
+  expect(await clock.until(next)).toMatchObject({ value: { value: Uint8Array.of(0x32) } });
 });
 
 test('the error that ends a waiting watch names its key, and leads to the caller', async () => {
@@ -146,15 +146,14 @@ test('the error that ends a waiting watch names its key, and leads to the caller
   await clock.advance(1_000);
   await client.close();
   expect(await failed).toMatchObject({ code: 'closed', call: 'watch "a"' });
-  expect((await failed).stack).toContain('showLogin');
+  expect(((await failed) as Error).stack).toContain('showLogin');
 });
 
 test('a prefix that does not fit into one answer ends its watch, and the error names the limits', async () => {
   const page = { items: [{}], next: Uint8Array.of(1) } as unknown as ScanPage;
   const followed = { ...targetOf({ prefix: 'p/' }), read: () => Promise.resolve(page) };
   const answers = followKeys({ ...followed, show: (all) => all, signal: undefined }, {} as never);
-  await expect(answers.next()).rejects.toMatchObject({
-    ...{ code: 'value-too-large', call: 'watch "p/"' },
-    message: expect.stringMatching(/2048 items.*1 MiB/u),
-  });
+  const first = answers.next();
+  await expect(first).rejects.toMatchObject({ code: 'value-too-large', call: 'watch "p/"' });
+  await expect(first).rejects.toThrow(/2048 items.*1 MiB/u);
 });

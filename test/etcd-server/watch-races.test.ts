@@ -1,5 +1,5 @@
 /** W12: watches lose and repeat no events when answers about the state arrive late, as they do in a gateway. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Answer, Question } from '../../src/etcd/query.ts';
 import type { Stream } from './etcd-client.ts';
 import { Stage } from './stage.ts';
@@ -15,8 +15,8 @@ class Gate {
     return this.#opened;
   }
 
-  reached(): Promise<void> {
-    return expect.poll(() => this.isReached).toBe(true);
+  reached(): Promise<unknown> {
+    return vi.waitUntil(() => this.isReached);
   }
 }
 

@@ -1,5 +1,5 @@
 /** W4, W12, W19: a gateway finishes its work although nobody writes any more, and the fastest voter lies. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { Polls, Said } from '../../../src/client/polls.ts';
 import { encodeCommand } from '../../../src/etcd/command.ts';
@@ -58,7 +58,7 @@ class Cluster {
     const stream = stage.stream('Watch');
     stream.send({ create_request: { key: 'a' } });
     await stream.next();
-    await expect.poll(() => this.isAwaited).toBe(true);
+    await vi.waitUntil(() => this.isAwaited);
     this.isSlow = true;
     return stream;
   }
