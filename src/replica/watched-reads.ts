@@ -77,31 +77,15 @@ export class WatchedReads {
     const due = new Set(open.keys());
     const expiries = new Map<number, number>();
     const question = { read, since, untilMs, watched, open, due, expiries, isLooking: false };
-    const others = [...ofClient.values()];
     this.#questions.set(client, ofClient.set(nonce, question));
     this.#bytes += read.query.length;
     for (const [place, one] of watched.entries()) {
-      this.#register(question, place, one);
-      if (others.some((other) => this.#isUnchanged(one, other))) due.delete(place);
+      const watchers = this.#register(question, place, one);
+      if (isUnchanged(one, question, watchers)) due.delete(place);
     }
     // Registered first, so that no write is missed.
     if (due.size > 0) this.#look(question);
     return true;
-  }
-
-  /**
-   * Whether another question of the client, which this one renews, shows that the answer is still the same. Then it need
-   * not be computed again. An answer that expires is computed again, because the clock of this node may have been set.
-   */
-  #isUnchanged({ query, seen, ...range }: Watched, other: Question): boolean {
-    if (other.isLooking) return false;
-    const [group, name] = this.#groupOf(range);
-    const places = [...(group.get(name)?.get(other) ?? [])];
-    return places.some((place) => {
-      const same = other.open.get(place);
-      const isCertain = !other.due.has(place) && !other.expiries.has(place);
-      return isCertain && same?.seen === seen && equalBytes(same.query, query);
-    });
   }
 
   /** An entry writes or deletes a key. */
@@ -146,20 +130,18 @@ export class WatchedReads {
   }
 
   /** The tree that has the queries for these keys, and their name there. */
-  #groupOf({
-    start,
-    end,
-  }: Pick<Watched, 'start' | 'end'>): readonly [PrefixTree<Watchers>, Uint8Array] {
+  #groupOf({ start, end }: Watched): readonly [PrefixTree<Watchers>, Uint8Array] {
     const isKey = end?.at(-1) === 0 && equalBytes(end.subarray(0, -1), start);
     return isKey ? [this.#keys, start] : [this.#prefixes, prefixOf(start, end)];
   }
 
-  #register(question: Question, place: number, watched: Watched): void {
+  /** Returns all queries for the same keys. */
+  #register(question: Question, place: number, watched: Watched): Watchers {
     const [group, name] = this.#groupOf(watched);
-    const watchers = group.get(name) ?? new Map<Question, Set<number>>();
-    group.set(name, watchers);
+    let watchers = group.get(name);
+    if (watchers === undefined) group.set(name, (watchers = new Map()));
     const places = watchers.get(question) ?? new Set();
-    watchers.set(question, places.add(place));
+    return watchers.set(question, places.add(place));
   }
 
   #unregister(question: Question, watched: Watched): void {
@@ -236,6 +218,22 @@ export class WatchedReads {
     const { machine, answers } = this.#deps;
     answers.readReply(read, machine.applied.index as LogIndex, encodeChanged(changed));
   }
+}
+
+/**
+ * Whether another question of the client, which this one renews, shows that the answer is still the same. Then it need
+ * not be computed again. An answer that expires is computed again, because the clock of this node may have been set.
+ */
+function isUnchanged({ query, seen }: Watched, question: Question, watchers: Watchers): boolean {
+  const { client } = question.read.statement;
+  // Only the first query of each question for these keys is compared, which bounds the work.
+  for (const [other, [place = 0]] of watchers) {
+    if (other === question || other.isLooking || other.read.statement.client !== client) continue;
+    const same = other.open.get(place);
+    const isCertain = !other.due.has(place) && !other.expiries.has(place);
+    if (isCertain && same?.seen === seen && equalBytes(same.query, query)) return true;
+  }
+  return false;
 }
 
 /** The prefix of all keys from `start` up to `end`. Keys outside of such a range may have it, too. */

@@ -51,7 +51,12 @@ class Voter {
   }
 
   /** A client watches keys, and has seen these answers. */
-  async ask(seen: Readonly<Record<string, string>>, since = 1, nonce = 'n'): Promise<void> {
+  async ask(
+    seen: Readonly<Record<string, string>>,
+    since = 1,
+    nonce = 'n',
+    client = 'c',
+  ): Promise<void> {
     const watched = Object.entries(seen).map(([name, answer]) => {
       const key = utf8(name);
       const range = name.endsWith('/') ? prefixRange(key) : { start: key, end: null };
@@ -59,7 +64,7 @@ class Voter {
       return { query: key, seen: seenOf(portableDigest(utf8(answer))), start: range.start, end };
     });
     const query = encodeWatchQuery({ since, watched });
-    this.watched.ask({ statement: { client: 'c', nonce }, query } as unknown as Read);
+    this.watched.ask({ statement: { client, nonce }, query } as unknown as Read);
     await settled();
   }
 
@@ -125,6 +130,13 @@ test('C9: a renewed question costs no reads, and misses no change', async () => 
   await voter.write('a', '2');
   // Both questions that still wait.
   expect(voter.told).toEqual([[0], [0], [0]]);
+});
+
+test('C9: the question of another client, which may have other rights, saves no read', async () => {
+  const voter = new Voter();
+  await voter.ask({ a: 'a,1' });
+  await voter.ask({ a: 'a,1' }, 1, 'n', 'another client');
+  expect(voter.queries).toHaveLength(2);
 });
 
 test('X3: a voter tells when a value of the answer expires, also when nobody writes', async () => {
