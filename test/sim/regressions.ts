@@ -77,4 +77,10 @@ export const REGRESSIONS: readonly Regression[] = [
     cause:
       'a state from peers ended with its epoch, and the node stopped because it lacked the proof',
   },
+  {
+    seed: 70115,
+    fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
+    cause:
+      'a gateway told a revision without learning it, because a liar disagreed on how far the history was swept',
+  },
 ];

@@ -20,6 +20,7 @@ import {
   presentIn,
   rangeIn,
   stateIn,
+  wholeStateIn,
   writesIn,
   type Known,
 } from './agreement.ts';
@@ -83,7 +84,7 @@ export class ClusterState {
         return found === null ? this.#ordered(query) : { ...found, ...stateOf(this.#known) };
       }
       case 'state': {
-        const found = await this.poll(query, since, this.#notOlder(stateIn));
+        const found = await this.poll(query, since, this.#notOlder(wholeStateIn));
         return found === null ? this.#ordered(query) : { type: 'state', ...stateOf(found) };
       }
       default:

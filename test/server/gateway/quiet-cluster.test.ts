@@ -117,3 +117,18 @@ test.each([
     expect(stage.node.applied - applied).toBe(2);
   },
 );
+
+test('W11: a gateway remembers the revision that it has told, whatever a liar says of sweeps', async () => {
+  const cluster = new Cluster((truth) => ({ ...truth, swept: 0 }));
+  await using stage = await cluster.open();
+  await stage.put('a', '1');
+  await stage.call('Compact', { revision: 2, physical: true });
+  const old = { type: 'state', revision: 2, compacted: 2, swept: 2 } as const;
+  await put(stage, ['a']);
+  const serializable = { key: 'a', serializable: true };
+  expect(await stage.call('Range', serializable)).toMatchObject({ header: { revision: '3' } });
+  // The voters that answer next are behind.
+  vi.spyOn(stage.node, 'ask').mockResolvedValueOnce(old);
+  const list = { ...serializable, range_end: 'b' };
+  expect(await stage.call('Range', list)).toMatchObject({ header: { revision: '3' } });
+});
