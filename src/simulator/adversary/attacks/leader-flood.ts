@@ -1,6 +1,7 @@
 /** A leader that proposes more entries than a node may hold (N1, D5). */
 import type { Input } from '../../../consensus/core.ts';
 import { utf8 } from '../../../base/bytes.ts';
+import { limits } from '../../../base/limits.ts';
 import type { Content } from '../../../consensus/model/entry.ts';
 import type { LogIndex } from '../../../consensus/model/ids.ts';
 import type { Attack, AttackKind, Outgoing } from '../attack.ts';
@@ -9,6 +10,8 @@ import { answerFrom, Reign } from './leader-reign.ts';
 
 const FLOOD_MESSAGES = 4;
 const FLOOD_EACH = 50;
+/** More than the header of an entry, and its share of the message. */
+const ENTRY_BYTES = 1_024;
 
 /** Endless entries, far beyond N1's window, in valid messages. */
 class Flood implements Attack {
@@ -34,12 +37,14 @@ class Flood implements Attack {
     const reign = new Reign(this.#me, { term, base: last, bundle: null, sequence });
     this.#reign = reign;
     this.#after = sequence;
+    const fitting = Math.floor(limits.frameBytesMax / (last.payload.length + ENTRY_BYTES));
+    const each = Math.min(FLOOD_EACH, fitting);
     const contents = Array.from(
-      { length: FLOOD_EACH },
+      { length: each },
       () => last.content as Content & { kind: 'batch' },
     );
     this.#me.later(1, () => {
-      this.#me.note(`proposes ${FLOOD_MESSAGES * FLOOD_EACH} entries above ${last.header.index}`);
+      this.#me.note(`proposes ${FLOOD_MESSAGES * each} entries above ${last.header.index}`);
       for (let i = 0; i < FLOOD_MESSAGES; i++) reign.propose(contents, this.#me.coordinator.honest);
     });
     return [out];
