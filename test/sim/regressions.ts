@@ -83,4 +83,14 @@ export const REGRESSIONS: readonly Regression[] = [
     cause:
       'a gateway told a revision without learning it, because a liar disagreed on how far the history was swept',
   },
+  {
+    seed: 70419,
+    fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
+    cause: 'a traitor flooded with fifty copies of a large entry, for which no frame has room',
+  },
+  {
+    seed: 70520,
+    fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
+    cause: 'early replies told a program of a compaction that the checker had not executed yet',
+  },
 ];

@@ -62,7 +62,7 @@ export class EtcdAnswers {
   /** Called when a program makes a call. */
   begin(call: Call): Judge {
     const { who, at, step, isSerializable = false, revision } = call;
-    const { name, model, nowMs } = this.history;
+    const { name, nowMs } = this.history;
     const known = this.told;
     const floor = isSerializable ? at.told : known;
     const begunMs = nowMs();
@@ -87,8 +87,8 @@ export class EtcdAnswers {
         for (const value of valuesIn(step)) this.history.refused(value, is);
         if (message.includes('future revision') && (revision ?? 0) <= known)
           throw new Violation(name, `${is}, and ${known} was known before`);
-        if (message.includes('has been compacted') && (revision ?? Infinity) >= model.compacted)
-          throw new Violation(name, `${is}, and only ${model.compacted} is compacted`);
+        if (message.includes('has been compacted'))
+          this.history.saidCompacted(revision ?? Infinity, is);
       },
     };
   }

@@ -25,6 +25,10 @@ export class EtcdHistory implements Checker {
   /** When the leases were last renewed. */
   readonly #renewedMs = new Map<bigint, number>();
   readonly #revoked = new Set<bigint>();
+  /** The highest revision up to which a program has asked to compact. */
+  #compacting = 0;
+  /** The answers which said that a revision is compacted before the model had executed the compaction. */
+  readonly #calledCompacted: { readonly revision: number; readonly is: string }[] = [];
   /** How many answers and events were checked. */
   readonly tallies = { 'etcd answers': 0, 'etcd events': 0 };
 
@@ -119,6 +123,23 @@ export class EtcdHistory implements Checker {
     throw new Violation(this.name, `${why}, and ${value} was written at revision ${revision}`);
   }
 
+  /** A program is about to compact. */
+  compacts(revision: number): void {
+    this.#compacting = Math.max(this.#compacting, revision);
+  }
+
+  /** A program was told that a revision is compacted. C7: it may learn of a compaction before the model does. */
+  saidCompacted(revision: number, is: string): void {
+    if (revision < this.#compacting) this.#calledCompacted.push({ revision, is });
+    else this.#checkCompacted(revision, is);
+  }
+
+  #checkCompacted(revision: number, is: string): void {
+    const { compacted } = this.model;
+    if (revision >= compacted)
+      throw new Violation(this.name, `${is}, and only ${compacted} is compacted`);
+  }
+
   /** A program is about to revoke a lease. */
   revokes(lease: bigint): void {
     this.#revoked.add(lease);
@@ -139,6 +160,7 @@ export class EtcdHistory implements Checker {
   }
 
   finished(): void {
+    for (const { revision, is } of this.#calledCompacted) this.#checkCompacted(revision, is);
     const [unknown] = this.#waiting.keys();
     if (unknown !== undefined)
       throw new Violation(

@@ -98,6 +98,17 @@ test('a known revision is neither a future one nor a compacted one', () => {
     expect(() => at.failed({ message, mayHaveWritten: false })).toThrow(message);
 });
 
+test('C7: a program may hear of a compaction that is under way, if it takes place', () => {
+  const run = new Run();
+  for (const value of ['1', '2']) run.put(value);
+  run.history.compacts(3);
+  const at = run.answers.begin({ who: 'p', at: run.server, step: GET, revision: 2 });
+  at.failed({ message: 'it has been compacted', mayHaveWritten: false });
+  expect(() => run.history.finished()).toThrow('only 0 is compacted');
+  run.history.model.compacted = 3;
+  expect(() => run.history.finished()).not.toThrow();
+});
+
 test('a watch hears each event once and in order', () => {
   const run = new Run();
   for (const value of ['1', '2', '3']) run.put(value);
