@@ -29,7 +29,8 @@ export class Committed {
 
   /** Checks whether the cluster answers, unless it has answered within the last `ageMs`. */
   probe(ageMs: number): void {
-    if (this.#asked !== null || this.#time.now() - this.#answeredMs < ageMs) return;
+    const isAsking = this.#asked !== null || this.#next !== null;
+    if (isAsking || this.#time.now() - this.#answeredMs < ageMs) return;
     this.#ask().catch(() => undefined);
   }
 
@@ -38,14 +39,18 @@ export class Committed {
    * answered earlier, so all calls that arrive in the meantime share the next one.
    */
   index(): Promise<number> {
-    if (this.#asked === null) return this.#ask();
-    const ask = (): Promise<number> => this.#ask();
-    this.#next ??= this.#asked.then(ask, ask);
-    return this.#next;
+    return (this.#next ??= this.#askNext());
+  }
+
+  /** A question costs every voter a signature. So it first waits for the calls that the network has already brought. */
+  async #askNext(): Promise<number> {
+    if (this.#asked !== null) await this.#asked.catch(() => undefined);
+    await new Promise<void>((resolve) => this.#time.defer(resolve));
+    this.#next = null;
+    return this.#ask();
   }
 
   #ask(): Promise<number> {
-    this.#next = null;
     const nowMs = this.#time.now();
     // Nobody knows whether the cluster was silent while nobody asked.
     if (nowMs - this.#endedMs > TIMEOUT_MS) this.#unansweredMs = null;
@@ -59,7 +64,7 @@ export class Committed {
       })
       .finally(() => {
         this.#endedMs = this.#time.now();
-        if (this.#asked === asked) this.#asked = null;
+        this.#asked = null;
       });
     this.#asked = asked;
     return asked;

@@ -15,6 +15,7 @@ export function timeOf({ scheduler, random, plan }: World): Time {
       : 0;
   return {
     now: () => scheduler.nowMs,
+    defer: (callback) => scheduler.after(0, callback),
     after: (ms, callback) => scheduler.timer(Math.ceil(ms) + pauseMs(), callback),
     every: (ms, callback) => {
       let stop = (): void => undefined;
