@@ -75,10 +75,8 @@ function heldBy({ value, result }: Holder): Value | null {
 }
 
 const PRINTED = {
-  toJSON: {
-    value(this: object): Json {
-      return fieldsOf(this, jsonOf);
-    },
+  value(this: object): Json {
+    return fieldsOf(this, jsonOf);
   },
 };
 const READ = {
@@ -103,9 +101,16 @@ const READ = {
   },
 };
 
+/** `Object.defineProperties` would take twice as long. */
+function withMethods<T>(fields: T, { text, json, toJSON }: typeof READ): T & Readable {
+  Object.defineProperty(fields, 'text', text);
+  Object.defineProperty(fields, 'json', json);
+  return Object.defineProperty(fields, 'toJSON', toJSON) as T & Readable;
+}
+
 /** Adds the methods of an answer that holds a value. */
 export function readable<T extends Holder>(fields: T): T & Readable {
-  return Object.defineProperties(fields, READ) as T & Readable;
+  return withMethods(fields, READ);
 }
 
 /** The same for a value that has not the form that its readers expect: the methods fail with this error. */
@@ -115,10 +120,10 @@ export function unreadable<T extends Holder>(fields: T, error: TangaroaError): T
       throw error;
     },
   };
-  return Object.defineProperties(fields, { ...READ, text: fail, json: fail }) as T & Readable;
+  return withMethods(fields, { ...READ, text: fail, json: fail });
 }
 
 /** Adds the method of any other answer. */
 export function printable<T extends object>(fields: T): T {
-  return Object.defineProperties(fields, PRINTED);
+  return Object.defineProperty(fields, 'toJSON', PRINTED);
 }
