@@ -63,6 +63,11 @@ export class Sealer {
     return this.#present().find(({ prefix }) => startsWith(key, prefix));
   }
 
+  /** Whether there is a sealing key now. Without one, all values stay as they are. */
+  get hasKeys(): boolean {
+    return this.#present().length > 0;
+  }
+
   /** Whether the values of this key are sealed here. */
   covers(key: Uint8Array): boolean {
     return this.#ringOf(key) !== undefined;

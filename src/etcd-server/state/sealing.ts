@@ -36,7 +36,7 @@ export class Sealing {
   /** The same transaction with sealed values. @throws EtcdError if one is too large then */
   seal(transaction: Transaction): Transaction {
     const sealer = this.#sealer;
-    if (sealer === null) return transaction;
+    if (sealer?.hasKeys !== true) return transaction;
     const within = (operation: Operation): Operation => {
       if (operation.type === 'transaction') return this.seal(operation);
       if (operation.type === 'delete' || operation.value === null) return operation;
@@ -51,7 +51,7 @@ export class Sealing {
   /** The same answer with opened values. */
   open<A extends Answer>(answer: A): A {
     const sealer = this.#sealer;
-    if (sealer === null || !('writes' in answer)) return answer;
+    if (sealer?.hasKeys !== true || !('writes' in answer)) return answer;
     const opened = (write: Write | null): Write | null => {
       if (write === null || write.value === null || write.value.length === 0) return write;
       const value = openedBy(sealer, write.key, write.value);
@@ -63,7 +63,7 @@ export class Sealing {
   /** Whether a transaction compares values that nodes cannot read. */
   hidesFrom({ compares, then, else: otherwise }: Transaction): boolean {
     const sealer = this.#sealer;
-    if (sealer === null) return false;
+    if (sealer?.hasKeys !== true) return false;
     return (
       compares.some(({ target, keys }) => target === 'value' && coversAny(sealer, keys)) ||
       [...then, ...otherwise].some((each) => each.type === 'transaction' && this.hidesFrom(each))
