@@ -32,7 +32,17 @@ import { assemble, keep } from './pieces.ts';
 import { decodeQuery, writtenAnswer, type Answer, type Question, type State } from './query.ts';
 import { Ranges, rangesOf, readRange, READS_MAX } from './ranges.ts';
 import { readHistory, readKeys, readLease, readLeases, readWrites } from './reads.ts';
-import { EMPTY, ETCD_RECORDS, LEASE, read, SPACE, STATE, STATE_KEY, WRITE } from './records.ts';
+import {
+  atState,
+  EMPTY,
+  ETCD_RECORDS,
+  LEASE,
+  read,
+  SPACE,
+  STATE,
+  STATE_KEY,
+  WRITE,
+} from './records.ts';
 import type { Edition } from './transaction-layout.ts';
 import { branchesOf, judge, run } from './transaction.ts';
 import type { Keys } from './write.ts';
@@ -55,7 +65,7 @@ class EtcdMachine implements RawMachine {
   }
 
   #stateOf({ state }: RawQueryContext): State {
-    const record = state.get(STATE_KEY);
+    const record = state.find(atState);
     if (record !== this.#record) this.#state = stateFrom(record);
     this.#record = record;
     return this.#state;
