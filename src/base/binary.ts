@@ -3,6 +3,8 @@ import { fromUtf8, toHex } from './bytes.ts';
 
 const WORD = 0x1_0000_0000;
 const SAFE_HIGH_MAX = 0x1f_ffff;
+/** Converts 64-bit numbers. A new view for each would take longer than copying its bytes here. */
+const LONG = new DataView(new ArrayBuffer(8));
 
 /** Thrown by `Reader` and caught by `decode`. */
 export class DecodeError extends Error {
@@ -57,11 +59,11 @@ export class Reader {
   }
 
   u64(): bigint {
-    return this.#view(this.#take(8)).getBigUint64(0);
+    return this.#long().getBigUint64(0);
   }
 
   i64(): bigint {
-    return this.#view(this.#take(8)).getBigInt64(0);
+    return this.#long().getBigInt64(0);
   }
 
   #word(at: number): number {
@@ -70,8 +72,11 @@ export class Reader {
     return (bytes[at] as number) * 0x100_0000 + (low | (bytes[at + 3] as number));
   }
 
-  #view(at: number): DataView {
-    return new DataView(this.#bytes.buffer, this.#bytes.byteOffset + at, 8);
+  #long(): DataView {
+    const at = this.#take(8);
+    LONG.setUint32(0, this.#word(at));
+    LONG.setUint32(4, this.#word(at + 4));
+    return LONG;
   }
 
   /** `length` bytes, as a view of the input. */

@@ -20,6 +20,8 @@ function outOfRange(value: number | bigint, max: number | bigint): never {
 }
 
 const WORD = 0x1_0000_0000;
+/** Converts 64-bit numbers. */
+const LONG = new DataView(new ArrayBuffer(8));
 
 /** The shared buffer is replaced by a small one when it has grown beyond this. */
 export const PASSING_BYTES_MAX = 1_048_576;
@@ -103,14 +105,12 @@ export class Writer {
 
   u64(value: bigint): this {
     checkBigint(value, 0n, U64_MAX);
-    this.#view(this.#reserve(8)).setBigUint64(0, value);
-    return this;
+    return this.#long(value);
   }
 
   i64(value: bigint): this {
     checkBigint(value, I64_MIN, I64_MAX);
-    this.#view(this.#reserve(8)).setBigInt64(0, value);
-    return this;
+    return this.#long(value);
   }
 
   #word(at: number, value: number): void {
@@ -120,8 +120,13 @@ export class Writer {
     this.#bytes[at + 3] = value;
   }
 
-  #view(at: number): DataView {
-    return new DataView(this.#bytes.buffer, this.#bytes.byteOffset + at, 8);
+  /** A negative number becomes its two's complement. */
+  #long(value: bigint): this {
+    const at = this.#reserve(8);
+    LONG.setBigUint64(0, value);
+    this.#word(at, LONG.getUint32(0));
+    this.#word(at + 4, LONG.getUint32(4));
+    return this;
   }
 
   /** Raw bytes; the reader has to know their length. */
