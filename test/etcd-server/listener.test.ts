@@ -50,6 +50,19 @@ test('W14: a name of this machine with a foreign address opens no port', async (
   });
 });
 
+test('W20: a program that is asked to leave and connects again is refused, and not reset', async () => {
+  const places = [{ host: '127.0.0.1', port: 0, isSecure: false }];
+  const again: Promise<boolean>[] = [];
+  const leave = () => void again.push(reaches('127.0.0.1', portOf(listener.addresses[0])));
+  const http = { ...protocol, leave };
+  const listener = await listen(
+    { places, secure: null },
+    { http1: http, http2: http, enter: (socket) => void socket.destroy(), log: () => undefined },
+  );
+  await listener.leave();
+  expect(await Promise.all(again)).toEqual([false, false]);
+});
+
 test('several addresses are opened together, or none', async () => {
   const both = await open({ host: '127.0.0.1', port: 0 }, { host: '127.0.0.2', port: 0 });
   const [first, second] = both.addresses.map(portOf);

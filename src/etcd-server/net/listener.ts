@@ -131,9 +131,10 @@ export async function listen(
   };
   const leave = async (): Promise<void> => {
     const protocols = [deps.http1, deps.http2];
-    for (const protocol of protocols) protocol.leave();
     await seeAll();
     const ended = end();
+    // Only now, because a program may connect again at once, and a port resets connections that come while it closes.
+    for (const protocol of protocols) protocol.leave();
     const timer = setTimeout(() => {
       for (const protocol of protocols) protocol.close();
       for (const socket of silent) socket.destroy();
