@@ -10,6 +10,15 @@ import { EDITION } from '../two-services.ts';
 import { Violation, type Checker } from './checker.ts';
 import { asText, EtcdModel, Refused } from './etcd-model.ts';
 
+/** Null for queries, and for the commands of another service. */
+function commandIn(bytes: Uint8Array): Command | null {
+  if (!isFramed(bytes)) return null;
+  const framed = decodeFramed(bytes);
+  if (!framed.ok || framed.value.type === 'query') return null;
+  const decoded = decodeCommand(framed.value.body, EDITION);
+  return decoded.ok ? decoded.value : null;
+}
+
 export class EtcdHistory implements Checker {
   readonly name = 'etcd answers';
   readonly model: EtcdModel = new EtcdModel();
@@ -25,7 +34,7 @@ export class EtcdHistory implements Checker {
   /** When the leases were last renewed. */
   readonly #renewedMs = new Map<bigint, number>();
   readonly #revoked = new Set<bigint>();
-  /** The highest revision up to which a program has asked to compact. */
+  /** The highest revision up to which a prepared entry compacts. */
   #compacting = 0;
   /** The answers which said that a revision is compacted before the model had executed the compaction. */
   readonly #calledCompacted: { readonly revision: number; readonly is: string }[] = [];
@@ -38,6 +47,12 @@ export class EtcdHistory implements Checker {
     this.#open = open;
   }
 
+  prepared(_: NodeId, { requests }: Pick<MachineEntry, 'requests'>): void {
+    for (const command of requests.flatMap(({ commands }) => commands.map(commandIn)))
+      if (command?.type === 'compact')
+        this.#compacting = Math.max(this.#compacting, command.revision);
+  }
+
   executed(node: NodeId, { index, requests }: MachineEntry, outcomes: readonly Outcome[]): void {
     if (index <= this.#highest) return;
     this.#highest = index;
@@ -47,20 +62,16 @@ export class EtcdHistory implements Checker {
       // C2: a repeated request has the result of the first one.
       if (at !== index || results === null || seen.has(digest)) continue;
       seen.add(digest);
-      for (const [j, command] of commands.entries())
-        if (isFramed(command)) this.#execute(node, command, results[j] as Uint8Array, index);
+      for (const [j, command] of commands.map(commandIn).entries())
+        if (command !== null) this.#execute(node, command, results[j] as Uint8Array, index);
     }
   }
 
-  #execute(node: NodeId, bytes: Uint8Array, result: Uint8Array, index: number): void {
-    const framed = decodeFramed(bytes);
+  #execute(node: NodeId, ordered: Command, result: Uint8Array, index: number): void {
     const made = decodeFramedResult(result);
     // A command without room in its entry has no effect, and is ordered again.
-    if (!framed.ok || framed.value.type === 'query' || !made.ok || made.value.type === 'error')
-      return;
-    const decoded = decodeCommand(framed.value.body, EDITION);
-    if (!decoded.ok) return;
-    const command = this.#open(decoded.value);
+    if (!made.ok || made.value.type === 'error') return;
+    const command = this.#open(ordered);
     const isRefused = made.value.type === 'rejected';
     this.#checkLease(command);
     const { revision } = this.model;
@@ -121,11 +132,6 @@ export class EtcdHistory implements Checker {
     const revision = this.#written.get(value);
     if (why === undefined || revision === undefined) return;
     throw new Violation(this.name, `${why}, and ${value} was written at revision ${revision}`);
-  }
-
-  /** A program is about to compact. */
-  compacts(revision: number): void {
-    this.#compacting = Math.max(this.#compacting, revision);
   }
 
   /** A program was told that a revision is compacted. C7: it may learn of a compaction before the model does. */

@@ -32,7 +32,8 @@ export class Hearing {
     const from = this.next;
     const is = `${who} at ${at.name} hears of the revisions ${from} to ${upTo}: ${asText(events)}`;
     if (upTo < from && events.length > 0) throw new Violation('etcd watches', `${is}, again`);
-    this.next = Math.max(from, upTo + 1);
+    if (upTo < from - 1) throw new Violation('etcd watches', `${is}, so it would resume too early`);
+    this.next = upTo + 1;
     history.tallies['etcd events'] += events.length;
     this.#answers.tell(at, upTo);
     history.when(upTo, () => {

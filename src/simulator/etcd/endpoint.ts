@@ -140,17 +140,27 @@ export class Endpoint implements Told {
     }
   }
 
-  /** Opens a stream with one request. `hear` resolves once the program has taken the response. */
+  /**
+   * Opens a stream with one request, and those of `later`. `hear` resolves once the program has taken the response.
+   */
   stream<N extends Name>(
     name: N,
     request: Request<N>,
     hear: (response: Response<N>) => Promise<void>,
+    later: AsyncIterable<Request<N>> | readonly never[] = [],
   ): Stream {
     const method = methodOf(name);
     const { caller, controller } = this.#caller();
+    const requests = async function* (): AsyncGenerator<Message, void> {
+      yield arrived(method.request, request as Message);
+      for await (const next of later) {
+        if (caller.isOver) return;
+        yield arrived(method.request, next as Message);
+      }
+    };
     const exchange = {
       ...{ signal: caller.signal, role: caller.role },
-      requests: only(arrived(method.request, request as Message)),
+      requests: requests(),
       send: async (response: Sendable<Message>) => {
         const { buffers } = encodeParts(method.response, partsOf(response));
         if (!caller.isOver && this.isOpen) await hear(decoded(method, buffers) as Response<N>);
@@ -168,10 +178,6 @@ export class Endpoint implements Told {
     };
     return { ended: run(), end: () => controller.abort() };
   }
-}
-
-async function* only(request: Message): AsyncGenerator<Message, void> {
-  yield await Promise.resolve(request);
 }
 
 /** A message as the other end gets it, with all fields. */

@@ -129,7 +129,6 @@ export class Program {
   async #compact(server: Endpoint): Promise<void> {
     const { random, answers } = this.#deps;
     const revision = Math.max(1, answers.told - random.below(10));
-    answers.history.compacts(revision);
     await server.call('KV.compact', { revision, physical: random.chance(1, 2) });
   }
 

@@ -1,12 +1,15 @@
 /** A program that lists keys, and watches them from there on. When its stream ends, it continues at any server. */
+import type { Sent } from '../../etcd-server/messages/types.ts';
 import { Hearing } from '../checkers/etcd-watches.ts';
 import { ask, revisionOf, succeeds, type ProgramDeps } from './ask.ts';
-import type { Endpoint, Stream } from './endpoint.ts';
+import type { Endpoint, Response, Stream } from './endpoint.ts';
 import { boundsOf, eventOf } from './messages.ts';
 import { ALL, RETRY_MS } from './program.ts';
 
 /** Now and then the program is slow to take a message. */
 const SLOW_MS = 1_000;
+/** The longest time between two requests for progress. */
+const PROGRESS_MS = 1_000;
 
 export class Watcher {
   readonly name: string;
@@ -39,7 +42,7 @@ export class Watcher {
     const hearing = new Hearing({ who: this.name, at, keys: ALL, from }, answers);
     this.#hearing = hearing;
     const create_request = { ...boundsOf(ALL), start_revision: from, progress_notify: true };
-    const stream: Stream = at.stream('Watch.watch', { create_request }, async (response) => {
+    const hear = async (response: Response<'Watch.watch'>): Promise<void> => {
       if (response.canceled) {
         // The program may have missed changes, so it lists the keys again.
         hearing.ends(response.compact_revision.toNumber());
@@ -48,7 +51,16 @@ export class Watcher {
       } else if (!response.created)
         hearing.hears(response.events.map(eventOf), revisionOf(response));
       if (random.chance(1, 10)) await sleep(random.below(SLOW_MS));
-    });
+    };
+    const stream: Stream = at.stream('Watch.watch', { create_request }, hear, this.#curious());
     await stream.ended;
+  }
+
+  async *#curious(): AsyncGenerator<Sent<'WatchRequest'>, never> {
+    const { random, sleep } = this.#deps;
+    for (;;) {
+      await sleep(random.below(PROGRESS_MS));
+      yield { progress_request: {} };
+    }
   }
 }

@@ -98,12 +98,15 @@ test('a known revision is neither a future one nor a compacted one', () => {
     expect(() => at.failed({ message, mayHaveWritten: false })).toThrow(message);
 });
 
-test('C7: a program may hear of a compaction that is under way, if it takes place', () => {
+test('C7: a program may hear of a compaction that is prepared, if it takes place', () => {
   const run = new Run();
   for (const value of ['1', '2']) run.put(value);
-  run.history.compacts(3);
   const at = run.answers.begin({ who: 'p', at: run.server, step: GET, revision: 2 });
-  at.failed({ message: 'it has been compacted', mayHaveWritten: false });
+  const tell = () => at.failed({ message: 'it has been compacted', mayHaveWritten: false });
+  expect(tell).toThrow('only 0 is compacted');
+  const commands = [encodeFramed('command', encodeCommand({ type: 'compact', revision: 3 }))];
+  run.history.prepared('n1' as NodeId, { requests: [{ commands } as never] });
+  tell();
   expect(() => run.history.finished()).toThrow('only 0 is compacted');
   run.history.model.compacted = 3;
   expect(() => run.history.finished()).not.toThrow();
@@ -119,6 +122,8 @@ test('a watch hears each event once and in order', () => {
   right.hears([first, second], 3);
   expect(() => right.hears([second], 3)).toThrow('again');
   right.hears([third], 4);
+  right.hears([], 4);
+  expect(() => right.hears([], 3)).toThrow('resume too early');
   expect(() => watch().hears([first, third], 4)).toThrow('etcd watches');
   expect(() => watch().hears([second, first], 3)).toThrow('etcd watches');
   expect(() => watch().ends(4)).toThrow('misses revision 2');

@@ -275,6 +275,19 @@ export const OPEN: readonly Mutant[] = [
     fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
   },
   {
+    name: 'progress-before-events',
+    rule: 'W12',
+    why: 'a program that resumes after a progress message misses no event',
+    edits: [
+      [
+        'header: this.#deps.headers.of(this.#head - 1),',
+        'header: this.#deps.headers.of(this.#head),',
+      ],
+    ],
+    seeds: 5,
+    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
+  },
+  {
     name: 'transaction-of-two-states',
     rule: 'W11',
     why: 'a transaction compares and shows one state',
