@@ -20,7 +20,7 @@ function outOfRange(value: number | bigint, max: number | bigint): never {
 }
 
 const WORD = 0x1_0000_0000;
-/** Converts 64-bit numbers. */
+/** Converts 64-bit numbers. All writers share it, because a new view for each number is slow. */
 const LONG = new DataView(new ArrayBuffer(8));
 
 /** The shared buffer is replaced by a small one when it has grown beyond this. */

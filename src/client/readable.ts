@@ -102,7 +102,7 @@ const READ = {
 };
 
 /** `Object.defineProperties` would take twice as long. */
-function withMethods<T>(fields: T, { text, json, toJSON }: typeof READ): T & Readable {
+function defineMethods<T>(fields: T, { text, json, toJSON }: typeof READ): T & Readable {
   Object.defineProperty(fields, 'text', text);
   Object.defineProperty(fields, 'json', json);
   return Object.defineProperty(fields, 'toJSON', toJSON) as T & Readable;
@@ -110,7 +110,7 @@ function withMethods<T>(fields: T, { text, json, toJSON }: typeof READ): T & Rea
 
 /** Adds the methods of an answer that holds a value. */
 export function readable<T extends Holder>(fields: T): T & Readable {
-  return withMethods(fields, READ);
+  return defineMethods(fields, READ);
 }
 
 /** The same for a value that has not the form that its readers expect: the methods fail with this error. */
@@ -120,7 +120,7 @@ export function unreadable<T extends Holder>(fields: T, error: TangaroaError): T
       throw error;
     },
   };
-  return withMethods(fields, { ...READ, text: fail, json: fail });
+  return defineMethods(fields, { ...READ, text: fail, json: fail });
 }
 
 /** Adds the method of any other answer. */

@@ -196,7 +196,7 @@ function stateFrom(record: Uint8Array | null): State {
 }
 
 export function stateIn({ state }: Pick<RawQueryContext, 'state'>): State {
-  return stateFrom(state.get(STATE_KEY));
+  return stateFrom(state.find(atState));
 }
 
 /** Answers a query of this process, which needs no encoding. `state`: from `stateIn`. @throws Rejected, Exhausted */

@@ -133,7 +133,7 @@ export async function listen(
     const protocols = [deps.http1, deps.http2];
     await seeAll();
     const ended = end();
-    // Only now, because a program may connect again at once, and a port resets connections that come while it closes.
+    // The port closes first: a program may connect again at once, and a closing port would reset that connection.
     for (const protocol of protocols) protocol.leave();
     const timer = setTimeout(() => {
       for (const protocol of protocols) protocol.close();

@@ -42,7 +42,7 @@ export class Committed {
     return (this.#next ??= this.#askNext());
   }
 
-  /** A question costs every voter a signature. So it first waits for the calls that the network has already brought. */
+  /** A question costs every voter a signature. So the server first reads the calls that have arrived, which share it. */
   async #askNext(): Promise<number> {
     if (this.#asked !== null) await this.#asked.catch(() => undefined);
     await new Promise<void>((resolve) => this.#time.defer(resolve));

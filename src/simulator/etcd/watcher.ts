@@ -52,11 +52,16 @@ export class Watcher {
         hearing.hears(response.events.map(eventOf), revisionOf(response));
       if (random.chance(1, 10)) await sleep(random.below(SLOW_MS));
     };
-    const stream: Stream = at.stream('Watch.watch', { create_request }, hear, this.#curious());
+    const stream: Stream = at.stream(
+      'Watch.watch',
+      { create_request },
+      hear,
+      this.#progressRequests(),
+    );
     await stream.ended;
   }
 
-  async *#curious(): AsyncGenerator<Sent<'WatchRequest'>, never> {
+  async *#progressRequests(): AsyncGenerator<Sent<'WatchRequest'>, never> {
     const { random, sleep } = this.#deps;
     for (;;) {
       await sleep(random.below(PROGRESS_MS));
