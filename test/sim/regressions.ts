@@ -93,4 +93,9 @@ export const REGRESSIONS: readonly Regression[] = [
     fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
     cause: 'early replies told a program of a compaction that the checker had not executed yet',
   },
+  {
+    seed: 80544,
+    fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
+    cause: 'the checker of memory gave the headers of a fetch the bound of those in a certificate',
+  },
 ];

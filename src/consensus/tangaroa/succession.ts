@@ -32,6 +32,7 @@ export function endEpoch(s: State, end: Entry, one: Committable): boolean {
   const { certificate, headers } = one;
   const held = s.chain.ascend(one.position, positionOf(end)) ?? [];
   const certified = certifiedPosition(certificate).index;
+  // Only `term` entries stand above the end (G2), and D5 keeps them few enough for the headers of a proof.
   const above = [...held.map(({ header }) => header), ...headers];
   const proof: EpochProof = {
     entry: end,

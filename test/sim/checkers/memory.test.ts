@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { OpenCore } from '../../../src/consensus/core.ts';
+import type { Entry } from '../../../src/consensus/model/entry.ts';
+import type { Epoch } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { State } from '../../../src/consensus/tangaroa/state.ts';
 import type { HostStatus } from '../../../src/replica/status.ts';
@@ -56,6 +58,33 @@ test('an honest node keeps its limits, as a follower, a candidate and a leader',
   const checker = new Memory(tangaroaBounds(OPTIONS));
   checker.looked(idOf(2), { queues: EMPTY } as HostStatus, state);
   expect(checker.fullest.get('tally.voters')).toBe(1);
+});
+
+test('a node that catches up keeps the headers of an answer and those of an epoch proof, but no more', () => {
+  const p = new Puppets(4);
+  const { state } = p.self.core as OpenCore<PeerMessage, State>;
+  const { fetchEntriesMax, fetchHeadersMax } = limits;
+  const headersOf = (entries: readonly Entry[]) => entries.map(({ header }) => header);
+  const below = p.chain(1, fetchHeadersMax);
+  const configuration = { ...p.configuration, epoch: 1 as Epoch };
+  const reason = { type: 'signed', digest: below[0]!.hash, signatures: [] } as const;
+  const entry = p.entry(below.at(-1)!, 1, { kind: 'configuration', configuration, reason });
+  const above = p.above([entry], fetchHeadersMax + 2).slice(1);
+  const certificate = p.certificate('commit', above.slice(-1));
+  const body = { entry, headers: headersOf(above.slice(0, -1)), certificate };
+  p.tell(2, p.body(2, { kind: 'succession', body }));
+  // The position waits for the disk, and its headers with it.
+  p.hold(4);
+  p.serves({ entries: below.slice(0, 1), headers: headersOf([...below.slice(1), entry]) });
+  const [waiting] = state.committable;
+  expect(waiting!.headers).toHaveLength(2 * fetchHeadersMax);
+  expect(looking(state)).not.toThrow();
+
+  const headers = Array.from({ length: fetchEntriesMax + 2 * fetchHeadersMax + 1 }, () => ({}));
+  expect(looking({ ...state, committable: [{ headers }] })).toThrow(/committable\[\].headers/);
+  expect(looking({ ...state, committable: [{ certificate: waiting }] })).toThrow(
+    `certificate.headers of n2 holds 3072, its bound is ${limits.certificateHeadersMax}`,
+  );
 });
 
 test('a new field fails until it has a limit, wherever it is', () => {
