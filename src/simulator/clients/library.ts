@@ -6,7 +6,7 @@ import type { ClientClock, Connection, ConnectionEvents } from '../../client/por
 import type { ClientId, NodeId } from '../../consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../consensus/model/message.ts';
 import { Acceptor } from '../../crypto/acceptor.ts';
-import { encodeNodeToClientMessage } from '../../wire/client.ts';
+import { decodeClientMessage, encodeNodeToClientMessage } from '../../wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../wire/handshake.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
 import type { World } from '../world.ts';
@@ -42,6 +42,11 @@ export function openLibrary(id: ClientId, world: World): TangaroaClient {
       links.get(from)?.received(encodeNodeToClientMessage(message, context.digest)),
   });
   const soon = (run: () => void): void => world.scheduler.after(HANDSHAKE_MS, run);
+  const send = (to: NodeId, frame: Uint8Array): void => {
+    const sent = decodeClientMessage(frame, context);
+    if (sent.ok && sent.value.kind === 'read') world.checkers.countedReads.asked(sent.value);
+    world.clients.send(id, to, frame);
+  };
   const connect = (_address: string, events: ConnectionEvents, name?: string): Connection => {
     const node = name as NodeId;
     // These objects belong to a process of the node. If they are replaced, the process has ended, and its connections
@@ -81,7 +86,7 @@ export function openLibrary(id: ClientId, world: World): TangaroaClient {
       receivedBytes: null,
       send: (frame) => {
         if (world.node(node).epochs !== epochs) close('the node stopped');
-        else if (isAccepted) world.clients.send(id, node, frame);
+        else if (isAccepted) send(node, frame);
         else soon(() => shake(frame));
       },
       close: () => close('closed'),

@@ -4,7 +4,10 @@ import type { CountedAnswers } from '../../../src/client/ports.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { ReadReply } from '../../../src/consensus/model/message.ts';
+import type { NodeId } from '../../../src/consensus/model/ids.ts';
+import type { StoreRecord } from '../../../src/consensus/model/record.ts';
 import { CountedReads } from '../../../src/simulator/checkers/counted-reads.ts';
+import { encodeAwaitedQuery } from '../../../src/wire/awaited-query.ts';
 
 /** n4 is a traitor. Epoch 0 ended with entry 5. */
 const CLUSTER: Parameters<CountedReads['served']>[1] = {
@@ -43,4 +46,14 @@ test('an honest voter shows no state after the end of its epoch, a traitor may',
   const lowest = ['n1', 'n2', 'n3'].map((voter) => answer(voter, 0, 4));
   expect(broken([answer('n1', 0, 4), answer('n4', 0, 5)], lowest)).toBe(null);
   expect(broken([answer('n1', 0, 5), answer('n4', 0, 5)], lowest)).toBe('C5 (end)');
+});
+
+test('a reader waits for an entry that an honest node has held, or for the next one', () => {
+  const checker = new CountedReads();
+  const entry = (index: number) => ({ type: 'entry', entry: { header: { index } } }) as StoreRecord;
+  checker.storing('n1' as NodeId, [entry(7), entry(6)]);
+  const waiting = (since: number) => () =>
+    checker.asked({ query: encodeAwaitedQuery({ since, query: Uint8Array.of(1) }) });
+  expect(waiting(8)).not.toThrow();
+  expect(waiting(9)).toThrow('waits for entry 9, and no honest node has held one above 7');
 });
