@@ -71,16 +71,18 @@ export class Program {
   #act(server: Endpoint): Promise<unknown> {
     const { random, answers } = this.#deps;
     const isSerializable = random.chance(1, 3);
-    const dice = random.below(40);
+    const dice = random.below(41);
     if (dice === 0) return this.#compact(server);
     if (dice < 13) return this.#ask(server, this.#put());
     if (dice < 16) return this.#ask(server, this.#deletion());
-    if (dice < 20) return this.#ask(server, this.#range(), { isSerializable });
+    if (dice < 19) return this.#ask(server, this.#range(), { isSerializable });
+    // The header names the newest revision, also if the server knows the one that is read.
+    if (dice < 21) return this.#ask(server, this.#range(), { revision: this.#recent() });
     // Another server may have told it of this revision.
-    if (dice < 24)
+    if (dice < 25)
       return this.#ask(server, this.#range(), { isSerializable: true, revision: answers.told });
-    if (dice < 28) return this.#list(server, isSerializable);
-    if (dice < 34)
+    if (dice < 29) return this.#list(server, isSerializable);
+    if (dice < 35)
       return this.#ask(
         server,
         this.#transaction(() => this.#range()),
@@ -127,9 +129,14 @@ export class Program {
 
   /** Programs compact what they do not need any more, which others may be reading. */
   async #compact(server: Endpoint): Promise<void> {
+    const revision = this.#recent();
+    await server.call('KV.compact', { revision, physical: this.#deps.random.chance(1, 2) });
+  }
+
+  /** One of the last revisions that programs were told of. */
+  #recent(): number {
     const { random, answers } = this.#deps;
-    const revision = Math.max(1, answers.told - random.below(10));
-    await server.call('KV.compact', { revision, physical: random.chance(1, 2) });
+    return Math.max(1, answers.told - random.below(10));
   }
 
   #key(): string {

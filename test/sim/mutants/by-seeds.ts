@@ -152,6 +152,90 @@ export const BY_SEEDS: readonly Mutant[] = [
     fixed: { ...LIAR, attacks: ['read-behind'], stormMs: 4000 },
   },
   {
+    name: 'waiting-by-one-word',
+    rule: 'C5',
+    why: 'a voter that claims too much delays no read',
+    edits: [
+      ['since ?? answers.awaited', 'since ?? (answers.bound < Infinity ? answers.bound : 0)'],
+      ['answers.awaited === answers.bound &&', ''],
+    ],
+    seeds: 5,
+    fixed: { ...LIAR, etcd: true, attacks: ['read-high'], stormMs: 4000 },
+  },
+  {
+    name: 'answer-for-later-revisions',
+    rule: 'W19',
+    why: 'an answer says nothing about later revisions than its own',
+    edits: [
+      [
+        'if (isBefore(endOf(answer), end)) return null;',
+        'if (isBefore(endOf(answer), end) && answer.writes.length < 0) return null;',
+      ],
+    ],
+    seeds: 5,
+    fixed: { ...LIAR, etcd: true, attacks: ['read-parrot'], stormMs: 4000 },
+  },
+  {
+    name: 'header-of-a-later-state',
+    rule: 'W11',
+    why: 'a list contains all writes up to the revision that its header names',
+    edits: [
+      [
+        'return { ...answer, revision };\n      } catch',
+        'return { ...answer, revision: this.#known.revision };\n      } catch',
+      ],
+    ],
+    seeds: 5,
+    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
+  },
+  {
+    name: 'progress-before-events',
+    rule: 'W12',
+    why: 'a program that resumes after a progress message misses no event',
+    edits: [
+      [
+        'header: this.#deps.headers.of(this.#head - 1),',
+        'header: this.#deps.headers.of(this.#head),',
+      ],
+    ],
+    seeds: 5,
+    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
+  },
+  {
+    name: 'transaction-of-two-states',
+    rule: 'W11',
+    why: 'a transaction compares and shows one state',
+    edits: [
+      [
+        "? await view.ask({ type: 'judge', transaction: command })",
+        "? { ...(await view.ask({ type: 'judge', transaction: command })), ...{ revision: (await state.ask({ type: 'state' }, 'newest')).revision } }",
+      ],
+    ],
+    seeds: 5,
+    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
+  },
+  {
+    name: 'future-revision-unasked',
+    rule: 'W11',
+    why: 'a revision that the cluster has reached is no future one, though this server has not heard of it',
+    edits: [['await this.#state.catchUp();\n      throw new ViewLost(error);', 'throw error;']],
+    seeds: 20,
+    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
+  },
+  {
+    name: 'old-header-at-a-revision',
+    rule: 'W11',
+    why: 'a read at a past revision names the newest one in its header',
+    edits: [
+      [
+        "request.serializable ? 'known' : 'newest'",
+        "request.serializable || request.revision > 0n ? 'known' : 'newest'",
+      ],
+    ],
+    seeds: 20,
+    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
+  },
+  {
     name: 'expired-by-the-clock-of-nodes',
     rule: 'X3',
     why: 'a value is gone when the time of the log has come, and not by the clocks of some nodes',
@@ -247,65 +331,5 @@ export const OPEN: readonly Mutant[] = [
       ],
     ],
     open: 'it needs two vote bundles in a term, and an old certificate beside a correct answer',
-  },
-  {
-    name: 'answer-for-later-revisions',
-    rule: 'W19',
-    why: 'an answer says nothing about later revisions than its own',
-    edits: [
-      [
-        'if (isBefore(endOf(answer), end)) return null;',
-        'if (isBefore(endOf(answer), end) && answer.writes.length < 0) return null;',
-      ],
-    ],
-    seeds: 5,
-    fixed: { ...LIAR, etcd: true, attacks: ['read-parrot'], stormMs: 4000 },
-  },
-  {
-    name: 'header-of-a-later-state',
-    rule: 'W11',
-    why: 'a list contains all writes up to the revision that its header names',
-    edits: [
-      [
-        'return { ...answer, revision };\n      } catch',
-        'return { ...answer, revision: this.#known.revision };\n      } catch',
-      ],
-    ],
-    seeds: 5,
-    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
-  },
-  {
-    name: 'progress-before-events',
-    rule: 'W12',
-    why: 'a program that resumes after a progress message misses no event',
-    edits: [
-      [
-        'header: this.#deps.headers.of(this.#head - 1),',
-        'header: this.#deps.headers.of(this.#head),',
-      ],
-    ],
-    seeds: 5,
-    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
-  },
-  {
-    name: 'transaction-of-two-states',
-    rule: 'W11',
-    why: 'a transaction compares and shows one state',
-    edits: [
-      [
-        "? await view.ask({ type: 'judge', transaction: command })",
-        "? { ...(await view.ask({ type: 'judge', transaction: command })), ...{ revision: (await state.ask({ type: 'state' }, 'newest')).revision } }",
-      ],
-    ],
-    seeds: 5,
-    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
-  },
-  {
-    name: 'future-revision-unasked',
-    rule: 'W11',
-    why: 'a revision that the cluster has reached is no future one, though this server has not heard of it',
-    edits: [['await this.#state.catchUp();\n      throw new ViewLost(error);', 'throw error;']],
-    seeds: 20,
-    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
   },
 ];
