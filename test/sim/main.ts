@@ -268,6 +268,7 @@ function runWorker(
         const { user, system } = process.cpuUsage(begun);
         if ((user + system) / 1000 < SEED_LIMIT_MS) return;
         const text = `it did not end in ${SEED_LIMIT_MS / 60_000} minutes of processor time`;
+        clearInterval(limit);
         note({ type: 'failure', seed, text });
         end();
       }, LOOK_MS);
