@@ -98,4 +98,10 @@ export const REGRESSIONS: readonly Regression[] = [
     fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
     cause: 'the checker of memory gave the headers of a fetch the bound of those in a certificate',
   },
+  {
+    seed: 80513,
+    fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
+    cause:
+      'the old voters deleted an entry that two of the next voters lacked, and the new epoch never began its work',
+  },
 ];

@@ -1,15 +1,23 @@
 /** K4: the snapshots that a node keeps: the newest, the newest stable one, and the one that its log needs. */
 import { limits } from '../../base/limits.ts';
+import type { Header } from '../../consensus/model/header.ts';
 import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
 import type { OwnSnapshot } from './state-cutter.ts';
 
+export interface KeptSnapshot extends OwnSnapshot {
+  /** The last entry that the node deletes once this snapshot is stable. Its Checkpoint announces that (K6). */
+  readonly cutTo: Header | null;
+}
+
 export class KeptSnapshots {
-  #all: readonly OwnSnapshot[] = [];
-  #stable: OwnSnapshot | null = null;
+  #all: readonly KeptSnapshot[] = [];
+  #stable: KeptSnapshot | null = null;
+  /** Where the log may be cut: the last entries of stable snapshots, ascending. */
+  #ends: readonly Header[] = [];
   /** The snapshot that the durable log names as the replacement of its deleted entries. */
   #named: OwnSnapshot | null = null;
 
-  get all(): readonly OwnSnapshot[] {
+  get all(): readonly KeptSnapshot[] {
     return this.#all;
   }
 
@@ -17,7 +25,7 @@ export class KeptSnapshots {
     return this.#stable;
   }
 
-  at(index: LogIndex): OwnSnapshot | undefined {
+  at(index: LogIndex): KeptSnapshot | undefined {
     return this.#all.find(({ position }) => position.index === index);
   }
 
@@ -27,19 +35,23 @@ export class KeptSnapshots {
     return needed.flatMap(({ snapshot, manifest }) => [snapshot, ...manifest.parts]);
   }
 
-  add(own: OwnSnapshot): void {
+  /** `deletable`: the highest index up to which this snapshot may replace the log. */
+  add(made: OwnSnapshot, deletable: number): KeptSnapshot {
+    const cutTo = this.#ends.findLast(({ index }) => index <= deletable) ?? null;
+    this.#ends = this.#ends.filter(({ index }) => index >= (cutTo?.index ?? 0));
+    const own = { ...made, cutTo };
     const others = [...this.#all.filter((each) => each !== this.#stable), own];
     const newest = others.slice(-limits.checkpointsPerVoterMax);
     this.#all = this.#stable === null ? newest : [this.#stable, ...newest];
+    return own;
   }
 
-  /** A quorum has signed the snapshot, too. Returns the previous stable snapshot. */
-  settle(own: OwnSnapshot): OwnSnapshot | null {
-    const last = this.#stable;
+  /** A quorum has signed the snapshot, too. */
+  settle(own: KeptSnapshot): void {
+    const from = (this.#stable ?? own).position.index;
     this.#stable = own;
-    const from = (last ?? own).position.index;
+    this.#ends = [...this.#ends, own.manifest.header];
     this.#all = this.#all.filter(({ position }) => position.index >= from);
-    return last;
   }
 
   /** The durable log now begins after this snapshot. Reports may arrive late, so an older snapshot changes nothing. */
@@ -49,7 +61,8 @@ export class KeptSnapshots {
 
   /** The node's state was replaced by this snapshot. */
   replace(own: OwnSnapshot): void {
-    this.#stable = own;
-    this.#all = [own];
+    this.#stable = { ...own, cutTo: null };
+    this.#all = [this.#stable];
+    this.#ends = [own.manifest.header];
   }
 }

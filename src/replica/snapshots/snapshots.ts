@@ -3,6 +3,7 @@
  * the log that a quorum's snapshot replaces. If the log cannot bring this node up to date, it downloads a state from
  * peers.
  */
+import { limits } from '../../base/limits.ts';
 import { messageOf } from '../../base/text.ts';
 import type { Entry } from '../../consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../../consensus/model/ids.ts';
@@ -18,6 +19,7 @@ import { firstDifference } from './difference.ts';
 import { Download } from './download.ts';
 import type { DownloadDeps } from './download.ts';
 import { KeptSnapshots } from './kept-snapshots.ts';
+import type { KeptSnapshot } from './kept-snapshots.ts';
 import type { SnapshotsDeps, Arrived } from './ports.ts';
 import { PartServer } from './part-server.ts';
 import { answerSnapshotQuery } from './snapshot-answers.ts';
@@ -100,12 +102,22 @@ export class Snapshots {
       const { bytes, parts } = own.manifest;
       const detail = { index, bytes, parts: parts.length };
       this.#deps.log('debug', 'snapshot', `cut the state after entry ${index}`, detail);
-      this.#own.add(own);
       this.#server.renew(bytes);
-      this.#say(own);
+      this.#say(this.#own.add(own, this.#deletableBy(index)));
       this.#review();
     }
     this.#tidy();
+  }
+
+  /**
+   * K4: the highest index up to which a snapshot may replace the log. In a joint epoch, the entries stay that a ready node
+   * may lack (G7). It cannot get a state instead, because only the next voters can sign one in the next epoch (K3).
+   */
+  #deletableBy(snapshot: LogIndex): number {
+    const { configuration, current } = this.#deps.epochs;
+    if (configuration.target === null) return snapshot - 1;
+    // A node that signs Ready in this epoch has its first entry.
+    return Math.max(current.header.index, snapshot - limits.readyLagMax);
   }
 
   /**
@@ -116,17 +128,15 @@ export class Snapshots {
     this.#review();
   }
 
-  #say({ position, snapshot }: OwnSnapshot): void {
+  #say({ position, snapshot, cutTo }: KeptSnapshot): void {
     const { epoch, sign, links, store } = this.#deps;
-    const stable = this.#own.stable?.position.index ?? 0;
-    // K4: entries may be deleted once a quorum has signed the snapshot that replaces them.
-    const cutTo = stable < position.index ? stable : (store.base?.header.index ?? 0);
+    const deleted = Math.max(cutTo?.index ?? 0, store.base?.header.index ?? 0);
     const statement = {
       kind: 'checkpoint',
       epoch: epoch(),
       ...position,
       snapshot,
-      keepsFrom: (cutTo + 1) as LogIndex,
+      keepsFrom: (deleted + 1) as LogIndex,
     } as const;
     const signed = sign(statement);
     if (signed === null) return;
@@ -194,12 +204,11 @@ export class Snapshots {
     if (isServed && this.#deps.applied() + 1 < keptFrom) this.get(newest);
   }
 
-  /** K4: deletes the entries up to the previous stable snapshot. */
-  #settle(own: OwnSnapshot, { checkpoints }: Stable): void {
-    const last = this.#own.settle(own);
-    if (last === null) return this.#tidy();
-    const { header } = last.manifest;
-    this.#deps.store.cut({ header, checkpoints }).then(
+  /** K4: deletes the entries that the snapshot's Checkpoint has announced, and no more. */
+  #settle(own: KeptSnapshot, { checkpoints }: Stable): void {
+    this.#own.settle(own);
+    if (own.cutTo === null) return this.#tidy();
+    this.#deps.store.cut({ header: own.cutTo, checkpoints }).then(
       () => {
         this.#own.name(own);
         this.#tidy();
