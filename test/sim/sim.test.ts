@@ -28,11 +28,14 @@ function areMet(sums: ReadonlyMap<string, number>): boolean {
 }
 
 /** Few seeds have all of these events, so their numbers are added up. */
+/** Tallies of quorum reads (C5) and of watches (C9), which seeds of plain Raft do not have. */
+const NOT_IN_RAFT = ['reads without the log', 'values shown'];
+
 test('seeds of plain Raft have forked logs, old entries, and leaders that give up or hand over', async () => {
   const sums = new Map<string, number>();
   for (let seed = 1; seed <= 30 && !areMet(sums); seed++)
     for (const [name, count] of Object.entries((await runSeed(seed, NODE_RUNTIME, RAFT)).tallies))
-      sums.set(name, (sums.get(name) ?? 0) + count);
+      if (!NOT_IN_RAFT.includes(name)) sums.set(name, (sums.get(name) ?? 0) + count);
   expect(sums.size).toBeGreaterThan(4);
   for (const [name, sum] of sums) expect(sum, name).toBeGreaterThan(0);
 });
