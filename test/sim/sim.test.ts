@@ -27,10 +27,10 @@ function areMet(sums: ReadonlyMap<string, number>): boolean {
   return sums.size > 0 && [...sums.values()].every((sum) => sum > 0);
 }
 
-/** Few seeds have all of these events, so their numbers are added up. */
 /** Tallies of quorum reads (C5) and of watches (C9), which seeds of plain Raft do not have. */
 const NOT_IN_RAFT = ['reads without the log', 'values shown'];
 
+/** Few seeds have all of these events, so their numbers are added up. */
 test('seeds of plain Raft have forked logs, old entries, and leaders that give up or hand over', async () => {
   const sums = new Map<string, number>();
   for (let seed = 1; seed <= 30 && !areMet(sums); seed++)
