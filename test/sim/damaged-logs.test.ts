@@ -8,7 +8,7 @@ import { demandProgress, isDone } from '../../src/simulator/liveness.ts';
 import type { SimNode } from '../../src/simulator/node/node.ts';
 import type { World } from '../../src/simulator/world.ts';
 import { positionOfKey } from '../../src/storage/log-records.ts';
-import { changesWith, faultlessCluster } from './faultless-cluster.ts';
+import { changesWith, faultlessCluster, FREQUENT_SNAPSHOTS } from './faultless-cluster.ts';
 
 const BOUND_MS = 60_000;
 
@@ -49,15 +49,7 @@ test(
   'nodes also go on if two lack an entry that both others have deleted (K4)',
   { tags: 'long' },
   async () => {
-    const sizes = { spacingBytesMin: 512, spacingOfState: 0, partBytesMin: 64, partBytesMax: 128 };
-    const rest = {
-      losesStates: false,
-      damagesLogs: false,
-      makesBackups: false,
-      attacks: [],
-      liesAlone: false,
-    };
-    const world = await faultlessCluster(changesWith(), 2, { sizes, ...rest });
+    const world = await faultlessCluster(changesWith(), 2, FREQUENT_SNAPSHOTS);
     const { nodes, random, scheduler, checkers } = world;
     const [one, two, three, four] = nodes as [SimNode, SimNode, SimNode, SimNode];
     // These nodes delete old entries last.

@@ -25,6 +25,16 @@ export function changesWith(...newcomers: readonly string[]): ChangePlan {
   };
 }
 
+/** Nodes make a snapshot every few entries, and no disk loses anything. */
+export const FREQUENT_SNAPSHOTS: SnapshotPlan = {
+  sizes: { spacingBytesMin: 512, spacingOfState: 0, partBytesMin: 64, partBytesMax: 128 },
+  losesStates: false,
+  damagesLogs: false,
+  makesBackups: false,
+  attacks: [],
+  liesAlone: false,
+};
+
 /** Starts four nodes, and their clients. */
 export async function faultlessCluster(
   changes: ChangePlan,

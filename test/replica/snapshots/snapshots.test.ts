@@ -116,6 +116,16 @@ test('K4, G7, execution 25: in a joint epoch, nodes keep the entries that a read
   expect(deleted()).toEqual(new Set([limits.readyLagMax + 32]));
 });
 
+test('K4: in a joint epoch, nodes still delete the entries below its first one', async () => {
+  const net = new Net();
+  for (const node of net.nodes) {
+    while (node.epochs.current.header.index < 39) node.enterNextEpoch();
+    node.enterNextEpoch({ target: nodes });
+  }
+  await net.run(1, 96);
+  for (const { cuts } of net.nodes) expect(cuts.at(-1)?.header.index).toBe(32);
+});
+
 test('K6: a node gets the state only if the log can no longer bring it up to date', async () => {
   const net = new Net();
   const [away] = net.nodes as [Node];
