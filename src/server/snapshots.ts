@@ -1,6 +1,8 @@
 /** K1 to K7: connects snapshots to the disk and the links of a real node. */
 import { memberOf } from '../consensus/model/configuration.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
+import type { Hash } from '../consensus/model/ids.ts';
+import type { Position } from '../consensus/model/position.ts';
 import type { CheckpointStatement } from '../consensus/model/statement.ts';
 import type { Epochs } from '../crypto/epochs.ts';
 import { makeSigner } from '../crypto/sign.ts';
@@ -33,12 +35,27 @@ export interface NodeSnapshotsDeps
     Pick<SnapshotsDeps, 'sizes' | 'lastCut'>,
     Required<Pick<RestoreDeps, 'onEmptied'>>,
     Pick<SignerDeps, 'onSigned'> {
-  readonly machine: ReplicatedMachine & Pick<Executor, 'reopen'>;
+  readonly machine: ReplicatedMachine & Pick<Executor, 'reopen' | 'stateDigest' | 'isAtRest'>;
 }
 
 export interface SnapshotHostDeps extends Pick<HostPartDeps, 'links' | 'newest'> {
   readonly host: () => Host;
   readonly catchUp: () => { readonly idle: Promise<unknown>; readonly reached: number };
+}
+
+/** See `SnapshotsDeps`. While the node catches up, its state may be replaced, and its log may lack the entry. */
+export function atRestOf(
+  machine: Pick<Executor, 'applied' | 'stateDigest' | 'isAtRest'>,
+  store: Pick<CutLogStore, 'readHeaders'>,
+  isCatchingUp: () => boolean,
+): SnapshotsDeps['atRest'] {
+  return async (use) => {
+    if (isCatchingUp()) return;
+    const applied = machine.applied as Position;
+    const [last] = await store.readHeaders(applied.index, applied);
+    const isSame = machine.isAtRest && machine.applied.hash === last?.hash;
+    if (isSame && !isCatchingUp()) use(last, machine.stateDigest as Hash);
+  };
 }
 
 /** The stored parts of snapshots, and the state that they contain. */
@@ -81,6 +98,7 @@ export class NodeSnapshots {
       ...this.#deps.context,
       parts: this.#parts,
       openState: () => this.#openState(),
+      atRest: atRestOf(this.#deps.machine, store, () => host().isCatchingUp),
       store: {
         get base() {
           return store.base;

@@ -21,7 +21,7 @@ const played = files
   .map(([, number]) => Number(number));
 
 test('a test plays each execution that docs/protocol.md lists', () => {
-  expect(rows).toHaveLength(25);
+  expect(rows).toHaveLength(26);
   expect([...new Set(played)].sort((a, b) => a - b)).toEqual(rows);
 });
 

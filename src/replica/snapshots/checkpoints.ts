@@ -24,6 +24,11 @@ export interface CheckpointsDeps extends SignatureDeps {
   readonly digest: SignatureOptions['digest'];
 }
 
+/** K6: earlier releases may have deleted more than they announced. Such a voter corrects this when it starts. */
+function corrects(next: CheckpointStatement, last: CheckpointStatement): boolean {
+  return next.snapshot === last.snapshot && next.keepsFrom > last.keepsFrom;
+}
+
 export class Checkpoints {
   readonly #deps: CheckpointsDeps;
   #signatures: Signatures;
@@ -54,10 +59,12 @@ export class Checkpoints {
     const known = this.#said.get(signer) ?? [];
     const isOld = known.length === limits.checkpointsPerVoterMax;
     if (isOld && statement.index < (known[0] as Checkpoint).statement.index) return null;
-    if (known.some((other) => other.statement.index === statement.index)) return null;
+    const same = known.find((other) => other.statement.index === statement.index);
+    if (same !== undefined && !corrects(statement, same.statement)) return null;
     const fault = this.#signatures.voter(checkpoint);
     if (fault !== null) return fault.type === 'invalid' ? fault.reason : null;
-    const all = [...known, checkpoint].sort((a, b) => a.statement.index - b.statement.index);
+    const others = known.filter((other) => other !== same);
+    const all = [...others, checkpoint].sort((a, b) => a.statement.index - b.statement.index);
     this.#said.set(signer, all.slice(-limits.checkpointsPerVoterMax));
     return null;
   }

@@ -35,9 +35,12 @@ export class KeptSnapshots {
     return needed.flatMap(({ snapshot, manifest }) => [snapshot, ...manifest.parts]);
   }
 
-  /** `deletable`: the highest index up to which this snapshot may replace the log. */
-  add(made: OwnSnapshot, deletable: number): KeptSnapshot {
-    const cutTo = this.#ends.findLast(({ index }) => index <= deletable) ?? null;
+  /**
+   * `deletable`: the highest index up to which this snapshot may replace the log. `deleted`: the last entry that is
+   * gone already. If the snapshot deletes no more, the log still has to name it, or a restart would forget it.
+   */
+  add(made: OwnSnapshot, deletable: number, deleted: Header | null): KeptSnapshot {
+    const cutTo = this.#ends.findLast(({ index }) => index <= deletable) ?? deleted;
     this.#ends = this.#ends.filter(({ index }) => index >= (cutTo?.index ?? 0));
     const own = { ...made, cutTo };
     const others = [...this.#all.filter((each) => each !== this.#stable), own];

@@ -1,5 +1,6 @@
 /** The ports and sizes that snapshots need. */
 import { limits } from '../../base/limits.ts';
+import type { Linked } from '../../consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { CheckpointStatement } from '../../consensus/model/statement.ts';
 import type { DatabaseIterator, KeysBetween } from '../../machine/database.ts';
@@ -60,6 +61,11 @@ export interface SnapshotsDeps extends CheckpointsDeps {
   readonly parts: PartStore;
   /** Opens the present state for reading. */
   readonly openState: () => FrozenState;
+  /**
+   * Calls `use` with the last applied entry, at a moment when the state is exactly the one after it. Does nothing if
+   * the state is changing.
+   */
+  readonly atRest: (use: (last: Linked, stateDigest: Hash) => void) => Promise<void>;
   readonly lastCut: LastCut;
   /** Called when the state cannot be read, so that the node has no valid state. */
   readonly onUnreadable: (error: unknown) => void;

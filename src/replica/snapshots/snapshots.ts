@@ -24,6 +24,7 @@ import type { SnapshotsDeps, Arrived } from './ports.ts';
 import { PartServer } from './part-server.ts';
 import { answerSnapshotQuery } from './snapshot-answers.ts';
 import type { SnapshotAnswersDeps } from './snapshot-answers.ts';
+import { Standstill } from './standstill.ts';
 import { StateCutter } from './state-cutter.ts';
 import type { OwnSnapshot } from './state-cutter.ts';
 
@@ -34,6 +35,7 @@ export class Snapshots {
   readonly #checkpoints: Checkpoints;
   readonly #server: PartServer;
   readonly #cutter: StateCutter;
+  readonly #standstill: Standstill;
   readonly #own = new KeptSnapshots();
   #download: Download | null = null;
   #stopSteps: () => void = () => undefined;
@@ -44,12 +46,19 @@ export class Snapshots {
     this.#checkpoints = new Checkpoints(deps);
     this.#server = new PartServer(deps);
     this.#cutter = new StateCutter({ ...deps, onCut: (own) => this.#onCut(own) });
+    this.#standstill = new Standstill({
+      ...deps,
+      isNeeded: () => this.#lacksSharedSnapshot(),
+      cut: (last, stateDigest) => this.#cutter.begin(last, stateDigest, false),
+      onFailure: (error) => this.#warn('the last entry cannot be read for a snapshot', error),
+    });
   }
 
   start(): void {
     this.#stopSteps = this.#deps.clock.every(STEP_MS, () => {
       this.#download?.step();
       if (this.#download?.isStale === true) this.#review();
+      this.#standstill.step();
     });
     this.entered();
   }
@@ -103,21 +112,31 @@ export class Snapshots {
       const detail = { index, bytes, parts: parts.length };
       this.#deps.log('debug', 'snapshot', `cut the state after entry ${index}`, detail);
       this.#server.renew(bytes);
-      this.#say(this.#own.add(own, this.#deletableBy(index)));
+      const deleted = this.#deps.store.base?.header ?? null;
+      this.#say(this.#own.add(own, this.#deletableBy(index), deleted));
       this.#review();
     }
     this.#tidy();
   }
 
   /**
-   * K4: the highest index up to which a snapshot may replace the log. In a joint epoch, the entries stay that a ready node
-   * may lack (G7). It cannot get a state instead, because only the next voters can sign one in the next epoch (K3).
+   * K4: the highest index up to which a snapshot may replace the log. The entries stay that a ready node may lack (G7,
+   * G9). It cannot get a state instead, because only the next voters can sign one in the next epoch (K3).
    */
   #deletableBy(snapshot: LogIndex): number {
     const { configuration, current } = this.#deps.epochs;
-    if (configuration.target === null) return snapshot - 1;
+    if (configuration.target === null && configuration.standbys.length === 0) return snapshot - 1;
     // A node that signs Ready in this epoch has its first entry.
     return Math.max(current.header.index, snapshot - limits.readyLagMax);
+  }
+
+  /** K2: whether voters have deleted entries and share no snapshot, while this node could make a new one. */
+  #lacksSharedSnapshot(): boolean {
+    const applied = this.#deps.applied() as LogIndex;
+    if (this.#isStopped || this.#cutter.index !== null || this.#own.at(applied) !== undefined)
+      return false;
+    const { stable, keptFrom } = this.#checkpoints;
+    return stable.length === 0 && keptFrom > 1 && applied + 1 >= keptFrom;
   }
 
   /**

@@ -1,7 +1,7 @@
 /** K1: makes a snapshot of the state when one is due, while further entries are applied. */
 import { messageOf } from '../../base/text.ts';
 import { positionOf } from '../../consensus/model/entry.ts';
-import type { Entry } from '../../consensus/model/entry.ts';
+import type { Entry, Linked } from '../../consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
 import type { Position } from '../../consensus/model/position.ts';
 import type { DatabaseIterator } from '../../machine/database.ts';
@@ -86,14 +86,18 @@ export class StateCutter {
   applied(entry: Entry, stateDigest: Hash, isOrdered = false): void {
     this.#grown.entries++;
     this.#grown.bytes += entry.payload.length;
-    const position = positionOf(entry);
     const growth = { ...this.#grown, stateBytes: this.#stateBytes };
     // B1: a snapshot for a backup replaces the one in progress.
-    if (!isOrdered && (this.#present !== null || !isDue(position.index, growth, this.#sizes)))
+    if (!isOrdered && (this.#present !== null || !isDue(entry.header.index, growth, this.#sizes)))
       return;
     // K7: only a snapshot that reads the whole state finds damage by the disk. If a backup's snapshot replaces such a
     // snapshot, it reads the whole state, too.
-    const isWhole = !isOrdered || this.#present?.isWhole === true;
+    this.begin(entry, stateDigest, !isOrdered || this.#present?.isWhole === true);
+  }
+
+  /** Begins a snapshot of the state, which is the one after this entry. `isWhole`: it reuses no parts. */
+  begin(entry: Linked, stateDigest: Hash, isWhole: boolean): void {
+    const position = positionOf(entry);
     this.#grown = { entries: 0, bytes: 0, seen: 0 };
     const writer = new PartWriter(this.#deps.parts, this.#deps.digest, this.#sizes);
     this.#present = { index: position.index, writer, isWhole };

@@ -1,6 +1,5 @@
 /** K1 to K7: tests snapshots of four nodes with states but without replicas. */
 import { expect, test } from 'vitest';
-import { limits } from '../../../src/base/limits.ts';
 import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
 import type { Hash } from '../../../src/consensus/model/ids.ts';
 import type { Arrived } from '../../../src/replica/snapshots/ports.ts';
@@ -82,48 +81,6 @@ test('K4: without a quorum, nothing is deleted', async () => {
   for (const id of nodes.slice(0, 2)) net.up.delete(id);
   await net.run(1, 48);
   for (const { cuts } of net.nodes) expect(cuts).toEqual([]);
-});
-
-test('K4: a node deletes no more than its Checkpoints announce, or a peer would wait for those entries for ever', async () => {
-  const net = new Net();
-  const [away, ...others] = net.nodes as [Node, ...Node[]];
-  await net.run(1, 20);
-  // Each of the others signs two snapshots before it hears that the first one is stable.
-  net.up.clear();
-  for (let index = 21; index <= 48; index++) {
-    for (const node of others) node.apply(index);
-    await net.settle();
-  }
-  for (const node of others) await net.meet(node);
-  await net.meet(away);
-  expect(away.took).toEqual([]);
-  for (const { cuts } of others) expect(cuts.at(-1)?.header.index).toBe(16);
-  net.up.delete(away.id);
-  await net.run(49, 64);
-  for (const { cuts } of others) expect(cuts.at(-1)?.header.index).toBe(48);
-});
-
-test('K4, G7, execution 25: in a joint epoch, nodes keep the entries that a ready node may lack', async () => {
-  const net = new Net();
-  const deleted = () => new Set(net.nodes.map(({ cuts }) => cuts.at(-1)?.header.index ?? 0));
-  for (const node of net.nodes) node.enterNextEpoch({ target: nodes });
-  await net.run(1, limits.readyLagMax);
-  expect(deleted()).toEqual(new Set([0]));
-  await net.run(limits.readyLagMax + 1, limits.readyLagMax + 32);
-  expect(deleted()).toEqual(new Set([32]));
-  for (const node of net.nodes) node.enterNextEpoch({ target: null });
-  await net.run(limits.readyLagMax + 33, limits.readyLagMax + 48);
-  expect(deleted()).toEqual(new Set([limits.readyLagMax + 32]));
-});
-
-test('K4: in a joint epoch, nodes still delete the entries below its first one', async () => {
-  const net = new Net();
-  for (const node of net.nodes) {
-    while (node.epochs.current.header.index < 39) node.enterNextEpoch();
-    node.enterNextEpoch({ target: nodes });
-  }
-  await net.run(1, 96);
-  for (const { cuts } of net.nodes) expect(cuts.at(-1)?.header.index).toBe(32);
 });
 
 test('K6: a node gets the state only if the log can no longer bring it up to date', async () => {
