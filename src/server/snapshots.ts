@@ -103,8 +103,8 @@ export class NodeSnapshots {
         get base() {
           return store.base;
         },
-        // The log must not be cut while it is being read.
-        cut: (base) => catchUp().idle.then(() => store.cut(base)),
+        cut: (base) => store.cut(base),
+        idle: () => catchUp().idle,
       },
       links,
       epochs: newest,

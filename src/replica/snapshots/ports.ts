@@ -70,7 +70,10 @@ export interface SnapshotsDeps extends CheckpointsDeps {
   /** Called when the state cannot be read, so that the node has no valid state. */
   readonly onUnreadable: (error: unknown) => void;
   readonly sizes?: SnapshotSizes | undefined;
-  readonly store: Pick<CutLogStore, 'base' | 'cut'>;
+  readonly store: Pick<CutLogStore, 'base' | 'cut'> & {
+    /** Resolves when the node has caught up. Until then it reads the log, and may replace its beginning. */
+    readonly idle: () => Promise<unknown>;
+  };
   readonly links: Pick<Links, 'peers' | 'sendToPeer' | 'closePeer'>;
   readonly clock: Clock;
   readonly log: Log;

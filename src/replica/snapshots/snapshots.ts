@@ -223,17 +223,25 @@ export class Snapshots {
     if (isServed && this.#deps.applied() + 1 < keptFrom) this.get(newest);
   }
 
-  /** K4: deletes the entries that the snapshot's Checkpoint has announced, and no more. */
   #settle(own: KeptSnapshot, { checkpoints }: Stable): void {
     this.#own.settle(own);
-    if (own.cutTo === null) return this.#tidy();
-    this.#deps.store.cut({ header: own.cutTo, checkpoints }).then(
-      () => {
-        this.#own.name(own);
-        this.#tidy();
-      },
+    this.#standstill.settled();
+    this.#cutLog(own, checkpoints).then(
+      () => this.#tidy(),
       (error: unknown) => this.#warn('the log cannot be cut', error),
     );
+  }
+
+  /** K4: deletes the entries that the snapshot's Checkpoint has announced, and no more. */
+  async #cutLog(own: KeptSnapshot, checkpoints: Stable['checkpoints']): Promise<void> {
+    const { store } = this.#deps;
+    if (own.cutTo === null) return;
+    await store.idle();
+    // K6: the node may have installed a later state meanwhile, above which its log now begins.
+    const deleted = store.base?.header.index ?? 0;
+    if (own.cutTo.index < deleted || own.position.index <= deleted) return;
+    await store.cut({ header: own.cutTo, checkpoints });
+    this.#own.name(own);
   }
 
   /** Deletes the parts that are not needed any more. */

@@ -21,23 +21,31 @@ export class Standstill {
   readonly #deps: StandstillDeps;
   #index = 0;
   #steps = 0;
-  /** Whether this standstill has had its snapshot. One that failed is not tried again, as no other one is. */
-  #isCut = false;
+  /** Doubles with each attempt. Otherwise a voter that withholds its Checkpoints would cause one after every entry. */
+  #stepsNeeded = STEPS;
 
   constructor(deps: StandstillDeps) {
     this.#deps = deps;
   }
 
+  /** A snapshot has become stable. */
+  settled(): void {
+    this.#stepsNeeded = STEPS;
+  }
+
   step(): void {
     const { applied, atRest, isNeeded, cut, onFailure } = this.#deps;
-    if (applied() !== this.#index || !isNeeded()) this.#steps = 0;
-    if (applied() !== this.#index) this.#isCut = false;
+    this.#steps = applied() === this.#index && isNeeded() ? this.#steps + 1 : 0;
     this.#index = applied();
-    if (this.#isCut || ++this.#steps % STEPS !== 0) return;
+    if (this.#steps < this.#stepsNeeded) return;
+    this.#steps = 0;
     atRest((last, stateDigest) => {
       if (!isNeeded()) return;
-      this.#isCut = true;
+      this.#stepsNeeded *= 2;
       cut(last, stateDigest);
-    }).catch(onFailure);
+    }).catch((error: unknown) => {
+      this.#stepsNeeded *= 2;
+      onFailure(error);
+    });
   }
 }

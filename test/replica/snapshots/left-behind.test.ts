@@ -79,10 +79,48 @@ test('K4: the log names a stable snapshot that deletes nothing more, so that a r
   net.up.delete(joins.id);
   await net.run(1, 48);
   await net.meet(joins);
-  joins.install(other);
+  await joins.install(other);
   for (const node of net.nodes) node.enterNextEpoch({ target: nodes });
   await net.run(49, 80);
   expect([joins.cuts.at(-1)?.header.index, named(joins)]).toEqual([48, 80]);
+});
+
+test.each([16, 32])(
+  'K4: a snapshot at %i that ends while a later state is installed leaves the log as it is',
+  async (slow) => {
+    const net = new Net();
+    const [late, other] = net.nodes as Four;
+    await net.run(1, slow - 1);
+    late.parts.stands = true;
+    await net.run(slow, slow);
+    late.parts.stands = false;
+    for (let index = slow + 1; index <= slow + 32; index++) {
+      for (const node of net.nodes) if (node !== late) node.apply(index);
+      await net.settle();
+    }
+    await net.pass(1_000);
+    await late.install(other, async () => {
+      late.parts.goOn();
+      await net.settle();
+    });
+    await net.settle();
+    expect([late.cuts.at(-1)?.header.index, named(late)]).toEqual([slow + 32, slow + 32]);
+  },
+);
+
+test('K4: a cut that had to wait never moves the beginning of the log back', async () => {
+  const net = new Net();
+  const [late] = net.nodes as Four;
+  await net.run(1, 32);
+  let end = (): void => undefined;
+  late.catchingUp = new Promise((resolve) => (end = resolve));
+  await net.run(33, 48);
+  // D6: a node whose log has lost entries may install a state below its own.
+  const { header, checkpoints } = late.cuts.at(-1) as BaseRecord;
+  late.cuts.push({ header: { ...header, index: 40 as LogIndex }, checkpoints });
+  end();
+  await net.settle();
+  expect(late.cuts.at(-1)?.header.index).toBe(40);
 });
 
 test('K6: a voter that deleted more than it had announced corrects this at its start', async () => {
@@ -138,12 +176,37 @@ test('K2: no further snapshot is made while entries are applied', async () => {
   expect(made(a)).toBe(before);
 });
 
-test('K2: a snapshot that fails is not tried again at the same entry', async () => {
+test('K2: each further attempt waits twice as long, until a snapshot is stable', async () => {
+  const net = await shareNoSnapshot();
+  const [a, b, c] = net.nodes as Four;
+  const before = made(a);
+  const writeSlowly = async (from: number, to: number) => {
+    for (let index = from; index <= to; index++) {
+      await net.run(index, index);
+      await net.pass(5_000);
+    }
+  };
+  await writeSlowly(67, 72);
+  expect(made(a) - before).toBe(2);
+
+  await net.pass(10_000);
+  await net.meet(c);
+  await c.install(b);
+  await net.settle();
+  expect(named(a)).toBeGreaterThan(66);
+
+  net.up.delete(c.id);
+  for (const node of [a, b]) node.enterNextEpoch();
+  await writeSlowly(73, 73);
+  expect(made(a) - before).toBe(4);
+});
+
+test('K2: a snapshot that fails is tried again, less and less often', async () => {
   const net = await shareNoSnapshot();
   const [a] = net.nodes as Four;
   a.unreadable = new Error('no disk');
-  await net.pass(10_000);
-  expect(a.log.filter((line) => line.startsWith('snapshot-failed'))).toHaveLength(1);
+  await net.pass(20_000);
+  expect(a.log.filter((line) => line.startsWith('snapshot-failed'))).toHaveLength(3);
 });
 
 test.each([
