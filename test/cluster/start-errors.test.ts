@@ -156,6 +156,11 @@ test('D6: a damaged state is rebuilt from the log', async () => {
 });
 
 test('D1: a missing end of the log, or a missing log and state', async () => {
+  // The journal must end with a counted write. It is empty after a start, and SIGTERM may begin an election.
+  await cluster.start();
+  expect(await cluster.run(['put', 'last', 'write'])).toMatchObject({ code: 0 });
+  await cluster.evenDigests();
+  await cluster.end('SIGKILL');
   const copy = copyOf('node3', 'cut');
   const [file = ''] = readdirSync(path.join(copy, 'log'))
     .filter((name) => name.endsWith('.log'))
