@@ -56,7 +56,8 @@ test(
     for (const slow of [one, two]) slow.syncMsMax = 100;
     let lost = 0;
     while (lost === 0) {
-      await world.run(scheduler.nowMs + 1);
+      expect(scheduler.nowMs).toBeLessThan(BOUND_MS);
+      await world.run(scheduler.nextMs as number);
       const late = Math.max(await beginningOf(one), await beginningOf(two));
       if (late < Math.min(await beginningOf(three), await beginningOf(four))) lost = late;
     }
