@@ -6,13 +6,14 @@ import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { BaseRecord } from '../../src/consensus/model/record.ts';
 import { portableDigest as digest } from '../../src/crypto/digest.ts';
+import type { Executor } from '../../src/machine/executor.ts';
 import { LastCut } from '../../src/replica/snapshots/last-cut.ts';
 import type { Arrived } from '../../src/replica/snapshots/ports.ts';
 import { atRestOf, NodeSnapshots } from '../../src/server/snapshots.ts';
 import type { NodeSnapshotsDeps, SnapshotData } from '../../src/server/snapshots.ts';
 import { encodeManifest } from '../../src/wire/snapshot.ts';
 import { makeTestCluster } from '../fixtures-crypto.ts';
-import { memory } from '../machine/support.ts';
+import { applyNext, memory, open } from '../machine/support.ts';
 import { MemoryParts } from '../replica/snapshots/memory-parts.ts';
 
 test('K2: a snapshot whose download was interrupted by a crash does not count', async () => {
@@ -78,3 +79,11 @@ test.each([
     expect(use).toHaveBeenCalledTimes(cuts);
   },
 );
+
+test('K2: a machine is not at rest while it applies an entry', async () => {
+  const machine = (await open(memory())) as Executor;
+  const applying = applyNext(machine);
+  expect(machine.isAtRest).toBe(false);
+  await applying;
+  expect(machine.isAtRest).toBe(true);
+});

@@ -1,5 +1,5 @@
 /**
- * K2: orders a snapshot when the log stands still and the voters share none. Voters forget unstable snapshots when they
+ * K2: begins a snapshot when the log stands still and the voters share none. Voters forget unstable snapshots when they
  * restart, so each may sign another one in a new epoch. A voter that needs a state then gets none. If the quorum needs
  * that voter, no entry commits, and no further snapshot is ever due.
  */
@@ -7,7 +7,7 @@ import type { Linked } from '../../consensus/model/entry.ts';
 import type { Hash } from '../../consensus/model/ids.ts';
 import type { SnapshotsDeps } from './ports.ts';
 
-/** How many steps the log stands still first. Meanwhile Checkpoints arrive, and voters reach the same entry. */
+/** Two seconds, in calls of `step`. In this time Checkpoints arrive, and the voters reach the same entry. */
 const STEPS = 8;
 
 export interface StandstillDeps extends Pick<SnapshotsDeps, 'applied' | 'atRest'> {
@@ -21,7 +21,7 @@ export class Standstill {
   readonly #deps: StandstillDeps;
   #index = 0;
   #steps = 0;
-  /** Doubles with each attempt. Otherwise a voter that withholds its Checkpoints would cause one after every entry. */
+  /** Doubles with each attempt, or a voter that withholds its Checkpoints could cause a snapshot after every entry. */
   #stepsNeeded = STEPS;
 
   constructor(deps: StandstillDeps) {
