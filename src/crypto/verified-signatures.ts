@@ -1,7 +1,13 @@
-/** Remembers verified pairs of a statement and its signature, so that certificates made of them need no new checks (M6). */
+/** Remembers verified signatures, so that certificates made of them need no new checks (M6). */
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
-import type { Signature } from '../consensus/model/ids.ts';
+import type { PublicKey, Signature } from '../consensus/model/ids.ts';
+
+/** A signature counts only for the key that verified it, because a node has different keys in different epochs (G10). */
+interface Remembered {
+  readonly signature: Signature;
+  readonly key: PublicKey;
+}
 
 /**
  * At most `max` statements by their digests, each with the last signature that was valid. They are in two generations,
@@ -10,27 +16,28 @@ import type { Signature } from '../consensus/model/ids.ts';
  */
 export class VerifiedSignatures {
   readonly #generationMax: number;
-  #young = new Map<string, Signature>();
-  #old = new Map<string, Signature>();
+  #young = new Map<string, Remembered>();
+  #old = new Map<string, Remembered>();
 
   constructor(max: number) {
     assert(max >= 2, 'a cache of two generations needs two places');
     this.#generationMax = Math.floor(max / 2);
   }
 
-  has(statement: string, signature: Signature): boolean {
+  has(statement: string, signature: Signature, key: PublicKey): boolean {
     const young = this.#young.get(statement);
     const known = young ?? this.#old.get(statement);
-    if (known === undefined || !equalBytes(known, signature)) return false;
-    if (young === undefined) this.add(statement, signature);
+    if (known === undefined) return false;
+    if (!equalBytes(known.signature, signature) || !equalBytes(known.key, key)) return false;
+    if (young === undefined) this.add(statement, signature, key);
     return true;
   }
 
-  add(statement: string, signature: Signature): void {
+  add(statement: string, signature: Signature, key: PublicKey): void {
     if (this.#young.size >= this.#generationMax) {
       this.#old = this.#young;
       this.#young = new Map();
     }
-    this.#young.set(statement, signature);
+    this.#young.set(statement, { signature, key });
   }
 }

@@ -116,16 +116,16 @@ describe('M6: verified (statement, signature) pairs', () => {
 
   it('stay within their limit, and used ones are kept longest', () => {
     const cache = new VerifiedSignatures(10);
-    const signature = new Uint8Array(64);
-    cache.add('used', signature);
+    const [signature, key] = [new Uint8Array(64), new Uint8Array(32)];
+    cache.add('used', signature, key);
     for (let i = 0; i < 1_000; i++) {
-      cache.add(`key ${i}`, signature);
-      expect(cache.has('used', signature)).toBe(true);
+      cache.add(`key ${i}`, signature, key);
+      expect(cache.has('used', signature, key)).toBe(true);
     }
-    expect(cache.has('key 999', signature)).toBe(true);
-    const kept = Array.from({ length: 1_000 }, (_, i) => cache.has(`key ${i}`, signature)).filter(
-      Boolean,
-    );
+    expect(cache.has('key 999', signature, key)).toBe(true);
+    const kept = Array.from({ length: 1_000 }, (_, i) =>
+      cache.has(`key ${i}`, signature, key),
+    ).filter(Boolean);
     expect(kept.length).toBeLessThan(10);
   });
 });
