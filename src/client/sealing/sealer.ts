@@ -41,8 +41,6 @@ export class Sealer {
   readonly #deps: SealerDeps;
   #known: readonly SealingKeys[] = [];
   #rings: readonly Ring[] = [];
-  /** The keys of all prefixes: a value may be older than the key for a longer prefix. */
-  #all: readonly SealingKey[] = [];
 
   /** `files`: the present sealing keys; the same list until something has changed. */
   constructor(files: () => readonly SealingKeys[], deps: SealerDeps) {
@@ -55,12 +53,19 @@ export class Sealer {
     if (files === this.#known) return this.#rings;
     this.#known = files;
     this.#rings = ringsOf(files);
-    this.#all = this.#rings.flatMap(({ keys }) => keys);
     return this.#rings;
   }
 
   #ringOf(key: Uint8Array): Ring | undefined {
     return this.#present().find(({ prefix }) => startsWith(key, prefix));
+  }
+
+  /**
+   * Q4: the keys of all prefixes of `key`, because a value may be older than the key for the longest one. The key of any
+   * other prefix opens nothing here, or its holders could forge values.
+   */
+  #openingKeys(key: Uint8Array): readonly SealingKey[] {
+    return this.#present().flatMap(({ prefix, keys }) => (startsWith(key, prefix) ? keys : []));
   }
 
   /** Whether there is a sealing key now. Without one, all values stay as they are. */
@@ -106,12 +111,17 @@ export class Sealer {
     const sealed = ring === undefined ? null : parseSealed(value);
     if (sealed === null) return value;
     const { keyId, nonce, box } = sealed;
-    const known = this.#all.filter(({ id }) => id === keyId);
+    const known = this.#openingKeys(key).filter(({ id }) => id === keyId);
     for (const { secret } of known) {
       const opened = decrypt(box, { secret, nonce, name: key });
       if (opened !== null) return opened;
     }
     const name = shown(fromUtf8(key) ?? `0x${toHex(key)}`);
+    const foreign = this.#present().find(({ keys }) => keys.some(({ id }) => id === keyId));
+    if (known.length === 0 && foreign !== undefined)
+      throw new SealError(
+        `the value of ${name} is forged or misplaced: its sealing key ${keyId} belongs to the prefix ${shown(fromUtf8(foreign.prefix) ?? '')}`,
+      );
     if (known.length === 0) throw new SealError(`the value of ${name} is ${missingKey(keyId)}`);
     throw new SealError(
       `the value of ${name} was changed, or written for another key: the sealing key ${keyId} does not open it`,

@@ -91,3 +91,13 @@ test('coversAny tells if a range has a key whose values are sealed', () => {
   expect([covers('a', 'b/'), covers('c', null), covers('b', 'b/')]).toEqual([false, false, false]);
   expect([covers('a', 'c'), covers('', null), covers('b/x', 'b/y')]).toEqual([true, true, true]);
 });
+
+test('Q4: the sealing key of one prefix opens no value below another', () => {
+  // The other company has only the key that both share, and uses it for a key of acme.
+  const shared = sealingKeys('shared/', 'two');
+  const forged = sealerOf({ ...shared, prefix: '' }).seal(key, utf8('of another company'));
+  expect(isSealed(forged)).toBe(true);
+  expect(() => sealerOf(acme, shared).open(key, forged)).toThrow('belongs to the prefix shared/');
+  // Nor does the key of a longer prefix open a value beside it.
+  expect(() => sealerOf(acme, { ...shared, prefix: 'acme/b' }).open(key, forged)).toThrow('forged');
+});
