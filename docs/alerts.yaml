@@ -1,4 +1,5 @@
 # Alerts for Prometheus; docs/monitoring.md says what they need. Severity page is worth a night's sleep.
+# Every rule groups by job, because two clusters may have the same name.
 groups:
   - name: tangaroa
     rules:
@@ -15,19 +16,19 @@ groups:
           description: Start the nodes that are down. Then `tangaroa why stalled` says which signatures are missing.
       - alert: TangaroaNodeLies
         expr: >-
-          max by (cluster, member) (tangaroa_evidence) > 0
-          unless quantile by (cluster, member) (0.5, tangaroa_member_suspended) > 0
+          max by (job, cluster, member) (tangaroa_evidence) > 0
+          unless quantile by (job, cluster, member) (0.5, tangaroa_member_suspended) > 0
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.member }} of {{ $labels.cluster }} signed contradictions, and still votes'
+          summary: '{{ $labels.member }} of {{ $labels.job }} signed contradictions, and still votes'
           description: '`tangaroa evidence list` verifies the evidence, and docs/operations.md says what to do.'
       - alert: TangaroaNodeReplaced
         expr: >-
-          max by (cluster, member, by) (tangaroa_member_suspended) > 0
-          and on (cluster, member) quantile by (cluster, member) (0.5, tangaroa_member_suspended) > 0
+          max by (job, cluster, member, by) (tangaroa_member_suspended) > 0
+          and on (job, cluster, member) quantile by (job, cluster, member) (0.5, tangaroa_member_suspended) > 0
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $labels.by }} of {{ $labels.cluster }} votes in the place of {{ $labels.member }}, which signed contradictions'
+          summary: '{{ $labels.by }} of {{ $labels.job }} votes in the place of {{ $labels.member }}, which signed contradictions'
           description: '`tangaroa member list` says what to do once you know why.'
       - alert: TangaroaNodeDown
         expr: up{job=~"tangaroa.*"} == 0
@@ -38,24 +39,24 @@ groups:
           description: Its log says why it ended. A node that lost its disk returns under a new key.
       - alert: TangaroaHasNoReserve
         expr: >-
-          quantile by (cluster) (0.5,
+          quantile by (job, cluster) (0.5,
           tangaroa_voters{kind="healthy"} - ignoring (kind) tangaroa_voters{kind="quorum"}) <= 0
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: If one more voter of {{ $labels.cluster }} stops, nothing can be written
+          summary: If one more voter of {{ $labels.job }} stops, nothing can be written
           description: '`tangaroa status` names the voters that are down or faulty.'
       - alert: TangaroaNearlyFull
         expr: >-
-          quantile by (cluster, prefix) (0.5, tangaroa_state_used_bytes / tangaroa_state_limit_bytes) > 0.8
+          quantile by (job, cluster, prefix) (0.5, tangaroa_state_used_bytes / tangaroa_state_limit_bytes) > 0.8
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $labels.cluster }} has little room left under the prefix "{{ $labels.prefix }}" of its keys'
+          summary: '{{ $labels.job }} has little room left under the prefix "{{ $labels.prefix }}" of its keys'
           description: Delete keys there, and compact with etcd, or raise the limit with `tangaroa change set --limit`. `tangaroa status` says how full it is.
       - alert: TangaroaCertificateEnds
         expr: tangaroa_certificate_end_timestamp_seconds - time() < 14 * 86400
         labels: { severity: ticket }
         annotations:
-          summary: The certificate of {{ $labels.node }}{{ if $labels.owner }}'s client{{ end }} in {{ $labels.cluster }} ends within 14 days
+          summary: The certificate of {{ $labels.node }}{{ if $labels.owner }}'s client{{ end }} in {{ $labels.job }} ends within 14 days
           description: docs/tls.md says how to renew it. The node takes the new one while it runs.

@@ -24,10 +24,10 @@ const WELL_MINUTES = 10;
 const TROUBLED_MINUTES = 30;
 
 /** The series of a cluster that worked for ten minutes, and is in this state since. */
-async function seriesOf(states: readonly State[]): Promise<readonly object[]> {
+async function seriesOf(states: readonly State[], job = 'tangaroa'): Promise<readonly object[]> {
   const all = states.map(async (state, at) => {
     const [before, after] = await Promise.all([said([], at), said(state, at)]);
-    const target = `job="tangaroa", instance="${NODES[at]}"`;
+    const target = `job="${job}", instance="${NODES[at]}"`;
     const isUp = Number(state !== 'down');
     return [
       { series: `up{${target}}`, values: `1x${WELL_MINUTES} ${isUp}x${TROUBLED_MINUTES}` },
@@ -86,10 +86,12 @@ const CASES: readonly (readonly [string, readonly State[], readonly string[]])[]
 ];
 
 test.skipIf(promtool === null)(`alerts that fire${why}`, async () => {
+  // A healthy cluster of the same name, in another job, silences no alert.
+  const healthy = await seriesOf([[], [], [], []], 'tangaroa-staging');
   const tests = CASES.map(async ([name, states, alerts]) => ({
     name,
     interval: '1m',
-    input_series: await seriesOf(states),
+    input_series: [...(await seriesOf(states)), ...(states.length > 0 ? healthy : [])],
     promql_expr_test: [
       {
         expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
