@@ -31,8 +31,9 @@ spec:
   serviceName: tangaroa
   replicas: 4
   podManagementPolicy: Parallel
-  # An upgrade continues only when the previous node has been ready for this long.
-  minReadySeconds: 10
+  # A rolling update ignores the disruption budget, and would stop a second node while one is down. README.md upgrades
+  # by evictions, which respect it.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: tangaroa } }
   template:
     metadata:

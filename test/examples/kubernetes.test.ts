@@ -24,11 +24,12 @@ const KUBECTL = `#!/bin/bash
 set -e
 verb=$1; shift
 case $verb in
-  apply | wait) ;;
+  apply) ;;
   create)
     mkdir -p pods/office/cluster/clients pods/office/tmp
     for option in "\${@:4}"; do cp "\${option#--from-file=}" "pods/office/\${option#--from-file=}"; done ;;
-  rollout)
+  wait)
+    [ "$2" = pod/office ] && exit
     touch rollout
     while [ -e rollout ]; do sleep 0.1; done ;;
   exec)
@@ -50,6 +51,13 @@ async function shell(folder: Folder, script: string): Promise<string> {
   const { stdout } = await promisify(execFile)('bash', ['-euo', 'pipefail', '-c', script], options);
   return stdout;
 }
+
+test('a new image restarts no pod, so that upgrades go through the disruption budget', () => {
+  const manifest = readFileSync(path.join(ROOT, 'examples/deploy/kubernetes.yaml'), 'utf8');
+  expect(manifest).toContain('updateStrategy: { type: OnDelete }');
+  // This command fails with that strategy.
+  expect(page).not.toContain('kubectl rollout');
+});
 
 test('the commands make a cluster, a client, and a new node in place of a lost one', async () => {
   using folder = new Folder();
