@@ -5,12 +5,31 @@ function escaped(text) {
   return text.replace(/[&<>"']/gu, (character) => `&#${character.charCodeAt(0)};`);
 }
 
-/** Loads the page again when somebody else is logged in than it shows. */
+/**
+ * Loads the page again when somebody else is logged in than it shows. A browser opens only six connections to a server, so
+ * one tab holds the stream of events and forwards them. A new page makes it reconnect, because the cookie may have changed.
+ */
 export const SCRIPT = `
-const { user } = document.body.dataset;
-new EventSource('/events').onmessage = ({ data }) => {
-  if ((JSON.parse(data) ?? '') !== user) location.assign('/');
+const tabs = new BroadcastChannel('login');
+let events = null;
+function show(data) {
+  if ((JSON.parse(data) ?? '') !== document.body.dataset.user) location.assign('/');
+}
+function connect() {
+  events?.close();
+  events = new EventSource('/events');
+  events.onmessage = ({ data }) => {
+    tabs.postMessage(data);
+    show(data);
+  };
+}
+tabs.onmessage = ({ data }) => {
+  if (data !== 'new page') show(data);
+  else if (events !== null) connect();
 };
+tabs.postMessage('new page');
+// The tab keeps the lock until it closes.
+navigator.locks.request('events', () => new Promise(connect));
 `;
 
 /**

@@ -17,6 +17,14 @@ export interface BrowserGlobals {
   queueMicrotask(callback: () => void): void;
   setInterval(callback: () => void, intervalMs: number): unknown;
   clearInterval(id: never): void;
+  readonly MessageChannel?: (new () => { readonly port1: Port; readonly port2: Port }) | undefined;
+}
+
+interface Port {
+  postMessage(message: null): void;
+  addEventListener(type: 'message', listener: () => void): void;
+  start(): void;
+  close(): void;
 }
 
 /** `new TangaroaClient(options, browserDeps(globalThis))`. */
@@ -39,12 +47,33 @@ function browserClock(globals: BrowserGlobals): ClientClock {
   return {
     monotonicMs: () => globals.performance.now(),
     wallMs: () => globals.Date.now(),
-    every: (intervalMs, callback) => {
-      const id = globals.setInterval(callback, intervalMs);
-      return () => globals.clearInterval(id as never);
-    },
+    every: (intervalMs, callback) => every(globals, intervalMs, callback),
     // Browsers delay nested timers by 4 ms. A microtask runs after everything that was requested in this turn.
     defer: (callback) => globals.queueMicrotask(callback),
+  };
+}
+
+/**
+ * In a hidden tab, Chrome runs a timer only once a minute if it has repeated or was set by a chain of timers. Watches,
+ * timeouts and reconnections would lapse. A timer that a message has set still runs once a second, so a message sets each.
+ */
+function every(globals: BrowserGlobals, intervalMs: number, callback: () => void): () => void {
+  const channel = globals.MessageChannel === undefined ? null : new globals.MessageChannel();
+  const tick = (): void => {
+    channel?.port2.postMessage(null);
+    callback();
+  };
+  let id = globals.setInterval(tick, intervalMs);
+  let isStopped = false;
+  channel?.port1.addEventListener('message', () => {
+    globals.clearInterval(id as never);
+    if (!isStopped) id = globals.setInterval(tick, intervalMs);
+  });
+  channel?.port1.start();
+  return () => {
+    isStopped = true;
+    globals.clearInterval(id as never);
+    channel?.port1.close();
   };
 }
 

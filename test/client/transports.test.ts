@@ -190,3 +190,15 @@ test('the dependencies for Node and for browsers have a clock, random numbers an
     });
   }
 });
+
+test('in a browser no timer repeats, because hidden tabs run those only once a minute', async () => {
+  const runs: number[] = [];
+  const globals = {
+    ...{ WebSocket: class {}, crypto, performance, Date, queueMicrotask, MessageChannel },
+    setInterval: (callback: () => void, ms: number) => setTimeout(callback, ms),
+    clearInterval: clearTimeout,
+  };
+  const stop = browserDeps(globals as never).clock.every(1, () => runs.push(1));
+  await expect.poll(() => runs.length).toBeGreaterThan(6);
+  stop();
+});

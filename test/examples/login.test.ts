@@ -49,7 +49,14 @@ test.skipIf(browser === null)(
     expect(await page.evaluate('document.cookie')).toBe('');
     const forged = await fetch(`${second}logout`, { method: 'POST' });
     expect(forged.status).toBe(403);
+    // A browser opens only six connections to a server.
+    const tabs = [page];
+    while (tabs.length < 8) {
+      const tab = await running.open(first);
+      await shows(tab, 'Kia ora');
+      tabs.push(tab);
+    }
     await other.evaluate(CLICK);
-    await shows(page, 'Who are you?');
+    for (const tab of tabs) await shows(tab, 'Who are you?');
   },
 );
