@@ -20,7 +20,7 @@ export class Details {
     'aria-label': 'Message',
   });
   readonly #closed: () => void;
-  readonly #legend: HTMLElement = el('p', { class: 'hint legend' });
+  readonly #legend: HTMLElement = el('ul', { class: 'hint legend' });
   #chosen: ChosenFlight | null = null;
 
   constructor(closed: () => void) {
@@ -45,11 +45,9 @@ export class Details {
     for (const { watcher } of parts)
       for (const [letter, names] of watcher.record.letters)
         all.set(letter, new Set([...(all.get(letter) ?? []), ...names]));
-    const text = [...all]
-      .map(([letter, names]) => `${letter}: ${[...names].join(' or ')}`)
-      .sort()
-      .join(', ');
-    if (this.#legend.textContent !== text) this.#legend.textContent = text;
+    const lines = [...all].map(([letter, names]) => `${letter}: ${[...names].join(' or ')}`).sort();
+    if (this.#legend.textContent !== lines.join(''))
+      this.#legend.replaceChildren(...lines.map((line) => el('li', {}, line)));
   }
 
   explain(chosen: ChosenFlight): void {
