@@ -35,6 +35,16 @@ const NO_EXPIRY: CommandProblem = {
     'values cannot expire in this cluster, because an earlier release has made it. They can in a new one that `tangaroa restore` makes of a backup',
 };
 
+/** In 1973. Every time in seconds is lower, and a put with it would delete its key. */
+const EXPIRES_AT_MS_MIN = 100_000_000_000;
+
+/** Why a time must be in another unit than milliseconds; null if it need not be. */
+export function whyNotMilliseconds(expiresAtMs: number): string | null {
+  return expiresAtMs < EXPIRES_AT_MS_MIN
+    ? `expiresAtMs counts milliseconds since 1970, and ${expiresAtMs} is before 1974: if it counts seconds, multiply it by 1000; for a duration, use ttlMs`
+    : null;
+}
+
 /** X1: the problem with the time at which a value shall expire. */
 function expiryProblem({ ttlMs, expiresAtMs }: Lasting, edition: Edition): CommandProblem | null {
   if (ttlMs === undefined && expiresAtMs === undefined) return null;
@@ -48,6 +58,8 @@ function expiryProblem({ ttlMs, expiresAtMs }: Lasting, edition: Edition): Comma
     return invalid(
       `expiresAtMs is a whole number of milliseconds since 1970, such as Date.now() gives, and not ${expiresAtMs}`,
     );
+  const inSeconds = expiresAtMs === undefined ? null : whyNotMilliseconds(expiresAtMs);
+  if (inSeconds !== null) return invalid(inSeconds);
   return edition === 1 ? NO_EXPIRY : null;
 }
 

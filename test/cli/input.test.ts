@@ -115,7 +115,7 @@ describe('records', () => {
       fc.property(
         fc.uint8Array({ minLength: 1, maxLength: 40 }),
         valueArbitrary,
-        fc.option(fc.nat({ max: EXPIRY_MS_MAX }), { nil: undefined }),
+        fc.option(fc.integer({ min: 1e11, max: EXPIRY_MS_MAX }), { nil: undefined }),
         (key, value, expiresAtMs) => {
           const text = formatRecord({ key, value, expiresAtMs });
           expect(text.endsWith('\n') && !text.slice(0, -1).includes('\n')).toBe(true);
@@ -143,6 +143,7 @@ describe('records', () => {
     [{ key: 'a', value: 'b', ttl: 1 }, 'has an unknown field "ttl"'],
     [{ key: 'a', value: 'b', ttlMs: 0 }, 'field "ttlMs" is not a whole number of milliseconds'],
     [{ key: 'a', value: 'b', expiresAtMs: '5' }, 'field "expiresAtMs" is not a whole number'],
+    [{ key: 'a', value: 'b', expiresAtMs: 1_800_000_000 }, 'if it counts seconds'],
     [{ key: 'a', value: 'b', ttlMs: 1, expiresAtMs: 5 }, 'has both "ttlMs" and "expiresAtMs"'],
     [{ key: 'a', value: '\ud800' }, 'field "value" is not Unicode'],
     [{ key: 'a', value: 'b', counter: '1' }, 'gives the value twice'],

@@ -9,12 +9,12 @@ test('X1: the answer says when the value expires', async () => {
   const { cluster, client } = await made(2);
   // The log of this cluster stands at 0.
   await cluster.until(client.put('a', '1', { ttlMs: 60_000 }));
-  await cluster.until(client.put('b', 5n, { expiresAtMs: 70_000 }));
+  await cluster.until(client.put('b', 5n, { expiresAtMs: 2e12 }));
   const got = await cluster.until(client.get('a'));
   expect(got.expiresAtMs).toBe(60_000);
   expect(JSON.stringify(got)).toContain('"expiresAtMs":60000');
   const { items } = await cluster.until(client.scanPage());
-  expect(items.map(({ expiresAtMs }) => expiresAtMs)).toEqual([60_000, 70_000]);
+  expect(items.map(({ expiresAtMs }) => expiresAtMs)).toEqual([60_000, 2e12]);
   await cluster.until(client.put('a', '1'));
   expect(await cluster.until(client.get('a'))).not.toHaveProperty('expiresAtMs');
 });
@@ -25,13 +25,13 @@ test('X1: a transaction puts such values, too', async () => {
     client.transaction({
       then: [
         { type: 'put', key: 'code', value: '123', ttlMs: 1_000 },
-        { type: 'put', key: 'tries', counter: '3', expiresAtMs: 2_000 },
+        { type: 'put', key: 'tries', counter: '3', expiresAtMs: 2e12 },
         { type: 'get', key: 'code' },
         { type: 'get', key: 'tries' },
       ],
     }),
   );
-  expect(results).toMatchObject([{}, {}, { expiresAtMs: 1_000 }, { expiresAtMs: 2_000 }]);
+  expect(results).toMatchObject([{}, {}, { expiresAtMs: 1_000 }, { expiresAtMs: 2e12 }]);
 });
 
 test('X4: in a cluster of an earlier release, nothing is sent', async () => {
@@ -51,6 +51,7 @@ test.each([
   [{ ttlMs: 0.5 }, 'ttlMs is a whole number'],
   [{ ttlMs: Infinity }, 'ttlMs is a whole number'],
   [{ expiresAtMs: -1 }, 'expiresAtMs is a whole number of milliseconds since 1970'],
+  [{ expiresAtMs: 1_800_000_000 }, 'if it counts seconds, multiply it by 1000'],
   [{ ttlMs: 5, expiresAtMs: 5 }, 'a value has either ttlMs or expiresAtMs'],
 ])('%j is refused with the reason', async (expiry, reason) => {
   const { cluster, client } = await made(2);

@@ -16,7 +16,7 @@ const onProgress = (): Promise<void> => Promise.resolve();
 
 test('seals plain and older values once, keeps expiry, and leaves counters and other keys', async () => {
   const { cluster, client, clock } = await opened(new FakeCluster(4, 'tangaroa', { edition: 2 }));
-  const expiresAtMs = 1_000_000_000;
+  const expiresAtMs = 2e12;
   await clock.until(client.put('a1', 'x', { expiresAtMs }));
   await clock.until(client.increment('a2'));
   await clock.until(client.put('b1', 'x'));

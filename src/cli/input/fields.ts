@@ -3,6 +3,7 @@ import { JsonError, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { quoted } from '../../base/text.ts';
 import type { Expiry, Value } from '../../client/api.ts';
+import { whyNotMilliseconds } from '../../key-value/command-problem.ts';
 import { EXPIRY_MS_MAX } from '../../key-value/value.ts';
 import type { Notation } from '../output/encode.ts';
 import { parseBytes, parseInt64 } from './values.ts';
@@ -109,6 +110,8 @@ export class Fields {
     const expiresAtMs = this.#milliseconds('expiresAtMs', 0);
     if (ttlMs !== undefined && expiresAtMs !== undefined)
       throw new FieldError('has both "ttlMs" and "expiresAtMs"');
+    const problem = expiresAtMs === undefined ? null : whyNotMilliseconds(expiresAtMs);
+    if (problem !== null) throw new FieldError(`has a wrong time: ${problem}`);
     return { ...(ttlMs && { ttlMs }), ...(expiresAtMs !== undefined && { expiresAtMs }) };
   }
 
