@@ -131,8 +131,9 @@ export class Pipeline {
       if (wantsReceipt && !this.#deps.identity.trust.verifies)
         throw refusedHere('no-receipt', 'the nodes are of plain Raft, and sign nothing');
       this.#waiting.checkRoom(bytes.length);
-      const { client } = this.#deps.identity;
-      const resolve = (reply: Reply): void => answer(answerOf(type, reply, { bytes, client }));
+      // The links may bring a newer role before the answer comes.
+      const resolve = (reply: Reply): void =>
+        answer(answerOf(type, reply, { bytes, client: this.#deps.identity.client }));
       const leave = (why: GiveUp): TangaroaError => this.#leave(command, why);
       const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
       const command: Command = { type, bytes, caller, wantsReceipt };

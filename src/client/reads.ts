@@ -6,7 +6,7 @@ import { toHex } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { Hash, NodeId } from '../consensus/model/ids.ts';
 import type { ReadReply, RefusalBody } from '../consensus/model/message.ts';
-import type { TangaroaError } from './errors.ts';
+import { TangaroaError } from './errors.ts';
 import { closed, failed, queueFull, refusedForGood } from './explain.ts';
 import type { Link } from './link.ts';
 import type { SharedDeps } from './shared-deps.ts';
@@ -173,7 +173,7 @@ export class Reads {
   }
 
   failAll(error: TangaroaError): void {
-    for (const read of this.#pending.values()) this.#fail(read, error);
+    for (const read of this.#pending.values()) this.#fail(read, errorOf(read, error));
   }
 
   close(): void {
@@ -229,6 +229,14 @@ export class Reads {
     read.round?.waiting.delete(read);
     this.#release(read);
   }
+}
+
+/** A query to one node fails with the fault of that node's link, and not with those of the other nodes. */
+function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
+  if (target === null || error.missing.length === 0) return error;
+  const { code, message, outcome, retryable } = error;
+  const missing = error.missing.filter(({ node }) => node === target.id);
+  return new TangaroaError(code, message, { outcome, retryable, missing });
 }
 
 function isOver({ waiting, hasAnswer }: Round): boolean {

@@ -204,6 +204,17 @@ describe('C1: a client that nodes refuse', () => {
     });
   });
 
+  test('as one of another cluster, which a node that is down does not say', async () => {
+    const other = new FakeCluster();
+    for (const node of other.nodes) node.clusterId = 'ff'.repeat(32);
+    other.node(3).stop();
+    const reports = await other.until(other.client().statusAll());
+    const rejects = reports.map(
+      (each) => !each.ok && each.error.missing[0]?.reason.includes('rejects'),
+    );
+    expect(rejects).toEqual([true, true, false, true]);
+  });
+
   test('because its role may not write: f+1 refusals end the request at once', async () => {
     const { cluster, client } = await opened();
     for (const node of cluster.nodes) node.refuses = 'forbidden';
