@@ -9,7 +9,7 @@ import type { Cli, Flags } from './command.ts';
 import { DEFAULT_DIRECTORY } from './flags.ts';
 
 const COMMANDS =
-  'dev|init|join|start|gateway|doctor|status|why|explain|member|client|leader|change|evidence|receipt|put|delete|increment|get|scan|txn|import|export|backup|restore|audit|keys|seal|cert|completion';
+  'dev|init|join|start|gateway|doctor|status|why|explain|member|client|leader|change|evidence|receipt|put|delete|increment|get|scan|watch|txn|import|export|backup|restore|audit|keys|seal|cert|completion';
 /**
  * Does not match if the program was already named completely: `npx tangaroa start`, or a path that ends with its name.
  */

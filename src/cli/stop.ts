@@ -47,6 +47,8 @@ export function stopOnSignals(): { readonly stop: AbortSignal; stopWithNpm(): vo
   };
   process.on('SIGINT', onSignal);
   process.on('SIGTERM', onSignal);
+  // Without a listener, Node would open its debugger, through which every local user could read this process's keys.
+  process.on('SIGUSR1', () => undefined);
   // Node listens to SIGHUP even under nohup. But nohup leaves no terminal for input, so this shows if the signal
   // counts.
   const hasTerminal = isatty(0);

@@ -30,6 +30,8 @@ export interface Peer {
   lastHeardMs: number | null;
   /** The features that the peer has named over this link. */
   knows: Set<Feature>;
+  /** The port at which the peer says that its listed host serves a dashboard. */
+  adminPort?: number | undefined;
 }
 
 export interface PeersDeps extends DialerDeps {

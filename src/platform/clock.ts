@@ -16,7 +16,8 @@ export const systemClock: Clock = {
 };
 
 export function threadTimes(): ThreadTimes {
-  const { active, idle } = performance.eventLoopUtilization();
+  // Bun lacks this function.
+  const { active, idle } = performance.eventLoopUtilization?.() ?? { active: 0, idle: 0 };
   const load = (loadavg()[0] ?? 0) / availableParallelism();
   return { busyMs: Math.round(active), idleMs: Math.round(idle), load };
 }

@@ -63,6 +63,7 @@ export function watchParts(
   const { host, links, epochs, context, data } = parts;
   const faults = faultsOf(data.genesis.document.protocol);
   const knownPrefixes = prefixesAt(data.path);
+  links.adminPort = admin.portAtListedHost;
   admin.watch({
     report: () => reportOf(host.status(), context),
     membership: () => ({
@@ -73,6 +74,14 @@ export function watchParts(
     }),
     connections: () => links.counts,
     missing,
+    // The host comes from the configuration, so a faulty peer cannot make the page link to another machine.
+    dashboards: () =>
+      epochs.configuration.members.flatMap(({ id, address }) => {
+        const port = links.adminPortOf(id);
+        return port === undefined
+          ? []
+          : [{ node: id, url: `http://${address.replace(/\d+$/u, String(port))}/` }];
+      }),
     lacksKeysFor: () => missingSealingKeys(epochs.configuration, data.self, knownPrefixes()),
   });
 }

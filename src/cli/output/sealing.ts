@@ -1,5 +1,8 @@
 /** Which prefixes of keys have sealed values, and which sealing keys are in the folder of the cluster. */
+import { parseSealed } from '../../base/sealed-value.ts';
 import { forShell, list } from '../../base/text.ts';
+import type { Item } from '../../client/api.ts';
+import { missingKey } from '../../client/sealing/seal-error.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
 import { readSealingFiles } from '../../storage/sealing-files.ts';
@@ -63,4 +66,12 @@ export function sealingTexts({ prefixes, problem }: Sealing): readonly string[] 
     }),
     ...(problem === null ? [] : [problem]),
   ];
+}
+
+/** A note for each sealing key that these values need, because they are still sealed. */
+export function unopenedNotes(items: readonly Pick<Item, 'value'>[]): readonly string[] {
+  const ids = items.flatMap(({ value }) =>
+    typeof value === 'bigint' ? [] : (parseSealed(value)?.keyId ?? []),
+  );
+  return [...new Set(ids)].map((id) => `note: values are ${missingKey(id)}`);
 }

@@ -13,7 +13,9 @@ export function watchLeader(s: State): void {
   if (s.role.type === 'leader' || s.now.monotonicMs - s.waitingSinceMs < s.timeoutMs) return;
   const wanted = (s.term + 1) as Term;
   s.leader = null;
-  report(s, 'warn', 'suspect', `wants term ${wanted}: silent`, { wanted, reason: 'silent' });
+  // A new cluster has no leader that could have failed.
+  const level = s.commitIndex <= 1 ? 'info' : 'warn';
+  report(s, level, 'suspect', `wants term ${wanted}: silent`, { wanted, reason: 'silent' });
   ask(s, { isPreVote: true, isTransfer: false }, wanted);
 }
 

@@ -28,7 +28,9 @@ export function suspect(s: State, wanted: Term, reason: SuspectReason): void {
   s.suspectsChanged = true;
   // The certificate in the message must be durable before the message is sent.
   send(s, 'all', message, s.ticket);
-  const level = reason === 'resigned' ? 'info' : 'warn';
+  // The nodes of a new cluster start one after the other, so its first leader is often not there yet.
+  const isNew = s.chain.committed.index <= 1 && (reason === 'silent' || reason === 'joined');
+  const level = reason === 'resigned' || isNew ? 'info' : 'warn';
   report(s, level, 'suspect', `wants term ${wanted}: ${reason}`, { wanted, reason });
 }
 

@@ -2,7 +2,7 @@
 import { grouped, inBytes } from '../../base/text.ts';
 import type { Overview } from '../health/overview.ts';
 import { follow, listen } from './cursor.ts';
-import { place, show } from './elements.ts';
+import { el, place, show } from './elements.ts';
 import { evidenceOf } from './evidence.ts';
 import { clientsOf, eventsOf } from './events.ts';
 import { membersOf } from './members.ts';
@@ -23,6 +23,7 @@ const EVENTS_MAX = 1_000;
 let known: Past = { samples: [], events: [] };
 /** When the node last answered, by its own clock. */
 let answeredMs: number | null = null;
+let dashboards: Overview['dashboards'] = [];
 
 interface Answer extends Past {
   readonly status: Overview | { readonly state: 'opening'; readonly node: string };
@@ -37,7 +38,11 @@ async function ask(afterMs: number): Promise<Answer> {
 
 function tellConnection(text: string): void {
   if (text !== '') document.title = `No answer · ${place('cluster').textContent}`;
-  show('connection', text, () => [text]);
+  const links = text === '' ? [] : dashboards;
+  show('connection', [text, links], () => [
+    text,
+    ...links.flatMap(({ node, url }) => [' ', el('a', { href: url }, node)]),
+  ]);
   document.body.classList.toggle('stale', text !== '');
 }
 
@@ -91,6 +96,7 @@ async function refresh(): Promise<void> {
     if (answer.state === 'opening')
       return tellConnection(`${answer.node} opens its log, or repairs it. This may take a while.`);
     answeredMs = answer.timeMs;
+    ({ dashboards } = answer);
     tellConnection('');
     remember(past);
     draw(answer);

@@ -65,6 +65,8 @@ export interface Overview extends Told {
   readonly sealed: readonly string[];
   /** Those of them where programs beside this node cannot write, because it has no sealing key. */
   readonly lacksKeysFor: readonly string[];
+  /** The dashboards that other members have announced. */
+  readonly dashboards: readonly { readonly node: NodeId; readonly url: string }[];
   /** Explains why nothing is committed. Null if entries are committed, or can be. */
   readonly stalled: Cause | null;
   /** Reasons why clients should not use this node. Empty if it is ready. */
@@ -119,6 +121,7 @@ export function overviewOf(
     space: spaceIn(view),
     sealed: view.configuration.sealed,
     lacksKeysFor: [],
+    dashboards: [],
     stalled,
     notReady: reasonsOf(report, view, stalled),
     members: members.map(({ id, address, publicKey }) => ({

@@ -70,6 +70,20 @@ export class AdminPort {
     return this.#watch.events;
   }
 
+  /** The port, if browsers reach it at the host under which the configuration lists this node; otherwise null. */
+  get portAtListedHost(): number | null {
+    const { address: host, port } = this.#server.address() as AddressInfo;
+    const listed = parseAddress(this.#options.address ?? '')?.host;
+    if (listed === undefined) return null;
+    const isNamed = [host, this.#options.listen.host].includes(listed);
+    return isNamed ||
+      host === '0.0.0.0' ||
+      host === '::' ||
+      (host === '127.0.0.1' && listed === 'localhost')
+      ? port
+      : null;
+  }
+
   /** @throws ListenError if it cannot listen on the address */
   async listen(): Promise<void> {
     const { log } = this.#deps;

@@ -22,6 +22,7 @@ export interface Watched {
   readonly missing: () => readonly string[];
   /** W21: the sealed prefixes for which this node lacks the key. */
   readonly lacksKeysFor?: () => readonly string[];
+  readonly dashboards?: () => Overview['dashboards'];
 }
 
 const LOOK_MS = 500;
@@ -62,7 +63,14 @@ export class Watch {
     this.events.close();
   }
 
-  #look({ report: read, membership, connections, missing, lacksKeysFor }: Watched): void {
+  #look({
+    report: read,
+    membership,
+    connections,
+    missing,
+    lacksKeysFor,
+    dashboards,
+  }: Watched): void {
     const report = read();
     const view = ownView(report, membership());
     this.#views = [...this.#views, view].slice(-STILL_LOOKS);
@@ -70,6 +78,7 @@ export class Watch {
     const overview = {
       ...own,
       lacksKeysFor: lacksKeysFor?.() ?? [],
+      dashboards: dashboards?.() ?? [],
       notReady: [...own.notReady, ...missing()],
     };
     const before = this.seen?.overview ?? null;
