@@ -14,7 +14,7 @@ import type { PartStore } from '../replica/snapshots/ports.ts';
 import { ROUND_BYTES } from '../replica/snapshots/state-cutter.ts';
 import { dropUnfinished, restoreState } from '../storage/restore-state.ts';
 import type { StateTables } from '../storage/restore-state.ts';
-import { mergingDatabase } from '../storage/state-database.ts';
+import { compactingDatabase } from '../storage/state-database.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
 import { BackupError } from './backup-error.ts';
@@ -45,7 +45,7 @@ export async function stateOfChain(
   const { genesis, judge, machine, database, onProgress } = deps;
   await restoreBeginning(choice, logs, deps);
   const executor = await openMachine({
-    database: mergingDatabase(database, () => performance.now()),
+    database: compactingDatabase(database, () => performance.now()),
     digest,
     machine,
   });

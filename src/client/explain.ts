@@ -70,6 +70,10 @@ const REASONS = {
     'command-failed',
     'the machine threw an error, and the log of each node says which',
   ],
+  'query-timeout': [
+    'command-failed',
+    `the query did not end within ${limits.queryMsMax / 1_000} s, and was canceled: let it wait for nothing but its state, and ask for less at once`,
+  ],
   'invalid-command': ['incompatible', 'the machine of these nodes knows no such command'],
   'invalid-query': ['incompatible', 'the machine of these nodes answers no such query'],
 } as const satisfies Partial<

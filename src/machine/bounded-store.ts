@@ -35,6 +35,9 @@ export class BoundedStore implements Store {
   readonly #context: RawQueryContext;
   readonly #writable: Writable;
   readonly #onLate: () => void;
+  readonly #scans: AsyncGenerator<Row, void, undefined>[] = [];
+  /** How many scans wait for the database. */
+  #reading = 0;
   #steps = 0;
   #isOver = false;
   #excess: ResultCode | null = null;
@@ -60,12 +63,12 @@ export class BoundedStore implements Store {
   }
 
   scan(start: Bytes, end: Bytes | null = null): AsyncIterable<Row> {
-    return this.#rows(toKey(start), end === null ? null : toKey(end));
+    return this.#scan(toKey(start), end === null ? null : toKey(end));
   }
 
   list(prefix: Bytes): AsyncIterable<Row> {
     const { start, end } = prefixRange(toKey(prefix));
-    return this.#rows(start, end);
+    return this.#scan(start, end);
   }
 
   put(key: Bytes, value: Bytes): void {
@@ -94,19 +97,43 @@ export class BoundedStore implements Store {
     return this.#excess;
   }
 
+  /** Whether a scan waits for the database. */
+  get isReading(): boolean {
+    return this.#reading > 0;
+  }
+
+  /** Ends the scans of a machine that will not go on with them. */
+  async closeScans(): Promise<void> {
+    await Promise.all(this.#scans.map((rows) => rows.return()));
+  }
+
+  #scan(start: Uint8Array, end: Uint8Array | null): AsyncIterable<Row> {
+    const rows = this.#rows(start, end);
+    this.#scans.push(rows);
+    return rows;
+  }
+
   async *#rows(start: Uint8Array, end: Uint8Array | null): AsyncGenerator<Row, void, undefined> {
     if (!this.#step(this.#context.scanReads)) return;
+    this.#reading++;
     try {
       for await (const [key, value] of this.#context.state.scan(start, end)) {
         // The budget has already counted the row.
         if (this.#isLate()) return;
         if (++this.#steps > limits.commandStepsMax) this.#stop('too-many-operations');
-        yield [new Uint8Array(key), new Uint8Array(value)];
+        this.#reading--;
+        try {
+          yield [new Uint8Array(key), new Uint8Array(value)];
+        } finally {
+          this.#reading++;
+        }
       }
     } catch (error) {
       if (this.#isLate()) return;
       if (error instanceof Exhausted) this.#stop('too-many-operations');
       throw this.#excess === null ? this.#failed(error) : error;
+    } finally {
+      this.#reading--;
     }
   }
 

@@ -23,10 +23,14 @@ export interface DatabaseReader {
   iterator(range: KeysBetween & ReadOptions): DatabaseIterator;
 }
 
-export interface MachineDatabase extends DatabaseReader {
+export interface SnapshotSource extends DatabaseReader {
+  /** D7: only for queries with a time limit, because writes may have to wait until the snapshot is closed. */
+  snapshot(): DatabaseSnapshot;
+}
+
+export interface MachineDatabase extends SnapshotSource {
   open(): Promise<void>;
   close(): Promise<void>;
-  snapshot(): DatabaseSnapshot;
   /** Starts a batch, which is written completely or not at all. */
   batch(): DatabaseBatch;
 }

@@ -39,6 +39,7 @@ export const RESULT_ERRORS = {
   'not-sealed': 'the command would write a plain value below a sealed prefix of keys (Q4)',
   expiring:
     'a record has expired by the clock of this node, and perhaps not by the time of the log: order the read there (X3)',
+  'query-timeout': 'the query did not end within its time limit (A6)',
 } as const;
 export type ResultCode = keyof typeof RESULT_ERRORS;
 export const RESULT_CODES: readonly ResultCode[] = Object.keys(RESULT_ERRORS) as ResultCode[];

@@ -9,6 +9,7 @@ import type { Bytes, Context, Machine, Rejected } from './api.ts';
 import { BoundedStore, toBytes } from './bounded-store.ts';
 import { encodeError, errorResult } from './error-result.ts';
 import { decodeFramed, encodeFramedResult, FRAME_BYTES, type FramedResult } from './frame.ts';
+import { QueryTimeout, withinLimit, type QueryLimit } from './query-limit.ts';
 import type { RawContext, RawMachine, RawQueryContext } from './raw.ts';
 
 /** Reports errors to the node's log. Clients do not get these texts, because they may differ from node to node. */
@@ -21,8 +22,10 @@ class FramedMachine implements RawMachine {
   readonly name: string;
   readonly #machine: Machine;
   readonly #report: FaultReporter;
+  readonly #limit: QueryLimit | null;
 
-  constructor(machine: Machine, report: FaultReporter) {
+  constructor(machine: Machine, report: FaultReporter, limit: QueryLimit | null) {
+    this.#limit = limit;
     this.name = machine.name;
     this.#machine = machine;
     this.#report = report;
@@ -32,7 +35,7 @@ class FramedMachine implements RawMachine {
     const decoded = decodeFramed(command);
     if (!decoded.ok) return encodeError('invalid-command');
     const { type, body } = decoded.value;
-    if (type === 'query') return this.#ask(body, context);
+    if (type === 'query') return this.#ask(body, context, this.#limit);
     const { id, role } = context.client;
     // P2: only the machine knows what its keys mean, so nobody can check a role that names prefixes.
     if (!isPlainRole(role)) return encodeError('forbidden');
@@ -59,16 +62,25 @@ class FramedMachine implements RawMachine {
   async query(query: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
     const decoded = decodeFramed(query);
     if (!decoded.ok || decoded.value.type !== 'query') return encodeError('invalid-query');
-    return this.#ask(decoded.value.body, context);
+    // The host limits the time of a query that is not ordered in the log.
+    return this.#ask(decoded.value.body, context, null);
   }
 
-  async #ask(body: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
+  async #ask(
+    body: Uint8Array,
+    context: RawQueryContext,
+    limit: QueryLimit | null,
+  ): Promise<Uint8Array> {
     const machine = this.#machine;
     if (machine.query === undefined) return encodeError('invalid-query');
     if (!isPlainRole(context.client.role)) return encodeError('forbidden');
     const reader = new BoundedStore(context, null, this.#onLate);
-    const answer = (): Answer | Promise<Answer> =>
-      machine.query?.(new Uint8Array(body), reader, roomOf(context));
+    const answer = (): Answer | Promise<Answer> => {
+      const asked = machine.query?.(new Uint8Array(body), reader, roomOf(context));
+      if (limit === null) return asked;
+      // A6: waiting for the disk does not count, or a node with a slow disk would store another result than its peers.
+      return withinLimit(Promise.resolve(asked), limit, () => !reader.isReading);
+    };
     const result = await this.#run(context, reader, answer);
     if (result.type === 'error' && result.code === 'forbidden')
       this.#report('command-failed', new Error('a query only reads: write in apply'));
@@ -94,6 +106,10 @@ class FramedMachine implements RawMachine {
       failure = { error };
     }
     const code = store.end();
+    if (failure?.error instanceof QueryTimeout) {
+      await store.closeScans();
+      return errorResult('query-timeout');
+    }
     if (code === 'too-many-operations') {
       const text = `a command took more than ${limits.commandStepsMax} steps: do it in portions`;
       this.#report('command-failed', new Error(text));
@@ -124,6 +140,11 @@ function roomOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
   return { room: Math.max(0, budget.room() - FRAME_BYTES) };
 }
 
-export function framed(machine: Machine, report: FaultReporter): RawMachine {
-  return new FramedMachine(machine, report);
+/** `limit`: for queries that are ordered in the log; null if they may take any time. */
+export function framed(
+  machine: Machine,
+  report: FaultReporter,
+  limit: QueryLimit | null = null,
+): RawMachine {
+  return new FramedMachine(machine, report, limit);
 }

@@ -7,6 +7,7 @@ import { encodeError } from './error-result.ts';
 import { Execution, QUERY } from './execution.ts';
 import { QueryTime } from './expiry.ts';
 import { encodeHostResult } from './host-query.ts';
+import { QueryTimeout, type QueryLimit } from './query-limit.ts';
 import type { Asker, RawMachine } from './raw.ts';
 import { Snapshot } from './snapshot.ts';
 
@@ -14,6 +15,7 @@ export interface QueriesDeps {
   readonly database: MachineDatabase;
   readonly machine: RawMachine;
   readonly wallMs: () => number;
+  readonly queryLimit: QueryLimit | undefined;
 }
 
 /** An answer, and the time by which it was given. */
@@ -50,7 +52,7 @@ export class Queries {
   }
 
   async ask(query: Uint8Array, client: Asker, budget: RequestBudget): Promise<Told> {
-    const { database, machine, wallMs } = this.#deps;
+    const { database, machine, wallMs, queryLimit } = this.#deps;
     const snapshot = new Snapshot(database);
     const time = new QueryTime(snapshot, wallMs());
     const execution = new Execution(snapshot, { ...QUERY, isPast: time.isPast });
@@ -58,11 +60,12 @@ export class Queries {
     const answer = machine.query(query, context);
     if ('then' in answer) snapshot.take();
     try {
-      const result = await answer;
+      const result = await ('then' in answer ? snapshot.closeAfter(answer, queryLimit) : answer);
       const refusal = budget.refuses(result.length);
       return { result: refusal === null ? result : encodeError(refusal), time };
-    } finally {
-      await snapshot.close();
+    } catch (error) {
+      if (error instanceof QueryTimeout) return { result: encodeError('query-timeout'), time };
+      throw error;
     }
   }
 }

@@ -1,17 +1,19 @@
-/** The database as it is when a query begins, however long the query takes. */
+/** The database as it is when a query begins, until the query ends. */
 import type {
   DatabaseIterator,
   DatabaseReader,
   DatabaseSnapshot,
   KeysBetween,
-  MachineDatabase,
+  SnapshotSource,
 } from './database.ts';
+import { QueryTimeout, withinLimit, type QueryLimit } from './query-limit.ts';
 
 export class Snapshot implements DatabaseReader {
-  readonly #database: MachineDatabase;
+  readonly #database: SnapshotSource;
   #snapshot: DatabaseSnapshot | null = null;
+  readonly #iterators: DatabaseIterator[] = [];
 
-  constructor(database: MachineDatabase) {
+  constructor(database: SnapshotSource) {
     this.#database = database;
   }
 
@@ -29,11 +31,27 @@ export class Snapshot implements DatabaseReader {
   }
 
   iterator(range: KeysBetween): DatabaseIterator {
-    if (this.#snapshot === null) return this.#database.iterator(range);
-    return this.#database.iterator({ ...range, snapshot: this.#snapshot });
+    const snapshot = this.#snapshot;
+    const iterator = this.#database.iterator(snapshot === null ? range : { ...range, snapshot });
+    this.#iterators.push(iterator);
+    return iterator;
   }
 
-  async close(): Promise<void> {
-    await this.#snapshot?.close();
+  /**
+   * Waits for the answer of the query, and closes the snapshot. Later reads fail.
+   *
+   * @throws QueryTimeout
+   */
+  async closeAfter<T>(answer: Promise<T>, limit: QueryLimit | undefined): Promise<T> {
+    try {
+      return await (limit === undefined ? answer : withinLimit(answer, limit));
+    } catch (error) {
+      // The query may be in the middle of a scan, which would keep its tables on the disk.
+      if (error instanceof QueryTimeout)
+        await Promise.all(this.#iterators.map((iterator) => iterator.close()));
+      throw error;
+    } finally {
+      await this.#snapshot?.close();
+    }
   }
 }

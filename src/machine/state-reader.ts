@@ -6,9 +6,10 @@
 import { equalBytes } from '../base/bytes.ts';
 import { EntryBudget, RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
-import type { MachineDatabase } from './database.ts';
+import type { SnapshotSource } from './database.ts';
 import { Execution } from './execution.ts';
 import { APPLIED, APPLIED_KEY } from './layout.ts';
+import type { QueryLimit } from './query-limit.ts';
 import type { Asker, RawQueryContext } from './raw.ts';
 import { Snapshot } from './snapshot.ts';
 
@@ -32,14 +33,17 @@ interface Access {
 }
 
 export class StateReader {
-  readonly #database: MachineDatabase;
+  readonly #database: SnapshotSource;
   readonly #client: Asker;
+  readonly #limit: QueryLimit | undefined;
   /** The position record that was read last, and the index in it. */
   #position: Uint8Array = NO_POSITION;
   #index = -1;
   #access: Access;
 
-  constructor(database: MachineDatabase, client: Asker) {
+  /** Without `limit`, a query may take any time (A6). */
+  constructor(database: SnapshotSource, client: Asker, limit?: QueryLimit) {
+    this.#limit = limit;
     this.#database = database;
     this.#client = client;
     this.#access = this.#newAccess();
@@ -54,7 +58,7 @@ export class StateReader {
    * Asks a state that contains the entry `index`. Only queries that scan have to wait. A position that an earlier query
    * has read is as good as a new one, because each later state has another position.
    *
-   * @throws StateMissing
+   * @throws StateMissing, QueryTimeout
    */
   ask<T>(query: Ask<T>, index: number): T | Promise<T> {
     const access = this.#access;
@@ -67,7 +71,7 @@ export class StateReader {
       if (!(answer instanceof Promise)) return isSame() ? answer : this.#askSnapshot(query, index);
       snapshot.take();
       this.#access = this.#newAccess();
-      const closed = untilClosed(answer, snapshot);
+      const closed = snapshot.closeAfter(answer, this.#limit);
       if (isSame()) return closed;
       closed.catch(() => undefined);
     } catch (error) {
@@ -84,7 +88,7 @@ export class StateReader {
       const position = this.#positionIn(snapshot, index);
       return query(this.#contextOf(access), position);
     };
-    return untilClosed(ask(), snapshot);
+    return snapshot.closeAfter(ask(), this.#limit);
   }
 
   #positionIn(snapshot: Snapshot, index: number): Uint8Array {
@@ -100,13 +104,5 @@ export class StateReader {
   #contextOf({ snapshot, execution }: Access): RawQueryContext {
     const budget = new RequestBudget(new EntryBudget(), 1);
     return new CommandContext(execution, this.#client, budget, snapshot);
-  }
-}
-
-async function untilClosed<T>(answer: Promise<T>, snapshot: Snapshot): Promise<T> {
-  try {
-    return await answer;
-  } finally {
-    await snapshot.close();
   }
 }

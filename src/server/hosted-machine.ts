@@ -10,9 +10,11 @@ import type { Machine } from '../machine/api.ts';
 import { framed, type FaultReporter } from '../machine/framed.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { twice } from '../machine/twice.ts';
+import { systemClock } from '../platform/clock.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
 import { watchedMachine } from './determinism.ts';
 import { containErrors } from './machine-errors.ts';
+import { queryLimitOf } from './query-limit.ts';
 
 /**
  * Returns the machine that a node runs. `machine`: the program's own; without it, the machine of the service that the
@@ -32,7 +34,11 @@ export function hosted(
     log('warn', 'unawaited-error', text, { stack });
   };
   const own = (given: Machine): RawMachine =>
-    framed(checkDeterminism ? watchedMachine(given) : given, report);
+    framed(
+      checkDeterminism ? watchedMachine(given) : given,
+      report,
+      queryLimitOf(systemClock, log),
+    );
   const ofService = (): RawMachine =>
     service === 'etcd'
       ? etcdMachine(edition as Edition)

@@ -18,9 +18,11 @@ import { DiskError } from '../storage/disk-error.ts';
 import { openLog } from '../storage/level-log.ts';
 import type { NodeData } from '../storage/node-data.ts';
 import { dropUnfinished } from '../storage/restore-state.ts';
-import { mergingDatabase } from '../storage/state-database.ts';
+import { compactingDatabase } from '../storage/state-database.ts';
 import type { WireContext } from '../wire/context.ts';
 import type { Genesis } from '../wire/genesis.ts';
+import { systemClock } from '../platform/clock.ts';
+import { queryLimitOf } from './query-limit.ts';
 import { compose } from './protocols.ts';
 import type { Composition } from './protocols.ts';
 
@@ -51,12 +53,20 @@ export async function openFiles(
   checkGenesis(data.path, genesis, log);
   const { naming, makeReplica } = (deps.compose ?? compose)(data, ed25519);
   const context: WireContext = { clusterId: genesis.clusterId, digest: nativeDigest, naming };
-  const database = mergingDatabase(data.state, () => performance.now());
+  const database = compactingDatabase(data.state, () => performance.now());
   const lastCut = new LastCut();
   const onWrite = (key: Uint8Array): void => lastCut.written(key);
+  const queryLimit = queryLimitOf(systemClock, log);
   const machine = await dropUnfinished(data.state)
     .then(() =>
-      openMachine({ database, digest: nativeDigest, machine: raw, wallMs: Date.now, onWrite }),
+      openMachine({
+        database,
+        digest: nativeDigest,
+        machine: raw,
+        wallMs: Date.now,
+        queryLimit,
+        onWrite,
+      }),
     )
     .catch(failedAs('machine-failed'));
   if (damage.state !== null)

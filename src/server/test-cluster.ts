@@ -121,7 +121,7 @@ export async function startTestCluster(
 
 const REPEAT_MS = 1_000;
 /** Codes of log lines about faults of a machine. */
-const OF_MACHINE = ['command-failed', 'late-access', 'unawaited-error'];
+const OF_MACHINE = ['command-failed', 'late-access', 'query-timeout', 'unawaited-error'];
 
 /**
  * Logs only errors that end a node, because tests start and stop clusters all the time. Every node reports the faults

@@ -7,18 +7,19 @@ import type { NodeData } from './node-data.ts';
 
 const INTERVAL_MS = 10_000;
 
-/** The size of each folder in bytes. Files that are deleted in the meantime do not count. */
+/** The size of a folder's files. Files that are deleted in the meantime do not count. */
+export async function bytesIn(folder: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await readdir(folder).catch(() => []))
+    bytes += (await stat(join(folder, name)).catch(() => null))?.size ?? 0;
+  return bytes;
+}
+
 export async function measureDisk(path: string): Promise<DiskUse> {
-  const bytesIn = async (folder: string): Promise<number> => {
-    let bytes = 0;
-    for (const name of await readdir(join(path, folder)).catch(() => []))
-      bytes += (await stat(join(path, folder, name)).catch(() => null))?.size ?? 0;
-    return bytes;
-  };
   return {
-    log: await bytesIn('log'),
-    state: await bytesIn('state'),
-    snapshots: await bytesIn('snapshots'),
+    log: await bytesIn(join(path, 'log')),
+    state: await bytesIn(join(path, 'state')),
+    snapshots: await bytesIn(join(path, 'snapshots')),
   };
 }
 

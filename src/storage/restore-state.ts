@@ -7,20 +7,32 @@ import type { PartStore } from '../replica/snapshots/ports.ts';
 import { Writer } from '../base/writer.ts';
 import type { Hash } from '../consensus/model/ids.ts';
 import { APPLIED, APPLIED_KEY, RECORDS } from '../machine/layout.ts';
-import type { DatabaseIterator, KeysBetween, MachineDatabase } from '../machine/database.ts';
+import type {
+  DatabaseIterator,
+  DatabaseSnapshot,
+  KeysBetween,
+  MachineDatabase,
+} from '../machine/database.ts';
 import type { Manifest } from '../wire/snapshot.ts';
+
+export interface IteratorOptions extends KeysBetween {
+  readonly snapshot?: DatabaseSnapshot;
+  /** If false, the values are empty. */
+  readonly values?: boolean;
+  /** A round ends early when it has this many bytes. */
+  readonly highWaterMarkBytes?: number;
+}
+
+export interface SeekingIterator extends DatabaseIterator {
+  /** Goes on with the first key that is not below this one. */
+  seek(key: Uint8Array): void;
+}
 
 /** The state's database, with functions that only LevelDB has. */
 export interface StateTables extends MachineDatabase {
   clear(range: KeysBetween): Promise<void>;
-  /** Values are empty if `values` is false. A round ends early when it has `highWaterMarkBytes`. */
-  iterator(
-    options: Parameters<MachineDatabase['iterator']>[0] & {
-      readonly values?: boolean;
-      readonly highWaterMarkBytes?: number;
-    },
-  ): DatabaseIterator;
-  /** Merges the tables with keys from `start` to `end`. */
+  iterator(options: IteratorOptions): SeekingIterator;
+  /** Compacts the tables with keys from `start` to `end`. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
 }
 

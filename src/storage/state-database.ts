@@ -1,10 +1,15 @@
 /**
  * The state's database, with protection against slow scans. LevelDB keeps overwritten and deleted records until it
- * merges its tables, and a scan walks past all of them. Half a million take 50 ms to find one row, and an entry may
- * scan thousands of times. So this measures the time that scans lose. Once they have lost as much as a merge takes, it
- * merges the range in which the last time was lost. This affects only speed, never results.
+ * compacts its tables, and a scan walks past all of them. Half a million take 50 ms to find one row, and an entry may
+ * scan thousands of times. So this measures the time that scans lose. Once they have lost as much as a compaction takes, it
+ * compacts the range in which the last time was lost. This affects only speed, never results.
  */
-import type { DatabaseIterator, KeysBetween, MachineDatabase } from '../machine/database.ts';
+import type {
+  DatabaseIterator,
+  KeysBetween,
+  MachineDatabase,
+  SnapshotSource,
+} from '../machine/database.ts';
 import { APPLIED_KEY } from '../machine/layout.ts';
 import { flush } from './restore-state.ts';
 import type { StateTables } from './restore-state.ts';
@@ -18,7 +23,7 @@ interface Round extends KeysBetween {
 const ROUND_BYTES = 131_072;
 /** The usual time for a round, and for each of its rows without the value. */
 const [ROUND_MS, ROW_MS] = [0.5, 0.002];
-/** The least time that scans must lose before anything is merged. */
+/** The least time that scans must lose before anything is compacted. */
 const LOST_MS_MIN = 50;
 /** How often a slow round is read again, to find out whether reading or waiting took the time. */
 const PROBES = 3;
@@ -27,15 +32,45 @@ const PROBE_BYTES = 1_048_576;
 /** A key next to the machine's position that never exists. */
 const NOWHERE: Uint8Array = Uint8Array.of(...APPLIED_KEY, 0);
 
-/** Wraps a database. It merges a range once scans have lost enough time. */
-export function mergingDatabase(database: StateTables, nowMs: () => number): MachineDatabase {
-  /** The time that all scans have lost since the last merge. */
-  let lostMs = 0;
-  /** The duration of the last merge. Scans must lose as much time before the next one. */
-  let priceMs = LOST_MS_MIN;
-  let merging: Promise<void> = Promise.resolve();
+type ReadableTables = Pick<StateTables, 'getSync' | 'snapshot' | 'iterator'>;
 
-  const mergeIfSlow = async (round: Round): Promise<void> => {
+export interface CompactingDeps {
+  readonly nowMs: () => number;
+  /** Calls `compact` in the thread that writes the database. */
+  readonly compact: (start: Uint8Array, end: Uint8Array) => Promise<void>;
+}
+
+/** Wraps a database in the thread that writes it. */
+export function compactingDatabase(database: StateTables, nowMs: () => number): MachineDatabase {
+  const { idle, ...reader } = compactingReader(database, {
+    nowMs,
+    compact: (start, end) => compact(database, start, end),
+  });
+  return {
+    ...reader,
+    open: () => database.open(),
+    batch: () => database.batch(),
+    close: async () => {
+      await idle();
+      await flush(database);
+      await database.close();
+    },
+  };
+}
+
+/** Has a range compacted once scans have lost enough time. `idle` resolves when no compaction is in progress. */
+export function compactingReader(
+  database: ReadableTables,
+  deps: CompactingDeps,
+): SnapshotSource & { readonly idle: () => Promise<void> } {
+  const { nowMs } = deps;
+  /** The time that all scans have lost since the last compaction. */
+  let lostMs = 0;
+  /** The duration of the last compaction. Scans must lose as much time before the next one. */
+  let priceMs = LOST_MS_MIN;
+  let compacting: Promise<void> = Promise.resolve();
+
+  const compactIfSlow = async (round: Round): Promise<void> => {
     const [walks, waits]: [number[], number[]] = [[], []];
     let rows: Rows = [];
     while (walks.length < PROBES) {
@@ -49,22 +84,16 @@ export function mergingDatabase(database: StateTables, nowMs: () => number): Mac
     // Compares the fastest reading with the slowest waiting, because each may have waited for a thread or the disk.
     if (Math.min(...walks) > Math.max(...waits) + ROW_MS * rows.length) {
       const beganMs = nowMs();
-      await merge(database, round.gte, rows[round.size - 1]?.[0] ?? round.lt);
+      await deps.compact(round.gte, rows[round.size - 1]?.[0] ?? round.lt);
       priceMs = Math.max(LOST_MS_MIN, nowMs() - beganMs);
     }
     lostMs = 0;
   };
 
   return {
-    open: () => database.open(),
+    idle: () => compacting,
     getSync: (...read) => database.getSync(...read),
     snapshot: () => database.snapshot(),
-    batch: () => database.batch(),
-    close: async () => {
-      await merging;
-      await flush(database);
-      await database.close();
-    },
     iterator: (options) => {
       const { gte, lt } = options;
       const iterator = database.iterator({ ...options, highWaterMarkBytes: ROUND_BYTES });
@@ -77,10 +106,10 @@ export function mergingDatabase(database: StateTables, nowMs: () => number): Mac
           from = rows.at(-1)?.[0] ?? lt;
           lostMs += Math.max(0, nowMs() - beganMs - ROUND_MS);
           if (lostMs < priceMs) return rows;
-          // Until the merge ends, other scans lose time for the same reason.
+          // Until the compaction ends, other scans lose time for the same reason.
           lostMs = -Infinity;
-          // Scans do not wait for the merge. If the disk fails, the machine fails too, and reports it.
-          merging = mergeIfSlow(round).catch(() => undefined);
+          // Scans do not wait for the compaction. If the disk fails, the machine fails too, and reports it.
+          compacting = compactIfSlow(round).catch(() => undefined);
           return rows;
         },
         close: () => iterator.close(),
@@ -90,7 +119,7 @@ export function mergingDatabase(database: StateTables, nowMs: () => number): Mac
 }
 
 /** Reads only the keys of a round. */
-async function probe(database: StateTables, { gte, lt, size }: Round): Promise<Rows> {
+async function probe(database: ReadableTables, { gte, lt, size }: Round): Promise<Rows> {
   const options = { gte, lt, values: false, highWaterMarkBytes: PROBE_BYTES };
   const iterator = database.iterator(options);
   const rows = await iterator.nextv(size);
@@ -98,14 +127,18 @@ async function probe(database: StateTables, { gte, lt, size }: Round): Promise<R
   return rows;
 }
 
-async function merge(database: StateTables, gte: Uint8Array, end: Uint8Array): Promise<void> {
-  // Each entry writes the machine's position, so every unmerged table contains it. LevelDB merges a table that is the
+export async function compact(
+  database: StateTables,
+  start: Uint8Array,
+  end: Uint8Array,
+): Promise<void> {
+  // Each entry writes the machine's position, so every uncompacted table contains it. LevelDB compacts a table that is the
   // only one with its keys only together with the next one, which this creates.
   const batch = database.batch();
   batch.del(NOWHERE);
   await batch.write();
   await database.compactRange?.(APPLIED_KEY, NOWHERE);
-  await database.compactRange?.(gte, end);
+  await database.compactRange?.(start, end);
 }
 
 type Rows = Awaited<ReturnType<DatabaseIterator['nextv']>>;

@@ -5,6 +5,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openPart } from '../../src/storage/databases.ts';
 import { flush } from '../../src/storage/restore-state.ts';
 import { addresses, Stage } from './stage.ts';
+import { scan } from '../../src/storage/log-database.ts';
+import { ALL_KEYS, put } from '../storage/records.ts';
 
 let stage: Stage;
 const node = (): string => stage.path('old/node1');
@@ -82,8 +84,8 @@ test('a state that does not follow from the log', async () => {
   await stage.stop('old', ['node1']);
   cpSync(node(), copy, { recursive: true });
   const { database } = await openPart(copy, 'state');
-  for await (const [key, value] of database.iterator())
-    if (Buffer.from(value).includes('haere ra')) await database.put(key, value.toReversed());
+  for await (const [key, value] of scan(database, ALL_KEYS))
+    if (Buffer.from(value).includes('haere ra')) await put(database, key, value.toReversed());
   // Writes the journal of the state into its tables, because a start reads no journal.
   await flush(database);
   await database.close();

@@ -13,6 +13,7 @@ import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { entryRange } from '../../src/storage/log-records.ts';
+import { markGuarded } from '../../src/storage/outdated-state.ts';
 import { classic } from '../storage/fixtures.ts';
 import { RealCluster } from './real-cluster.ts';
 
@@ -123,6 +124,8 @@ test('a value that a disk changed is noticed and corrected', { timeout: LIMIT_MS
   // A start trusts only the tables, and applies again what is not in one yet.
   await state.compactRange(key, Buffer.concat([key, Uint8Array.of(0)]));
   await state.close();
+  // D8: otherwise the node would notice that another program has opened its state.
+  await markGuarded(cluster.dataDirectory('node3'));
   await cluster.start('node3');
   const local = { consistency: 'local', node: 'node3' } as const;
   const valueThere = async (): Promise<string> => String((await client.get('rare', local)).value);

@@ -15,6 +15,7 @@ import type { KeyFileCode } from '../../src/storage/key-files.ts';
 import { flush } from '../../src/storage/restore-state.ts';
 import { nodeName, testSecretKey } from '../fixtures-crypto.ts';
 import { CONTENT, genesis, onDirectory, openWhole, OPTIONS } from './fixtures.ts';
+import { keysOf, put } from './records.ts';
 
 let parent: string;
 let path: string;
@@ -74,7 +75,7 @@ describe('the data directory', () => {
   test('is locked for a second process, which does not release the lock', async () => {
     await using first = await openDataDirectory(path);
     expect(await codeOf(openDataDirectory(path))).toBe('data-locked');
-    await first.log.put(Uint8Array.of(1), Uint8Array.of(1));
+    await put(first.log, Uint8Array.of(1), Uint8Array.of(1));
   });
 
   test('A1: belongs to one state machine, because another one would make another state from its log', async () => {
@@ -125,9 +126,9 @@ describe('the data directory', () => {
   test('D6: a damaged state is rebuilt, and the log does not change', async () => {
     const fill = async (): Promise<void> => {
       await using directory = await openDataDirectory(path);
-      await directory.log.put(utf8('kept'), utf8('1'));
+      await put(directory.log, utf8('kept'), utf8('1'));
       for (const key of ['one table', 'another']) {
-        await directory.state.put(utf8(key), utf8('a value'));
+        await put(directory.state, utf8(key), utf8('a value'));
         await flush(directory.state);
       }
     };
@@ -145,8 +146,8 @@ describe('the data directory', () => {
         if (found === null) expect(directory.damage.state).toBeNull();
         else expect(directory.damage.state).toMatch(found);
         expect(directory.damage.log).toBeNull();
-        expect(await directory.state.keys().all()).toEqual([]);
-        expect(await directory.log.get(utf8('kept'))).toBeDefined();
+        expect(await keysOf(directory.state)).toEqual([]);
+        expect(directory.log.getSync(utf8('kept'))).toBeDefined();
       }
     }
   });
@@ -154,25 +155,25 @@ describe('the data directory', () => {
   test('D4: a start uses only the synced part of the state', async () => {
     {
       await using directory = await openDataDirectory(path);
-      await directory.state.put(utf8('synced'), utf8('1'));
+      await put(directory.state, utf8('synced'), utf8('1'));
       await flush(directory.state);
-      await directory.state.put(utf8('in a journal'), utf8('2'));
+      await put(directory.state, utf8('in a journal'), utf8('2'));
     }
     await using directory = await openDataDirectory(path);
-    expect(await directory.state.keys().all()).toEqual([Buffer.from('synced')]);
+    expect(await keysOf(directory.state)).toEqual([Buffer.from('synced')]);
   });
 
   test('D6: a log counts as damaged until its promises are proven', async () => {
     {
       await using directory = await openDataDirectory(path);
-      await directory.log.put(utf8('kept'), utf8('1'));
+      await put(directory.log, utf8('kept'), utf8('1'));
     }
     for (const name of await readdir(join(path, 'log')))
       if (name.startsWith('MANIFEST')) await rm(join(path, 'log', name));
     for (let start = 0; start < 2; start++) {
       await using directory = await openDataDirectory(path);
       expect(directory.damage.log).toMatch(/MANIFEST-\d+: No such file/u);
-      expect(await directory.log.get(utf8('kept'))).toBeDefined();
+      expect(directory.log.getSync(utf8('kept'))).toBeDefined();
     }
     await forgetDamage(join(path, 'log'));
     await using directory = await openDataDirectory(path);
@@ -185,7 +186,7 @@ describe('the data directory', () => {
     await writeFile(current, 'rubbish');
     expect(await codeOf(openDataDirectory(path))).toBe('data-locked');
     expect(await readFile(current, 'utf8')).toBe('rubbish');
-    await first.log.put(Uint8Array.of(1), Uint8Array.of(1));
+    await put(first.log, Uint8Array.of(1), Uint8Array.of(1));
   });
 
   test.skipIf(process.geteuid?.() === 0)('a directory that is not writable', async () => {

@@ -16,6 +16,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { noteDamage, openPart } from '../../src/storage/databases.ts';
 import { onDirectory } from './fixtures.ts';
+import { keysOf, put } from './records.ts';
 
 const REPAIR = new URL('../../dist/storage/level-repair.js', import.meta.url).href;
 
@@ -29,8 +30,8 @@ onDirectory((fresh) => (directory = fresh));
 async function live(added: string | null): Promise<readonly string[]> {
   const { database } = await openPart(directory, 'log');
   try {
-    const found = (await database.keys().all()).map((key) => Buffer.from(key).toString());
-    if (added !== null) await database.put(utf8(added), utf8('value'));
+    const found = (await keysOf(database)).map((key) => Buffer.from(key).toString());
+    if (added !== null) await put(database, utf8(added), utf8('value'));
     return found;
   } finally {
     await database.close();

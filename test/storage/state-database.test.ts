@@ -8,7 +8,7 @@ import { equalBytes } from '../../src/base/bytes.ts';
 import { itemRange } from '../../src/machine/layout.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import type { StateTables } from '../../src/storage/restore-state.ts';
-import { mergingDatabase } from '../../src/storage/state-database.ts';
+import { compactingDatabase } from '../../src/storage/state-database.ts';
 import { decodeQueryResult, encodeQuery } from '../../src/simulator/queries.ts';
 import { ALICE, applyNext, key, open, put, request } from '../machine/support.ts';
 
@@ -54,11 +54,12 @@ function slowed(ms: { readonly round: number; readonly probe: number }): Machine
             nowMs += options.values === false ? ms.probe : ms.round;
           return iterator.nextv(size);
         },
+        seek: (at) => iterator.seek(at),
         close: () => iterator.close(),
       };
     },
   };
-  return mergingDatabase(database, () => nowMs);
+  return compactingDatabase(database, () => nowMs);
 }
 
 /** Scans a state machine, in two rounds, of whose items all but the last were deleted. */

@@ -12,6 +12,7 @@ import type { Identity } from '../../storage/data-directory.ts';
 import { refuseLocked } from '../../storage/databases.ts';
 import { DiskError } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
+import { isOutdated } from '../../storage/outdated-state.ts';
 import type { NodeClientOptions } from '../../network/client-transport.ts';
 import { certificateEndMs, TlsError } from '../../network/tls/credentials.ts';
 import type { Credentials } from '../../network/tls/credentials.ts';
@@ -37,11 +38,16 @@ export async function isRunning(directory: string): Promise<boolean> {
 }
 
 const REFUSED = 'the node does not start, and prints this message';
+const OUTDATED = 'an earlier release wrote the state, which may hold deleted keys and old values';
+const REBUILD =
+  'restart the node with this release: it rebuilds the state, or logs why it cannot (rebuild-postponed)';
 
 /** Checks whether a node could start from these files. */
 export async function checkFiles(node: CheckedNode): Promise<Finding> {
   const { directory, self, known, epochsDamage } = node;
   const opening = await examineFiles(directory, node);
+  const wouldStart = opening.type !== 'refuses' && opening.type !== 'mends';
+  if (wouldStart && (await isOutdated(directory))) return warning('files', OUTDATED, REBUILD);
   switch (opening.type) {
     case 'refuses':
       return fault('files', opening.reason, REFUSED);

@@ -10,6 +10,8 @@ import { decodeSteps, encodeSteps } from '../steps.ts';
 import type { Step } from '../steps.ts';
 import { Broken } from '../target.ts';
 import type { Target, Verdict } from '../target.ts';
+import { scan } from '../../../src/storage/log-database.ts';
+import { ALL_KEYS } from '../../storage/records.ts';
 
 const OPEN = { keyEncoding: 'view', valueEncoding: 'view' } as const;
 type Database = ClassicLevel<Uint8Array, Uint8Array>;
@@ -73,8 +75,7 @@ async function openAndRead(directory: string): Promise<Verdict> {
   const { database, damage } = await openPart(directory, 'log');
   try {
     let bytes = 0;
-    for await (const [key, value] of database.iterator({ limit: 500 }))
-      bytes += key.length + value.length;
+    for await (const [key, value] of scan(database, ALL_KEYS)) bytes += key.length + value.length;
     return `${damage === null ? 'opens' : 'is repaired'}${bytes > 0 ? '' : ' empty'}`;
   } finally {
     await database.close();

@@ -1,0 +1,43 @@
+/** A6: the time limit of a query. */
+import { limits } from '../base/limits.ts';
+
+export interface QueryLimit {
+  /** Runs `callback` every `intervalMs` until the returned function is called. */
+  readonly every: (intervalMs: number, callback: () => void) => () => void;
+  /** Reports a query that exceeded the limit. */
+  readonly onTimeout: (error: QueryTimeout) => void;
+}
+
+export class QueryTimeout extends Error {
+  override readonly name = 'QueryTimeout';
+
+  constructor() {
+    super(`a query did not end within ${limits.queryMsMax / 1_000} s, and was canceled`);
+  }
+}
+
+/** The limit counts ticks of a timer. So a pause of the whole process counts as one tick, however long it is. */
+const TICKS = 10;
+
+/**
+ * Resolves like `answer`. `isCounted` says whether the present moment counts against the limit.
+ *
+ * @throws QueryTimeout
+ */
+export function withinLimit<T>(
+  answer: Promise<T>,
+  { every, onTimeout }: QueryLimit,
+  isCounted: () => boolean = () => true,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    let ticks = 0;
+    const stop = every(limits.queryMsMax / TICKS, () => {
+      if (!isCounted() || ++ticks < TICKS) return;
+      stop();
+      const error = new QueryTimeout();
+      onTimeout(error);
+      reject(error);
+    });
+    answer.finally(stop).then(resolve, reject);
+  });
+}

@@ -1,0 +1,221 @@
+/**
+ * D8: rebuilds a state that an earlier release has written, because LevelDB may have restored old values in it (D7).
+ * This file decides, and reports the progress. The node rebuilds the state as after its loss (K4, D4).
+ */
+import { rm, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../base/text.ts';
+import { limits } from '../base/limits.ts';
+import type { Hash, LogIndex } from '../consensus/model/ids.ts';
+import type { Position } from '../consensus/model/position.ts';
+import { appliedIn } from '../machine/executor.ts';
+import { nativeDigest } from '../platform/native-crypto.ts';
+import { failedAs } from '../replica/failure.ts';
+import type { Clock, CutLogStore, Log } from '../replica/ports.ts';
+import type { PartStore } from '../replica/snapshots/ports.ts';
+import type { DataDirectory } from '../storage/data-directory.ts';
+import { bytesIn } from '../storage/disk-use.ts';
+import { openLog } from '../storage/level-log.ts';
+import { DamageError } from '../storage/log-errors.ts';
+import { oldStatesIn, type OldState } from '../storage/outdated-state.ts';
+import { decodeManifest } from '../wire/snapshot.ts';
+import type { NodeFilesDeps } from './node-files.ts';
+import { compose } from './protocols.ts';
+
+const MIB = 1_048_576;
+/** The space for a new state: a multiple of the old one's size, and more for compactions and the log's growth. */
+const SPACE = { factor: 1.25, extraBytes: 32 * MIB } as const;
+const CHECK_MS = 500;
+const REPORT_MS = 2_000;
+const OUTDATED =
+  'an earlier release wrote the state, and its LevelDB could restore deleted keys and old values';
+
+export interface RebuildDeps extends NodeFilesDeps {
+  readonly clock: Clock;
+  readonly stop: AbortSignal;
+}
+
+/**
+ * Sets an outdated state aside, unless the node could not rebuild it. Then the node goes on with it, and tries again at
+ * its next start.
+ *
+ * @throws HostFailure, DiskError
+ */
+export async function replaceOutdatedState(data: DataDirectory, deps: RebuildDeps): Promise<void> {
+  if (!data.isStateOutdated) return;
+  const { log } = deps;
+  const applied = await Promise.resolve(data.state)
+    .then(positionOf)
+    .catch(failedAs('machine-failed'));
+  if (applied.index > 0) {
+    log('info', 'rebuilding', `${OUTDATED}: checking whether the node can rebuild it`);
+    const obstacle = (await lackOfSpace(data.path)) ?? (await lackOfData(data, applied, deps));
+    if (obstacle !== null) {
+      const text = `${OUTDATED}. The node goes on with this state, because it cannot rebuild it: ${obstacle}`;
+      return log('error', 'rebuild-postponed', text);
+    }
+  }
+  await data.setStateAside(applied.index);
+}
+
+function positionOf(state: DataDirectory['state']): Position {
+  const { index, hash } = appliedIn(state);
+  return { index: index as LogIndex, hash: hash as Hash };
+}
+
+async function lackOfSpace(directory: string): Promise<string | null> {
+  const { bavail, bsize, blocks } = await statfs(directory);
+  const needed = SPACE.factor * (await bytesIn(join(directory, 'state'))) + SPACE.extraBytes;
+  // Some network file systems report no size at all.
+  if (blocks === 0 || bavail * bsize >= needed) return null;
+  const free = Math.floor((bavail * bsize) / MIB);
+  return `that needs ${Math.ceil(needed / MIB)} MiB on the disk of ${directory}, and ${free} MiB are free. Free some space, and restart the node`;
+}
+
+/** Reads everything that the rebuild will read. */
+async function lackOfData(
+  data: DataDirectory,
+  applied: Position,
+  deps: RebuildDeps,
+): Promise<string | null> {
+  const { naming } = (deps.compose ?? compose)(data, deps.ed25519);
+  const context = { clusterId: data.genesis.clusterId, digest: nativeDigest, naming };
+  const opening = openLog(data, { machine: { applied }, context });
+  const { store } = await opening.catch(failedAs('store-failed'));
+  // The node would replace a state from below the beginning of its log anyway (K4).
+  if (applied.index < (store.base?.header.index ?? 0)) return null;
+  const lack =
+    (await lackInSnapshot(store, await data.openParts(), deps.stop)) ??
+    (await lackInLog(store, applied, deps.stop).catch(failedAs('store-failed')));
+  deps.stop.throwIfAborted();
+  if (lack === null) return null;
+  const isRaft = data.genesis.document.protocol === 'raft';
+  const hasPeers = !isRaft && data.known.configuration.members.length > 1;
+  const advice = hasPeers
+    ? "While all other nodes are up, stop this one, delete its directory 'state', and start it: it gets what it lacks from its peers"
+    : isRaft
+      ? 'Export the data, and import it into a new cluster'
+      : 'Restart the node after its next snapshot, or take a backup and restore it';
+  return `${lack}. ${advice}`;
+}
+
+async function lackInSnapshot(
+  { base }: CutLogStore,
+  parts: PartStore,
+  stop: AbortSignal,
+): Promise<string | null> {
+  const named = base?.checkpoints[0]?.statement;
+  if (named === undefined) return null;
+  const lack = `its snapshot at entry ${named.index} is incomplete or damaged`;
+  const bytes = await parts.read(named.snapshot);
+  const manifest = bytes === null ? null : decodeManifest(bytes);
+  if (manifest?.ok !== true) return lack;
+  for (const part of manifest.value.parts)
+    if (stop.aborted || (await parts.read(part)) === null) return lack;
+  return null;
+}
+
+async function lackInLog(
+  store: CutLogStore,
+  applied: Position,
+  stop: AbortSignal,
+): Promise<string | null> {
+  const { fetchEntriesMax, fetchBytesMax } = limits;
+  let next = (store.base?.checkpoints[0]?.statement.index ?? 0) + 1;
+  try {
+    while (next <= applied.index && !stop.aborted) {
+      const from = next as LogIndex;
+      const entries = await store.readCommitted(from, applied, fetchEntriesMax, fetchBytesMax);
+      if (entries.length === 0) return `its log lacks entry ${next}`;
+      next += entries.length;
+    }
+    return null;
+  } catch (error) {
+    if (error instanceof DamageError) return `in its log, ${error.record} ${error.reason}`;
+    throw error;
+  }
+}
+
+/** Reports the progress of a rebuild, also after a restart, and deletes the old state once the new one has caught up. */
+export class RebuildWatch {
+  readonly #data: Pick<DataDirectory, 'path' | 'state'>;
+  readonly #log: Log;
+  readonly #clock: Clock;
+  readonly #old: readonly OldState[];
+  /** The last entry of the old state. */
+  readonly #target: number;
+  readonly #stopTimer: () => void;
+  #hasEnded = false;
+  #reportedMs = -Infinity;
+  /** The report or the deletion in progress. */
+  #working: Promise<void> | null = null;
+
+  /** Returns null if no rebuild is in progress. */
+  static async start(data: DataDirectory, deps: RebuildDeps): Promise<RebuildWatch | null> {
+    const old = await oldStatesIn(data.path);
+    return old.length === 0 ? null : new RebuildWatch(data, old, deps);
+  }
+
+  private constructor(data: DataDirectory, old: readonly OldState[], { log, clock }: RebuildDeps) {
+    this.#data = data;
+    this.#log = log;
+    this.#clock = clock;
+    this.#old = old;
+    this.#target = Math.max(...old.map(({ applied }) => applied));
+    const check = (): void => {
+      this.#working ??= this.#check().finally(() => (this.#working = null));
+    };
+    this.#stopTimer = clock.every(CHECK_MS, check);
+    check();
+  }
+
+  /** Why the node is not ready; empty once the state is rebuilt. */
+  get notReady(): readonly string[] {
+    const applied = this.#applied();
+    return this.#hasEnded || applied >= this.#target ? [] : [this.#progress(applied)];
+  }
+
+  /** Call this before the state is closed. */
+  async stop(): Promise<void> {
+    this.#stopTimer();
+    await this.#working;
+    if (!this.#hasEnded && this.#applied() >= this.#target) await this.#finish();
+    this.#hasEnded = true;
+  }
+
+  /** 0 while the state is empty, is read from a snapshot, or is unreadable, which the node reports itself. */
+  #applied(): number {
+    try {
+      return appliedIn(this.#data.state).index;
+    } catch {
+      return 0;
+    }
+  }
+
+  #progress(applied: number): string {
+    return `rebuilding the state: ${applied} of ${this.#target} entries are applied`;
+  }
+
+  async #check(): Promise<void> {
+    const applied = this.#applied();
+    if (applied >= this.#target) return this.#finish();
+    const nowMs = this.#clock.now().monotonicMs;
+    if (nowMs - this.#reportedMs < REPORT_MS) return;
+    this.#reportedMs = nowMs;
+    const bytes = await bytesIn(join(this.#data.path, 'state'));
+    const text = `${this.#progress(applied)}, ${Math.round(bytes / MIB)} MiB are written`;
+    this.#log('info', 'rebuilding', text, { applied, entries: this.#target, bytes });
+  }
+
+  async #finish(): Promise<void> {
+    this.#hasEnded = true;
+    this.#stopTimer();
+    try {
+      for (const { name } of this.#old) await rm(join(this.#data.path, name), { recursive: true });
+      this.#log('info', 'rebuilt', 'the state is rebuilt, and the old one is deleted');
+    } catch (error) {
+      const text = `the state is rebuilt. Delete the old one yourself: ${messageOf(error)}`;
+      this.#log('warn', 'rebuilt', text);
+    }
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * Keeps a second user in this process out of a data directory. LevelDB's lock only works between processes: to refuse
+ * its own process, LevelDB opens and closes the lock file, which releases the lock (fcntl(2)). It also compares paths as
+ * texts.
+ *
+ * A claim is an open descriptor of the file `claim`. All threads and all copies of this module share the descriptors of
+ * the process, the file has one inode under every path, and Node closes the descriptors of a thread that ends.
+ */
+import { closeSync, constants, fstatSync, openSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DiskError } from './disk-error.ts';
+
+export const CLAIM = 'claim';
+const DESCRIPTORS = process.platform === 'linux' ? '/proc/self/fd' : '/dev/fd';
+/** Two threads that claim at the same moment may each see the other. So both try again after a random pause. */
+const [ATTEMPTS, PAUSE_MS_MAX] = [4, 20];
+
+export interface DirectoryClaim {
+  close(): void;
+}
+
+/**
+ * `create`: whether a missing file is created.
+ *
+ * @throws DiskError `data-locked`, and errors of the file system
+ */
+export async function claimDirectory(directory: string, create: boolean): Promise<DirectoryClaim> {
+  const flags = constants.O_RDONLY | constants.O_NONBLOCK | (create ? constants.O_CREAT : 0);
+  for (let attempt = 1; ; attempt++) {
+    let file: number | null = openSync(join(directory, CLAIM), flags, 0o644);
+    const close = (): void => {
+      // After the first call, the number may belong to another file.
+      if (file !== null) closeSync(file);
+      file = null;
+    };
+    if (!isOpenElsewhere(file)) return { close };
+    close();
+    if (attempt === ATTEMPTS) break;
+    await sleep(Math.random() * PAUSE_MS_MAX);
+  }
+  const text =
+    'is in use: this process runs the node already. Stop that node first, or keep using it';
+  throw new DiskError('data-locked', directory, text);
+}
+
+function isOpenElsewhere(file: number): boolean {
+  const own = inodeOf(file);
+  return openDescriptors().some((other) => other !== file && inodeOf(other) === own);
+}
+
+/** Empty where the system does not list them. Windows needs no claim, because its locks belong to handles. */
+function openDescriptors(): readonly number[] {
+  try {
+    return readdirSync(DESCRIPTORS).map(Number);
+  } catch {
+    return [];
+  }
+}
+
+/** Null if the descriptor has been closed since it was listed. */
+function inodeOf(descriptor: number): string | null {
+  try {
+    const { dev, ino } = fstatSync(descriptor, { bigint: true });
+    return `${dev}:${ino}`;
+  } catch {
+    return null;
+  }
+}

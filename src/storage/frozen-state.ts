@@ -1,0 +1,26 @@
+/** K1: the state at one moment, for as long as a snapshot takes. It is one iterator, so no write waits for it (D7). */
+import { compareBytes } from '../base/bytes.ts';
+import type { DatabaseIterator, KeysBetween } from '../machine/database.ts';
+import { RECORDS } from '../machine/layout.ts';
+import type { FrozenState } from '../replica/snapshots/ports.ts';
+import type { StateTables } from './restore-state.ts';
+
+/** The ranges must be read one after another. A round ends early when it has `roundBytes`. */
+export function freeze(database: Pick<StateTables, 'iterator'>, roundBytes: number): FrozenState {
+  const records = database.iterator({ ...RECORDS, highWaterMarkBytes: roundBytes });
+  const iterator = ({ gte, lt }: KeysBetween): DatabaseIterator => {
+    records.seek(gte);
+    let hasEnded = false;
+    return {
+      nextv: async (size) => {
+        if (hasEnded) return [];
+        const rows = await records.nextv(size);
+        const count = rows.findLastIndex(([key]) => compareBytes(key, lt) < 0) + 1;
+        hasEnded = count < rows.length;
+        return hasEnded ? rows.slice(0, count) : rows;
+      },
+      close: () => Promise.resolve(),
+    };
+  };
+  return { iterator, close: () => records.close() };
+}

@@ -1,0 +1,281 @@
+/**
+ * D7: the only access to an open LevelDB. classic-level contains LevelDB 1.20, which returns old values and deleted
+ * keys after a compaction has split the versions of a key between two tables (google/leveldb#320). A compaction keeps a
+ * second version only for a snapshot that is older than the first. So these classes keep one invariant:
+ *
+ *     No table contains a write that is newer than an open snapshot.
+ *
+ * - LevelDB never flushes its memtable to a table on its own, because its limit is never reached.
+ * - `GuardedLevel` flushes it, at a moment when writes are paused and no open snapshot lacks a write.
+ * - An iterator pins its tables, and needs no snapshot once it exists. So long reads do not count.
+ *
+ * `test/storage/classic-level.test.ts` checks each assumption about classic-level.
+ */
+import { readdir } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClassicLevel } from 'classic-level';
+import type { DatabaseSnapshot, KeysBetween } from '../machine/database.ts';
+import { syncDirectory } from '../platform/replace-file.ts';
+import type { LogBatch, ScanRange } from './log-database.ts';
+import { OpenSnapshots } from './open-snapshots.ts';
+import type { IteratorOptions, SeekingIterator } from './restore-state.ts';
+
+export type Level = ClassicLevel<Uint8Array, Uint8Array>;
+type LevelSnapshot = ReturnType<Level['snapshot']>;
+
+export interface GuardedBatch extends LogBatch {
+  write(options?: { readonly sync: boolean }): Promise<void>;
+}
+
+/** The `writeBufferSize` with which LevelDB must be opened: the largest one. LevelDB allocates only what it uses. */
+export const WRITE_BUFFER_BYTES = 1_073_741_824;
+/** Writes wait for the previous flush when the memtable has the size of this many tables. */
+const TABLES_DURING_FLUSH_MAX = 4;
+/** Writes wait for snapshots, however long that takes, when the memtable has the size of this many tables. */
+const TABLES_DURING_QUERY_MAX = 16;
+/** Below that size, writes pause this long for snapshots. Most queries end sooner. */
+const PAUSE_MS = 50;
+/** How long writes go on before a postponed compaction pauses them again. */
+const RETRY_MS = 1_000;
+/** What the memtable needs for a record besides its key and value, on average. */
+const RECORD_BYTES = 24;
+const CLEAR_ROUND = { rows: 4_096, bytes: 131_072 } as const;
+/** No key is this high, so a compaction from here only flushes the memtable. */
+const BEYOND_ALL_KEYS = Uint8Array.of(0xff);
+const JOURNAL = /^(\d+)\.log$/u;
+/** With these methods, abstract-level lets an iterator go on after its snapshot is closed. */
+const NO_REFERENCE_COUNT = { ref: (): void => undefined, unref: (): void => undefined };
+
+class RegisteredSnapshot implements DatabaseSnapshot {
+  readonly inner: LevelSnapshot;
+  readonly #unregister: () => void;
+
+  constructor(level: Level, snapshots: OpenSnapshots) {
+    this.#unregister = snapshots.register();
+    try {
+      this.inner = level.snapshot();
+    } catch (error) {
+      this.#unregister();
+      throw error;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.inner.close().finally(this.#unregister);
+  }
+}
+
+function innerOf(snapshot: DatabaseSnapshot): LevelSnapshot {
+  return (snapshot as RegisteredSnapshot).inner;
+}
+
+/** Reads a database. A thread that does not write it gets `snapshots` from `GuardedLevel.addReader`. */
+export class GuardedReader implements AsyncDisposable {
+  readonly #level: Level;
+  readonly #snapshots: OpenSnapshots;
+
+  constructor(level: Level, snapshots: OpenSnapshots) {
+    this.#level = level;
+    this.#snapshots = snapshots;
+  }
+
+  open(): Promise<void> {
+    return this.#level.open();
+  }
+
+  close(): Promise<void> {
+    return this.#level.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  getSync(key: Uint8Array, options?: Pick<IteratorOptions, 'snapshot'>): Uint8Array | undefined {
+    if (options?.snapshot === undefined) return this.#level.getSync(key);
+    return this.#level.getSync(key, { snapshot: innerOf(options.snapshot) });
+  }
+
+  /** Only for reads with a time limit, because writes may have to wait until the snapshot is closed. */
+  snapshot(): DatabaseSnapshot {
+    return new RegisteredSnapshot(this.#level, this.#snapshots);
+  }
+
+  iterator(options: IteratorOptions & ScanRange): SeekingIterator {
+    const level = this.#level;
+    if (options.snapshot !== undefined) {
+      const snapshot = innerOf(options.snapshot);
+      // This throws if the snapshot is closed. classic-level would read freed memory.
+      snapshot.ref();
+      snapshot.unref();
+      return level.iterator({ ...options, snapshot });
+    }
+    // Without a snapshot, classic-level would take one itself, and keep it as long as the iterator.
+    const own = new RegisteredSnapshot(level, this.#snapshots);
+    try {
+      return level.iterator({ ...options, snapshot: Object.assign(own.inner, NO_REFERENCE_COUNT) });
+    } finally {
+      void own.close();
+    }
+  }
+}
+
+/** Reads and writes a database. */
+export class GuardedLevel extends GuardedReader {
+  readonly #level: Level;
+  readonly #tableBytes: number;
+  /** The snapshots of each thread. */
+  readonly #readers: Set<OpenSnapshots>;
+  #memtableBytes = 0;
+  /** The size of the memtable at which the next flush is attempted. */
+  #flushAtBytes: number;
+  /** The flush that the memtable's size caused. It occupies a thread of libuv, so there is only one. */
+  #flushing: Promise<void> | null = null;
+  /** Whether the directory entry of the present journal is durable. LevelDB does not sync it. */
+  #isJournalListed = false;
+  /** Writes, and the starts of flushes, run one after another. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  /** `tableBytes`: the size at which the memtable is flushed. */
+  constructor(level: Level, tableBytes: number) {
+    const own = new OpenSnapshots();
+    super(level, own);
+    this.#level = level;
+    this.#readers = new Set([own]);
+    this.#tableBytes = tableBytes;
+    this.#flushAtBytes = tableBytes;
+  }
+
+  /** Prepares for another thread that reads the database. Call `remove` when that thread has ended. */
+  addReader(): { readonly buffer: SharedArrayBuffer; readonly remove: () => void } {
+    const snapshots = new OpenSnapshots();
+    this.#readers.add(snapshots);
+    return { buffer: snapshots.buffer, remove: () => void this.#readers.delete(snapshots) };
+  }
+
+  override async close(): Promise<void> {
+    await this.#queue;
+    await super.close();
+  }
+
+  approximateSize(start: Uint8Array, end: Uint8Array): Promise<number> {
+    return this.#level.approximateSize(start, end);
+  }
+
+  batch(): GuardedBatch {
+    const batch = this.#level.batch();
+    let bytes = 0;
+    return {
+      put: (key, value) => {
+        bytes += RECORD_BYTES + key.length + value.length;
+        batch.put(key, value);
+      },
+      del: (key) => {
+        bytes += RECORD_BYTES + key.length;
+        batch.del(key);
+      },
+      write: ({ sync } = { sync: false }) =>
+        this.#enqueue(async () => {
+          if (this.#memtableBytes >= this.#flushAtBytes) await this.#flushIfPossible();
+          if (sync && !this.#isJournalListed) {
+            await syncDirectory(this.#level.location);
+            this.#isJournalListed = true;
+          }
+          this.#memtableBytes += bytes;
+          await batch.write({ sync });
+          for (const reader of this.#readers) reader.countWrite();
+        }),
+    };
+  }
+
+  /** Deletes a range. classic-level's own `clear` would hold a snapshot while it writes. */
+  async clear(range: KeysBetween): Promise<void> {
+    const keys = this.iterator({ ...range, values: false, highWaterMarkBytes: CLEAR_ROUND.bytes });
+    try {
+      for (;;) {
+        const rows = await keys.nextv(CLEAR_ROUND.rows);
+        if (rows.length === 0) return;
+        const batch = this.batch();
+        for (const [key] of rows) batch.del(key);
+        await batch.write();
+      }
+    } finally {
+      await keys.close();
+    }
+  }
+
+  /** Flushes the memtable, and compacts the tables of a range. Writes go on meanwhile. */
+  async compactRange(start: Uint8Array, end: Uint8Array): Promise<void> {
+    for (;;) {
+      const compaction = await this.#enqueue(() => this.#startCompaction(start, end, PAUSE_MS));
+      if (compaction !== null) return compaction.ended;
+      await this.#awaitSnapshots(RETRY_MS);
+    }
+  }
+
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => undefined);
+    return done;
+  }
+
+  async #flushIfPossible(): Promise<void> {
+    const tables = (): number => this.#memtableBytes / this.#tableBytes;
+    if (this.#flushing !== null && tables() < TABLES_DURING_FLUSH_MAX) return;
+    await this.#flushing;
+    this.#flushAtBytes = this.#memtableBytes + this.#tableBytes;
+    const waitMs = tables() < TABLES_DURING_QUERY_MAX ? PAUSE_MS : Infinity;
+    const flush = await this.#startCompaction(BEYOND_ALL_KEYS, BEYOND_ALL_KEYS, waitMs);
+    if (flush === null) return;
+    // LevelDB reports the error of a flush at the next write.
+    this.#flushing = flush.ended.catch(() => undefined).then(() => void (this.#flushing = null));
+    if (tables() >= TABLES_DURING_QUERY_MAX)
+      throw new Error('LevelDB cannot create a new journal: check the limit of open files');
+  }
+
+  /**
+   * Runs while writes are paused, so the snapshots that are taken meanwhile lack none. Resolves when later writes go to
+   * a new memtable, which a new journal shows. Returns null if a stale snapshot stays open for `waitMs`.
+   */
+  async #startCompaction(
+    start: Uint8Array,
+    end: Uint8Array,
+    waitMs: number,
+  ): Promise<{ readonly ended: Promise<void> } | null> {
+    if (!(await this.#awaitSnapshots(waitMs))) return null;
+    const journal = await this.#newestJournal();
+    this.#isJournalListed = false;
+    const ended = this.#level.compactRange(start, end);
+    const progress = { hasEnded: false };
+    const onEnded = (): void => void (progress.hasEnded = true);
+    ended.then(onEnded, onEnded);
+    for (;;) {
+      const isLastCheck = progress.hasEnded;
+      // Even after an error, writes must not go on before the compaction has replaced the memtable or ended.
+      if ((await this.#newestJournal().catch(() => journal)) > journal) break;
+      if (isLastCheck) return { ended };
+      await sleep(1);
+    }
+    this.#memtableBytes = 0;
+    this.#flushAtBytes = this.#tableBytes;
+    return { ended };
+  }
+
+  /** Waits until no open snapshot lacks a write. Returns false if that takes longer than `waitMs`. */
+  async #awaitSnapshots(waitMs: number): Promise<boolean> {
+    const untilMs = performance.now() + waitMs;
+    while ([...this.#readers].some(({ hasStale }) => hasStale)) {
+      if (performance.now() >= untilMs) return false;
+      await sleep(1);
+    }
+    return true;
+  }
+
+  async #newestJournal(): Promise<number> {
+    const names = await readdir(this.#level.location);
+    return names.reduce(
+      (newest, name) => Math.max(newest, Number(JOURNAL.exec(name)?.[1] ?? 0)),
+      0,
+    );
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * The LevelDB snapshots that one thread has open. The numbers are in shared memory, so the thread that writes the
+ * database can check them at any time.
+ */
+
+/** The number of completed writes, and that number at the time of the oldest open snapshot. */
+const [WRITES, OLDEST] = [0, 1];
+const NONE = 2n ** 63n - 1n;
+
+export class OpenSnapshots {
+  readonly buffer: SharedArrayBuffer;
+  readonly #numbers: BigInt64Array;
+  /** From the oldest to the newest. */
+  readonly #open = new Set<{ readonly writes: bigint }>();
+
+  /** `buffer`: that of the writing thread's object for the same snapshots. */
+  constructor(buffer?: SharedArrayBuffer) {
+    this.buffer = buffer ?? new SharedArrayBuffer(2 * BigInt64Array.BYTES_PER_ELEMENT);
+    this.#numbers = new BigInt64Array(this.buffer);
+    if (buffer === undefined) this.#numbers[OLDEST] = NONE;
+  }
+
+  /**
+   * Registers a snapshot, and returns the function that unregisters it. Call this before LevelDB takes the snapshot: if
+   * the writing thread misses the registration, the snapshot then contains all its writes.
+   */
+  register(): () => void {
+    const snapshot = { writes: Atomics.load(this.#numbers, WRITES) };
+    this.#open.add(snapshot);
+    this.#publish();
+    return () => {
+      this.#open.delete(snapshot);
+      this.#publish();
+    };
+  }
+
+  /** Called by the writing thread after each write. */
+  countWrite(): void {
+    Atomics.add(this.#numbers, WRITES, 1n);
+  }
+
+  /** Whether an open snapshot may lack a completed write. */
+  get hasStale(): boolean {
+    return Atomics.load(this.#numbers, OLDEST) < Atomics.load(this.#numbers, WRITES);
+  }
+
+  #publish(): void {
+    const [oldest] = this.#open;
+    Atomics.store(this.#numbers, OLDEST, oldest?.writes ?? NONE);
+  }
+}

@@ -1,0 +1,145 @@
+/** D8: a node rebuilds a state that an earlier release has written. */
+import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { utf8 } from '../../src/base/bytes.ts';
+import { itemKey } from '../../src/machine/layout.ts';
+import { freePorts } from '../../src/network/free-ports.ts';
+import { startNode } from '../../src/server/node.ts';
+import type { NodeOptions } from '../../src/server/node-options.ts';
+import { entryRange } from '../../src/storage/log-records.ts';
+import { COUNTER, Stage } from '../backup/stage.ts';
+import { classic } from '../storage/fixtures.ts';
+
+let stage: Stage;
+const inNode = (...names: string[]): string => stage.path('old/node1', ...names);
+const oldStates = (): string[] => readdirSync(inNode()).filter((name) => name.startsWith('state.'));
+const MACHINE = {
+  ...COUNTER,
+  query: (key, state) => state.get(key) ?? '',
+} satisfies typeof COUNTER;
+
+async function start(options: Partial<NodeOptions> = {}) {
+  const lines: string[] = [];
+  const node = await startNode(
+    { store: inNode(), machine: MACHINE, ...options },
+    { log: (_, code, text) => lines.push(`${code}: ${text}`) },
+  );
+  const about = (): string => lines.filter((line) => line.startsWith('rebuil')).join('\n');
+  return { node, about, [Symbol.asyncDispose]: () => node.stop() };
+}
+
+async function read(key: string): Promise<string | null> {
+  return (await (await stage.client('old')).read(key)).text();
+}
+
+/** Opens the state as an earlier release does, and leaves a record in it that no entry has written. */
+async function openAsEarlierRelease(): Promise<void> {
+  await using state = classic(inNode('state'));
+  await state.put(itemKey(utf8('deleted')), utf8('is back'));
+  await state.compactRange(Uint8Array.of(0), Uint8Array.of(0xff));
+}
+
+beforeEach(async () => {
+  stage = await Stage.make(1);
+  await using _ = await start();
+  const client = await stage.client('old');
+  // The log names a snapshot only once a later one is stable.
+  for (const backup of ['first', 'second']) {
+    await client.propose('visits');
+    await stage.do('backup', stage.path(backup), '--key', 'admin');
+  }
+  for (let n = 0; n < 3; n++) await client.propose('visits');
+  await client.close();
+});
+afterEach(() => stage[Symbol.asyncDispose]());
+
+test('D8: the state is rebuilt once after each opening by an earlier release, and the old one is deleted', async () => {
+  for (const isOpened of [false, true, false, true]) {
+    if (isOpened) await openAsEarlierRelease();
+    const { out } = await stage.run('doctor', inNode());
+    const { node, about } = await start();
+    expect([await read('visits'), await read('deleted')]).toEqual(['5', '']);
+    await node.stop();
+    expect(about()).toMatch(isOpened ? /0 of \d+ entries[^]*old one is deleted$/u : /^$/u);
+    expect(out.includes('an earlier release wrote the state')).toBe(isOpened);
+    expect(oldStates()).toEqual([]);
+  }
+});
+
+test('D8: /readyz shows the progress, and a rebuild goes on after a crash', async () => {
+  await openAsEarlierRelease();
+  const [port = 0] = await freePorts('127.0.0.1', 1);
+  let resume = (): void => undefined;
+  const paused = new Promise<void>((resolve) => (resume = resolve));
+  const apply: typeof MACHINE.apply = async (...given) =>
+    paused.then(() => MACHINE.apply(...given));
+  const starting = start({ admin: `${port}`, machine: { ...MACHINE, apply } });
+  const readyz = async (): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${port}/readyz`)).text();
+  await expect
+    .poll(readyz, { timeout: 60_000 })
+    .toMatch(/^not ready\n[^]*rebuilding the state: [1-9]\d* of \d+ entries/u);
+  expect(oldStates()).toHaveLength(1);
+  // The files of this moment are those that a crash would leave.
+  cpSync(inNode(), stage.path('crashed'), { recursive: true });
+  resume();
+  await (await starting).node.stop();
+  rmSync(inNode(), { recursive: true });
+  cpSync(stage.path('crashed'), inNode(), { recursive: true });
+  await using _ = await start();
+  expect([await read('visits'), await read('deleted')]).toEqual(['5', '']);
+  await expect.poll(oldStates, { timeout: 60_000 }).toEqual([]);
+});
+
+test.for<[string, () => Promise<void> | void, RegExp]>([
+  [
+    'a part of the snapshot is damaged',
+    () => {
+      for (const name of readdirSync(inNode('snapshots')))
+        writeFileSync(inNode('snapshots', name), 'damaged');
+    },
+    /its snapshot at entry \d+ is incomplete or damaged\. Restart the node after its next snapshot/u,
+  ],
+  [
+    'the disk is nearly full',
+    async () => {
+      const space = { ...(await fs.statfs(inNode())), bavail: 0 };
+      const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue(space);
+      syncBuiltinESMExports();
+      onTestFinished(() => {
+        statfs.mockRestore();
+        syncBuiltinESMExports();
+      });
+    },
+    /needs 33 MiB on the disk of .*, and 0 MiB are free\. Free some space/u,
+  ],
+])('D8: the node keeps its state if %s', async ([, prepare, reason]) => {
+  await openAsEarlierRelease();
+  await prepare();
+  for (let starts = 0; starts < 2; starts++) {
+    await using started = await start();
+    expect(started.about()).toMatch(reason);
+    expect([await read('visits'), oldStates()]).toEqual(['5', []]);
+  }
+});
+
+test('D8: the state stays in its place if the log lacks an entry', async () => {
+  await openAsEarlierRelease();
+  {
+    await using log = classic(inNode('log'));
+    const [, key] = await log.keys({ ...entryRange(0, 1_000), reverse: true }).all();
+    await log.del(key as Uint8Array);
+  }
+  const stop = new AbortController();
+  const lines: string[] = [];
+  const log = (_: string, code: string, text: string): void => {
+    lines.push(text);
+    if (code === 'repairing') stop.abort();
+  };
+  const starting = startNode({ store: inNode(), machine: MACHINE }, { log, stop: stop.signal });
+  await expect(starting).rejects.toMatchObject({ code: 'ABORT_ERR' });
+  expect(lines.join()).toMatch(/cannot rebuild it: in its log, entry \d+ .*is missing/u);
+  expect([oldStates(), existsSync(inNode('state/CURRENT'))]).toEqual([[], true]);
+});

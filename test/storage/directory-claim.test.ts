@@ -1,0 +1,66 @@
+/** A refused second user in this process must leave the lock of a data directory as it is. */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { symlinkSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import process from 'node:process';
+import { Worker } from 'node:worker_threads';
+import { beforeEach, expect, test } from 'vitest';
+import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
+import { refuseLocked } from '../../src/storage/databases.ts';
+import { claimDirectory } from '../../src/storage/directory-claim.ts';
+import { CONTENT, onDirectory } from './fixtures.ts';
+
+const BUILT = new URL('../../dist/storage/', import.meta.url).href;
+const REFUSED = { code: 'data-locked', message: expect.stringContaining('this process') as string };
+
+let path: string;
+onDirectory((parent) => (path = join(parent, 'node')));
+beforeEach(() => createDataDirectory(path, CONTENT));
+
+function codeInAnotherProcess(): string {
+  const program = `import('${BUILT}databases.js').then(({ refuseLocked }) => refuseLocked(process.argv[1]))
+    .then(() => 'free', ({ code }) => code).then((code) => process.stdout.write(code))`;
+  return execFileSync(process.execPath, ['-e', program, path], { encoding: 'utf8' });
+}
+
+/** Opens the directory in a thread, which reports `open` or the code of the error, and stays alive. */
+function openInThread(): { readonly thread: Worker; readonly outcome: Promise<unknown> } {
+  const program = `const { parentPort, workerData } = require('node:worker_threads');
+    parentPort.on('message', () => undefined);
+    import('${BUILT}data-directory.js').then(({ openDataDirectory }) => openDataDirectory(workerData))
+      .then((data) => ((globalThis.data = data), 'open'), ({ code }) => code).then((code) => parentPort.postMessage(code))`;
+  const thread = new Worker(program, { eval: true, workerData: path });
+  return { thread, outcome: once(thread, 'message').then(([code]: unknown[]) => code) };
+}
+
+test('every spelling of the path is refused, and so is another thread, and the lock stays', async () => {
+  await using _ = await openDataDirectory(path);
+  symlinkSync(path, `${path}-link`);
+  for (const spelling of [path, `${path}/../node/`, relative('', path), `${path}-link`]) {
+    await expect(openDataDirectory(spelling)).rejects.toMatchObject(REFUSED);
+    await expect(refuseLocked(spelling)).rejects.toMatchObject(REFUSED);
+  }
+  const { thread, outcome } = openInThread();
+  expect(await outcome).toBe('data-locked');
+  await thread.terminate();
+  expect(codeInAnotherProcess()).toBe('data-locked');
+});
+
+test('one of two threads gets the directory, and releases it when it is terminated', async () => {
+  const both = [openInThread(), openInThread()];
+  const outcomes = await Promise.all(both.map(({ outcome }) => outcome));
+  expect(new Set(outcomes)).toEqual(new Set(['data-locked', 'open']));
+  expect(codeInAnotherProcess()).toBe('data-locked');
+  await Promise.all(both.map(({ thread }) => thread.terminate()));
+  await (await openDataDirectory(path)).close();
+});
+
+test('closing a claim again does not release the next one', async () => {
+  const first = await claimDirectory(path, true);
+  first.close();
+  const second = await claimDirectory(path, true);
+  first.close();
+  await expect(claimDirectory(path, true)).rejects.toMatchObject(REFUSED);
+  second.close();
+});

@@ -1,0 +1,28 @@
+/** A real LevelDB for one test, and what its files show. */
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ClassicLevel } from 'classic-level';
+import { onTestFinished } from 'vitest';
+import { WRITE_BUFFER_BYTES, type Level } from '../../src/storage/guarded-level.ts';
+
+export async function openLevel(writeBufferSize = WRITE_BUFFER_BYTES): Promise<Level> {
+  const directory = mkdtempSync(join(tmpdir(), 'tangaroa-level-'));
+  const level: Level = new ClassicLevel(directory, {
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+    writeBufferSize,
+    // The smallest size that LevelDB accepts for the tables of a compaction.
+    maxFileSize: 1_048_576,
+  });
+  await level.open();
+  onTestFinished(async () => {
+    await level.close();
+    rmSync(directory, { recursive: true });
+  });
+  return level;
+}
+
+export function filesOf(level: Level, ending: '.ldb' | '.log'): readonly string[] {
+  return readdirSync(level.location).filter((name) => name.endsWith(ending));
+}
