@@ -15,6 +15,7 @@ import { listenAt } from '../../network/listen.ts';
 import { isLoopback } from '../../network/typed-address.ts';
 import type { EventStreams } from './event-streams.ts';
 import { denialOf, HEADERS } from './guard.ts';
+import { EXPOSITION_TYPE } from './exposition.ts';
 import { Metrics } from './metrics.ts';
 import type { Page } from './page.ts';
 import { Watch } from './watch.ts';
@@ -111,6 +112,7 @@ export class AdminPort {
 
   async close(): Promise<void> {
     this.#watch.end();
+    this.#metrics?.close();
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#server.closeIdleConnections();
     const timer = setTimeout(() => this.#server.closeAllConnections(), 1_000);
@@ -161,7 +163,7 @@ export class AdminPort {
       case '/metrics': {
         const metrics = (this.#metrics ??= new Metrics(this.#options));
         const text = await metrics.scrape(seen);
-        return send(response, 200, metrics.contentType, text);
+        return send(response, 200, EXPOSITION_TYPE, text);
       }
       case '/status':
         return send(response, 200, JSON_TYPE, `${JSON.stringify(this.#status)}\n`);

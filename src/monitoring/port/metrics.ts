@@ -1,10 +1,10 @@
 /** The metrics for Prometheus, read from the node at each scrape. Each metric's help text is its documentation. */
-import { collectDefaultMetrics, Registry } from 'prom-client';
-import type { Metric, MetricValueWithName } from 'prom-client';
 import type { Overview } from '../health/overview.ts';
 import { DURATION_BOUNDS_MS } from '../../base/durations.ts';
-import type { DurationCounts } from '../../base/durations.ts';
 import type { Counters, Report } from '../../wire/report.ts';
+import { formatMetrics, histogram, one } from './exposition.ts';
+import type { Labels, Metric, Sample } from './exposition.ts';
+import { ProcessMetrics } from './process-metrics.ts';
 
 export interface Scraped {
   readonly report: Report;
@@ -12,7 +12,7 @@ export interface Scraped {
   readonly connections: { readonly clients: number; readonly unauthenticated: number };
 }
 
-type Values = readonly (readonly [labels: Readonly<Record<string, string>>, value: number])[];
+type Values = readonly Sample[];
 
 /** The help text of each gauge, and its values. Times are in seconds, as usual for Prometheus. */
 const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped) => Values]>> = {
@@ -171,86 +171,61 @@ const DURATIONS = {
 
 const PREFIX = 'tangaroa_';
 
-function endOf(labels: Readonly<Record<string, string>>, endMs: number | null): Values {
+function endOf(labels: Labels, endMs: number | null): Values {
   return endMs === null ? [] : [[labels, endMs / 1_000]];
 }
 
-function one(value: number): Values {
-  return [[{}, value]];
-}
-
 export class Metrics {
-  readonly #registry = new Registry();
-  #scraped: Scraped | null = null;
+  readonly #labels: Labels;
+  readonly #process = new ProcessMetrics();
 
   constructor({ node, cluster }: { readonly node: string; readonly cluster: string }) {
-    this.#registry.setDefaultLabels({ node, cluster });
-    // With the usual precision, this would wake an idle node a hundred times a second.
-    collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 3_600_000 });
-    for (const name of ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'])
-      this.#registry.removeSingleMetric(`nodejs_eventloop_lag_${name}_seconds`);
-    for (const [name, [help, read]] of Object.entries(GAUGES))
-      this.#register(PREFIX + name, help, 'gauge', (scraped) => plain(read(scraped)));
-    for (const [key, [name, help]] of Object.entries(COUNTERS))
-      this.#register(`${PREFIX}${name}_total`, help, 'counter', ({ report }) =>
-        plain(one(report.counters[key as keyof typeof COUNTERS])),
-      );
-    const busy =
-      'How long the one thread of the node was busy: near a second for each second, it is at its limit';
-    this.#register(`${PREFIX}thread_busy_seconds_total`, busy, 'counter', ({ report }) =>
-      plain(one((report.thread?.busyMs ?? 0) / 1_000)),
-    );
-    for (const [key, [suffix, help]] of Object.entries(DURATIONS)) {
-      const name = PREFIX + suffix;
-      this.#register(name, help, 'histogram', ({ report }) =>
-        histogram(name, report.timings[key as keyof typeof DURATIONS]),
-      );
-    }
+    this.#labels = { node, cluster };
   }
 
-  get contentType(): string {
-    return this.#registry.contentType;
-  }
-
-  /** `scraped` is null while the node is not open. Then there are only metrics of the process. */
+  /** `scraped` is null while the node is not open. Then only the metrics of the process have values. */
   async scrape(scraped: Scraped | null): Promise<string> {
-    this.#scraped = scraped;
-    return this.#registry.metrics();
+    return formatMetrics(
+      [...(await this.#process.read()), ...metricsOfNode(scraped)],
+      this.#labels,
+    );
   }
 
-  #register(
+  close(): void {
+    this.#process.close();
+  }
+}
+
+function metricsOfNode(scraped: Scraped | null): readonly Metric[] {
+  const metric = (
     name: string,
     help: string,
-    type: 'gauge' | 'counter' | 'histogram',
-    read: (scraped: Scraped) => readonly MetricValueWithName<string>[],
-  ): void {
-    const get = async () => {
-      const values = this.#scraped === null ? [] : read(this.#scraped);
-      return Promise.resolve({ name, help, type, values, aggregator: 'sum' });
-    };
-    // The library's own classes count events themselves, so the node would have to report each event to them.
-    this.#registry.registerMetric({ name, get } as unknown as Metric);
-  }
-}
-
-function plain(values: Values): readonly MetricValueWithName<string>[] {
-  return values.map(([labels, value]) => ({ labels, value }));
-}
-
-function histogram(
-  name: string,
-  { counts, sumMs }: DurationCounts,
-): readonly MetricValueWithName<string>[] {
-  let total = 0;
-  const buckets = counts.map((count, at) => {
-    total += count;
-    const bound = DURATION_BOUNDS_MS[at];
-    const le = bound === undefined ? '+Inf' : bound / 1_000;
-    return { metricName: `${name}_bucket`, labels: { le }, value: total };
+    type: Metric['type'],
+    read: (of: Scraped) => Values,
+  ): Metric => ({
+    name: PREFIX + name,
+    help,
+    type,
+    samples: scraped === null ? [] : read(scraped),
   });
+  const busy =
+    'How long the one thread of the node was busy: near a second for each second, it is at its limit';
+  const bounds = DURATION_BOUNDS_MS.map((ms) => ms / 1_000);
   return [
-    ...buckets,
-    { metricName: `${name}_sum`, labels: {}, value: sumMs / 1_000 },
-    { metricName: `${name}_count`, labels: {}, value: total },
+    ...Object.entries(GAUGES).map(([name, [help, read]]) => metric(name, help, 'gauge', read)),
+    ...Object.entries(COUNTERS).map(([key, [name, help]]) =>
+      metric(`${name}_total`, help, 'counter', ({ report }) =>
+        one(report.counters[key as keyof typeof COUNTERS]),
+      ),
+    ),
+    metric('thread_busy_seconds_total', busy, 'counter', ({ report }) =>
+      one((report.thread?.busyMs ?? 0) / 1_000),
+    ),
+    ...Object.entries(DURATIONS).map(([key, [name, help]]) =>
+      metric(name, help, 'histogram', ({ report }) => {
+        const { counts, sumMs } = report.timings[key as keyof typeof DURATIONS];
+        return histogram(bounds, { counts, sum: sumMs / 1_000 });
+      }),
+    ),
   ];
 }

@@ -1,0 +1,51 @@
+/** The text format in which Prometheus reads metrics. */
+
+export const EXPOSITION_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+
+export type Labels = Readonly<Record<string, string>>;
+
+/** `suffix` is appended to the metric's name, as `_sum` in a histogram. */
+export type Sample = readonly [labels: Labels, value: number, suffix?: string];
+
+export interface Metric {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'gauge' | 'counter' | 'histogram';
+  readonly samples: readonly Sample[];
+}
+
+export function one(value: number): readonly Sample[] {
+  return [[{}, value]];
+}
+
+/** `counts`: the observations up to each bound and above the previous one, and then those above all bounds. */
+export function histogram(
+  bounds: readonly number[],
+  { counts, sum }: { readonly counts: readonly number[]; readonly sum: number },
+  labels: Labels = {},
+): readonly Sample[] {
+  let total = 0;
+  const buckets = counts.map((count, at): Sample => {
+    total += count;
+    return [{ le: String(bounds[at] ?? '+Inf'), ...labels }, total, '_bucket'];
+  });
+  return [...buckets, [labels, sum, '_sum'], [labels, total, '_count']];
+}
+
+/** `common`: the labels that every sample gets. */
+export function formatMetrics(metrics: readonly Metric[], common: Labels): string {
+  const blocks = metrics.map(({ name, help, type, samples }) => {
+    const lines = samples.map(([labels, value, suffix = '']) => {
+      const pairs = Object.entries({ ...labels, ...common }).map(
+        ([label, text]) => `${label}="${escape(text).replaceAll('"', '\\"')}"`,
+      );
+      return `${name}${suffix}{${pairs.join(',')}} ${String(value).replace('Infinity', 'Inf')}\n`;
+    });
+    return `# HELP ${name} ${escape(help)}\n# TYPE ${name} ${type}\n${lines.join('')}`;
+  });
+  return blocks.join('\n');
+}
+
+function escape(text: string): string {
+  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
+}
