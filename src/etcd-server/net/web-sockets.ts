@@ -9,6 +9,12 @@ import { toFailure } from './failure.ts';
 import { bodyOf, lineOf, type Gateway } from './gateway.ts';
 import { callInJson, type JsonCallDeps } from './json-call.ts';
 
+/**
+ * Each fragment of a message stays in memory until the last one arrives, with the whole buffer that it came in. Go's
+ * clients send fragments of 4 KiB, so their longest message has fewer.
+ */
+const FRAGMENTS_MAX = MESSAGE_BYTES_MAX / 2_048;
+
 export interface WebSocketDeps extends JsonCallDeps {
   readonly gateway: Gateway;
   readonly log: Log;
@@ -16,7 +22,11 @@ export interface WebSocketDeps extends JsonCallDeps {
 
 export class WebSockets {
   readonly #deps: WebSocketDeps;
-  readonly #server = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_BYTES_MAX });
+  readonly #server = new WebSocketServer({
+    noServer: true,
+    maxPayload: MESSAGE_BYTES_MAX,
+    maxFragments: FRAGMENTS_MAX,
+  });
 
   constructor(deps: WebSocketDeps) {
     this.#deps = deps;
