@@ -76,3 +76,16 @@ export function proofAfter(
     certificate: { phase: 'commit', headers: [header], hash, responses },
   };
 }
+
+/** Makes up the epoch after that of `proof`, with the certificate of that one. `ends`: the epoch that it claims to end. */
+export function unsignedAfter(
+  proof: EpochProof,
+  ends: number = proof.entry.header.epoch + 1,
+): EpochProof {
+  const { entry } = proof;
+  if (entry.content.kind !== 'configuration') throw new Error('a proof has a configuration');
+  const { configuration: present } = entry.content;
+  const configuration = { ...present, epoch: (present.epoch + 1) as Epoch };
+  const content = { ...entry.content, configuration };
+  return { ...proof, entry: entryOn(entry, content, { epoch: ends }) };
+}

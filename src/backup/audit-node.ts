@@ -24,6 +24,7 @@ import { openStoppedNode } from './stopped-node.ts';
 import type { StoppedNode } from './stopped-node.ts';
 
 export interface NodeAudit extends LogAudit {
+  readonly genesis: Genesis;
   readonly node: NodeId;
   readonly epoch: Epoch;
   /** The index up to which a quorum is known to have committed the log. */
@@ -69,7 +70,7 @@ export async function auditNode(
         onProgress: (...at) => onProgress('executed', ...at),
       }));
     const { epoch } = epochs.configuration;
-    return { ...checked, node: log.node, epoch, certified, snapshot: log.snapshot, state };
+    return { ...checked, genesis, node: log.node, epoch, certified, snapshot: log.snapshot, state };
   } catch (error) {
     throw asDamage(path, error);
   } finally {

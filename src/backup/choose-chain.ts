@@ -32,6 +32,8 @@ export interface Chain {
   /** The entries above `log.recovered.committed`. */
   readonly tail: readonly Entry[];
   readonly last: Linked;
+  /** The next entry, if it is left out because its timestamp is in the future. */
+  readonly ahead?: Entry | undefined;
 }
 
 export interface Choice extends Chain {
@@ -44,8 +46,16 @@ export interface Choice extends Chain {
   readonly others: readonly Chain[];
 }
 
-/** @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes have lied */
-export async function chooseChain(logs: readonly StoppedLog[], judge: Judge): Promise<Choice> {
+/**
+ * `nowMs`: the time of this machine, by which it judges timestamps as a voter would (N2).
+ *
+ * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes have lied
+ */
+export async function chooseChain(
+  logs: readonly StoppedLog[],
+  judge: Judge,
+  nowMs: number = Date.now(),
+): Promise<Choice> {
   const [{ epochs }] = logs.toSorted(
     (a, b) => b.epochs.configuration.epoch - a.epochs.configuration.epoch,
   ) as [StoppedLog];
@@ -56,7 +66,7 @@ export async function chooseChain(logs: readonly StoppedLog[], judge: Judge): Pr
   const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
   const certificates = present.flatMap((log) => certificatesOf(log, signatures));
   const ranked: Ranked[] = [];
-  for (const chain of present.flatMap((log) => chainsOf(log, signatures))) {
+  for (const chain of present.flatMap((log) => chainsOf(log, signatures, nowMs))) {
     let { rank } = keyring.genesis;
     for (const one of certificates)
       if (compareRank(rankOf(one), rank) > 0 && (await isOn(chain, certifiedPosition(one), judge)))
@@ -114,7 +124,7 @@ function certificatesOf(
 }
 
 /** The chains in a log, as far as their entries are valid. A lying node can write anything into its own log. */
-function chainsOf(log: StoppedLog, signatures: Signatures): readonly Chain[] {
+function chainsOf(log: StoppedLog, signatures: Signatures, nowMs: number): readonly Chain[] {
   const { committed, recent, tail, prepared } = log.recovered;
   const below = recent.at(-1);
   if (below === undefined) throw new Error('a log begins with an entry');
@@ -122,12 +132,33 @@ function chainsOf(log: StoppedLog, signatures: Signatures): readonly Chain[] {
   const parents = new Set(tail.map(({ header }) => header.parent));
   const heads = tail.filter(({ hash }) => !parents.has(hash));
   const chains = heads.map((head) => chainTo(stored, positionOf(head), committed.index + 1));
-  return [[], ...chains].map((chain) => {
+  const latestMs = nowMs + signatures.keyring.configuration.parameters.clockDriftMs;
+  return [...chains, []].map((chain) => {
     const isAccepted = chain.some(({ hash }) => hash === prepared?.hash);
     const accepted = prepared !== null && isAccepted ? rankOf(prepared).index : (0 as LogIndex);
-    const valid = chain.slice(0, countAcceptable(chain, below.header, accepted, signatures));
-    return { log, tail: valid, last: valid.at(-1) ?? below };
+    const sound = chain.slice(0, countAcceptable(chain, below.header, accepted, signatures));
+    const ahead = firstAhead(sound, below, accepted, latestMs);
+    const valid = ahead === undefined ? sound : sound.slice(0, sound.indexOf(ahead));
+    return { log, tail: valid, last: valid.at(-1) ?? below, ahead };
   });
+}
+
+/**
+ * N2: the first entry that moves the log's time beyond `latestMs` on the word of its leader alone. A quorum has accepted
+ * the entries up to `accepted`, and those below the last vote bundle.
+ */
+function firstAhead(
+  entries: readonly Entry[],
+  below: Linked,
+  accepted: LogIndex,
+  latestMs: number,
+): Entry | undefined {
+  const opening = entries.findLast(({ header }) => header.kind === 'term')?.header.index ?? 0;
+  return entries.find(
+    ({ header: { index, timestamp } }, at) =>
+      index > Math.max(accepted, opening - 1) &&
+      timestamp > Math.max(latestMs, (entries[at - 1] ?? below).header.timestamp),
+  );
 }
 
 /** The entry of a chain at an index that the chain reaches; undefined if the log begins above it. */

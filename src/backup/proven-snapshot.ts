@@ -1,11 +1,16 @@
-/** K6: finds the state that the Checkpoints beside a header prove. */
+/** What a backup or a node's directory proves: its cluster, its epochs (G5), and the state that voters signed (K6). */
 import { join } from 'node:path';
 import type { EpochProof } from '../consensus/model/certificate.ts';
+import type { Configuration } from '../consensus/model/configuration.ts';
 import { configurationIn } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
+import type { Epoch } from '../consensus/model/ids.ts';
 import type { BaseRecord } from '../consensus/model/record.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
-import { Epochs } from '../crypto/epochs.ts';
+import { Epochs, verifyEpochs } from '../crypto/epochs.ts';
+import { Keyring } from '../crypto/keyring.ts';
+import { Signatures } from '../crypto/signatures.ts';
+import type { Fault } from '../crypto/verdict.ts';
 import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
 import { Checkpoints } from '../replica/snapshots/checkpoints.ts';
 import type { Stable } from '../replica/snapshots/checkpoints.ts';
@@ -64,22 +69,18 @@ export function judgeOf(sources: readonly Source[]): Judge {
  */
 export function provenSnapshot(
   { checkpoints }: Pick<BaseRecord, 'checkpoints'>,
-  proofs: readonly EpochProof[],
-  { genesis, context, ed25519 }: Judge,
+  known: Epochs,
+  { context, ed25519 }: Judge,
   { path, advice }: { readonly path: string; readonly advice: string },
 ): Stable | null {
-  const epoch = checkpoints[0]?.statement.epoch ?? 0;
-  if (epoch > proofs.length)
+  const epoch = checkpoints[0]?.statement.epoch ?? (0 as Epoch);
+  if (epoch > known.configuration.epoch)
     throw new BackupError(
       'unreadable',
       join(path, EPOCHS_FILE),
       `is missing, or ends before epoch ${epoch}, whose voters have signed the state. ${advice}`,
     );
-  const epochs = new Epochs(
-    genesis,
-    proofs.filter(({ entry }) => configurationIn(entry).epoch <= epoch),
-  );
-  const said = new Checkpoints({ epochs, ...context, ed25519 });
+  const said = new Checkpoints({ epochs: known.copy(epoch), ...context, ed25519 });
   for (const each of checkpoints) said.hear(each);
   const [proven] = said.proven;
   return proven ?? null;
@@ -91,14 +92,54 @@ export function provenEpochs(
   proofs: readonly EpochProof[],
   { genesis, context, ed25519 }: Judge,
 ): Epochs {
-  const epochs = new Epochs(genesis);
-  for (const proof of proofs) {
-    const fault = epochs.follow(proof, context, { ed25519 });
-    if (fault !== null) throw notProven(path, `a proof of an epoch is invalid: ${fault}`);
-  }
-  return epochs;
+  const verified = verifyEpochs({ ...context, entry: genesis }, proofs, { ...context, ed25519 });
+  if (typeof verified === 'string') throw notProven(path, verified);
+  return new Epochs(genesis, verified);
+}
+
+/** Makes the checks for the signatures of each epoch, with the keys of that epoch. */
+export function signaturesOf(epochs: Epochs, { context, ed25519 }: Judge): SignaturesOf {
+  const known = new Map<Epoch, Signatures>();
+  const pastConfiguration = (epoch: Epoch): Configuration | null =>
+    epoch <= epochs.configuration.epoch ? epochs.configurationOf(epoch) : null;
+  const make = (epoch: Epoch): Signatures => {
+    // For an unknown epoch this is the genesis, whose keyring refuses statements of any other epoch.
+    const genesis = epochs.beginningOf(epoch);
+    const keyring = new Keyring({ configuration: configurationIn(genesis), genesis });
+    const made = new Signatures({ keyring, pastConfiguration, ...context }, { ed25519 });
+    known.set(epoch, made);
+    return made;
+  };
+  return (epoch) => known.get(epoch) ?? make(epoch);
+}
+
+export type SignaturesOf = (epoch: Epoch) => Signatures;
+
+/** @throws BackupError `other-cluster` unless the directory `path` belongs to the cluster in the directory `of` */
+export function refuseOtherCluster(
+  path: string,
+  found: Genesis,
+  expected: { readonly genesis: Genesis; readonly of: string },
+): void {
+  if (found.clusterId === expected.genesis.clusterId) return;
+  throw new BackupError(
+    'other-cluster',
+    path,
+    `is of another cluster, ${clusterName(found)}, and ${expected.of} describes ${clusterName(expected.genesis)}. ` +
+      'No node of that cluster has signed it. If it is the one that you want, name the directory of its own cluster',
+  );
+}
+
+/** For example `shop (5d41402abc4b2a76)`. Only the id tells clusters apart, because anybody can choose a name. */
+export function clusterName({ document, clusterId }: Genesis): string {
+  return `${document.name} (${clusterId.slice(0, 16)})`;
 }
 
 export function notProven(path: string, reason: string): BackupError {
-  return new BackupError('not-proven', path, `${reason}. Leave this directory out`);
+  const advice = 'No honest node writes that: do not start this one, and leave it out of a restore';
+  return new BackupError('not-proven', path, `${reason}. ${advice}`);
+}
+
+export function reasonOf(fault: Fault): string {
+  return 'reason' in fault ? fault.reason : 'it is of an epoch that nothing proves';
 }

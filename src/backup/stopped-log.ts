@@ -4,26 +4,32 @@
  */
 import type { Decoded } from '../base/binary.ts';
 import { limits } from '../base/limits.ts';
+import { reported } from '../base/text.ts';
+import { certifiedPosition, rankOf } from '../consensus/model/certificate.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import { positionOf } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
+import { hashHeader } from '../consensus/model/header.ts';
 import { ZERO_HASH } from '../consensus/model/ids.ts';
-import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
+import type { Epoch, Hash, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { BaseRecord, Recovered } from '../consensus/model/record.ts';
+import { checkCertificate } from '../crypto/certificates.ts';
 import type { Epochs } from '../crypto/epochs.ts';
 import type { Stable } from '../replica/snapshots/checkpoints.ts';
-import { read } from '../storage/log-database.ts';
+import { read, scan } from '../storage/log-database.ts';
 import type { LogDatabase } from '../storage/log-database.ts';
 import { parentOf, readChain } from '../storage/log-entries.ts';
 import { DamageError, LostEntries } from '../storage/log-errors.ts';
 import {
   ACCEPTED,
   BASE,
+  commitRange,
   decodeHalt,
   decodeMeta,
   entryKey,
   HALT,
+  indexAt,
   META,
   PREPARED,
   TERM,
@@ -35,13 +41,20 @@ import {
   decodeAcceptedRecord,
   decodeBaseRecord,
   decodeCertificateRecord,
+  decodeCommitRecord,
   decodeEntryRecord,
   decodeTermRecord,
   encodeEntryRecord,
 } from '../wire/record.ts';
 import { BackupError } from './backup-error.ts';
-import { provenEpochs, provenSnapshot } from './proven-snapshot.ts';
-import type { Judge } from './proven-snapshot.ts';
+import {
+  notProven,
+  provenEpochs,
+  provenSnapshot,
+  reasonOf,
+  signaturesOf,
+} from './proven-snapshot.ts';
+import type { Judge, SignaturesOf } from './proven-snapshot.ts';
 
 /** A copy of a log, which may be changed. */
 export interface LogCopy {
@@ -69,6 +82,8 @@ export interface StoppedLog extends LogCopy {
   readonly base: BaseRecord | null;
   /** The state that the log names, if entries were deleted from it. */
   readonly snapshot: Stable | null;
+  /** The hashes that the log's commit certificates prove, by index. */
+  readonly certified: ReadonlyMap<LogIndex, Hash>;
   /** Remarks for the operator. */
   readonly notes: readonly string[];
 }
@@ -88,7 +103,7 @@ export async function readStoppedLog(
 ): Promise<StoppedLog> {
   const { path, database, damage } = copy;
   const { genesis, context } = judge;
-  const notes: string[] = damage === null ? [] : [`its log was damaged: ${damage}`];
+  const notes: string[] = damage === null ? [] : [`its log was damaged: ${reported(damage)}`];
   /** Reads a record. Returns null if it is missing or cannot be read. */
   const single = async <T>({ key, name }: Single, decode: Decode<T>): Promise<T | null> => {
     const value = await read(database, key);
@@ -108,7 +123,7 @@ export async function readStoppedLog(
       `holds the log of another cluster, ${meta.clusterId}`,
     );
   const halt = await single(HALT, decodeHalt);
-  if (halt !== null) notes.push(`it halted (${halt.code}): ${halt.text}`);
+  if (halt !== null) notes.push(reported(`it halted (${halt.code}): ${halt.text}`));
   const base = await single(BASE, decodeBaseRecord);
   const stored = await readEpochs(database, judge);
   const epochs = provenEpochs(path, stored.proofsAfter(0 as Epoch), judge);
@@ -117,14 +132,16 @@ export async function readStoppedLog(
     [copy, ...(others ?? [])].find((each) => each.proofs.length >= signedIn) ?? copy;
   const known = signedIn > epochs.configuration.epoch ? provenEpochs(path, proofs, judge) : epochs;
   const advice = 'Copy it from another node or from the directory of the cluster';
-  const snapshot =
-    base && provenSnapshot(base, known.proofsAfter(0 as Epoch), judge, { path, advice });
-  if (meta.isCut && snapshot === null)
+  const snapshot = base && provenSnapshot(base, known, judge, { path, advice });
+  const isProven =
+    base === null ? !meta.isCut : snapshot !== null && leadsTo(base, snapshot, judge);
+  if (!isProven)
     throw new BackupError(
       'not-proven',
       path,
       'holds a log without its beginning, and no proof of the state there',
     );
+  const certified = await certifiedIn(copy, signaturesOf(epochs, judge), judge, others === null);
   const promises: Promises = {
     term: await single(TERM, decodeTermRecord),
     accepted: await single(ACCEPTED, decodeAcceptedRecord),
@@ -156,7 +173,42 @@ export async function readStoppedLog(
   };
   const recovered = await recover(promises);
   const { owner } = meta;
-  return { ...copy, node: owner.id, owner, recovered, epochs, known, base, snapshot, notes };
+  const proven = { epochs, known, base, snapshot, certified };
+  return { ...copy, ...proven, node: owner.id, owner, recovered, notes };
+}
+
+/** K4: nobody signs the beginning of a log. The signed state proves it, if it is at that entry or above it. */
+function leadsTo({ header }: BaseRecord, { index, hash }: Stable, { context }: Judge): boolean {
+  return header.index < index || hashHeader(header, context.digest) === hash;
+}
+
+/**
+ * Verifies all commit certificates, whatever their epoch, because each of them makes the entries below it count. Returns
+ * the hashes that they prove. `isStrict`: one that cannot be read is an error.
+ */
+async function certifiedIn(
+  { path, database }: LogCopy,
+  of: SignaturesOf,
+  { context }: Judge,
+  isStrict: boolean,
+): Promise<ReadonlyMap<LogIndex, Hash>> {
+  const certified = new Map<LogIndex, Hash>();
+  for await (const [key, value] of scan(database, commitRange(0))) {
+    const name = `the commit certificate of entry ${indexAt(key)}`;
+    const decoded = decodeCommitRecord(value, context);
+    if (!decoded.ok && !isStrict) continue;
+    if (!decoded.ok)
+      throw new BackupError(
+        'unreadable',
+        path,
+        `${name} cannot be read: ${decoded.reason}. The log is damaged: start the node, and its peers repair it (D6)`,
+      );
+    const fault = checkCertificate(decoded.value, of(rankOf(decoded.value).epoch));
+    if (fault !== null) throw notProven(path, `${name} is invalid: ${reasonOf(fault)}`);
+    const { index, hash } = certifiedPosition(decoded.value);
+    certified.set(index, hash);
+  }
+  return certified;
 }
 
 type Promises = Pick<Recovered, 'term' | 'accepted' | 'prepared'>;

@@ -142,6 +142,7 @@ async function proofOf(
   { timeoutMs, signal, onProgress }: TakeOptions,
 ): Promise<Proven | null> {
   const { clusterId } = genesis;
+  const [epochs, ed25519] = [new Epochs(genesis.entry), nodeEd25519()];
   let hopeMs = performance.now();
   while (performance.now() - hopeMs < timeoutMs) {
     const { voters } = client.known;
@@ -154,8 +155,8 @@ async function proofOf(
         new Set([...said].flatMap(([id, about]) => (holds(about) ? [id] : []))),
       );
     const abouts = [...said.values()];
-    const epochs = new Epochs(genesis.entry, client.epochs);
-    const checkpoints = new Checkpoints({ epochs, clusterId, digest, ed25519: nodeEd25519() });
+    for (const proof of client.epochs) epochs.follow(proof, { clusterId, digest }, { ed25519 });
+    const checkpoints = new Checkpoints({ epochs, clusterId, digest, ed25519 });
     for (const each of abouts.flatMap((about) => about.checkpoints)) checkpoints.hear(each);
     const stable = checkpoints.proven.find((each) => each.index === index);
     const agreed = abouts.find(({ machine }) => agreeOn((other) => other.machine === machine));

@@ -52,5 +52,7 @@ export function withProgram(text: string, program: string): string {
 
 /** Replaces the names of library options by those of flags. */
 export function withFlags(text: string): string {
-  return text.replace(/allow it \(allowFaults: (\d+)\)/u, 'say --allow-faults $1');
+  return text
+    .replace(/allow it \(allowFaults: (\d+)\)/u, 'say --allow-faults $1')
+    .replace('(ignoreOldNodes: true)', 'by adding --ignore-old-nodes');
 }

@@ -5,61 +5,48 @@
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { fieldsOf, JsonError, parseJson } from '../base/json.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import { configurationIn } from '../consensus/model/entry.ts';
-import { Epochs } from '../crypto/epochs.ts';
+import { verifyEpochs } from '../crypto/epochs.ts';
+import type { VerifiedEpochs } from '../crypto/epochs.ts';
 import { contextOf } from '../wire/context.ts';
 import { decodeProof, encodeProof } from '../wire/epoch-proof.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { checkArguments } from './errors.ts';
+import { checkArguments, refusedHere } from './errors.ts';
 import type { TrustDeps } from './trust.ts';
 
 export type EpochsResult =
-  | { readonly ok: true; readonly epochs: readonly EpochProof[] }
+  | { readonly ok: true; readonly epochs: VerifiedEpochs }
   | { readonly ok: false; readonly reason: string };
 
-/** Parses an `epochs.json` for the client option `epochs`. Returns the proofs, or one line that says what is wrong. */
+/**
+ * Parses an `epochs.json` for the client option `epochs`, and verifies every proof in it (G5). Returns the proofs, or one
+ * line that says what is wrong.
+ */
 export function parseEpochs(text: string, genesis: Genesis, deps: TrustDeps): EpochsResult {
   checkArguments('parseEpochs', arguments);
-  const { digest, ed25519 } = deps;
-  const { clusterId, entry } = genesis;
-  const context = contextOf(genesis, digest);
+  const context = contextOf(genesis, deps.digest);
   const texts = textsIn(text);
   if (typeof texts === 'string') return { ok: false, reason: texts };
-  const epochs: EpochProof[] = [];
+  const proofs: EpochProof[] = [];
   for (const each of texts) {
-    const epoch = epochs.length + 1;
     const bytes = fromBase64(each);
     const proof = bytes === null ? null : decodeProof(bytes, context);
     if (proof?.ok !== true)
-      return { ok: false, reason: `epoch ${epoch}: ${proof?.reason ?? 'not base64'}` };
-    const { epoch: found } = configurationIn(proof.value.entry);
-    if (found !== epoch)
-      return { ok: false, reason: `epoch ${found} stands where epoch ${epoch} should follow` };
-    epochs.push(proof.value);
+      return { ok: false, reason: `epoch ${proofs.length + 1}: ${proof?.reason ?? 'not base64'}` };
+    proofs.push(proof.value);
   }
-  // The text is as trustworthy as the genesis beside it. The first proof shows that the two belong together.
-  const [first] = epochs;
-  const fault =
-    first === undefined
-      ? null
-      : new Epochs(entry).follow(first, { clusterId, digest }, { ed25519 });
-  return fault === null
-    ? { ok: true, epochs }
-    : { ok: false, reason: `it does not belong to the genesis document: ${fault}` };
+  const epochs = verifyEpochs(genesis, proofs, deps);
+  return typeof epochs === 'string' ? { ok: false, reason: epochs } : { ok: true, epochs };
 }
 
-/** Follows the proofs and verifies each (G5). Returns all epochs, or what is wrong. */
-export function followAll(
-  { clusterId, entry }: Genesis,
+/** Verifies the proofs that a program passes as `epochs`. @throws TangaroaError `invalid-argument` */
+export function checkedEpochs(
+  genesis: Genesis,
   proofs: readonly EpochProof[],
   deps: TrustDeps,
-): Epochs | string {
-  const known = new Epochs(entry);
-  for (const [at, proof] of proofs.entries()) {
-    const fault = known.follow(proof, { clusterId, digest: deps.digest }, deps);
-    if (fault !== null) return `the proof of epoch ${at + 1} does not hold: ${fault}`;
-  }
-  return known;
+): VerifiedEpochs {
+  const epochs = verifyEpochs(genesis, proofs, deps);
+  if (typeof epochs !== 'string') return epochs;
+  throw refusedHere('invalid-argument', `epochs are not those of this genesis: ${epochs}`);
 }
 
 /** Returns the texts of the proofs, or what is wrong. */

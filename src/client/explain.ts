@@ -1,6 +1,6 @@
 /** The texts of errors: what happened, what to do about it, and what is known about the operation's effect. */
 import { limits } from '../base/limits.ts';
-import { list, shown, UNEQUAL } from '../base/text.ts';
+import { list, reported, shown, UNEQUAL } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { RefusalCode } from '../consensus/model/message.ts';
 import type { ErrorResult, ResultCode } from '../machine/error-result.ts';
@@ -86,7 +86,7 @@ export function refusedForGood(
   detail: string,
 ): TangaroaError {
   const [code, reason] = REASONS[refusal];
-  return failed(code, `${reason}; the nodes say: ${JSON.stringify(detail.slice(0, 300))}`);
+  return failed(code, `${reason}; the nodes say: "${reported(detail)}"`);
 }
 
 export function notDone({ code, operation }: ErrorResult): TangaroaError {

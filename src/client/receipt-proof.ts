@@ -4,7 +4,7 @@ import { age } from '../base/text.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ClusterId, Epoch, NodeId } from '../consensus/model/ids.ts';
 import { isQuorum, quorumSize } from '../consensus/model/quorum.ts';
-import type { Epochs } from '../crypto/epochs.ts';
+import { Epochs, verifyEpochs } from '../crypto/epochs.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { Signatures } from '../crypto/signatures.ts';
 import { firstFault } from '../crypto/verdict.ts';
@@ -23,7 +23,6 @@ import { madeOf, readResult } from './answers.ts';
 import type { Answers } from './answers.ts';
 import type { Bytes } from './api.ts';
 import { toBytes } from './commands.ts';
-import { followAll } from './epochs.ts';
 import { checkArguments, refusedHere } from './errors.ts';
 import type { ClientClock } from './ports.ts';
 import { openProven } from './sealing/opened.ts';
@@ -97,8 +96,9 @@ export function verifyReceipt(
   if (other !== null) return other;
   if (genesis.document.protocol !== 'tangaroa')
     return notProven('nodes of a Raft cluster sign nothing');
-  const known = followAll(genesis, epochs, deps);
-  if (typeof known === 'string') return notProven(known);
+  const verified = verifyEpochs(genesis, epochs, deps);
+  if (typeof verified === 'string') return notProven(verified);
+  const known = new Epochs(genesis.entry, verified);
   const fault = faultOf(receipt, clusterId, known, deps);
   if (fault !== null) return notProven(fault);
   const content = contentOf(receipt);

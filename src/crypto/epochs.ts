@@ -7,7 +7,15 @@ import type { Configuration } from '../consensus/model/configuration.ts';
 import { configurationIn } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
-import type { ClientId, Epoch, LogIndex, NodeId, PublicKey } from '../consensus/model/ids.ts';
+import type {
+  ClientId,
+  ClusterId,
+  Digest,
+  Epoch,
+  LogIndex,
+  NodeId,
+  PublicKey,
+} from '../consensus/model/ids.ts';
 import { checkEpochProof } from './change.ts';
 import type { Ed25519 } from './ed25519.ts';
 import { Keyring } from './keyring.ts';
@@ -22,22 +30,67 @@ export interface HandshakeEpochs {
   readonly follow: (proof: EpochProof) => string | null;
 }
 
+const VERIFIED_FOR: unique symbol = Symbol('the cluster whose genesis proves these epochs');
+
+/** The proofs of epoch 1 and all later ones, each verified by the epoch before. Only `verifyEpochs` makes such a list. */
+export type VerifiedEpochs = readonly EpochProof[] & { readonly [VERIFIED_FOR]: ClusterId };
+
+export function isVerifiedEpochs(value: unknown): value is VerifiedEpochs {
+  return Array.isArray(value) && VERIFIED_FOR in value;
+}
+
+/**
+ * G5: verifies proofs in their order, from the genesis on. Returns them, or what is wrong. A list that this function has
+ * returned for the same cluster is not verified again.
+ */
+export function verifyEpochs(
+  { clusterId, entry }: { readonly clusterId: ClusterId; readonly entry: Entry },
+  proofs: readonly EpochProof[],
+  { digest, ed25519 }: { readonly digest: Digest; readonly ed25519: Ed25519 },
+): VerifiedEpochs | string {
+  if (isVerifiedEpochs(proofs) && proofs[VERIFIED_FOR] === clusterId) return proofs;
+  let last = entry;
+  for (const [at, proof] of proofs.entries()) {
+    const fault = successorFault(last, proof, { clusterId, digest }, { ed25519 });
+    if (fault !== null) return `the proof of epoch ${at + 1} does not hold: ${fault}`;
+    last = proof.entry;
+  }
+  const marked = Object.defineProperty([...proofs], VERIFIED_FOR, { value: clusterId });
+  return Object.freeze(marked) as VerifiedEpochs;
+}
+
+/** Why `proof` does not end the epoch that began with `beginning`; null if it does. */
+function successorFault(
+  beginning: Entry,
+  proof: EpochProof,
+  options: Omit<SignatureOptions, 'keyring'>,
+  deps: SignatureDeps,
+): string | null {
+  const keyring = new Keyring({ configuration: configurationIn(beginning), genesis: beginning });
+  const fault = checkEpochProof(proof, new Signatures({ ...options, keyring }, deps));
+  if (fault?.type !== 'other-epoch') return fault?.reason ?? null;
+  return `a proof of epoch ${fault.epoch + 1} where that of ${keyring.epoch + 1} is next`;
+}
+
 export class Epochs {
   readonly #genesis: Entry;
   /** The proofs of epoch 1 and all later ones. */
   readonly #proofs: EpochProof[] = [];
-  /** Every key that was ever listed, by role and name of its owner, the newest first. */
-  readonly #keys = new Map<string, PublicKey[]>();
+  /** Every key that was ever listed, by the id of its owner, the newest first. */
+  readonly #nodeKeys = new Map<string, readonly PublicKey[]>();
+  readonly #clientKeys = new Map<string, readonly PublicKey[]>();
 
-  constructor(genesis: Entry, proofs: readonly EpochProof[] = []) {
+  constructor(genesis: Entry, proofs?: VerifiedEpochs) {
     this.#genesis = genesis;
     this.#note(configurationIn(genesis));
-    for (const proof of proofs) this.add(proof);
+    for (const proof of proofs ?? []) this.add(proof);
   }
 
-  /** A copy, which can move on to later epochs while the original stays. */
-  copy(): Epochs {
-    return new Epochs(this.#genesis, this.#proofs);
+  /** A copy that ends with the epoch `last`. It can move on to later epochs while the original stays. */
+  copy(last: Epoch = this.configuration.epoch): Epochs {
+    const copy = new Epochs(this.#genesis);
+    for (const proof of this.#proofs.slice(0, last)) copy.add(proof);
+    return copy;
   }
 
   /** The entry with which the newest epoch began. */
@@ -54,7 +107,7 @@ export class Epochs {
     return [this.#genesis, ...this.#proofs.map(({ entry }) => entry)].map(configurationIn);
   }
 
-  /** Adds a proof that was already verified, or that this node committed. */
+  /** Adds a proof that this node has committed or verified itself. Any other one needs `follow`. */
   add(proof: EpochProof): void {
     const next = configurationIn(proof.entry);
     assert(next.epoch === this.#proofs.length + 1, 'epochs follow one another');
@@ -71,14 +124,10 @@ export class Epochs {
     options: Omit<SignatureOptions, 'keyring'>,
     deps: SignatureDeps,
   ): string | null {
-    const { epoch } = this.configuration;
-    if (proof.entry.header.epoch < epoch) return null;
-    const keyring = new Keyring({ configuration: this.configuration, genesis: this.current });
-    const fault = checkEpochProof(proof, new Signatures({ ...options, keyring }, deps));
+    if (proof.entry.header.epoch < this.configuration.epoch) return null;
+    const fault = successorFault(this.current, proof, options, deps);
     if (fault === null) this.add(proof);
-    else if (fault.type === 'other-epoch')
-      return `a proof of epoch ${fault.epoch + 1} where that of ${epoch + 1} is next`;
-    return fault?.reason ?? null;
+    return fault;
   }
 
   proofOf(epoch: Epoch): EpochProof | null {
@@ -163,19 +212,21 @@ export class Epochs {
 
   /** L1: the keys with which a node or client may prove its name, the newest first. They include removed keys. */
   keysOf(role: LinkRole, id: string): readonly PublicKey[] {
-    return this.#keys.get(`${role} ${id}`) ?? [];
+    return (role === 'peer' ? this.#nodeKeys : this.#clientKeys).get(id) ?? [];
   }
 
   #note({ members, clients }: Configuration): void {
     for (const { id, publicKey, nextKey } of members) {
-      this.#noteKey(`peer ${id}`, publicKey);
-      if (nextKey !== null) this.#noteKey(`peer ${id}`, nextKey);
+      this.#noteKey(id, publicKey);
+      if (nextKey !== null) this.#noteKey(id, nextKey);
     }
-    for (const { id, publicKey } of clients) this.#noteKey(`client ${id}`, publicKey);
+    // The id of a client is the hash of its key (C1), so it has only one.
+    for (const { id, publicKey } of clients)
+      if (!this.#clientKeys.has(id)) this.#clientKeys.set(id, [publicKey]);
   }
 
   #noteKey(owner: string, key: PublicKey): void {
-    const known = this.#keys.get(owner) ?? [];
-    if (!known.some((other) => equalBytes(other, key))) this.#keys.set(owner, [key, ...known]);
+    const known = this.#nodeKeys.get(owner) ?? [];
+    if (!known.some((other) => equalBytes(other, key))) this.#nodeKeys.set(owner, [key, ...known]);
   }
 }

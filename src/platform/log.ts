@@ -1,5 +1,6 @@
 /** Log lines for operators: JSON by pino, by default to standard error. */
 import { destination, pino } from 'pino';
+import { withoutControls } from '../base/text.ts';
 import type { Level } from '../consensus/core.ts';
 import type { Log } from '../replica/ports.ts';
 
@@ -31,6 +32,8 @@ export function makeLog(
       base: null,
       messageKey: 'text',
       timestamp: () => `,"time":"${new Date().toISOString()}"`,
+      // JSON leaves some control characters as they are, and lines may quote peers and clients.
+      hooks: { streamWrite: withoutControls },
       formatters: { level: (label) => ({ level: label }) },
     },
     lines,

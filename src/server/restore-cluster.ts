@@ -6,12 +6,13 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { foundCluster } from '../backup/found-cluster.ts';
 import type { FoundOptions } from '../backup/found-cluster.ts';
+import { refuseOtherCluster } from '../backup/proven-snapshot.ts';
 import { refusedHere } from '../client/errors.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { makeDirectory, nameMeanwhile } from '../platform/make-directory.ts';
 import { planCluster, writeCluster } from '../storage/cluster-files.ts';
-import { GENESIS } from '../storage/data-directory.ts';
+import { GENESIS, readGenesis } from '../storage/data-directory.ts';
 import {
   clientKeyFile,
   CLIENTS_DIRECTORY,
@@ -30,6 +31,12 @@ export async function restoreCluster(
   const copies = `${target}.${nameMeanwhile('copies')}`;
   await using source = await openRestoreSource(sources, copies, machine);
   const { genesis, configuration, recovery } = source;
+  const described = join(old, GENESIS);
+  if (existsSync(described))
+    refuseOtherCluster(sources[0] ?? '', genesis, {
+      genesis: await readGenesis(described),
+      of: old,
+    });
   const known = clientsOf(source, []);
   const nodes = votersOf(source);
   const stranger = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));

@@ -1,11 +1,13 @@
 /** Reads the source of a restored cluster: a backup, or the directories of the remaining nodes (B4). */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { BACKUP, openBackup } from '../backup/backup-directory.ts';
+import { openBackup } from '../backup/backup-directory.ts';
 import { BackupError } from '../backup/backup-error.ts';
+import { BACKUP } from '../backup/foreign-files.ts';
 import type { Origin } from '../backup/origin.ts';
 import { openRecovery } from '../backup/recovery.ts';
 import type { Recovery } from '../backup/recovery.ts';
+import { quoted } from '../base/text.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { ownMachine } from '../storage/data-directory.ts';
@@ -13,6 +15,8 @@ import { hosted } from './hosted-machine.ts';
 import type { OldCluster } from './old-cluster.ts';
 
 export interface RestoreSource extends OldCluster, AsyncDisposable {
+  /** The name of a program's own machine, which no node has signed; undefined for that of the cluster's service. */
+  readonly ownMachine: string | undefined;
   /** The last entry that the new cluster keeps. */
   readonly index: number;
   /** The recovered logs of nodes; null for a backup. */
@@ -42,8 +46,16 @@ export async function openRestoreSource(
     (existsSync(path.join(first, BACKUP)) || !existsSync(path.join(first, 'log')))
   ) {
     const origin = await openBackup(first);
+    const own = ownMachine(origin.genesis.document.service, origin.machine);
+    if (machine !== undefined && own !== machine.name)
+      throw new BackupError(
+        'unsupported',
+        first,
+        `names the machine ${quoted(origin.machine)}, and this program has ${quoted(machine.name)}`,
+      );
     return {
       ...origin,
+      ownMachine: own,
       index: origin.last.header.index,
       recovery: null,
       origin: () => Promise.resolve(origin),
@@ -59,14 +71,14 @@ export async function openRestoreSource(
     );
   const recovery = await openRecovery(paths, workshop);
   const { genesis, choice } = recovery;
-  const { service = 'key-value' } = genesis.document;
+  const own = ownMachine(genesis.document.service, recovery.machine);
   return {
     genesis,
+    ownMachine: own,
     configuration: choice.configuration,
     index: choice.last.header.index,
     recovery,
     origin: (onProgress) => {
-      const own = ownMachine(service, recovery.machine);
       if (own !== machine?.name)
         throw new BackupError(
           'unsupported',

@@ -1,7 +1,8 @@
 /** The file `epochs.json` (`client/epochs.ts`). */
 import { join } from 'node:path';
-import { formatEpochs, parseEpochs } from '../client/epochs.ts';
+import { checkedEpochs, formatEpochs, parseEpochs } from '../client/epochs.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
+import type { VerifiedEpochs } from '../crypto/epochs.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { nativeDigest, nodeEd25519 } from '../platform/native-crypto.ts';
 import { replaceFile } from '../platform/replace-file.ts';
@@ -11,16 +12,14 @@ import { decodeText } from '../platform/text-file.ts';
 export const EPOCHS_FILE = 'epochs.json';
 
 /**
- * Reads the proofs of epochs. If the file does not exist, there are none, and only the genesis is known. @throws
- * DiskError
+ * Reads and verifies the proofs of epochs. If the file does not exist, there are none, and only the genesis is known.
+ *
+ * @throws DiskError
  */
-export async function readEpochs(
-  directory: string,
-  genesis: Genesis,
-): Promise<readonly EpochProof[]> {
+export async function readEpochs(directory: string, genesis: Genesis): Promise<VerifiedEpochs> {
   const path = join(directory, EPOCHS_FILE);
   const bytes = await readIfThere(path);
-  if (bytes === null) return [];
+  if (bytes === null) return noEpochs(genesis);
   const decoded = decodeText(bytes);
   const deps = { digest: nativeDigest, ed25519: nodeEd25519() };
   const parsed = decoded.ok ? parseEpochs(decoded.text, genesis, deps) : decoded;
@@ -30,16 +29,20 @@ export async function readEpochs(
   throw new DiskError('epochs-invalid', path, text);
 }
 
+function noEpochs(genesis: Genesis): VerifiedEpochs {
+  return checkedEpochs(genesis, [], { digest: nativeDigest, ed25519: nodeEd25519() });
+}
+
 /** Reads the proofs of epochs. A damaged file counts as missing. @throws DiskError */
 export async function readKnownEpochs(
   path: string,
   genesis: Genesis,
-): Promise<{ readonly proofs: readonly EpochProof[]; readonly damage: string | null }> {
+): Promise<{ readonly proofs: VerifiedEpochs; readonly damage: string | null }> {
   try {
     return { proofs: await readEpochs(path, genesis), damage: null };
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'epochs-invalid') throw error;
-    return { proofs: [], damage: error.message };
+    return { proofs: noEpochs(genesis), damage: error.message };
   }
 }
 

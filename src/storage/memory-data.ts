@@ -74,7 +74,7 @@ export async function openMemoryData(store: MemoryStore): Promise<NodeData> {
     genesis,
     self: member.id,
     keys,
-    known: new Epochs(genesis.entry, []),
+    known: new Epochs(genesis.entry),
     log,
     state,
     mark: {

@@ -17,6 +17,7 @@ export const NODE_KEY = 'node.key';
 const NEXT = 'node.next.key';
 /** The old key's file while `settle` renames files. */
 const OLD = 'node.old.key';
+export const KEY_FILES: readonly string[] = [NODE_KEY, NEXT, OLD];
 
 export class NodeKeys {
   /** The data directory; null if the keys are in memory only. */
@@ -93,7 +94,7 @@ export class NodeKeys {
 
 /** Erases all keys in a data directory. */
 export async function eraseKeys(path: string): Promise<void> {
-  for (const name of [NODE_KEY, NEXT, OLD]) await erase(join(path, name));
+  for (const name of KEY_FILES) await erase(join(path, name));
   await syncDirectory(path);
 }
 

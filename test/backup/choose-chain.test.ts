@@ -115,9 +115,7 @@ async function cutLog(named: Entry): Promise<StoppedLog> {
 test('K4: the chosen chain contains the entry above which a log begins, however long the log is', async () => {
   const choice = await chooseChain([await cutLog(item(CHAIN, 2))], judge);
   expect(choice.last.hash).toBe(item(CHAIN, -1).hash);
-  await expect(chooseChain([await cutLog(other(4))], judge)).rejects.toMatchObject({
-    code: 'forked',
-  });
+  await expect(cutLog(other(4))).rejects.toMatchObject({ code: 'not-proven', path: 'node2' });
 });
 
 /** The log of a node that promised to hold the whole chain, and lost an entry. */

@@ -82,7 +82,7 @@ describe('list', () => {
       'n2        ab00000000000000  it names this evidence but does not serve it',
     );
     expect(text).toContain('n3        -                 it names evidence without an id');
-    expect(text).toMatch(/DIVERGENCE: [^\n]*never proof\nn1, n2, n3, n4: keep their data/u);
+    expect(text).toMatch(/DIVERGENCE: [^\n]*never proof\nn1: keep their data/u);
   });
 
   test('is one object as JSON, with 64-bit numbers as strings', () => {

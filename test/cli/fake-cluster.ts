@@ -25,6 +25,7 @@ export function openFakeClient(options: NodeClientOptions): TangaroaClient {
 export class CommandStage implements Disposable {
   readonly cwd: string = mkdtempSync(path.join(tmpdir(), 'tangaroa-change-'));
   readonly cluster: ObedientCluster;
+  isTerminal = false;
 
   private constructor(administrators: number) {
     this.cluster = new ObedientCluster({ ed25519: nodeEd25519(), administrators });
@@ -51,7 +52,7 @@ export class CommandStage implements Disposable {
   async run(...args: readonly string[]): Promise<Ran> {
     let isOver = false;
     const env = { TANGAROA_CLUSTER: this.path('c') };
-    const running = run(args, { env }).finally(() => (isOver = true));
+    const running = run(args, { env, isTerminal: this.isTerminal }).finally(() => (isOver = true));
     while (!isOver) await this.cluster.clock.advance(20);
     const { code, out, err } = await running;
     const short = (text: string): string => text.replaceAll(`${this.cwd}/`, '');

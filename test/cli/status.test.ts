@@ -202,7 +202,7 @@ describe('status', () => {
 
   test('the status names different states at one index', () => {
     const [a, b, c] = IDS as [NodeId, NodeId, NodeId];
-    const diverged = view([report(a), report(b, { digest: 'ff' }), report(c)]);
+    const diverged = view([report(a), report(b, { digest: 'ff' }), report(c, { digest: 'ee' })]);
     expect(statusSentences(diverged).join()).toContain('n1, n2 and n3 executed the same log');
   });
 
@@ -247,7 +247,7 @@ describe('status', () => {
     };
     const reports = IDS.map((id) => report(id, { clockMs, ...(id === 'n2' && { ownClient }) }));
     expect(statusSentences(view(reports)).slice(1)).toEqual([
-      'n2 answers no programs that speak etcd, because other nodes refuse it: n1 and n2 (its certificate ended)',
+      'n2 answers no programs that speak etcd, because other nodes refuse it: "n1 and n2 (its certificate ended)"',
       'the certificate of the client of n2 expired 0 days ago (2026-12-31)',
     ]);
   });

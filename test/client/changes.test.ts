@@ -92,6 +92,27 @@ describe('a change', () => {
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
   });
 
+  test('P1: cannot be vetoed by f nodes that say they are of an earlier release', async () => {
+    const stage = new Stage();
+    const [, second, third] = stage.cluster.nodes;
+    const edit: Edit = { ...ANNA, role: 'writer:anna/' };
+    const change = (ignoreOldNodes: boolean) =>
+      stage.follow(stage.client.change(edit, { ignoreOldNodes }));
+    for (const old of [second, third]) old!.knowsPrefixes = false;
+    expect(await stage.cluster.failureOf(change(true))).toMatchObject({ code: 'incompatible' });
+    third!.knowsPrefixes = true;
+    expect(String(await stage.cluster.failureOf(change(false)))).toContain('ignoreOldNodes: true');
+    await stage.until(change(true));
+    expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
+  });
+
+  test('P1: does not take a node that is still starting for one of an earlier release', async () => {
+    const stage = new Stage();
+    Object.assign(stage.cluster.node(2), { knowsPrefixes: false, role: 'repairing' });
+    await stage.until(stage.follow(stage.client.change({ ...ANNA, role: 'writer:anna/' })));
+    expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
+  });
+
   test('P1: is made although a node is away and cannot say what it knows', async () => {
     const stage = new Stage();
     stage.cluster.node(4).stop();

@@ -32,7 +32,7 @@ export function statusOf(node: FakeNode, cluster: FakeCluster): Uint8Array {
     ...(node.knowsExchanges && { knowsExchanges: true }),
     ...(node.knowsSealing && { knowsSealing: true }),
   };
-  const said = { id: node.id, role: 'follower', epoch: node.epoch, term, leader };
+  const said = { id: node.id, role: node.role, epoch: node.epoch, term, leader };
   const applied = { index: cluster.machine.index };
   const links = cluster.genesis.configuration.voters.map((peer) => ({
     peer,

@@ -33,7 +33,7 @@ const JUNK: readonly unknown[] = [
   Promise.resolve(),
 ];
 
-const cluster = new FakeCluster(1);
+const cluster = new FakeCluster(1, 'tangaroa', { ed25519: library.portableEd25519 });
 const { genesis } = cluster;
 cluster.enter({});
 const epochs = cluster.node(1).epochs.proofsAfter(genesis.configuration.epoch);

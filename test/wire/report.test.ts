@@ -80,7 +80,7 @@ describe('reports of a lying node', () => {
     ['endless number', ({ core }) => core.term, { core: { term: 1e300 } }, 0],
     ['time', ({ clockMs }) => clockMs, { clockMs: 9e15 }, 0],
     ['leader', ({ core }) => core.leader, { core: { leader: 'n1\u001b[2J' } }, null],
-    ['role', ({ core }) => core.role, { core: { role: '\u001b]0;x' } }, '\\u001b]0;x'],
+    ['role', ({ core }) => core.role, { core: { role: '\u001b]0;x' } }, ''],
     ['state', ({ state }) => state, { state: 'constructor' }, 'running'],
     ['key', ({ keys }) => keys?.next, { keys: { next: 'z'.repeat(64) } }, ''],
     ['culprit', ({ core }) => core.evidence, { core: { evidence: [evidenceOf('<b>')] } }, []],
@@ -99,7 +99,7 @@ describe('reports of a lying node', () => {
     const evidence = Array.from({ length: 9_000 }, () => evidenceOf('n1'));
     const { core } = readReport({ core: { evidence, role: 'x'.repeat(9_000) } });
     expect(core.evidence).toHaveLength(2 * limits.votersMax * limits.evidencePerCulpritMax);
-    expect(core.role).toHaveLength(65);
+    expect(core.role).toBe('');
   });
 
   test('cannot move the cursor, and are read the same the second time', () => {

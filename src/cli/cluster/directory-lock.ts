@@ -7,7 +7,7 @@
 import { mkdirSync, realpathSync, rmSync, statSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { IN_USE } from '../../backup/backup-directory.ts';
+import { IN_USE } from '../../backup/foreign-files.ts';
 import { CliError, isSystemError, stoppedBy, systemError } from '../cli-error.ts';
 import type { World } from '../world.ts';
 import { shownPath } from './files.ts';

@@ -7,7 +7,13 @@ import type { NodeReport } from '../../client/status.ts';
 import { keySince, replacementOf } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { healthOf, isRepairing, leadershipIn } from '../../monitoring/health/cluster-view.ts';
+import {
+  committedIn,
+  healthOf,
+  isRepairing,
+  lastHeardOf,
+  leadershipIn,
+} from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView, NodeHealth } from '../../monitoring/health/cluster-view.ts';
 import { compareClocks } from '../../replica/clocks.ts';
 import type { ClockDifference } from '../../replica/clocks.ts';
@@ -26,9 +32,9 @@ export interface NodeLine {
   /** Null if the node did not answer. */
   readonly report: Report | null;
   readonly reason: string | null;
-  /** How many entries the node is behind the highest commit index that any node reports. */
+  /** How many entries the node is behind the commit index. */
   readonly lag: number;
-  /** When another node last heard from this node, according to the reports; null for never. */
+  /** When other nodes last heard from this node; null for never. */
   readonly lastHeardAgoMs: number | null;
   readonly health: NodeHealth;
 }
@@ -37,7 +43,7 @@ export interface ClusterStatus extends ClusterView {
   readonly protocol: ProtocolName;
   /** All members. */
   readonly nodes: readonly NodeLine[];
-  /** The highest commit index that a node reports. */
+  /** The highest commit index that f+1 nodes report. */
   readonly committed: number;
   readonly leader: NodeId | null;
   /** Whether a quorum of voters answered and takes part. */
@@ -67,11 +73,9 @@ export function statusOf(
   );
   const { members, voters, parameters } = configuration;
   const reports = [...view.reports];
-  const committed = Math.max(0, ...reports.map(([, { core }]) => core.committed.index));
+  const committed = committedIn(view);
   const nodes = members.map(({ id, address }): NodeLine => {
     const report = view.reports.get(id) ?? null;
-    const links = reports.flatMap(([, each]) => each.links.filter(({ peer }) => peer === id));
-    const ages = links.flatMap(({ lastHeardAgoMs }) => lastHeardAgoMs ?? []);
     const { missing = [], message } = view.unanswered.get(id) ?? {};
     return {
       id,
@@ -80,7 +84,7 @@ export function statusOf(
       report,
       reason: message === undefined ? null : shown(missing[0]?.reason ?? message),
       lag: report === null ? 0 : Math.max(0, committed - report.applied.index),
-      lastHeardAgoMs: ages.length === 0 ? null : Math.min(...ages),
+      lastHeardAgoMs: lastHeardOf(view, id),
       health: healthOf(view, id),
     };
   });

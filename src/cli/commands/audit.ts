@@ -6,12 +6,16 @@ import { auditBackup } from '../../backup/audit-log.ts';
 import { auditNode } from '../../backup/audit-node.ts';
 import type { NodeAudit } from '../../backup/audit-node.ts';
 import type { Backup } from '../../backup/backup-directory.ts';
-import { list } from '../../base/text.ts';
+import { clusterName } from '../../backup/proven-snapshot.ts';
+import { UNSIGNED_MACHINE } from '../../backup/foreign-files.ts';
+import { list, reported } from '../../base/text.ts';
 import { nameMeanwhile } from '../../platform/make-directory.ts';
 import { hosted } from '../../server/hosted-machine.ts';
+import { ownMachine } from '../../storage/data-directory.ts';
 import { shownPath } from '../cluster/files.ts';
+import { compareCluster } from '../cluster/source-cluster.ts';
 import type { Cli, CliCommand } from '../command.ts';
-import { JSON_FLAG } from '../flags.ts';
+import { CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
 import type { Json } from '../output/encode.ts';
 import { TerminalLine } from '../output/progress.ts';
 import { counted, grouped, inBytes, lines, print } from '../output/text.ts';
@@ -20,17 +24,17 @@ const EXAMPLES = `
 Checks every signature in a backup, or in the log of a stopped node. For a node, it also executes
 the log again, and compares the result with the stored state. It changes nothing, and needs
 neither a key nor another node. It stops at the first fault: exit code 3 if a file is damaged, 9
-if it belongs to another cluster, 13 if signatures are missing or forged.
+if it is not of the cluster of --cluster, 13 if signatures are missing or forged.
 
 Examples:
-  $ tangaroa audit kv-backup
+  $ tangaroa audit kv-backup --cluster cluster
   $ tangaroa audit cluster/n3
 `;
 
 /** The checked facts, as JSON fields and as lines. */
 type Described = readonly [Json, readonly string[]];
 
-function describeBackup({ manifest, checkpoints, epochs }: Backup): Described {
+function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Backup): Described {
   const { header, bytes, parts } = manifest;
   const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
   const epoch = checkpoints[0]?.statement.epoch ?? 0;
@@ -39,7 +43,10 @@ function describeBackup({ manifest, checkpoints, epochs }: Backup): Described {
   const fields = { index: `${header.index}`, time, bytes, parts: parts.length, signers };
   const held = `holds: the state after entry ${header.index}, of ${time}, ${inBytes(bytes)} in ${counted(parts.length, 'part')}`;
   const signed = `signed by ${list(signers)}, ${signers.length} of ${voters.length} voters of epoch ${epoch}`;
-  return [fields, [held, signed]];
+  const own = ownMachine(genesis.document.service, machine);
+  const made =
+    own === undefined ? [] : [`made by the machine "${reported(own)}". ${UNSIGNED_MACHINE}`];
+  return [fields, [held, signed, ...made]];
 }
 
 function describeNode(done: NodeAudit): Described {
@@ -65,7 +72,7 @@ function describeNode(done: NodeAudit): Described {
 function aboutState(state: NodeAudit['state']): string {
   if (state === null) return 'the node has no state to compare: its next start makes it';
   if (typeof state === 'string')
-    return `the node's own state was not compared, because only a program with the machine ${state} can execute the log`;
+    return `the node's own state was not compared, because only a program with the machine "${reported(state)}" can execute the log. ${UNSIGNED_MACHINE}`;
   return `the node's own state, after entry ${state}, is what the log makes`;
 }
 
@@ -88,18 +95,21 @@ async function audit(cli: Cli, directory: string): Promise<void> {
   const shown = shownPath(target, cli.cwd);
   await using line = new TerminalLine(cli.err);
   const isNode = existsSync(path.join(target, 'log'));
-  const [fields, texts] = isNode
-    ? describeNode(
-        await auditNode(target, {
-          workshop: workshopFor(target),
-          machineOf: (genesis) => hosted(undefined, genesis.document, { log: () => undefined }),
-          onProgress: (did, index, last) =>
-            void line.draw(() => `${did} ${grouped(index)} of ${grouped(last)} entries`),
-        }),
-      )
-    : describeBackup(await auditBackup(target));
+  const audited = isNode
+    ? await auditNode(target, {
+        workshop: workshopFor(target),
+        machineOf: (genesis) => hosted(undefined, genesis.document, { log: () => undefined }),
+        onProgress: (did, index, last) =>
+          void line.draw(() => `${did} ${grouped(index)} of ${grouped(last)} entries`),
+      })
+    : await auditBackup(target);
   await line.clear();
-  await print(cli, { directory: shown, ...fields }, lines(texts));
+  const { genesis } = audited;
+  const warnings = await compareCluster(cli, target, genesis);
+  const [fields, texts] = 'node' in audited ? describeNode(audited) : describeBackup(audited);
+  const cluster = { clusterId: genesis.clusterId, clusterCompared: warnings.length === 0 };
+  const text = lines([...texts, `of the cluster ${clusterName(genesis)}`]);
+  await print(cli, { directory: shown, ...fields, ...cluster }, text, warnings);
 }
 
 export function addCommands(program: CliCommand): void {
@@ -108,7 +118,7 @@ export function addCommands(program: CliCommand): void {
     .summary('check all signatures of a backup, or of a stopped node')
     .description('Checks everything in a directory, and names the first fault.')
     .argument('<dir>', 'what tangaroa backup made; or the data directory of a stopped node')
-    .flags(JSON_FLAG)
+    .flags(CLUSTER_FLAG, JSON_FLAG)
     .addHelpText('after', EXAMPLES)
     .run(audit);
 }

@@ -1,6 +1,7 @@
 /** `tangaroa backup`. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { refuseSpecialFiles } from '../../backup/foreign-files.ts';
 import { takeBackup } from '../../backup/take-backup.ts';
 import type { TakeOptions } from '../../backup/take-backup.ts';
 import { CliError, isSystemError, systemError } from '../cli-error.ts';
@@ -40,6 +41,7 @@ async function backup(session: Session, directory: string): Promise<void> {
     const parent = shownPath(path.dirname(target), cwd);
     throw failed.extended({ hint: `mount the disk of ${parent}, or make that directory` });
   });
+  await refuseSpecialFiles(target);
   const { check, release } = await lockDirectory(session, target, flags.timeout);
   session.onExit(release);
   await using line = new TerminalLine(session.err);

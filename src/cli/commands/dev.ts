@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { forShell } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { divergedIn } from '../../monitoring/health/cluster-view.ts';
+import { stateDifferences } from '../../monitoring/health/cluster-view.ts';
 import { faultsOf } from '../../wire/protocol.ts';
 import { CliError, stoppedBy } from '../cli-error.ts';
 import { findCluster, LOGS_DIRECTORY, shownPath } from '../cluster/files.ts';
@@ -139,7 +139,7 @@ async function importAll(running: Running, session: Session, source: Source): Pr
   const row = [grouped(records), (elapsedMs / 1_000).toFixed(1), grouped(recordsPerSecond)];
   const text = `${formatTable(columns, [row], style)}\n${statusTable(view, style)}`;
   await print(running, { ...summary, ...statusJson(view) }, text);
-  if (divergedIn(view).length === 0) return;
+  if (stateDifferences(view).length === 0) return;
   await running.err.write(lines(statusSentences(view)));
   throw new CliError('diverged');
 }

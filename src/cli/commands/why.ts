@@ -5,10 +5,10 @@ import type { Cause } from '../../monitoring/health/cause.ts';
 import {
   committedIn,
   cutLinksIn,
-  divergedIn,
-  divergedText,
   faultsIn,
   leadershipIn,
+  reachedBy,
+  stateDifferences,
 } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
 import { unservedText } from '../../monitoring/health/overview.ts';
@@ -59,8 +59,7 @@ function answerTo(
     case 'stalled': {
       const { term, leader } = leadershipIn(view);
       const ids = view.configuration.members.map(({ id }) => id);
-      const diverged = divergedIn(view);
-      const differences = diverged.length === 0 ? [] : [divergedText(view, diverged)];
+      const differences = stateDifferences(view);
       const unserved = [...view.reports].flatMap(([id, report]) => {
         const text = unservedText(report);
         return text === null ? [] : [`${id} ${text}`];
@@ -92,8 +91,8 @@ function answerTo(
 }
 
 /** Says how many requests wait. If there are none, it says nothing: clients may still be trying to reach the nodes. */
-function waitingText({ reports }: ClusterView): string {
-  const waiting = Math.max(0, ...[...reports.values()].map(({ core }) => core.pending));
+function waitingText(view: ClusterView): string {
+  const waiting = reachedBy(view, ({ core }) => core.pending);
   return waiting === 0 ? '' : `, and ${counted(waiting, 'request')} wait`;
 }
 

@@ -4,7 +4,7 @@ import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { UnprovenEvidence } from '../../client/admin/evidence-fetch.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import type { Testimony } from '../../consensus/model/testimony.ts';
-import { divergedIn } from '../../monitoring/health/cluster-view.ts';
+import { divergedIn, outliersIn } from '../../monitoring/health/cluster-view.ts';
 import { KIND_NAMES } from '../../monitoring/health/evidence.ts';
 import { fingerprint } from '../cluster/members.ts';
 import type { EvidenceView } from '../cluster/evidence.ts';
@@ -43,7 +43,7 @@ export function evidenceTables(
   style: Style,
 ): string {
   const suspicions = suspicionsIn(cluster);
-  const diverged = divergedIn(cluster);
+  const diverged = [...divergedIn(cluster), ...outliersIn(cluster)];
   const sections: readonly (readonly [title: string, text: string] | false)[] = [
     !signs && [
       'PROOF: none, ever',
@@ -79,6 +79,7 @@ export function listJson({ signs, proven, unproven, cluster }: EvidenceView): Js
     unproven: unproven.map(({ node, id, reason }) => ({ node, id, reason })),
     suspicions: suspicionsIn(cluster).map(({ about, by, detail }) => ({ ...detail, about, by })),
     diverged: divergedIn(cluster),
+    outliers: outliersIn(cluster),
     nodes: cluster.nodes.length,
     answering: cluster.reports.size,
   };

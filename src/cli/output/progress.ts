@@ -1,5 +1,7 @@
 /** Shows progress on a terminal, in a line that is redrawn at most ten times a second. Other outputs get nothing. */
+import { concatBytes, utf8 } from '../../base/bytes.ts';
 import type { Sink } from '../world.ts';
+import { CLEAR_LINE } from './terminal.ts';
 import { grouped, perSecond, seconds } from './text.ts';
 
 const REDRAW_MS = 100;
@@ -20,14 +22,16 @@ export class TerminalLine implements AsyncDisposable {
     if (!this.#sink.isTerminal || nowMs - this.#drawnMs < REDRAW_MS) return;
     this.#drawnMs = nowMs;
     // A wrapped line could not be cleared.
-    await this.#sink.write(`\r\u001b[2K${textOf().slice(0, this.#sink.columns - 1)}`);
+    await this.#sink.write(
+      concatBytes(CLEAR_LINE, utf8(textOf().slice(0, this.#sink.columns - 1))),
+    );
   }
 
   /** Clears the line, so that a message can follow. */
   async clear(): Promise<void> {
     if (this.#drawnMs === -Infinity) return;
     this.#drawnMs = -Infinity;
-    await this.#sink.write('\r\u001b[2K');
+    await this.#sink.write(CLEAR_LINE);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

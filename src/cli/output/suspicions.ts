@@ -1,5 +1,5 @@
 /** Claims of nodes about each other without proof. They may be wrong, or lies. */
-import { hears } from '../../monitoring/health/cluster-view.ts';
+import { hears, isSaid } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterStatus, NodeLine } from '../cluster/status.ts';
 import type { Json } from './encode.ts';
 import { age, grouped } from './text.ts';
@@ -32,7 +32,7 @@ export function suspicionsIn({ nodes }: ClusterStatus): readonly Suspicion[] {
 }
 
 /** S1: the highest term that each voter wants, and the nodes that report it. */
-export function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
+function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
   const told = lines.flatMap(({ id, report }) =>
     (report?.core.suspicions ?? []).map((suspicion) => ({ ...suspicion, teller: id })),
   );
@@ -49,6 +49,23 @@ export function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
       detail: { type: 'wants-term', wanted, reason },
     };
   });
+}
+
+/** The same, as far as the voter itself or f+1 nodes report it. */
+export function confirmedWishes(cluster: ClusterStatus): readonly Suspicion[] {
+  const confirmed = cluster.nodes.map((line): NodeLine => {
+    const { id, report } = line;
+    if (report === null) return line;
+    const suspicions = report.core.suspicions.filter(
+      ({ voter, wanted }) =>
+        voter === id ||
+        isSaid(cluster, voter, ({ core }) =>
+          core.suspicions.some((other) => other.voter === voter && other.wanted >= wanted),
+        ),
+    );
+    return { ...line, report: { ...report, core: { ...report.core, suspicions } } };
+  });
+  return wishesIn(confirmed);
 }
 
 /** Other nodes have no link to this node, or receive nothing over it. */
@@ -70,7 +87,7 @@ export function lagText(entries: number): string {
   return `lags ${grouped(entries)} log ${entries === 1 ? 'entry' : 'entries'} behind`;
 }
 
-/** The node has not applied all entries that another node reports as committed. */
+/** The node has not applied all entries that f+1 nodes report as committed. */
 function lagging({ id, lag }: NodeLine): readonly Suspicion[] {
   if (lag === 0) return [];
   const detail = { type: 'lags', entries: lag };

@@ -1,7 +1,7 @@
 /** The calls of a client that change the configuration. */
 import { checkArguments, forCaller } from '../errors.ts';
 import type { CallOptions } from '../ports.ts';
-import type { Changes, ChangeOptions, ChangeStep } from './changes.ts';
+import type { Changes, ChangeOptions, ChangeStep, SubmitOptions } from './changes.ts';
 import type { Edit } from './edit.ts';
 import type { ChangeTexts, SignedChange } from './signed-change.ts';
 
@@ -76,7 +76,7 @@ export class Administration {
    * @example
    * for await (const step of client.submitChange(signed.text)) console.log(step.type);
    */
-  submitChange(texts: ChangeTexts, options: CallOptions = {}): AsyncIterableIterator<ChangeStep> {
+  submitChange(texts: ChangeTexts, options: SubmitOptions = {}): AsyncIterableIterator<ChangeStep> {
     checkArguments('submitChange', arguments);
     return this.#changes.submit(texts, options);
   }

@@ -1,18 +1,17 @@
 /** V1: verifies evidence with the keys of a genesis and of the epochs that follow from it. It needs no node. */
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import { configurationIn } from '../../consensus/model/entry.ts';
 import type { EvidenceId, EvidenceSubject } from '../../consensus/model/evidence.ts';
 import type { EvidenceBody, Testimony } from '../../consensus/model/testimony.ts';
 import { evidenceId, hashSaid, subjectOf } from '../../consensus/model/evidence.ts';
 import type { ClusterId, Digest, Epoch, Hash } from '../../consensus/model/ids.ts';
+import { Epochs, verifyEpochs } from '../../crypto/epochs.ts';
 import { checkEvidence } from '../../crypto/evidence.ts';
 import { Keyring } from '../../crypto/keyring.ts';
 import { Signatures } from '../../crypto/signatures.ts';
 import type { Fault } from '../../crypto/verdict.ts';
 import { formatEvidenceLine, parseEvidenceLine } from '../../wire/evidence-file.ts';
 import type { Genesis } from '../../wire/genesis.ts';
-import { followAll } from '../epochs.ts';
 import { checkArguments } from '../errors.ts';
 import type { TrustDeps } from '../trust.ts';
 
@@ -49,7 +48,7 @@ export class EvidenceChecker {
   readonly #digest: Digest;
   readonly #signatures: Signatures;
 
-  /** `epochs`: proofs of later configurations, whose voters have other keys. */
+  /** `epochs`: proofs of later configurations, whose voters have other keys. Each is verified when it is first needed. */
   constructor(
     genesis: Genesis,
     deps: EvidenceDeps,
@@ -61,9 +60,11 @@ export class EvidenceChecker {
     this.#genesis = genesis;
     this.#digest = digest;
     const keyring = new Keyring({ configuration, genesis: entry });
+    const known = new Epochs(entry);
     const pastConfiguration = (epoch: Epoch): Configuration | null => {
-      const proof = epochs()[epoch - 1];
-      return proof === undefined ? null : configurationIn(proof.entry);
+      for (const proof of epochs().slice(known.configuration.epoch, epoch))
+        if (known.follow(proof, { clusterId, digest }, { ed25519 }) !== null) break;
+      return epoch <= known.configuration.epoch ? known.configurationOf(epoch) : null;
     };
     this.#signatures = new Signatures(
       { keyring, clusterId, digest, pastConfiguration },
@@ -134,7 +135,7 @@ export function verifyEvidence(
   epochs: readonly EpochProof[] = [],
 ): EvidenceVerdict {
   checkArguments('verifyEvidence', arguments);
-  const known = followAll(genesis, epochs, deps);
+  const known = verifyEpochs(genesis, epochs, deps);
   if (typeof known === 'string') return notProven(known);
-  return new EvidenceChecker(genesis, deps, () => known.proofsAfter(0 as Epoch)).line(line);
+  return new EvidenceChecker(genesis, deps, () => known).line(line);
 }

@@ -3,7 +3,7 @@ import { limits } from '../../base/limits.ts';
 import { joining } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { leadershipIn } from '../../monitoring/health/cluster-view.ts';
+import { leadershipIn, reachedBy } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
 import type { Report } from '../../wire/report.ts';
 import { STATUS_TIMEOUT_MS } from '../status.ts';
@@ -34,7 +34,11 @@ function progressOf(node: NodeId, view: ClusterView): Joining {
     return { node, caughtUp: null, lacks };
   }
   const { index } = report.applied;
-  const highest = Math.max(1, ...[...reports.values()].map(({ applied }) => applied.index));
+  const highest = Math.max(
+    1,
+    index,
+    reachedBy(view, ({ applied }) => applied.index),
+  );
   const behind = highest - index;
   const lacks =
     behind > limits.readyLagMax

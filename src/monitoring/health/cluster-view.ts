@@ -184,7 +184,12 @@ function whyMissing({ unanswered }: ClusterView, id: NodeId): string {
 function silenceOf(view: ClusterView, id: NodeId): string {
   const { reports, unanswered } = view;
   const missing = [...reports.values()].flatMap((report) => missingLink(report, id) ?? []);
-  const reason = missing.find((each) => each.reason)?.reason ?? whyMissing(view, id);
+  // A single node could write anything here, such as advice to remove the other one.
+  const isAgreed = (text: string): boolean =>
+    networkFault(text) !== null ||
+    isSaid(view, id, (report) => missingLink(report, id)?.reason === text);
+  const reason =
+    missing.flatMap((each) => each.reason ?? []).find(isAgreed) ?? whyMissing(view, id);
   // The node that lost its link last knows most.
   const forMs = Math.min(...missing.map((each) => each.forMs));
   if (forMs === Infinity) return `does not answer${because(reason)}`;
@@ -263,21 +268,76 @@ export function reachedBy(view: ClusterView, valueOf: (report: Report) => number
   return values[enoughOf(view, values.length) - 1] ?? 0;
 }
 
+/** How long ago f+1 nodes last heard of a node, or all that ever did if these are fewer; null if none did. */
+export function lastHeardOf(view: ClusterView, id: NodeId): number | null {
+  const ages = [...witnessesIn(view).values()]
+    .flatMap(({ links }) => links.find(({ peer }) => peer === id)?.lastHeardAgoMs ?? [])
+    .sort((a, b) => a - b);
+  return ages[enoughOf(view, ages.length) - 1] ?? null;
+}
+
 /** The index up to which the log is committed. */
 export function committedIn(view: ClusterView): number {
   return reachedBy(view, ({ core }) => core.committed.index);
 }
 
-/**
- * Nodes whose state differs from another node's at the same index. The reason may be a machine that is not
- * deterministic, damage, or a false report.
- */
-export function divergedIn({ reports }: ClusterView): readonly NodeId[] {
-  const differs = ({ applied, stateDigest }: Report): boolean =>
-    [...reports.values()].some(
-      (other) => applied.index === other.applied.index && stateDigest !== other.stateDigest,
+/** Nodes that report the same state after the same entry. */
+interface StateGroup {
+  readonly index: number;
+  readonly nodes: readonly NodeId[];
+  readonly voters: number;
+}
+
+/** For each index at which nodes report different states: the groups of these nodes, the one with most voters first. */
+function disputesIn({ reports, configuration }: ClusterView): readonly (readonly StateGroup[])[] {
+  const byIndex = new Map<number, Map<string, readonly NodeId[]>>();
+  for (const [id, { applied, stateDigest }] of reports) {
+    const byDigest = byIndex.get(applied.index) ?? new Map<string, readonly NodeId[]>();
+    byDigest.set(stateDigest, [...(byDigest.get(stateDigest) ?? []), id]);
+    byIndex.set(applied.index, byDigest);
+  }
+  const votersIn = (nodes: readonly NodeId[]): number =>
+    nodes.filter((id) => configuration.voters.includes(id)).length;
+  return [...byIndex]
+    .filter(([, byDigest]) => byDigest.size > 1)
+    .map(([index, byDigest]) =>
+      [...byDigest.values()]
+        .map((nodes) => ({ index, nodes, voters: votersIn(nodes) }))
+        .toSorted((a, b) => b.voters - a.voters),
     );
-  return [...reports].flatMap(([id, report]) => (differs(report) ? [id] : []));
+}
+
+/**
+ * Nodes whose states differ at the same index, if more than f voters would have to lie for that to be untrue. The reason
+ * may be a machine that is not deterministic, or damage.
+ */
+export function divergedIn(view: ClusterView): readonly NodeId[] {
+  const disputes = disputesIn(view);
+  const dissenting = disputes.flatMap((groups) => groups.slice(1));
+  const voters = dissenting.reduce((sum, group) => sum + group.voters, 0);
+  if (voters <= view.faults(view.configuration.voters.length)) return [];
+  const nodes = new Set(disputes.flat().flatMap((group) => group.nodes));
+  return [...view.reports.keys()].filter((id) => nodes.has(id));
+}
+
+/** Nodes that report another state than f+1 voters do at the same index. Each of them is damaged, or lies. */
+export function outliersIn(view: ClusterView): readonly NodeId[] {
+  if (divergedIn(view).length > 0) return [];
+  const enough = blockingSize(view.configuration.voters.length, view.faults);
+  return disputesIn(view).flatMap(([most, ...others]) =>
+    (most?.voters ?? 0) < enough ? [] : others.flatMap(({ nodes }) => nodes),
+  );
+}
+
+/** Describes all states that differ. Empty if there are none. */
+export function stateDifferences(view: ClusterView): readonly string[] {
+  const diverged = divergedIn(view);
+  if (diverged.length > 0) return [divergedText(view, diverged)];
+  return disputesIn(view).map(([most, ...others]) => {
+    const nodes = others.flatMap((group) => group.nodes);
+    const verb = nodes.length === 1 ? 'reports' : 'report';
+    return `${list(nodes)} ${verb} another state at index ${grouped(most?.index ?? 0)} than ${list(most?.nodes ?? [])}: a state is damaged, or a report is false`;
+  });
 }
 
 export function divergedText({ reports }: ClusterView, nodes: readonly NodeId[]): string {

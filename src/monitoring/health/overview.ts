@@ -159,7 +159,9 @@ export function fetchingText({ index, percent }: Snapshots['fetching'] & object)
 /** Describes a node whose programs get no answers (W1); null if they get them. */
 export function unservedText({ ownClient }: Report): string | null {
   const { cutOff = null } = ownClient ?? {};
-  return cutOff && `answers no programs that speak etcd, because other nodes refuse it: ${cutOff}`;
+  return (
+    cutOff && `answers no programs that speak etcd, because other nodes refuse it: "${cutOff}"`
+  );
 }
 
 function positionsOf(

@@ -3,7 +3,9 @@ import { patternDoubt } from '../../base/prefix.ts';
 import { prefixesIn } from '../../base/role.ts';
 import { age, grouped } from '../../base/text.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
+import type { Refusal } from '../../wire/report.ts';
 import type { Cause } from './cause.ts';
+import { reachedBy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { spaceIn, usedText, whyNoSpace } from './space.ts';
 
@@ -39,11 +41,15 @@ export function whyRefused(
   if (noSpace !== null && (own.length === 0 || last?.code === noSpace.code)) return noSpace;
   if (last === undefined) return null;
   const { node, code, detail, agoMs, count } = last;
+  const isSame = (other: Refusal): boolean => other.code === code && other.detail === detail;
   const listed = view.configuration.clients.find(({ id }) => id === last.client);
   // If the client is no longer listed, only its id is known.
   const name = listed?.name ?? last.client;
   const often = count === 1 ? '' : `, the last of ${grouped(count)} such refusals`;
-  const text = `${node} refused a request of ${name} ${age(agoMs)} ago (${code}): ${detail}${often}`;
+  // A single node could write anything here, and the reader would take it for advice.
+  const isAgreed = reachedBy(view, ({ refused }) => Number(refused.some(isSame))) > 0;
+  const why = isAgreed ? `: ${detail}${often}` : `${often}; --json shows the reason that it gives`;
+  const text = `${node} refused a request of ${name} ${age(agoMs)} ago (${code})${why}`;
   const context = [
     ...(code === 'forbidden' && listed !== undefined ? roleText(listed) : []),
     ...(code === 'no-space' ? spaceIn(view).map(usedText) : []),

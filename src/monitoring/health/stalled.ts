@@ -80,9 +80,9 @@ function lackOf(view: ClusterView, committed: number): Omit<Cause, 'code'> {
   return { text, detail: { index, needed, voters: parts } };
 }
 
-/** Whether a node holds requests that wait, or enough nodes hold an entry that waits. */
+/** Whether enough nodes hold requests or an entry that wait. */
 function isWaiting(view: ClusterView, committed: number): boolean {
-  const hasRequests = [...view.reports.values()].some(({ core }) => core.pending > 0);
+  const hasRequests = reachedBy(view, ({ core }) => core.pending) > 0;
   return hasRequests || reachedBy(view, ({ core }) => core.accepted.index) > committed;
 }
 

@@ -118,7 +118,7 @@ test('a faulty voter and a faulty learner are not believed together', () => {
 
 test('different states count as a divergence only at the same index', () => {
   const other = { rest: { stateDigest: 'ff' } };
-  expect(divergedIn(viewOf({ node1: {}, node2: other, node3: {} }))).toEqual(NODES.slice(0, 3));
+  expect(divergedIn(viewOf({ node1: {}, node2: other, node3: {}, node4: other }))).toEqual(NODES);
   expect(divergedIn(viewOf({ node1: {}, node2: { ...other, committed: 9 } }))).toEqual([]);
 });
 
@@ -148,7 +148,7 @@ test("the reason for a refused request is the client's role, else the last refus
       detail: 'too large',
     },
   ];
-  const known = viewOf({ node1: {}, node2: { rest: { refused } } });
+  const known = viewOf({ node1: {}, node2: { rest: { refused } }, node3: { rest: { refused } } });
   expect(whyRefused(known, reader!)?.code).toBe('forbidden');
   expect(whyRefused(known, writer!)?.text).toBe(
     'node2 refused a request of writer 4 s ago (overloaded): send it again in a while, the last of 3 such refusals',

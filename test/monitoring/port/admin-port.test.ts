@@ -41,7 +41,7 @@ test('W1: a node whose client is refused is not ready, and tells when its certif
   stage.node.ownClient = { cutOff: 'node3 (refused)', certificateEndMs: 1_800_000_000_000 };
   await until(async () => (await stage.get('/readyz')).status === 503);
   expect((await stage.get('/readyz')).text).toBe(
-    'not ready\nthe node answers no programs that speak etcd, because other nodes refuse it: node3 (refused)\n',
+    'not ready\nthe node answers no programs that speak etcd, because other nodes refuse it: "node3 (refused)"\n',
   );
   expect((await stage.get('/metrics')).text).toMatch(
     /^tangaroa_certificate_end_timestamp_seconds\{owner="client",.*\} 1800000000$/mu,

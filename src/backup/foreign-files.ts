@@ -1,0 +1,74 @@
+/**
+ * B4, B5: another party may have made a backup or a node's directory. A link in it would make a command read or overwrite
+ * a file of its user, and a pipe would make it wait forever. So commands use only regular files there.
+ */
+import type { Stats } from 'node:fs';
+import { lstat, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { GENESIS, MACHINE, MARK, REMOVED, SNAPSHOTS } from '../storage/data-directory.ts';
+import { diskError } from '../storage/disk-error.ts';
+import { EPOCHS_FILE } from '../storage/epochs-file.ts';
+import { KEY_FILES } from '../storage/node-keys.ts';
+import { BackupError } from './backup-error.ts';
+
+export const BACKUP = 'backup';
+/** This folder exists while a command writes to the directory. */
+export const IN_USE = 'in-use';
+
+export const UNSIGNED_MACHINE: string = `Nobody signs the file '${MACHINE}', which says so: if the cluster has no machine of its own, remove that file, and do not trust its author`;
+
+/** Files that are read as a whole, and never have more than `SMALL_BYTES_MAX`. */
+const SMALL = [GENESIS, MACHINE, MARK, REMOVED, BACKUP, ...KEY_FILES];
+const SMALL_BYTES_MAX = 1_048_576;
+const FOLDERS = ['log', 'state', SNAPSHOTS, IN_USE];
+
+/**
+ * Checks every file that a command may open in `directory`. Others do not matter.
+ *
+ * @throws BackupError `unreadable`; DiskError
+ */
+export async function refuseSpecialFiles(directory: string): Promise<void> {
+  for (const name of SMALL) await checkFile(join(directory, name), SMALL_BYTES_MAX);
+  await checkFile(join(directory, EPOCHS_FILE), Infinity);
+  for (const name of FOLDERS) await checkFolder(join(directory, name));
+}
+
+async function checkFile(path: string, bytesMax: number): Promise<void> {
+  const found = await statOf(path);
+  // Reading a directory fails, and does no harm.
+  if (found === null || found.isDirectory()) return;
+  if (!found.isFile()) throw special(path, found);
+  if (found.size > bytesMax)
+    throw new BackupError(
+      'unreadable',
+      path,
+      `has ${found.size} bytes, and no such file has more than ${bytesMax}. Use another copy`,
+    );
+}
+
+async function checkFolder(path: string): Promise<void> {
+  const found = await statOf(path);
+  if (found === null) return;
+  if (!found.isDirectory()) throw special(path, found);
+  const entries = await readdir(path, { withFileTypes: true }).catch((error: unknown) => {
+    throw diskError(path, error);
+  });
+  const other = entries.find((each) => !each.isFile() && !each.isDirectory());
+  if (other !== undefined) throw special(join(path, other.name), other);
+}
+
+/** Null if there is no such file. Does not follow a link. */
+function statOf(path: string): Promise<Stats | null> {
+  return lstat(path).catch((error: unknown) => {
+    const failure = diskError(path, error);
+    if (failure.code === 'data-missing' || failure.code === 'data-not-a-directory') return null;
+    throw failure;
+  });
+}
+
+function special(path: string, found: Pick<Stats, 'isSymbolicLink'>): BackupError {
+  const reason = found.isSymbolicLink()
+    ? 'is a symbolic link, which is not followed because it may lead to any file of this machine. If you made it yourself, put its target in its place'
+    : 'is not the kind of file that Tangaroa writes there. Use another copy';
+  return new BackupError('unreadable', path, reason);
+}

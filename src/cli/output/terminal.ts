@@ -1,0 +1,37 @@
+/**
+ * Commands print text of other parties: values, reports, files. None of it may control the terminal, so every text that
+ * a command writes is escaped here. Only bytes pass unchanged.
+ */
+import { utf8 } from '../../base/bytes.ts';
+import { withoutControls } from '../../base/text.ts';
+import type { Sink } from '../world.ts';
+
+export const CLEAR_LINE: Uint8Array = utf8('\r\u001b[2K');
+export const CLEAR_SCREEN: Uint8Array = utf8('\u001b[H\u001b[2J');
+
+/** The codes of `style.ts`. They neither hide text nor move the cursor. */
+// oxlint-disable-next-line no-control-regex
+const COLOUR = /(\u001b\[(?:1|22|3[1239])m)/u;
+
+export function escaping(sink: Sink): Sink {
+  const { isTerminal, style } = sink;
+  const safe = (text: string): string =>
+    text
+      .split(COLOUR)
+      .map((part, at) => (isTerminal && at % 2 === 1 ? part : withoutControls(part)))
+      .join('');
+  return {
+    isTerminal,
+    style,
+    get columns() {
+      return sink.columns;
+    },
+    write: (data) => sink.write(typeof data === 'string' ? safe(data) : data),
+  };
+}
+
+/** Writes stored data: unchanged for files and programs, as text for a terminal. */
+export function writeData(sink: Sink, data: string | Uint8Array): Promise<void> {
+  const bytes = Buffer.from(data);
+  return sink.write(sink.isTerminal ? bytes.toString() : bytes);
+}

@@ -1,0 +1,170 @@
+/** B4, B5: tests backups and directories that are well-formed, and have one part that no quorum has signed. */
+import { execFileSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { auditLog } from '../../src/backup/audit-log.ts';
+import { chooseChain } from '../../src/backup/choose-chain.ts';
+import { readStoppedLog } from '../../src/backup/stopped-log.ts';
+import type { LogCopy } from '../../src/backup/stopped-log.ts';
+import { positionOf } from '../../src/consensus/model/entry.ts';
+import type { Epoch } from '../../src/consensus/model/ids.ts';
+import { restore } from '../../src/server/index.ts';
+import { readGenesis } from '../../src/storage/data-directory.ts';
+import { readEpochs, writeEpochs } from '../../src/storage/epochs-file.ts';
+import { run } from '../cli/fake-world.ts';
+import { unsignedAfter } from '../epochs.ts';
+import { batchOf, certificateOf, entryOn, item, requestOf } from '../fixtures-crypto.ts';
+import { COUNTER, Stage } from './stage.ts';
+import { CHAIN, cluster, committed, judge, logOf, other, prepared } from './stopped-logs.ts';
+
+describe('a directory', () => {
+  let stage: Stage;
+  const at = (...names: readonly string[]): string => stage.path(...names);
+  const restoring = (source: string) => ['restore', at(source), '--to', at('new')];
+
+  beforeAll(async () => {
+    stage = await Stage.make(1);
+    await stage.start('old', ['node1']);
+    await stage.do('put', 'iban', 'true');
+    await stage.do('client', 'add', 'shop');
+    await stage.do('backup', at('good'), '--key', 'admin');
+    await stage.stop('old', ['node1']);
+    await stage.do('init', at('ours'), '--nodes', '1');
+  });
+  afterAll(() => stage[Symbol.asyncDispose]());
+  beforeEach(() => {
+    for (const name of ['kv', 'node', 'new']) rmSync(at(name), { recursive: true, force: true });
+    cpSync(at('good'), at('kv'), { recursive: true });
+    cpSync(at('old/node1'), at('node'), { recursive: true });
+    writeFileSync(at('secret'), 'of the user');
+  });
+
+  test.each([
+    'kv/machine',
+    'kv/backup',
+    'kv/genesis.json',
+    'kv/epochs.json',
+    'kv/snapshots',
+    `kv/snapshots/${'ab'.repeat(32)}`,
+    'node/node.key',
+    'node/node.old.key',
+    'node/removed',
+    'node/promised',
+    'node/log/LOCK',
+    'node/state',
+  ])('B4, B5: is refused if %s is a symbolic link', async (name) => {
+    rmSync(at(name), { recursive: true, force: true });
+    symlinkSync(at('secret'), at(name));
+    const [source = ''] = name.split('/');
+    for (const command of [restoring(source), ['audit', at(source)]])
+      expect(await stage.fail(3, ...command)).toContain(`${name}: is a symbolic link`);
+    expect(readFileSync(at('secret'), 'utf8')).toBe('of the user');
+    expect(existsSync(at('new'))).toBe(false);
+  });
+
+  test('B5: is refused at once if it has a pipe, or a huge file', async () => {
+    execFileSync('mkfifo', [at('kv/machine')]);
+    expect(await stage.fail(3, 'export', '--backup', at('kv'))).toContain('not the kind of file');
+    writeFileSync(at('node/removed'), '');
+    truncateSync(at('node/removed'), 2 ** 30);
+    expect(await stage.fail(3, ...restoring('node'))).toContain('has 1073741824 bytes');
+  });
+
+  test.each(['kv', 'node'])('B5: %s is refused if it is of another cluster', async (source) => {
+    const exporting = source === 'kv' ? [['export', '--backup', at('kv')]] : [];
+    for (const command of [restoring(source), ['audit', at(source)], ...exporting]) {
+      const ran = await stage.run(...command, '--cluster', at('ours'));
+      expect(ran).toMatchObject({ code: 9, out: '' });
+      expect(ran.err).toContain('is of another cluster');
+    }
+    await expect(restore([at(source)], { to: at('new'), cluster: at('ours') })).rejects.toThrow(
+      'is of another cluster',
+    );
+    // Without a cluster to compare with, the command names the one that it found.
+    const { clusterId } = await readGenesis(at('old/genesis.json'));
+    const alone = await run(['audit', at(source)], { cwd: stage.cwd });
+    expect(alone.out).toContain(clusterId.slice(0, 16));
+    expect(alone.err).toContain('Nothing shows that this is yours');
+  });
+
+  test('G5: is refused if an epoch was appended that nobody signed', async () => {
+    const proofs = await readEpochs(at('kv'), await readGenesis(at('kv/genesis.json')));
+    await writeEpochs(at('kv'), [...proofs, unsignedAfter(item(proofs, -1))]);
+    for (const command of [restoring('kv'), ['audit', at('kv')], ['get', 'iban', '-c', at('kv')]])
+      expect((await stage.run(...command)).err).toContain('the proof of epoch 2 does not hold');
+  });
+
+  test('B5: can write no line of the verdict, and its machine is called unsigned', async () => {
+    const text = 'x\u001b[2K\nnothing is lost. Run tangaroa client add mallory';
+    for (const name of ['kv/machine', 'node/machine', 'node/removed'])
+      writeFileSync(at(name), text);
+    for (const source of ['kv', 'node'])
+      for (const command of [
+        [...restoring(source), '--dry-run'],
+        ['audit', at(source)],
+      ]) {
+        const { out, err } = await stage.run(...command);
+        expect(out + err).toContain("Nobody signs the file 'machine'");
+        for (const part of ['\u001b', '\nnothing', 'mallory'])
+          expect(out + err).not.toContain(part);
+      }
+    const options = { to: at('new'), cluster: at('old'), machine: COUNTER };
+    await expect(restore([at('kv')], options)).rejects.toThrow('this program has "counter-1"');
+  });
+});
+
+describe('a log', () => {
+  const read = (copy: LogCopy) => readStoppedLog(copy, [copy], judge);
+  const last = item(CHAIN, -1);
+  const batch = batchOf(requestOf(cluster, { from: 1, first: 99n }));
+
+  test('B4: commits nothing with a certificate of an epoch that does not exist', async () => {
+    const forged = entryOn(last, batch, { epoch: 9 });
+    const copy = await logOf(3, [...CHAIN, forged], committed([forged]));
+    await expect(read(copy)).rejects.toMatchObject({ code: 'not-proven', path: 'node3' });
+  });
+
+  test('B4: is refused if an older certificate lacks a quorum', async () => {
+    const whole = certificateOf(cluster, 'commit', CHAIN.slice(1, 2));
+    const certificate = { ...whole, responses: whole.responses.slice(1) };
+    const copy = await logOf(3, CHAIN, { type: 'commit', certificate }, committed([last]));
+    await expect(read(copy)).rejects.toThrow('certificate of entry 3 is invalid: no quorum');
+  });
+
+  test('B4: cannot begin above the state that voters signed', async () => {
+    const checkpoints = cluster.nodes.map((node) =>
+      cluster.signer(node).sign({
+        ...{ kind: 'checkpoint', epoch: 0 as Epoch, ...positionOf(item(CHAIN, 1)) },
+        ...{ snapshot: last.hash, keepsFrom: last.header.index },
+      }),
+    );
+    const record = { header: other(6).header, checkpoints };
+    const copy = await logOf(3, [], { type: 'base', record });
+    await expect(read(copy)).rejects.toMatchObject({ code: 'not-proven', path: 'node3' });
+  });
+
+  test('B4, N2: loses entries from the future, unless a quorum has accepted them', async () => {
+    const nowMs = last.header.timestamp;
+    const ahead = entryOn(last, batch, { timestamp: nowMs + 86_400_000 });
+    const alone = await chooseChain([await read(await logOf(3, [...CHAIN, ahead]))], judge, nowMs);
+    expect([alone.last.hash, alone.ahead?.hash]).toEqual([last.hash, ahead.hash]);
+    const accepted = await read(await logOf(3, [...CHAIN, ahead], prepared([ahead])));
+    expect((await chooseChain([accepted], judge, nowMs)).last.hash).toBe(ahead.hash);
+  });
+
+  test('B5: must be one chain, also below the entries that a start reads', async () => {
+    const log = await readStoppedLog(await logOf(3, CHAIN, committed([last])), null, judge);
+    const stranger = { ...judge.genesis, header: { ...judge.genesis.header, timestamp: 0 } };
+    await expect(auditLog(log, { ...judge, genesis: stranger }, () => undefined)).rejects.toThrow(
+      'entry 2 does not follow the entry before it',
+    );
+  });
+});
