@@ -82,6 +82,15 @@ export class Deadlines {
     return this.#clock.monotonicMs() + timeoutMs;
   }
 
+  /** For an operation of several steps. Each call of the result gives the options with the time that is left. */
+  within<O extends CallOptions>(options: O | undefined): () => Partial<O> & { timeoutMs: number } {
+    const deadlineMs = this.deadlineMs(options ?? {});
+    return () => ({
+      ...(options as O),
+      timeoutMs: Math.max(1, Math.round(deadlineMs - this.#clock.monotonicMs())),
+    });
+  }
+
   /** The number of groups. */
   get size(): number {
     return this.#callers.size;

@@ -1,6 +1,7 @@
 /** Live updates: reads again and again, and yields each answer that differs from the last one. */
 import { concatBytes, equalBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
+import { isSealed } from '../base/sealed-value.ts';
 import type { Digest } from '../consensus/model/ids.ts';
 import { encodeCommand } from '../key-value/command.ts';
 import type { Get, Scan } from '../key-value/command.ts';
@@ -11,6 +12,7 @@ import { toBytes, toScan } from './commands.ts';
 import { forCaller, TangaroaError } from './errors.ts';
 import { failed } from './explain.ts';
 import type { AbortSignalLike } from './ports.ts';
+import type { Sealer } from './sealing/sealer.ts';
 import type { Watches } from './watches.ts';
 
 /** What a watch reads, and the keys on which the answer depends. */
@@ -41,6 +43,7 @@ export interface Followed<A> extends Target {
 export interface FollowDeps {
   readonly watches: Watches;
   readonly digest: Digest;
+  readonly sealer: Sealer | undefined;
 }
 
 /** What a watch waits for, and whether its caller has left. */
@@ -69,26 +72,39 @@ export function follow<A extends GetAnswer | ScanPage>(
 
 async function* answersTo<A extends GetAnswer | ScanPage>(
   { command, start, end, read, show, signal }: Followed<A>,
-  { watches, digest }: FollowDeps,
+  { watches, digest, sealer }: FollowDeps,
   wait: Wait,
 ): AsyncGenerator<A, void, undefined> {
   const query = encodeCommand(command);
   const named = <T>(work: Promise<T>): Promise<T> => forCaller(work, 'watch', start);
   let answer = await named(read(true).then(whole));
   let result = resultOf(answer);
-  yield show(answer);
+  let keys = sealer?.version;
+  let shown = show(answer);
+  let unopened = sealedIn(shown);
+  const hasNewKeys = (): boolean => unopened > 0 && sealer?.version !== keys;
+  yield shown;
   while (!wait.isOver) {
     wait.watched = { query, start, end, seen: seenOf(digest(result)) };
-    await named(watches.changed(wait.watched, Number(answer.index), signal));
+    await named(watches.changed(wait.watched, Number(answer.index), signal, hasNewKeys));
     if (wait.isOver) return;
     const next = await named(read(false).then(whole, ignoreOutage));
     if (next === null) continue;
     answer = next;
-    const latest = resultOf(next);
-    if (equalBytes(latest, result)) continue;
-    result = latest;
-    yield show(next);
+    const [before, unopenedBefore] = [result, unopened];
+    result = resultOf(next);
+    keys = sealer?.version;
+    shown = show(next);
+    unopened = sealedIn(shown);
+    if (!equalBytes(before, result) || unopened < unopenedBefore) yield shown;
   }
+}
+
+/** How many values of an answer are still sealed. */
+function sealedIn(answer: GetAnswer | ScanPage): number {
+  const items = 'items' in answer ? answer.items : [answer];
+  return items.filter(({ value }) => typeof value === 'object' && value !== null && isSealed(value))
+    .length;
 }
 
 /** A watch shows all items of a prefix or none, because a part of them would look like a deletion. */

@@ -36,7 +36,7 @@ import type { LeaderTracker } from './leader-tracker.ts';
 import type { Link } from './link.ts';
 import type { SharedDeps } from './shared-deps.ts';
 import type { GiveUp } from './deadlines.ts';
-import { Queue } from './queue.ts';
+import { Queue, refuseUnsealed } from './queue.ts';
 import type { Command } from './queue.ts';
 import { executionIn, isAbout, Receipts } from './receipts.ts';
 import type { Reads } from './reads.ts';
@@ -62,6 +62,7 @@ const RECEIPT_REQUESTS_MAX: number = limits.processRequestsMax - REQUESTS_MAX;
 
 export class Pipeline {
   readonly #deps: SharedDeps;
+  readonly #sealer: ClientOptions['sealer'];
   readonly #waiting: Queue;
   readonly #flight: Flight;
   readonly #session: ProcessSession;
@@ -79,6 +80,7 @@ export class Pipeline {
 
   constructor(options: ClientOptions, deps: SharedDeps, leader: LeaderTracker, reads: Reads) {
     this.#deps = deps;
+    this.#sealer = options.sealer;
     this.#waiting = new Queue(options);
     this.#flight = new Flight(deps, leader);
     this.#session = new ProcessSession(deps, reads, leader);
@@ -115,7 +117,7 @@ export class Pipeline {
   /** Orders a command of the key-value service. While it waits, only its bytes are kept. */
   order<C extends Ordered>(ordered: C, options?: ReceiptOptions): Promise<Answers[C['type']]> {
     checkCommand(ordered, this.#deps.identity.edition);
-    checkSealed(ordered, this.#deps.identity.configuration.sealed);
+    checkSealed(ordered, this.#deps.identity.configuration.sealed, this.#sealer);
     return this.send<C['type']>(ordered.type, encodeCommand(ordered), options);
   }
 
@@ -131,7 +133,6 @@ export class Pipeline {
       if (wantsReceipt && !this.#deps.identity.trust.verifies)
         throw refusedHere('no-receipt', 'the nodes are of plain Raft, and sign nothing');
       this.#waiting.checkRoom(bytes.length);
-      // The links may bring a newer role before the answer comes.
       const resolve = (reply: Reply): void =>
         answer(answerOf(type, reply, { bytes, client: this.#deps.identity.client }));
       const leave = (why: GiveUp): TangaroaError => this.#leave(command, why);
@@ -242,6 +243,7 @@ export class Pipeline {
   sendAgain(): void {
     this.#flight.sendAgain();
     this.receipts.enter();
+    refuseUnsealed(this.#waiting, this.#deps.identity.configuration.sealed, this.#sealer);
   }
 
   /** Ends the commands that were never sent. They are certainly not applied. */

@@ -1,10 +1,13 @@
 /** Commands that wait to be sent in a request. */
 import { limits } from '../base/limits.ts';
+import { decodeCommand } from '../key-value/command.ts';
 import type { CommandType, Reply } from './answers.ts';
 import type { ClientOptions } from './ports.ts';
-import { refusedHere } from './errors.ts';
+import { refusedHere, type TangaroaError } from './errors.ts';
 import { queueFull } from './explain.ts';
 import type { Caller } from './deadlines.ts';
+import { checkSealed } from './refusals.ts';
+import type { Sealer } from './sealing/sealer.ts';
 
 /** A command and its caller. */
 export interface Command {
@@ -93,8 +96,13 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
     return bundle;
   }
 
+  /** The waiting commands. */
+  get all(): readonly C[] {
+    return [...this.#alone, ...this.#commands];
+  }
+
   takeAll(): readonly C[] {
-    const all = [...this.#alone, ...this.#commands];
+    const { all } = this;
     for (const command of all) this.delete(command);
     return all;
   }
@@ -112,5 +120,19 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
       bundle.push(command);
     }
     return bundle;
+  }
+}
+
+/** Q4: a client with outdated epochs learns of a sealed prefix only when it connects, while its first writes wait. */
+export function refuseUnsealed(waiting: Queue, prefixes: readonly string[], sealer?: Sealer): void {
+  if (prefixes.length === 0) return;
+  for (const command of waiting.all) {
+    const decoded = command.type === 'command' ? null : decodeCommand(command.bytes);
+    try {
+      if (decoded?.ok === true) checkSealed(decoded.value, prefixes, sealer);
+    } catch (error) {
+      waiting.delete(command);
+      command.caller.reject(error as TangaroaError);
+    }
   }
 }

@@ -3,9 +3,11 @@
  * fields, because programs compare, copy and print the fields of an answer.
  */
 import { fromUtf8, toHex } from '../base/bytes.ts';
+import { parseSealed } from '../base/sealed-value.ts';
 import type { Value } from '../key-value/value.ts';
 import type { Readable, Revision } from './api.ts';
 import { nameOf, TangaroaError } from './errors.ts';
+import { missingKey } from './sealing/seal-error.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -36,9 +38,12 @@ function fieldsOf(answer: object, json: typeof jsonOf): Json {
   return Object.assign({}, ...Object.entries(answer).map((field) => json(...field))) as Json;
 }
 
-function notAs(form: string, { key }: Holder, cause?: unknown): TangaroaError {
-  const which = key === undefined ? 'the value' : `the value of ${nameOf(key)}`;
-  const message = `${which} is not ${form}: read it as it was stored, without text() or json()`;
+function whichOf({ key }: Holder): string {
+  return key === undefined ? 'the value' : `the value of ${nameOf(key)}`;
+}
+
+function notAs(form: string, holder: Holder, cause?: unknown): TangaroaError {
+  const message = `${whichOf(holder)} is not ${form}: read it as it was stored, without text() or json()`;
   return new TangaroaError('wrong-type', message, {
     outcome: 'not-applied',
     retryable: false,
@@ -48,8 +53,11 @@ function notAs(form: string, { key }: Holder, cause?: unknown): TangaroaError {
 
 function textOf(value: Value, holder: Holder): string {
   const text = typeof value === 'bigint' ? value.toString() : fromUtf8(value);
-  if (text === null) throw notAs('text in UTF-8', holder);
-  return text;
+  if (text !== null) return text;
+  const sealed = parseSealed(value as Uint8Array);
+  if (sealed === null) throw notAs('text in UTF-8', holder);
+  const message = `${whichOf(holder)} is ${missingKey(sealed.keyId)}`;
+  throw new TangaroaError('sealed', message, { outcome: 'not-applied', retryable: false });
 }
 
 function parsed(value: Value, holder: Holder): unknown {

@@ -12,6 +12,8 @@ import { decodeCommand, type Command } from '../key-value/command.ts';
 import { forbiddenIn, writtenBy } from '../key-value/permission.ts';
 import type { TangaroaError } from './errors.ts';
 import { failed } from './explain.ts';
+import { COPY_ADVICE, SealError } from './sealing/seal-error.ts';
+import type { Sealer } from './sealing/sealer.ts';
 
 /** Q2: the keys of the command have reached their limit. */
 export function noSpace(command: Uint8Array): TangaroaError {
@@ -23,9 +25,23 @@ export function noSpace(command: Uint8Array): TangaroaError {
   );
 }
 
+/** @throws TangaroaError `not-sealed` if `seal` refuses a value */
+export function orNotSealed<T>(seal: () => T): T {
+  try {
+    return seal();
+  } catch (error) {
+    if (!(error instanceof SealError)) throw error;
+    throw failed('not-sealed', `not-sealed: ${error.message}`, { cause: error });
+  }
+}
+
 /** Q4: the value never leaves this process, because nodes would store the log entry that they refuse. */
-export function checkSealed(command: Command, prefixes: readonly string[]): void {
-  const plain = plainIn(() => writtenBy(command), prefixes);
+export function checkSealed(command: Command, prefixes: readonly string[], sealer?: Sealer): void {
+  if (prefixes.length === 0) return;
+  const written = writtenBy(command);
+  for (const { key, value } of written)
+    if (value !== null) orNotSealed(() => sealer?.checkOwnKey(key, value, prefixes));
+  const plain = plainIn(() => written, prefixes);
   if (plain === null) return;
   const { key, value, prefix } = plain;
   const which = prefix === '' ? 'all keys' : `keys with ${shown(prefix)}`;
@@ -34,7 +50,7 @@ export function checkSealed(command: Command, prefixes: readonly string[]): void
     'not-sealed',
     value === null
       ? `not-sealed: ${keyText(key)} would be a counter, which nodes could not add to if it were sealed, and ${why}`
-      : `not-sealed: ${keyText(key)} would be plain, and ${why}. This process has no sealing key for it: copy the cluster's folder 'sealing' from a machine that writes there`,
+      : `not-sealed: ${keyText(key)} would be plain, and ${why}. This process has no sealing key for it: ${COPY_ADVICE}`,
   );
 }
 

@@ -31,6 +31,8 @@ interface Watch {
   readonly notBeforeMs: number;
   /** The voters of this epoch that say that the answer has changed. */
   readonly told: Set<NodeId>;
+  /** Whether the caller would show the same answer differently now. */
+  readonly isStale: () => boolean;
   readonly resolve: () => void;
   readonly reject: (error: TangaroaError) => void;
 }
@@ -67,11 +69,16 @@ export class Watches {
   }
 
   /**
-   * Waits until f+1 voters say that the answer has changed, and for a short pause since this call.
+   * Waits until f+1 voters say that the answer has changed, or until it is stale, and for a short pause.
    *
    * @throws TangaroaError `aborted`, `closed`
    */
-  changed(watched: Watched, since: number, signal?: AbortSignalLike): Promise<void> {
+  changed(
+    watched: Watched,
+    since: number,
+    signal?: AbortSignalLike,
+    isStale: () => boolean = () => false,
+  ): Promise<void> {
     if (this.#isClosed) return Promise.reject(closed('not-applied'));
     if (signal?.aborted === true) return Promise.reject(aborted(signal));
     return new Promise((resolve, reject) => {
@@ -84,6 +91,7 @@ export class Watches {
         since,
         notBeforeMs: clock.monotonicMs() + PAUSE_MS,
         told: new Set(),
+        isStale,
         resolve: () => {
           stopListening?.();
           resolve();
@@ -187,7 +195,7 @@ export class Watches {
         this.#guessing.set(voter, nowMs + GUESS_MS);
       }
     for (const watch of this.#open)
-      if (watch.notBeforeMs <= nowMs && this.#isTold(watch)) this.#end(watch);
+      if (watch.notBeforeMs <= nowMs && (this.#isTold(watch) || watch.isStale())) this.#end(watch);
     if (nowMs >= this.#renewMs) this.#renew();
   }
 

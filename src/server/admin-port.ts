@@ -4,7 +4,7 @@ import type { Log } from '../replica/ports.ts';
 import { reportOf } from '../replica/status.ts';
 import { faultsOf } from '../wire/protocol.ts';
 import { KeyFileError } from '../storage/key-files.ts';
-import { foldersOfNode, readSealingFiles } from '../storage/sealing-files.ts';
+import { readSealingFiles } from '../storage/sealing-files.ts';
 import type { NodeData } from '../storage/node-data.ts';
 import type { AdminPort } from '../monitoring/port/admin-port.ts';
 import { missingSealingKeys } from './missing-sealing-keys.ts';
@@ -43,9 +43,7 @@ function prefixesAt(directory: string): () => readonly string[] {
     if (performance.now() - readMs < FRESH_MS) return known;
     readMs = performance.now();
     try {
-      known = foldersOfNode(directory)
-        .flatMap(readSealingFiles)
-        .map(({ prefix }) => prefix);
+      known = readSealingFiles(directory).map(({ prefix }) => prefix);
     } catch (error) {
       // `doctor` explains what is wrong with the file.
       if (!(error instanceof KeyFileError)) throw error;

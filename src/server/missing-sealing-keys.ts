@@ -14,7 +14,6 @@ export function missingSealingKeys(
   const role = clients.find(({ name }) => name === node)?.role;
   if (role === undefined) return [];
   return sealed.filter(
-    (prefix) =>
-      mayAccess(role, 'write', keysUnder(prefix)) && !known.some((each) => prefix.startsWith(each)),
+    (prefix) => mayAccess(role, 'write', keysUnder(prefix)) && !known.includes(prefix),
   );
 }

@@ -3,7 +3,7 @@
  * the authority for TLS.
  */
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, readdir } from 'node:fs/promises';
+import { copyFile, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import type { Origin } from '../backup/origin.ts';
 import { equalBytes, toHex } from '../base/bytes.ts';
@@ -13,7 +13,7 @@ import { clientCertificateFile, ROOT, ROOT_KEY } from '../network/certificates/f
 import { pairOf } from '../platform/native-crypto.ts';
 import { GENESIS, readGenesis } from '../storage/data-directory.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY, KEY_SUFFIX, readKeyFile } from '../storage/key-files.ts';
-import { readSealingFiles, sealingFolder } from '../storage/sealing-files.ts';
+import { copySealingFiles } from '../storage/sealing-files.ts';
 import type { PlannedNode } from '../storage/cluster-files.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
 
@@ -75,10 +75,7 @@ export async function copySecrets(from: string, to: string, clients: KnownClient
   for (const name of [ROOT, ROOT_KEY])
     if (existsSync(path.join(from, name)))
       await copyFile(path.join(from, name), path.join(to, name));
-  const sealing = readSealingFiles(from);
-  if (sealing.length > 0) await mkdir(sealingFolder(to), { mode: 0o700 });
-  for (const file of sealing)
-    await copyFile(file.path, path.join(sealingFolder(to), path.basename(file.path)));
+  await copySealingFiles(from, to);
 }
 
 /** Finds the client that a secret key belongs to. */

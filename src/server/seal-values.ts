@@ -3,10 +3,11 @@
  * nobody has changed it since it was read, so programs may go on writing. What is sealed already is skipped, so an
  * interrupted run can be repeated.
  */
-import { prefixRange, utf8 } from '../base/bytes.ts';
+import { prefixRange, utf8, equalBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
-import { parseSealed } from '../base/sealed-value.ts';
+import { isSealed, parseSealed } from '../base/sealed-value.ts';
 import type { TangaroaClient } from '../client/client.ts';
+import { TangaroaError } from '../client/errors.ts';
 import type { CallOptions } from '../client/ports.ts';
 import { SealError } from '../client/sealing/seal-error.ts';
 import type { Sealer } from '../client/sealing/sealer.ts';
@@ -17,6 +18,10 @@ import type { ServiceName } from '../wire/service.ts';
 
 /** Items in a page, which is also the number of writes in flight. */
 const PAGE_ITEMS = 128;
+/** How often a value is read while others keep replacing it by values that need sealing. */
+const TRIES_MAX = 4;
+/** How many of the values that are left a summary names. */
+const NAMED_MAX = 100;
 
 interface StoredValue {
   readonly key: Uint8Array;
@@ -43,57 +48,85 @@ export interface SealSummary {
   /** The values that were looked at. */
   found: number;
   sealed: number;
-  /** Those that somebody changed in the meantime. A program with the sealing key has sealed them then. */
+  /** Those that others kept replacing by plain values, or with an older key. */
   changed: number;
   /** Counters cannot be sealed. */
   counters: number;
   /** Values that are too large once they are sealed. */
   tooLarge: number;
-  /** Values that cannot be opened here, and why the first of them cannot. */
+  /** Values that would exceed a limit once they are sealed (Q2). */
+  noSpace: number;
+  /** Values that cannot be opened or sealed here, and why the first of them cannot. */
   unopened: number;
   reason: string | null;
+  /** How many values are still plain or have an older key, and the first of them. */
+  left: number;
+  readonly named: { readonly key: Uint8Array; readonly why: Obstacle }[];
 }
 
-async function* itemsOfKeyValue(
-  client: TangaroaClient,
-  { prefix, call }: SealValuesOptions,
-): AsyncGenerator<readonly StoredValue[]> {
-  let start: Uint8Array | null = utf8(prefix);
-  while (start !== null) {
-    const page = await client.scanPage({ prefix, start }, { ...call, limit: PAGE_ITEMS });
-    yield page.items.map(({ key, value: stored, revision, expiresAtMs }) => ({
-      key,
-      value: typeof stored === 'bigint' ? null : stored,
-      replace: async (value) => {
-        const then = [{ type: 'put', key, value, expiresAtMs }] as const;
-        return (await client.transaction({ if: [{ key, revision }], then }, call)).succeeded;
-      },
-    }));
-    start = page.next;
-  }
+export type Obstacle = 'changed' | 'counters' | 'tooLarge' | 'noSpace' | 'unopened';
+
+interface Page {
+  readonly items: readonly StoredValue[];
+  readonly next: Uint8Array | null;
 }
 
-async function* itemsOfEtcd(
+async function pageOfKeyValue(
   client: TangaroaClient,
   { prefix, call }: SealValuesOptions,
-): AsyncGenerator<readonly StoredValue[]> {
-  const range = prefixRange(utf8(prefix));
-  let start: Uint8Array | null = range.start;
-  while (start !== null) {
-    const query = encodeQuery({
-      ...{ type: 'range', keys: { isRange: true, start, end: range.end }, at: null },
-      ...{ limit: PAGE_ITEMS, withValues: true, isCounting: false, resume: null },
-    });
-    const decoded = decodeAnswer((await client.read(query, call)).result);
-    if (!decoded.ok || decoded.value.type !== 'range')
-      throw new Error('the nodes answered another question');
-    yield decoded.value.writes.map((write) => ({
-      key: write.key,
-      value: write.value,
-      replace: (value) => replaceInEtcd(client, write, value, call),
-    }));
-    start = decoded.value.next;
-  }
+  start: Uint8Array,
+  limit: number,
+): Promise<Page> {
+  const page = await client.scanPage({ prefix, start }, { ...call, limit });
+  const items = page.items.map(({ key, value: stored, revision, expiresAtMs }): StoredValue => ({
+    key,
+    value: typeof stored === 'bigint' ? null : stored,
+    replace: async (value) => {
+      const then = [{ type: 'put', key, value, expiresAtMs }] as const;
+      return (await client.transaction({ if: [{ key, revision }], then }, call)).succeeded;
+    },
+  }));
+  return { items, next: page.next };
+}
+
+async function pageOfEtcd(
+  client: TangaroaClient,
+  { prefix, call }: SealValuesOptions,
+  start: Uint8Array,
+  limit: number,
+): Promise<Page> {
+  const { end } = prefixRange(utf8(prefix));
+  const query = encodeQuery({
+    ...{ type: 'range', keys: { isRange: true, start, end }, at: null },
+    ...{ limit, withValues: true, isCounting: false, resume: null },
+  });
+  const decoded = decodeAnswer((await client.read(query, call)).result);
+  if (!decoded.ok || decoded.value.type !== 'range')
+    throw new Error('the nodes answered another question');
+  const items = decoded.value.writes.map((write): StoredValue => ({
+    key: write.key,
+    value: write.value,
+    replace: (value) => replaceInEtcd(client, write, value, call),
+  }));
+  return { items, next: decoded.value.next };
+}
+
+function pageOf(
+  client: TangaroaClient,
+  options: SealValuesOptions,
+  start: Uint8Array,
+  limit: number = PAGE_ITEMS,
+): Promise<Page> {
+  return (options.service === 'etcd' ? pageOfEtcd : pageOfKeyValue)(client, options, start, limit);
+}
+
+/** The ids of the sealing keys that the first values below the prefix name. */
+export async function keyIdsBelow(
+  options: SealValuesOptions,
+  client: TangaroaClient,
+): Promise<readonly string[]> {
+  const { items } = await pageOf(client, options, utf8(options.prefix));
+  return [...new Set(items.flatMap(({ value }) => (value && parseSealed(value)?.keyId) ?? []))];
 }
 
 async function replaceInEtcd(
@@ -113,33 +146,70 @@ async function replaceInEtcd(
   return done.ok && done.value.steps[0] === 1;
 }
 
+/** The value with the present key; null if it has that already. @throws SealError */
+function resealed(
+  key: Uint8Array,
+  value: Uint8Array,
+  { client, sealer }: SealValuesDeps,
+): Uint8Array | null {
+  let plain = sealer.open(key, value);
+  const isCurrent = parseSealed(value)?.keyId === sealer.keyFor(key)?.id && !isSealed(plain);
+  // Release 0.3.0 sealed a value twice when it imported sealed bytes.
+  while (isSealed(plain)) plain = sealer.open(key, plain);
+  const sealed = isCurrent ? value : sealer.seal(key, plain);
+  sealer.checkOwnKey(key, sealed, client.known.sealed);
+  return isCurrent ? null : sealed;
+}
+
+/** @throws SealError, TangaroaError */
+async function sealOne(
+  first: StoredValue,
+  options: SealValuesOptions,
+  deps: SealValuesDeps,
+): Promise<Obstacle | 'sealed' | 'skipped'> {
+  let item = first;
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    if (item.value === null) return 'counters';
+    const sealed = resealed(item.key, item.value, deps);
+    if (sealed === null) return 'skipped';
+    if (sealed.length > limits.valueBytesMax) return 'tooLarge';
+    if (await item.replace(sealed)) return 'sealed';
+    const [newer] = (await pageOf(deps.client, options, item.key, 1)).items;
+    if (newer === undefined || !equalBytes(newer.key, item.key)) return 'skipped';
+    item = newer;
+  }
+  return 'changed';
+}
+
+/** `onProgress` also gets the last summary before an error ends the run. */
 export async function sealValues(
   options: SealValuesOptions,
-  { client, sealer, onProgress }: SealValuesDeps,
+  deps: SealValuesDeps,
 ): Promise<SealSummary> {
   const summary: SealSummary = {
-    ...{ found: 0, sealed: 0, changed: 0, counters: 0, tooLarge: 0 },
-    ...{ unopened: 0, reason: null },
+    ...{ found: 0, sealed: 0, changed: 0, counters: 0, tooLarge: 0, noSpace: 0 },
+    ...{ unopened: 0, reason: null, left: 0, named: [] },
   };
-  const sealOne = async ({ key, value, replace }: StoredValue): Promise<void> => {
-    summary.found++;
-    if (value === null) summary.counters++;
-    else if (parseSealed(value)?.keyId !== sealer.keyFor(key)?.id) {
-      const sealed = sealer.seal(key, sealer.open(key, value));
-      if (sealed.length > limits.valueBytesMax) summary.tooLarge++;
-      else if (await replace(sealed)) summary.sealed++;
-      else summary.changed++;
-    }
-  };
-  const noting = (error: unknown): void => {
+  const obstacleOf = (error: unknown): Obstacle => {
+    if (error instanceof TangaroaError && error.code === 'no-space') return 'noSpace';
     if (!(error instanceof SealError)) throw error;
-    summary.unopened++;
     summary.reason ??= error.message;
+    return 'unopened';
   };
-  const items = options.service === 'etcd' ? itemsOfEtcd : itemsOfKeyValue;
-  for await (const page of items(client, options)) {
-    await Promise.all(page.map((item) => sealOne(item).catch(noting)));
-    await onProgress(summary);
+  const count = async (item: StoredValue): Promise<void> => {
+    summary.found++;
+    const outcome = await sealOne(item, options, deps).catch(obstacleOf);
+    if (outcome !== 'skipped') summary[outcome]++;
+    if (outcome === 'skipped' || outcome === 'sealed') return;
+    if (summary.left++ < NAMED_MAX) summary.named.push({ key: item.key, why: outcome });
+  };
+  let start: Uint8Array | null = utf8(options.prefix);
+  while (start !== null) {
+    const page: Page = await pageOf(deps.client, options, start);
+    const results = await Promise.allSettled(page.items.map(count));
+    await deps.onProgress(summary);
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    start = page.next;
   }
   return summary;
 }

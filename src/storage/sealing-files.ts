@@ -1,174 +1,225 @@
-/** The sealing keys in the folder `sealing` of a cluster's folder (`wire/sealing-file.ts`), one file for a prefix. */
+/**
+ * The sealing keys in the folder `sealing` of a cluster's folder (`wire/sealing-file.ts`). Each key has a file of its own,
+ * which is named by the key and never rewritten. So copying one such folder over another merges them.
+ */
 import {
   closeSync,
   constants,
   existsSync,
   fstatSync,
+  lstatSync,
   openSync,
   readdirSync,
   readFileSync,
+  realpathSync,
+  statSync,
 } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { Sealer } from '../client/sealing/sealer.ts';
+import { copyFile, mkdir, symlink } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { Sealer, type KeyFileState } from '../client/sealing/sealer.ts';
 import { errorCode } from '../platform/error-code.ts';
 import { freshBytes, nativeDigest } from '../platform/native-crypto.ts';
-import { createFile, replaceFile } from '../platform/replace-file.ts';
+import { createFile, syncDirectory } from '../platform/replace-file.ts';
 import { decodeText } from '../platform/text-file.ts';
 import {
   formatSealingFile,
   makeSealingKey,
+  oldestFirst,
   parseSealingFile,
+  superseding,
+  wholeSeconds,
   type SealingKeys,
 } from '../wire/sealing-file.ts';
 import { GENESIS } from './data-directory.ts';
-import { KEY_SUFFIX, KeyFileError, refuseUnlessPrivate, unreadableKey } from './key-files.ts';
+import {
+  KEY_SUFFIX,
+  KeyFileError,
+  keyFilesAmong,
+  refuseUnlessPrivate,
+  unreadableKey,
+} from './key-files.ts';
 
 const DIRECTORY = 'sealing';
-/** Some 600 keys. */
+/** Some 600 keys, in a file of release 0.3.0. */
 const FILE_BYTES_MAX = 65_536;
+/** How much of a prefix a file's name shows. File systems allow 255 bytes. */
+const NAME_CHARACTERS_MAX = 100;
 /** How long a process may use keys before it looks for newer ones. */
 const FRESH_MS = 1_000;
+/** The same while a file is unusable, which it may be only because somebody is copying it. */
+const UNUSABLE_MS = 50;
 
 export interface SealingFile extends SealingKeys {
   readonly path: string;
 }
 
-export function sealingFolder(directory: string): string {
-  return join(directory, DIRECTORY);
+interface UnusableFile {
+  readonly error: KeyFileError;
+  /** Undefined unless the file's checksums confirm it. */
+  readonly prefix?: string | undefined;
 }
 
-/** @throws KeyFileError */
-function readSealingFile(path: string): SealingFile {
-  let file: number;
+/** The result of `read`; null if the file system refuses. */
+function attempt<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (errorCode(error) === undefined) throw error;
+    return null;
+  }
+}
+
+/**
+ * The folders with the sealing keys for `location`, which is a directory or its genesis document; new keys go to the first.
+ * A node's data directory also has those of the cluster's folder around it, where `init` and `dev` make nodes.
+ */
+function foldersOf(location: string): readonly [string, ...string[]] {
+  const isFile = attempt(() => statSync(location).isFile()) === true;
+  const directory = resolve(isFile ? dirname(location) : location);
+  const around = dirname(directory);
+  const [own, other] = [directory, around].map((each) =>
+    attempt(() => readFileSync(join(each, GENESIS))),
+  );
+  const isInside = own && other && own.equals(other);
+  return [join(directory, DIRECTORY), ...(isInside ? [join(around, DIRECTORY)] : [])];
+}
+
+function readSealingFile(path: string): SealingFile | UnusableFile {
+  let file: number | undefined;
+  let prefix: string | undefined;
   try {
     // Without O_NONBLOCK, opening a named pipe would wait for a writer.
     file = openSync(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
-  } catch (error) {
-    throw unreadableKey(path, error);
-  }
-  try {
     const stats = fstatSync(file);
     if (!stats.isFile() || stats.size > FILE_BYTES_MAX)
       throw new KeyFileError('key-corrupted', path, 'is not a file of sealing keys');
-    refuseUnlessPrivate(path, stats);
     const decoded = decodeText(readFileSync(file));
     const parsed = decoded.ok ? parseSealingFile(decoded.text, nativeDigest) : decoded;
+    prefix = parsed.ok ? parsed.sealing.prefix : undefined;
+    refuseUnlessPrivate(path, stats);
     if (parsed.ok) return { path, ...parsed.sealing };
     const advice = 'Copy it again from another machine, or from your copy offline';
     throw new KeyFileError('key-corrupted', path, `${parsed.reason}. ${advice}`);
+  } catch (error) {
+    return { error: error instanceof KeyFileError ? error : unreadable(path, error), prefix };
   } finally {
-    closeSync(file);
+    if (file !== undefined) closeSync(file);
   }
 }
 
-/** The sealing keys in the folder of a cluster; none if it has no folder for them. @throws KeyFileError */
-export function readSealingFiles(directory: string): readonly SealingFile[] {
-  const folder = sealingFolder(directory);
+function unreadable(path: string, error: unknown): KeyFileError {
+  if (errorCode(error) !== 'ENOENT') return unreadableKey(path, error);
+  return new KeyFileError('key-missing', path, 'is a link whose target does not exist', error);
+}
+
+function readFolder(folder: string): readonly (SealingFile | UnusableFile)[] {
   let names: readonly string[];
   try {
     names = readdirSync(folder);
   } catch (error) {
-    if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR') return [];
-    throw unreadableKey(folder, error);
+    // A link to a volume that is not mounted is no proof that there are no keys.
+    const isAbsent =
+      ['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '') &&
+      attempt(() => lstatSync(folder)) === null;
+    return isAbsent ? [] : [{ error: unreadable(folder, error) }];
   }
-  const files = names.filter((name) => name.endsWith(KEY_SUFFIX)).sort();
-  return files.map((name) => readSealingFile(join(folder, name)));
+  return keyFilesAmong(names).map((name) => readSealingFile(join(folder, name)));
 }
 
-/** `acme/eu/` becomes `acme-eu`. */
-function fileNameOf(prefix: string): string {
-  return prefix.replaceAll(/[^\w.]+/gu, '-').replaceAll(/^[-.]+|-+$/gu, '') || 'all';
-}
-
-/** Files have times in seconds. */
-function wholeSeconds(ms: number): number {
-  return ms - (ms % 1_000);
+/** The sealing keys for a cluster's folder, its genesis document, or a node's data directory. @throws KeyFileError */
+export function readSealingFiles(location: string): readonly SealingFile[] {
+  return foldersOf(location)
+    .flatMap(readFolder)
+    .map((file) => {
+      if ('error' in file) throw file.error;
+      return file;
+    });
 }
 
 /**
- * Makes the first sealing key for a prefix.
+ * For example `acme-eu_20260301T090000Z_22a8a9f2.key`. Programs of release 0.3.0 seal with the last key in the order of
+ * names, so the time comes before the id.
+ */
+function fileNameOf({ prefix, keys }: SealingKeys): string {
+  const words = prefix.replaceAll(/[^\w.]+/gu, '-').slice(0, NAME_CHARACTERS_MAX);
+  const name = words.replaceAll(/^[-.]+|-+$/gu, '') || 'all';
+  const latest = new Date(Math.max(...keys.map(({ fromMs }) => fromMs)));
+  const time = latest.toISOString().replaceAll(/[-:]|\.\d+/gu, '');
+  return `${name}_${time}_${keys.at(-1)?.id}${KEY_SUFFIX}`;
+}
+
+/**
+ * Makes a sealing key that supersedes the known ones of its prefix from `fromMs` on. Its file lies beside that of the
+ * newest one. If that is a link, for example to a volume with backups, so is the new one.
  *
  * @throws KeyFileError, and errors of the file system
  */
-export async function createSealingFile(directory: string, prefix: string): Promise<SealingFile> {
-  const key = makeSealingKey(freshBytes(32), wholeSeconds(Date.now()), nativeDigest);
-  const sealing = { prefix, keys: [key] };
-  const folder = sealingFolder(directory);
-  const name = fileNameOf(prefix);
-  // Another prefix may have the same file name.
-  const isTaken = readSealingFiles(directory).some(({ path }) => path === pathOf(name));
-  const path = pathOf(isTaken ? `${name}-${key.id}` : name);
+export async function createSealingFile(
+  location: string,
+  prefix: string,
+  fromMs: number = Date.now(),
+): Promise<SealingFile> {
+  const known = readSealingFiles(location).filter((file) => file.prefix === prefix);
+  const key = makeSealingKey(freshBytes(32), wholeSeconds(fromMs), nativeDigest);
+  const sealing = { prefix, keys: superseding(key, known) };
+  const last = oldestFirst(known).at(-1);
+  const newest = known.find(({ keys }) => last !== undefined && keys.includes(last))?.path;
+  const folder = newest === undefined ? foldersOf(location)[0] : dirname(newest);
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  await createFile(path, formatSealingFile(sealing, nativeDigest), 0o600);
+  await syncDirectory(dirname(folder));
+  const home = newest === undefined ? realpathSync(folder) : dirname(realpathSync(newest));
+  const name = fileNameOf(sealing);
+  const path = join(folder, name);
+  await createFile(join(home, name), formatSealingFile(sealing, nativeDigest), 0o600);
+  if (home !== realpathSync(folder)) {
+    await symlink(join(home, name), path);
+    await syncDirectory(folder);
+  }
   return { path, ...sealing };
+}
 
-  function pathOf(file: string): string {
-    return join(folder, `${file}${KEY_SUFFIX}`);
+/** Copies the sealing keys for `location` into a new cluster's folder. @throws KeyFileError, errors of the file system */
+export async function copySealingFiles(location: string, directory: string): Promise<void> {
+  const folder = join(directory, DIRECTORY);
+  for (const file of readSealingFiles(location)) {
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    // Files of release 0.3.0 in two folders may have the same name.
+    const same = join(folder, basename(file.path));
+    await copyFile(file.path, existsSync(same) ? join(folder, fileNameOf(file)) : same);
   }
 }
 
-/** Adds a key to a file. It seals from `fromMs` on. */
-export async function addSealingKey(
-  { path, prefix, keys }: SealingFile,
-  fromMs: number,
-): Promise<SealingFile> {
-  const sealing = {
-    prefix,
-    keys: [...keys, makeSealingKey(freshBytes(32), wholeSeconds(fromMs), nativeDigest)],
-  };
-  await replaceFile(path, formatSealingFile(sealing, nativeDigest), 0o600);
-  return { path, ...sealing };
-}
-
 /**
- * The folders where a node finds sealing keys: its data directory, and the cluster's folder around it, where `init` and
- * `dev` make the nodes of one machine.
- */
-export function foldersOfNode(directory: string): readonly string[] {
-  const around = dirname(directory);
-  const files = [directory, around].map((folder) => join(folder, GENESIS));
-  const [own, other] = files.every(existsSync) ? files.map((file) => readFileSync(file)) : [];
-  const isInside = own !== undefined && other !== undefined && own.equals(other);
-  return isInside ? [directory, around] : [directory];
-}
-
-/**
- * A sealer with the keys of these folders. It finds keys that are added while the process runs, and never forgets one:
+ * A sealer with the keys of `readSealingFiles`. It finds keys that are added while the process runs, and never forgets one:
  * otherwise a process whose file was deleted would begin to write plain values.
  *
  * @throws KeyFileError
  */
-export function openSealer(...directories: readonly string[]): Sealer {
-  const read = (): readonly SealingFile[] => directories.flatMap(readSealingFiles);
-  let known: readonly SealingKeys[] = read();
-  let readMs = performance.now();
-  const present = (): readonly SealingKeys[] => {
-    if (performance.now() - readMs < FRESH_MS) return known;
-    readMs = performance.now();
-    known = withNewer(known, read);
-    return known;
+export function openSealer(location: string): Sealer {
+  const folders = foldersOf(location);
+  const known = new Map(readSealingFiles(location).map((file) => [contentOf(file), file]));
+  let states: readonly KeyFileState[] = [...known.values()];
+  let nextMs = performance.now() + FRESH_MS;
+  const present = (): readonly KeyFileState[] => {
+    if (performance.now() < nextMs) return states;
+    const files = folders.flatMap(readFolder);
+    for (const file of files) if ('keys' in file) known.set(contentOf(file), file);
+    const unusable = files.flatMap((file) => ('error' in file ? [stateOf(file, known)] : []));
+    nextMs = performance.now() + (unusable.length > 0 ? UNUSABLE_MS : FRESH_MS);
+    const now = [...known.values(), ...unusable];
+    if (now.map(contentOf).join() !== states.map(contentOf).join()) states = now;
+    return states;
   };
   return new Sealer(present, { randomBytes: freshBytes, wallMs: () => Date.now() });
 }
 
-/** Returns the same list if nothing was added. */
-function withNewer(
-  known: readonly SealingKeys[],
-  read: () => readonly SealingKeys[],
-): readonly SealingKeys[] {
-  const isKnown = (prefix: string, id: string): boolean =>
-    known.some((each) => each.prefix === prefix && each.keys.some((key) => key.id === id));
-  try {
-    const added = read().map(({ prefix, keys }) => ({
-      prefix,
-      keys: keys.filter(({ id }) => !isKnown(prefix, id)),
-    }));
-    const newer = added.filter(({ keys }) => keys.length > 0);
-    return newer.length === 0 ? known : [...known, ...newer];
-  } catch (error) {
-    // Somebody may be copying a file here. It is read again soon, and `doctor` reports a damaged one.
-    if (error instanceof KeyFileError) return known;
-    throw error;
-  }
+/** Equal for files with the same keys or the same fault. */
+function contentOf({ prefix, keys, fault }: KeyFileState): string {
+  return JSON.stringify([prefix, fault, keys.map(({ id, fromMs }) => [id, fromMs])]);
+}
+
+/** A file whose prefix is unknown may be that of any, so it stops the writes of all keys. */
+function stateOf({ error, prefix }: UnusableFile, known: Map<string, SealingFile>): KeyFileState {
+  const before = [...known.values()].findLast(({ path }) => path === error.path);
+  return { prefix: prefix ?? before?.prefix ?? '', keys: [], fault: error.message };
 }

@@ -1,6 +1,6 @@
 /**
- * The file of the sealing keys for a prefix. Each line has the time from which its key seals new values, in seconds since
- * 1970. All keys open values.
+ * The file of a sealing key. Each line has the time from which its key seals new values, in seconds since 1970, and
+ * supersedes the lines above it. Files of release 0.3.0 may have several keys. All keys open values.
  *
  *     tangaroa-sealing-key 1 "acme/"
  *     1772355600 <64 hexadecimal characters of the secret> <16 of the checksum>
@@ -21,7 +21,7 @@ export interface SealingKey {
 export interface SealingKeys {
   /** The values of all keys that begin with this are sealed. */
   readonly prefix: string;
-  /** In the order in which they were added. */
+  /** One for each line. */
   readonly keys: readonly SealingKey[];
 }
 
@@ -37,10 +37,42 @@ export function makeSealingKey(secret: Uint8Array, fromMs: number, digest: Diges
   return { id, secret, fromMs };
 }
 
+interface Line {
+  readonly key: SealingKey;
+  /** Orders the lines of all files: the key's time, but later than the line above it. */
+  readonly rankMs: number;
+}
+
+/** Neither the names nor the order of the files matter, so machines with the same keys agree. */
+function ranked(files: readonly SealingKeys[]): readonly Line[] {
+  const lines = files.flatMap(({ keys }) => {
+    let rankMs = -Infinity;
+    return keys.map((key) => ({ key, rankMs: (rankMs = Math.max(key.fromMs, rankMs + 1)) }));
+  });
+  return lines.sort((a, b) => a.rankMs - b.rankMs || (a.key.id < b.key.id ? -1 : 1));
+}
+
+/** The keys in the files of one prefix, the newest last. */
+export function oldestFirst(files: readonly SealingKeys[]): readonly SealingKey[] {
+  return ranked(files).map(({ key }) => key);
+}
+
 /**
- * The key that seals at this time: the last one whose time has come. A key that was added later takes precedence over one
- * that waits for its time, which somebody may have copied before. With a slow clock, no time may have come.
+ * The lines for a new key that supersedes all keys in `files`. One of those may wait for a later time, and somebody who
+ * leaves may have copied it. Then a first line with a still later time ranks the new key above it.
  */
+export function superseding(key: SealingKey, files: readonly SealingKeys[]): readonly SealingKey[] {
+  const highestMs = ranked(files).at(-1)?.rankMs ?? -Infinity;
+  if (key.fromMs > highestMs) return [key];
+  return [{ ...key, fromMs: wholeSeconds(highestMs) + 1_000 }, key];
+}
+
+/** Files have times in seconds. */
+export function wholeSeconds(ms: number): number {
+  return ms - (ms % 1_000);
+}
+
+/** The newest key whose time has come. With a slow clock, no time may have come. `keys`: the oldest first. */
 export function sealingKeyAt(keys: readonly SealingKey[], nowMs: number): SealingKey | undefined {
   return keys.findLast(({ fromMs }) => fromMs <= nowMs) ?? keys[0];
 }

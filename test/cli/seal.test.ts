@@ -10,6 +10,8 @@ let cwd = '';
 beforeAll(async () => {
   cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-seal-'));
   await run(['init', 'kv'], { cwd });
+  // Without a client key, `seal new` does not wait for the nodes.
+  rmSync(path.join(cwd, 'kv/clients'), { recursive: true });
 });
 afterAll(() => rmSync(cwd, { recursive: true }));
 
@@ -17,12 +19,14 @@ const seal = (...words: readonly string[]) => run(['seal', ...words, '-c', 'kv']
 
 test('one command makes the key, and says what its owner has to do', async () => {
   const made = await seal('new', 'acme/');
-  expect(made).toMatchObject({ code: 0, out: 'kv/sealing/acme.key\n' });
+  expect(made).toMatchObject({ code: 0 });
+  expect(made.out).toMatch(/^kv\/sealing\/acme_\d{8}T\d{6}Z_[0-9a-f]{8}\.key\n$/u);
+  expect(made.err).toContain('the cluster could not be asked');
   expect(made.err).toContain('values below acme/ are sealed from now on');
   expect(made.err).toContain('keep a copy offline: without it, the values are lost');
   const again = await seal('new', 'acme/');
   expect(again.code).toBe(EXIT_CODES.environment);
-  expect(again.err).toContain('kv/sealing/acme.key has the sealing key for values below acme/');
+  expect(again.err).toContain(`${made.out.trim()} has the sealing key for values below acme/`);
 });
 
 test('a new key seals an hour later, so that it can be copied before', async () => {
@@ -41,9 +45,8 @@ test('the values of all keys are only sealed on request', async () => {
     expect(await seal(...words)).toMatchObject({ code: EXIT_CODES.usage });
   expect((await seal('new', '--all')).err).toContain('values of all keys are sealed');
   expect((await seal('new', 'x/*')).err).toContain('x/* is taken literally, not as a pattern');
-  expect(readdirSync(path.join(cwd, 'kv/sealing')).toSorted()).toEqual(
-    ['acme.key', 'all.key', 'beta.key', 'x.key'].toSorted(),
-  );
+  const names = readdirSync(path.join(cwd, 'kv/sealing')).map((name) => name.split('_')[0]);
+  expect(names).toEqual(['acme', 'all', 'beta', 'beta', 'x']);
 });
 
 test('status tells where nodes accept plain values, and not where a shorter prefix is sealed', () => {

@@ -37,6 +37,8 @@ export interface FakeClusterOptions {
   readonly nonce?: string;
   /** The edition of the key-value service. */
   readonly edition?: number;
+  /** Q4: the prefixes that accept only sealed values. */
+  readonly sealed?: readonly string[];
 }
 
 export interface NetworkPlan {
@@ -74,6 +76,7 @@ export class FakeCluster {
       administrators = 1,
       nonce = '11'.repeat(32),
       edition = 1,
+      sealed = [],
     }: FakeClusterOptions = {},
   ) {
     this.ed25519 = ed25519;
@@ -102,6 +105,7 @@ export class FakeCluster {
           },
         ],
         administrators,
+        sealed,
         parameters: DEFAULT_PARAMETERS,
       },
       portableDigest,

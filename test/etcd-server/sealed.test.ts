@@ -1,8 +1,9 @@
 /** W21: programs get the same answers whether or not values are sealed. */
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base/random.ts';
+import { missingKey } from '../../src/client/sealing/seal-error.ts';
 import type { ClusterClient } from '../../src/etcd-server/ports.ts';
-import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
+import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
 import { gatewayTo } from '../server/gateway/voters.ts';
 import { Stage } from './stage.ts';
 
@@ -149,16 +150,7 @@ test('W21: a value that cannot be opened is an error for its readers alone', asy
     () => stage.node,
     sealerOf(sealingKeys('a', 'two')),
   );
-  const stream = other.stream('Watch');
-  for (const key of ['a1', 'b1']) stream.send({ create_request: { key } });
-  await stream.next();
-  await stream.next();
-  await stage.put('a1', 'y');
-  const reason = `etcdserver: the value of a1 is sealed with the sealing key ${sealingKey('one').id}, which is missing here: copy the cluster's folder 'sealing' from a machine that has it`;
-  expect(await stream.next()).toMatchObject({ canceled: true, cancel_reason: reason });
-  await stage.put('b1', 'y');
-  expect(await stream.next()).toMatchObject({ events: [{ kv: { key: 'b1', value: 'y' } }] });
-  stream.cancel();
+  const reason = `etcdserver: the value of a1 is ${missingKey(sealingKey('one').id)}`;
   expect(await other.call('Range', { key: 'a1' })).toMatchObject({ details: reason });
   const compare = [{ key: 'a1', target: 'VALUE', value: 'y' }];
   expect(await other.call('Txn', { compare })).toMatchObject({ details: reason });
@@ -210,4 +202,61 @@ test('W21: a transaction compares the values of many keys', async () => {
     expect(answer).not.toHaveProperty('succeeded');
     await stage.put(key, 'x');
   }
+});
+
+test('W21: a watch that lacks a key continues once it arrives, and holds up no other', async () => {
+  await using stage = await openSealed();
+  let files = [sealingKeys('a', 'two')];
+  await using other = await Stage.open(
+    null,
+    () => stage.node.client,
+    () => stage.node,
+    changingSealer(() => files),
+  );
+  const stream = other.stream('Watch');
+  for (const key of ['a1', 'b1']) stream.send({ create_request: { key } });
+  await stream.next();
+  await stream.next();
+  await stage.put('a1', 'y');
+  await stage.put('b1', 'y');
+  expect(await stream.next()).toMatchObject({ events: [{ kv: { key: 'b1', value: 'y' } }] });
+  await other.put('a1', 'z');
+  files = [...files, sealingKeys('a', 'one')];
+  expect(await stream.next()).toMatchObject({
+    events: [{ kv: { value: 'y' } }, { kv: { value: 'z' } }],
+  });
+  stream.cancel();
+});
+
+test('W21: a watch ends before a forged value', async () => {
+  await using stage = await openSealed();
+  await using keyless = await Stage.open(
+    null,
+    () => stage.node.client,
+    () => stage.node,
+  );
+  const stream = stage.stream('Watch');
+  stream.send({ create_request: { key: 'a1' } });
+  await stream.next();
+  await keyless.put('a1', `sealed1:${sealingKey('one').id}:${'x'.repeat(72)}`);
+  expect(await stream.next()).toMatchObject({ canceled: true });
+  stream.cancel();
+});
+
+test('W21: all of many transactions that compare one sealed value succeed', async () => {
+  await using stage = await openSealed();
+  await stage.put('a', 'me');
+  const renew = {
+    compare: [{ key: 'a', target: 'VALUE', value: 'me' }],
+    success: [{ request_put: { key: 'a', value: 'me' } }],
+  };
+  const answers = await Promise.all(Array.from({ length: 40 }, () => stage.call('Txn', renew)));
+  for (const answer of answers) expect(answer).toMatchObject({ succeeded: true });
+});
+
+test('W21: the key of an enclosing prefix does not stand in', async () => {
+  await using stage = await openSealed(() => ({ known: { sealed: ['a/staff/'] } }));
+  expect(await stage.call('Put', { key: 'a/staff/x', value: 'x' })).toMatchObject({
+    details: expect.stringContaining('needs the sealing key for a/staff/') as string,
+  });
 });

@@ -50,7 +50,10 @@ export class Stage extends EtcdClient implements AsyncDisposable {
           }),
         ),
       log: (level, code, text) => {
-        assert(level === 'debug' || level === 'info', `${code}: ${text}`);
+        assert(
+          level === 'debug' || level === 'info' || code === 'etcd-watch-waits',
+          `${code}: ${text}`,
+        );
       },
     });
     return new Stage(node, { ...server, address: server.addresses[0] ?? '' });

@@ -11,7 +11,8 @@ test('a node lacks the keys for sealed prefixes where its programs may write', (
   expect(missing('writer', sealed, [])).toEqual(sealed);
   expect(missing('writer', sealed, ['acme/'])).toEqual(['beta/']);
   expect(missing('writer:acme/', sealed, [])).toEqual(['acme/']);
-  expect(missing('writer:acme/', sealed, [''])).toEqual([]);
+  // The key of an enclosing prefix does not stand in.
+  expect(missing('writer:acme/', sealed, [''])).toEqual(['acme/']);
   // Only programs that speak etcd write with the client of a node.
   expect(missing(null, sealed, [])).toEqual([]);
 });

@@ -1,14 +1,16 @@
 /** `tangaroa seal values`: seals what is there while programs write. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
+import { formatSealed } from '../../src/base/sealed-value.ts';
 import { Writer } from '../../src/base/writer.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
+import { encrypt } from '../../src/crypto/box.ts';
 import { decodeQuery, writtenAnswer, type Question } from '../../src/etcd/query.ts';
 import { encodeCommand } from '../../src/etcd/command.ts';
 import { sealValues } from '../../src/server/seal-values.ts';
 import { FakeCluster, opened } from '../client/fake-cluster.ts';
 import { MemoryNode } from '../etcd-server/memory-node.ts';
-import { sealerOf, sealingKeys } from '../sealing.ts';
+import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
 
 const sealer = sealerOf(sealingKeys('a', 'one'));
 const rotated = sealerOf(sealingKeys('a', 'one', 'two'));
@@ -49,7 +51,7 @@ test('a value that somebody changes meanwhile stays as it was written', async ()
   };
   const options = { prefix: 'a', service: 'key-value', call: {} } as const;
   const run = sealValues(options, { client, sealer, onProgress });
-  expect(await clock.until(run)).toMatchObject({ found: 1, sealed: 0, changed: 1 });
+  expect(await clock.until(run)).toMatchObject({ found: 1, sealed: 0, changed: 1, left: 1 });
   expect(cluster.machine.valueAt('a')).toEqual(utf8('newer'));
 });
 
@@ -64,6 +66,7 @@ test('the same for the etcd service, where values keep their leases', async () =
   }
   const client = {
     propose: node.client.propose,
+    known: { sealed: [] },
     read: async (query: Uint8Array) => {
       const decoded = decodeQuery(query, 3);
       if (!decoded.ok) throw new Error(decoded.reason);
@@ -90,6 +93,34 @@ test('a value that would be too large once it is sealed stays plain, and holds u
   await clock.until(client.put('a2', 'y'));
   const options = { prefix: 'a', service: 'key-value', call: {} } as const;
   const run = sealValues(options, { client, sealer, onProgress });
-  expect(await clock.until(run)).toMatchObject({ sealed: 2, tooLarge: 1 });
+  expect(await clock.until(run)).toMatchObject({
+    sealed: 2,
+    tooLarge: 1,
+    named: [{ key: utf8('a1'), why: 'tooLarge' }],
+  });
   expect(cluster.machine.valueAt('a1')).toHaveLength(large.length);
+});
+
+test('a value that somebody changes once is read again, and sealed', async () => {
+  const { cluster, client, clock } = await opened(new FakeCluster());
+  const change = client.transaction.bind(client);
+  client.transaction = async (...transaction) => {
+    client.transaction = change;
+    await client.put('a', 'newer');
+    return change(...transaction);
+  };
+  const options = { prefix: 'a', service: 'key-value', call: {} } as const;
+  const run = sealValues(options, { client, sealer, onProgress });
+  expect(await clock.until(run)).toMatchObject({ found: 1, sealed: 1, left: 0 });
+  expect((await clock.until(cluster.client({ sealer }).get('a'))).text()).toBe('newer');
+});
+
+test('repairs a value that release 0.3.0 has sealed twice', async () => {
+  const { cluster, client, clock } = await opened(new FakeCluster());
+  const [name, nonce, { id: keyId, secret }] = [utf8('a'), new Uint8Array(24), sealingKey('one')];
+  const box = encrypt(sealer.seal(name, utf8('x')), { secret, nonce, name });
+  await clock.until(client.put('a', formatSealed({ keyId, nonce, box })));
+  const options = { prefix: 'a', service: 'key-value', call: {} } as const;
+  await clock.until(sealValues(options, { client, sealer, onProgress }));
+  expect((await clock.until(cluster.client({ sealer }).get('a'))).text()).toBe('x');
 });

@@ -5,22 +5,27 @@ import { limits } from '../../base/limits.ts';
 import { prefixDoubt } from '../../base/prefix.ts';
 import { isPrefix, PREFIX_FORM } from '../../base/space-limit.ts';
 import { forShell } from '../../base/text.ts';
-import type { SealSummary } from '../../server/seal-values.ts';
+import { TangaroaError } from '../../client/errors.ts';
+import { jsonField } from '../../client/readable.ts';
+import { COPY_ADVICE } from '../../client/sealing/seal-error.ts';
+import type { Obstacle, SealSummary, SealValuesOptions } from '../../server/seal-values.ts';
 import {
-  addSealingKey,
   createSealingFile,
   openSealer,
   readSealingFiles,
   type SealingFile,
 } from '../../storage/sealing-files.ts';
+import { oldestFirst } from '../../wire/sealing-file.ts';
 import { CliError } from '../cli-error.ts';
 import { findCluster, shownPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 import { withClient } from '../cluster/session.ts';
+import type { Session } from '../cluster/session.ts';
 import type { Cli, CliCommand } from '../command.ts';
 import { clientFlags, CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
 import { knownError } from '../known-error.ts';
 import { toPaste } from '../printed-commands.ts';
+import { showBytes } from '../output/encode.ts';
 import { Progress } from '../output/progress.ts';
 import { counted, grouped, print } from '../output/text.ts';
 
@@ -39,6 +44,8 @@ const KEPT =
 
 /** For each page of values. */
 const TIMEOUT_MS = 60_000;
+/** How long `seal new` asks the cluster, which need not run. */
+const ASK_MS = 3_000;
 /** Within this time, the owner copies the file to the other machines. */
 const COPY_MS = 3_600_000;
 
@@ -47,6 +54,7 @@ interface SealFlags {
   readonly json?: boolean;
   readonly all?: boolean;
   readonly now?: boolean;
+  readonly lost?: boolean;
 }
 
 type SealCli = Cli<SealFlags>;
@@ -75,56 +83,117 @@ function refuse(error: unknown): never {
 
 interface Present {
   readonly cluster: ClusterFiles;
-  /** The sealing keys for the prefix; undefined if there are none. */
-  readonly known: SealingFile | undefined;
+  readonly files: readonly SealingFile[];
+  /** Those for the prefix itself. */
+  readonly known: readonly SealingFile[];
 }
 
 async function presentOf(cli: SealCli, prefix: string): Promise<Present> {
   const cluster = await findCluster(cli.flags.cluster, cli.cwd);
   try {
     const files = readSealingFiles(cluster.directory);
-    return { cluster, known: files.find((each) => each.prefix === prefix) };
+    return { cluster, files, known: files.filter((each) => each.prefix === prefix) };
   } catch (error) {
     return refuse(error);
   }
 }
 
-async function tell(cli: SealCli, file: SealingFile, notes: readonly string[]): Promise<void> {
+/** `keys` in the JSON lists all keys of the prefix, the new one last. */
+async function printMade(
+  cli: SealCli,
+  file: SealingFile,
+  known: readonly SealingFile[],
+  notes: readonly string[],
+): Promise<void> {
   const shown = shownPath(file.path, cli.cwd);
-  const keys = file.keys.map(({ id, fromMs }) => ({ id, from: new Date(fromMs).toISOString() }));
+  const times = new Map(oldestFirst([...known, file]).map(({ id, fromMs }) => [id, fromMs]));
+  const keys = [...times].map(([id, fromMs]) => ({ id, from: new Date(fromMs).toISOString() }));
   await print(cli, { file: shown, prefix: file.prefix, keys }, `${shown}\n`, notes);
+}
+
+function inUtc(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+}
+
+function optionsOf({ cluster, call }: Session, prefix: string): SealValuesOptions {
+  const { service = 'key-value' } = cluster.genesis.document;
+  return { prefix, service, call };
 }
 
 function noKey(cli: SealCli, prefix: string): CliError {
   const first = toPaste(`tangaroa seal new ${typed(prefix)}`, cli);
   return new CliError('environment', `there is no sealing key for values ${named(prefix)} here`, {
     code: 'key-missing',
-    hint: `copy it from a machine that has it, or make the first one: ${first}`,
+    hint: `${COPY_ADVICE}; or make the first key: ${first}`,
   });
 }
 
-async function create(cli: SealCli, given: string | undefined): Promise<void> {
+interface InCluster {
+  /** The prefixes that the newest configuration seals. */
+  readonly sealed: readonly string[];
+  /** The sealing keys of the first values below the prefix. */
+  readonly keyIds: readonly string[];
+}
+
+/** Null if the cluster cannot be asked: it does not run yet, or this folder has no client key. */
+async function askCluster(cli: Cli, prefix: string): Promise<InCluster | null> {
+  const ask = async (session: Session): Promise<InCluster> => {
+    const { client, call } = session;
+    const { sealed } = await client.configuration(call);
+    const { keyIdsBelow } = await import('../../server/seal-values.ts');
+    const keyIds = await keyIdsBelow(optionsOf(session, prefix), client).catch((error: unknown) => {
+      // This client may lack the right to read there.
+      if (error instanceof TangaroaError && error.code !== 'aborted') return [];
+      throw error;
+    });
+    return { sealed, keyIds };
+  };
+  return withClient(cli, 'local', ask, true).catch((error: unknown) => {
+    if (error instanceof CliError && !cli.stop.aborted) return null;
+    throw error;
+  });
+}
+
+async function create(cli: Cli & SealCli, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
-  const { cluster, known } = await presentOf(cli, prefix);
-  if (known !== undefined)
+  const { cluster, files, known } = await presentOf(cli, prefix);
+  const [present] = known;
+  if (present !== undefined)
     throw new CliError(
       'environment',
-      `${shownPath(known.path, cli.cwd)} has the sealing key for values ${named(prefix)} already`,
+      `${shownPath(present.path, cli.cwd)} has the sealing key for values ${named(prefix)} already`,
       {
         code: 'key-exists',
         hint: toPaste(`for a newer one: tangaroa seal rotate ${typed(prefix)}`, cli),
       },
     );
+  const asked = await askCluster(cli, prefix);
+  if ((asked ?? cluster.configuration).sealed.includes(prefix) && cli.flags.lost !== true)
+    throw new CliError(
+      'environment',
+      `the cluster seals values ${named(prefix)} already, and their sealing key is not here`,
+      {
+        code: 'key-missing',
+        hint: toPaste(
+          `${COPY_ADVICE}. If the key is lost, or was never made: tangaroa seal new ${typed(prefix)} --lost`,
+          cli,
+        ),
+      },
+    );
+  const foreign = (asked?.keyIds ?? []).filter(
+    (id) => !oldestFirst(files).some((key) => key.id === id),
+  );
   const doubt = prefix === '' ? null : prefixDoubt(prefix);
   const file = await createSealingFile(cluster.directory, prefix).catch(refuse);
-  // Somebody has probably made a key before, and two machines with different keys cannot read each other's values.
-  const isRequired = cluster.configuration.sealed.includes(prefix);
-  await tell(cli, file, [
+  await printMade(cli, file, known, [
     `values ${named(prefix)} are sealed from now on. Copy this file to the same folder of your other`,
     'machines, and keep a copy offline: without it, the values are lost',
     `to seal those that are there already: tangaroa seal values ${typed(prefix)}`,
-    ...(isRequired
-      ? ['if one of them has a key already, copy its file here, and delete this one']
+    ...foreign.map(
+      (id) => `warning: values there have another sealing key, ${id}. To read them, ${COPY_ADVICE}`,
+    ),
+    ...(asked === null
+      ? ['note: the cluster could not be asked whether the prefix has a key elsewhere']
       : []),
     ...(doubt === null ? [] : [`note: ${doubt}`]),
   ]);
@@ -132,63 +201,94 @@ async function create(cli: SealCli, given: string | undefined): Promise<void> {
 
 async function rotate(cli: SealCli, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
-  const { known } = await presentOf(cli, prefix);
-  if (known === undefined) throw noKey(cli, prefix);
+  const { cluster, known } = await presentOf(cli, prefix);
+  if (known.length === 0) throw noKey(cli, prefix);
   const { now = false } = cli.flags;
   const fromMs = Date.now() + (now ? 0 : COPY_MS);
-  const file = await addSealingKey(known, fromMs).catch(refuse);
-  const from = new Date(fromMs).toISOString().slice(0, 16).replace('T', ' ');
-  await tell(cli, file, [
+  const file = await createSealingFile(cluster.directory, prefix, fromMs).catch(refuse);
+  await printMade(cli, file, known, [
     now
       ? 'the new key seals values from now on. Machines without this file cannot read them'
-      : `the new key seals values from ${from} UTC on. Copy this file to your other machines before that`,
-    'programs that run read it again. Older keys stay in it, because backups need them',
+      : `the new key seals values from ${inUtc(fromMs)} on. Copy this file to your other machines before that`,
+    'running programs find it. Keep a copy offline, and keep the older files, because backups need them',
   ]);
 }
 
-function remarksOn({
-  changed,
-  counters,
-  tooLarge,
-  unopened,
-  reason,
-}: SealSummary): readonly string[] {
-  return [
-    ...(changed > 0 ? [`${counted(changed, 'value')} changed meanwhile: run this again`] : []),
-    ...(counters > 0 ? [`${counted(counters, 'counter')} cannot be sealed`] : []),
-    ...(tooLarge > 0
-      ? [
-          `${counted(tooLarge, 'value')} cannot be sealed: with its seal, a value may have ${grouped(limits.valueBytesMax)} bytes`,
-        ]
-      : []),
-    ...(reason === null ? [] : [`${counted(unopened, 'value')} cannot be opened here: ${reason}`]),
-  ];
+const OBSTACLES: Readonly<Record<Obstacle, string>> = {
+  changed: 'a program without the newest sealing key keeps writing it',
+  counters: 'a counter cannot be sealed: move it to another prefix, or store it as text',
+  tooLarge: `with its seal, it would exceed ${grouped(limits.valueBytesMax)} bytes`,
+  noSpace: 'its seal would exceed the limit of its prefix: see tangaroa status',
+  unopened: 'this machine has no sealing key that fits',
+};
+
+/** The latest time from which a key that waits will seal values below the prefix; null if none waits. */
+function waitingUntil(files: readonly SealingFile[], prefix: string): number | null {
+  const prefixes = [...new Set(files.map((file) => file.prefix))];
+  const [enclosing] = prefixes
+    .filter((each) => prefix.startsWith(each))
+    .sort((a, b) => b.length - a.length);
+  const times = prefixes
+    .filter((each) => each === enclosing || each.startsWith(prefix))
+    .map((each) => oldestFirst(files.filter((file) => file.prefix === each)).at(-1)?.fromMs ?? 0);
+  const latestMs = Math.max(...times);
+  return latestMs > Date.now() ? latestMs : null;
+}
+
+/** An error says how far the run came, because machines without the key cannot read those values any more. */
+async function sealAll(
+  cli: Cli & SealCli,
+  directory: string,
+  prefix: string,
+): Promise<SealSummary> {
+  const sealer = openSealer(directory);
+  if (!sealer.covers(utf8(prefix))) throw noKey(cli, prefix);
+  await using progress = new Progress(cli.err);
+  let sealed = 0;
+  const onProgress = (summary: SealSummary): Promise<void> => {
+    ({ sealed } = summary);
+    return progress.update(summary.found);
+  };
+  const run = async (session: Session): Promise<SealSummary> => {
+    // Loaded on demand, because other commands do not need it.
+    const { sealValues } = await import('../../server/seal-values.ts');
+    return sealValues(optionsOf(session, prefix), { client: session.client, sealer, onProgress });
+  };
+  return await withClient(cli, 'ordered', run, true).catch((error: unknown) => {
+    if (!(error instanceof CliError) || sealed === 0) throw error;
+    const message = `sealed ${counted(sealed, 'value')}, and the rest may be plain. The next step failed: ${error.message}`;
+    throw error.extended({ message, hint: error.hint ?? 'run this again to go on' });
+  });
 }
 
 async function values(cli: Cli & SealCli, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
-  const { cluster: files } = await presentOf(cli, prefix);
-  const sealer = openSealer(files.directory);
-  if (!sealer.covers(utf8(prefix))) throw noKey(cli, prefix);
-  await using progress = new Progress(cli.err);
-  const summary = await withClient(
-    cli,
-    'ordered',
-    async ({ client, call, cluster }) => {
-      const { service = 'key-value' } = cluster.genesis.document;
-      // Loaded on demand, because other commands do not need it.
-      const { sealValues } = await import('../../server/seal-values.ts');
-      const onProgress = ({ found }: SealSummary): Promise<void> => progress.update(found);
-      return sealValues({ prefix, service, call }, { client, sealer, onProgress });
-    },
-    true,
-  );
-  await progress.clear();
-  const { found, sealed } = summary;
-  await print(cli, { ...summary }, `sealed ${grouped(sealed)} of ${counted(found, 'value')}\n`, [
-    ...remarksOn(summary),
+  const { cluster, files } = await presentOf(cli, prefix);
+  const waitsMs = waitingUntil(files, prefix);
+  const summary = await sealAll(cli, cluster.directory, prefix);
+  const { found, sealed, left, reason } = summary;
+  const keys = summary.named.map(({ key, why }) => ({ ...jsonField('key', key), why }));
+  const text = `sealed ${grouped(sealed)} of ${counted(found, 'value')}\n`;
+  await print(cli, { ...summary, named: keys }, text, [
+    ...summary.named.map(({ key, why }) => `left ${showBytes(key, 'text')}: ${OBSTACLES[why]}`),
+    ...(left > keys.length ? [`and ${grouped(left - keys.length)} more`] : []),
+    ...(reason === null ? [] : [reason]),
     ...(sealed > 0 ? [KEPT] : []),
   ]);
+  const detail = { code: 'values-left' };
+  if (left > 0) {
+    const message = `${counted(left, 'value')} ${left === 1 ? 'is' : 'are'} not sealed with the newest key`;
+    throw new CliError('refused', message, {
+      ...detail,
+      hint: 'remove the causes, and run this again',
+    });
+  }
+  if (waitsMs !== null && found > 0)
+    throw new CliError(
+      'refused',
+      `a newer sealing key waits until ${inUtc(waitsMs)}, so the values have an older one`,
+      { ...detail, hint: 'run this again then' },
+    );
 }
 
 export function addCommands(program: CliCommand): void {
@@ -203,9 +303,10 @@ export function addCommands(program: CliCommand): void {
     .command('new')
     .description('Makes the sealing key for a prefix. Values are sealed from then on.')
     .argument('[prefix]', 'the keys whose values are sealed, such as acme/')
-    .flags(all, CLUSTER_FLAG, JSON_FLAG)
+    .option('--lost', 'the cluster seals the prefix already, but its key is lost or was never made')
+    .flags(all, ...clientFlags(ASK_MS))
     .addHelpText('after', EXAMPLES)
-    .run((cli: SealCli, prefix?: string) => create(cli, prefix));
+    .run(create);
 
   seal
     .command('rotate')
@@ -219,7 +320,7 @@ export function addCommands(program: CliCommand): void {
   seal
     .command('values')
     .description(
-      'Seals the values that are plain, or sealed with an older key, while programs run.',
+      'Seals the values that are plain, or sealed with an older key, while programs run. Exit code 7 if any is left.',
     )
     .argument('[prefix]', 'the keys whose values are sealed')
     .flags(all, ...clientFlags(TIMEOUT_MS))

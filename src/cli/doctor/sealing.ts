@@ -1,8 +1,9 @@
 /** Checks the sealing keys of a node, which it needs for programs that speak etcd. */
 import { list } from '../../base/text.ts';
+import { COPY_ADVICE } from '../../client/sealing/seal-error.ts';
 import { missingSealingKeys } from '../../server/missing-sealing-keys.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
-import { foldersOfNode, readSealingFiles, type SealingFile } from '../../storage/sealing-files.ts';
+import { readSealingFiles, type SealingFile } from '../../storage/sealing-files.ts';
 import type { CheckedNode } from './files.ts';
 import { fault, ok, warning } from './finding.ts';
 import type { Finding } from './finding.ts';
@@ -12,7 +13,7 @@ const CHECK = 'sealing';
 export function checkSealing({ directory, self, known }: CheckedNode): readonly Finding[] {
   let files: readonly SealingFile[];
   try {
-    files = foldersOfNode(directory).flatMap(readSealingFiles);
+    files = readSealingFiles(directory);
   } catch (error) {
     if (!(error instanceof KeyFileError)) throw error;
     return [fault(CHECK, error.message, 'the node does not serve programs that speak etcd')];
@@ -21,7 +22,7 @@ export function checkSealing({ directory, self, known }: CheckedNode): readonly 
   const missing = missingSealingKeys(known.configuration, self, prefixes);
   if (missing.length > 0) {
     const text = `nodes accept only sealed values below ${list(missing.map((prefix) => prefix || 'all keys'))}, and the sealing key is not here: programs beside this node cannot write there`;
-    return [warning(CHECK, text, 'copy the folder sealing from a machine that has the key')];
+    return [warning(CHECK, text, COPY_ADVICE)];
   }
   if (files.length === 0) return [];
   const names = files.map(({ prefix, path }) => `${prefix || 'all keys'} (${path})`);

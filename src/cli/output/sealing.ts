@@ -6,7 +6,7 @@ import { missingKey } from '../../client/sealing/seal-error.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
 import { readSealingFiles } from '../../storage/sealing-files.ts';
-import { sealingKeyAt } from '../../wire/sealing-file.ts';
+import { oldestFirst, sealingKeyAt } from '../../wire/sealing-file.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 
 export interface SealedPrefix {
@@ -30,7 +30,9 @@ export function sealingOf(
 ): Sealing {
   const required = (prefix: string): SealedPrefix => ({ prefix, key: null, isRequired: true });
   try {
-    const files = readSealingFiles(directory).map(({ prefix, keys }): SealedPrefix => {
+    const all = readSealingFiles(directory);
+    const files = [...new Set(all.map(({ prefix }) => prefix))].map((prefix): SealedPrefix => {
+      const keys = oldestFirst(all.filter((file) => file.prefix === prefix));
       const key = sealingKeyAt(keys, Date.now())?.id ?? null;
       return { prefix, key, isRequired: sealed.some((each) => prefix.startsWith(each)) };
     });

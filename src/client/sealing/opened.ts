@@ -16,7 +16,7 @@ export function openValue(sealer: Sealer, key: Uint8Array, value: Value): Value 
     return sealer.open(key, value);
   } catch (error) {
     if (!(error instanceof SealError)) throw error;
-    throw failed('sealed', error.message);
+    throw failed('sealed', error.message, { cause: error });
   }
 }
 

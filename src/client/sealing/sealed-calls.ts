@@ -5,17 +5,18 @@ import { holds, type Stored } from '../../key-value/transaction.ts';
 import type { Value } from '../../key-value/value.ts';
 import { revisionIndex, revisionOrder, type Answers } from '../answers.ts';
 import type { GetAnswer, Provenance, ReceiptOptions } from '../api.ts';
+import type { Deadlines, GiveUp } from '../deadlines.ts';
 import { refusedHere, TangaroaError } from '../errors.ts';
 import { failed } from '../explain.ts';
-import { printable } from '../readable.ts';
+import { printable, unreadable } from '../readable.ts';
+import { orNotSealed } from '../refusals.ts';
 import { openAnswer, openValue } from './opened.ts';
+import { MissingKeyError } from './seal-error.ts';
 import type { Sealer } from './sealer.ts';
-
-/** How often a transaction is tried while others change the compared keys. */
-const TRIES_MAX = 16;
 
 export interface SealedCallsDeps {
   readonly sealer: Sealer | null;
+  readonly deadlines: Deadlines;
   readonly order: <C extends Machine.Command>(
     command: C,
     options?: ReceiptOptions,
@@ -27,11 +28,14 @@ export interface SealedCallsDeps {
 const NO_COUNTER =
   'the values of this key are sealed, and nodes cannot add to what they cannot read: keep counters under another prefix, or store the number as text';
 
-/** @throws TangaroaError for a counter */
+/** @throws TangaroaError for a counter, and if a key file cannot be used */
 function sealed(sealer: Sealer, key: Uint8Array, value: Value): Value {
   if (!sealer.covers(key)) return value;
-  if (typeof value === 'bigint') throw refusedHere('invalid-argument', NO_COUNTER);
-  return sealer.seal(key, value);
+  if (typeof value !== 'bigint') return orNotSealed(() => sealer.seal(key, value));
+  const fault = sealer.faultFor(key);
+  throw fault === undefined
+    ? refusedHere('invalid-argument', NO_COUNTER)
+    : refusedHere('not-sealed', fault);
 }
 
 function sealedIn<O extends Machine.Operation>(sealer: Sealer, operation: O): O {
@@ -62,21 +66,28 @@ async function answeredBy<A extends Provenance, B extends Provenance | null>(
 
 export class SealedCalls {
   readonly #deps: SealedCallsDeps;
+  /** By compared key: the end of the last transaction that has lost a race, and waits for its turn. */
+  readonly #turns = new Map<string, Promise<unknown>>();
 
   constructor(deps: SealedCallsDeps) {
     this.#deps = deps;
   }
 
-  /** Opens the values in the answer to a read. @throws TangaroaError `sealed` if its only value cannot be opened */
+  /** Opens the values in the answer to a watch. A missing key does not end the watch, because it may arrive. */
   open<C extends Machine.Get | Machine.Scan>(
     query: C,
     answer: Answers[C['type']],
   ): Answers[C['type']] {
     const { sealer } = this.#deps;
-    return sealer === null ? answer : openAnswer(sealer, query, answer);
+    try {
+      return sealer === null ? answer : openAnswer(sealer, query, answer);
+    } catch (error) {
+      if (!(error instanceof TangaroaError && error.cause instanceof MissingKeyError)) throw error;
+      return unreadable({ ...(answer as GetAnswer) }, error) as Answers[C['type']];
+    }
   }
 
-  /** The same for an answer that is under way. */
+  /** Opens the values in the answer to a read. @throws TangaroaError `sealed` if its only value cannot be opened */
   async read<C extends Machine.Get | Machine.Scan>(
     query: C,
     answer: Promise<Answers[C['type']]>,
@@ -109,19 +120,40 @@ export class SealedCalls {
       then: asked.then.map((each) => sealedIn(sealer, each)),
       else: asked.else.map((each) => sealedIn(sealer, each)),
     };
-    if (!asked.compares.some(({ type, key }) => type === 'value' && sealer.covers(key)))
+    const hidden = asked.compares.find(({ type, key }) => type === 'value' && sealer.covers(key));
+    if (hidden === undefined)
       return answeredBy(order(given, options), (answer) => openAnswer(sealer, given, answer));
-    for (let tries = 0; tries < TRIES_MAX; tries++) {
-      const { succeeded, guards } = await this.#judge(sealer, asked.compares, options);
+    const inTime = this.#deps.deadlines.within(options);
+    const attempt = async (): Promise<Answers['transaction'] | null> => {
+      const { succeeded, guards } = await this.#judge(sealer, asked.compares, inTime());
       const then = succeeded ? given.then : given.else;
       const guarded = { ...given, compares: guards, then, else: [] };
-      const done = await answeredBy(order(guarded, options), (answer) =>
+      return answeredBy(order(guarded, inTime()), (answer) =>
         answer.succeeded ? printable({ ...openAnswer(sealer, guarded, answer), succeeded }) : null,
       );
-      if (done !== null) return done;
-    }
-    const busy = 'others kept changing the compared keys, whose values are sealed';
-    throw failed('overloaded', busy, { retryable: true });
+    };
+    const repeat = async (): Promise<Answers['transaction']> => {
+      while (inTime().timeoutMs > 1) {
+        const done = await attempt();
+        if (done !== null) return done;
+      }
+      throw keptChanging();
+    };
+    return (await attempt()) ?? this.#inTurn(toHex(hidden.key), inTime(), repeat);
+  }
+
+  /** Of transactions that race, only one succeeds. So those of this client repeat one after the other. */
+  async #inTurn<T>(name: string, options: ReceiptOptions, work: () => Promise<T>): Promise<T> {
+    const before = this.#turns.get(name);
+    const done = new Promise<void>((resolve, reject) => {
+      const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave: keptChanging });
+      void Promise.resolve(before).then(() => caller.resolve());
+    }).then(work);
+    const end = Promise.allSettled([before, done]).then(() => {
+      if (this.#turns.get(name) === end) this.#turns.delete(name);
+    });
+    this.#turns.set(name, end);
+    return done;
   }
 
   /** Whether the comparisons hold now, and comparisons that hold as long as none of the keys changes. */
@@ -147,4 +179,11 @@ export class SealedCalls {
     const succeeded = compares.every((each) => holds(each, found.get(toHex(each.key)) ?? null));
     return { succeeded, guards };
   }
+}
+
+function keptChanging(why?: GiveUp): TangaroaError {
+  if (why?.type === 'aborted')
+    return failed('aborted', 'aborted', { retryable: true, cause: why.reason });
+  const busy = 'others kept changing the compared keys, whose values are sealed';
+  return failed('overloaded', busy, { retryable: true });
 }

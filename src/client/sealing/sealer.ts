@@ -6,44 +6,55 @@ import { compareBytes, fromUtf8, startsWith, toHex, utf8 } from '../../base/byte
 import { formatSealed, NONCE_BYTES, parseSealed } from '../../base/sealed-value.ts';
 import { shown } from '../../base/text.ts';
 import { decrypt, encrypt } from '../../crypto/box.ts';
-import { sealingKeyAt, type SealingKey, type SealingKeys } from '../../wire/sealing-file.ts';
-import { missingKey, SealError } from './seal-error.ts';
+import {
+  oldestFirst,
+  sealingKeyAt,
+  type SealingKey,
+  type SealingKeys,
+} from '../../wire/sealing-file.ts';
+import { COPY_ADVICE, missingKey, MissingKeyError, SealError } from './seal-error.ts';
 
 export interface SealerDeps {
   readonly randomBytes: (count: number) => Uint8Array;
   readonly wallMs: () => number;
 }
 
-interface Ring {
-  readonly prefix: Uint8Array;
-  readonly keys: readonly SealingKey[];
+/** The keys in a file, or why it cannot be used. */
+export interface KeyFileState extends SealingKeys {
+  readonly fault?: string | undefined;
 }
 
-/** A prefix may have several files, for example after copies under other names. Each key counts once. */
-function keysFor(wanted: string, files: readonly SealingKeys[]): readonly SealingKey[] {
-  const all = files.flatMap(({ prefix, keys }) => (prefix === wanted ? keys : []));
-  return all.filter(({ id }, at) => all.findIndex((other) => other.id === id) === at);
+interface Ring {
+  readonly prefix: Uint8Array;
+  /** The oldest first. */
+  readonly keys: readonly SealingKey[];
+  readonly fault: string | undefined;
 }
 
 /** The keys by prefix; the longest prefix first, because it decides. */
-function ringsOf(files: readonly SealingKeys[]): readonly Ring[] {
+function ringsOf(files: readonly KeyFileState[]): readonly Ring[] {
   const prefixes = [...new Set(files.map(({ prefix }) => prefix))];
   return prefixes
-    .map((each) => ({
-      prefix: utf8(each),
-      keys: keysFor(each, files),
-    }))
+    .map((prefix) => {
+      const own = files.filter((file) => file.prefix === prefix);
+      const { fault } = own.find((file) => file.fault !== undefined) ?? {};
+      return { prefix: utf8(prefix), keys: oldestFirst(own), fault };
+    })
     .toSorted((a, b) => b.prefix.length - a.prefix.length);
 }
 
+function nameOf(key: Uint8Array): string {
+  return shown(fromUtf8(key) ?? `0x${toHex(key)}`);
+}
+
 export class Sealer {
-  readonly #files: () => readonly SealingKeys[];
+  readonly #files: () => readonly KeyFileState[];
   readonly #deps: SealerDeps;
-  #known: readonly SealingKeys[] = [];
+  #known: readonly KeyFileState[] = [];
   #rings: readonly Ring[] = [];
 
   /** `files`: the present sealing keys; the same list until something has changed. */
-  constructor(files: () => readonly SealingKeys[], deps: SealerDeps) {
+  constructor(files: () => readonly KeyFileState[], deps: SealerDeps) {
     this.#files = files;
     this.#deps = deps;
   }
@@ -87,13 +98,62 @@ export class Sealer {
     );
   }
 
-  /** Returns the value unchanged if this does not cover its key. */
+  /** Another object whenever the key files have changed. */
+  get version(): object {
+    return this.#present();
+  }
+
+  /** Why a key file for `key` cannot be used; undefined if all can. */
+  faultFor(key: Uint8Array): string | undefined {
+    return this.#present().find(({ prefix, fault }) => fault && startsWith(key, prefix))?.fault;
+  }
+
+  /**
+   * Returns the value unchanged if this does not cover its key, or if it is sealed already, as in an export by a machine
+   * without the key.
+   *
+   * @throws SealError if a key file for `key` cannot be used, or if the value was sealed for another key
+   */
   seal(key: Uint8Array, value: Uint8Array): Uint8Array {
+    const fault = this.faultFor(key);
+    if (fault !== undefined) throw new SealError(`${nameOf(key)} cannot be sealed: ${fault}`);
     const sealing = this.keyFor(key);
     if (sealing === undefined) return value;
+    const { keyId } = parseSealed(value) ?? {};
+    if (keyId !== undefined) {
+      const ring = this.#ringWith(keyId);
+      if (ring === undefined) return value;
+      const opened = this.open(key, value);
+      // The key of an enclosing prefix has more holders.
+      return ring === this.#ringOf(key) ? value : this.seal(key, opened);
+    }
     const nonce = this.#deps.randomBytes(NONCE_BYTES);
     const box = encrypt(value, { secret: sealing.secret, nonce, name: key });
     return formatSealed({ keyId: sealing.id, nonce, box });
+  }
+
+  #ringWith(keyId: string): Ring | undefined {
+    return this.#present().find(({ keys }) => keys.some(({ id }) => id === keyId));
+  }
+
+  /**
+   * Q4: a prefix that the cluster seals has a key of its own, and the key of an enclosing prefix must not stand in for it.
+   * `value`: as `seal` has returned it. `required`: the sealed prefixes in the configuration.
+   *
+   * @throws SealError
+   */
+  checkOwnKey(key: Uint8Array, value: Uint8Array, required: readonly string[]): void {
+    const sealed = required.length === 0 ? null : parseSealed(value);
+    const ring = sealed === null ? undefined : this.#ringWith(sealed.keyId);
+    if (ring === undefined) return;
+    const inner = required.find((each) => {
+      const prefix = utf8(each);
+      return prefix.length > ring.prefix.length && startsWith(key, prefix);
+    });
+    if (inner === undefined) return;
+    throw new SealError(
+      `${nameOf(key)} needs the sealing key for ${shown(inner)}, which is missing here: ${COPY_ADVICE}`,
+    );
   }
 
   /** The key that now seals values of `key`. */
@@ -116,13 +176,18 @@ export class Sealer {
       const opened = decrypt(box, { secret, nonce, name: key });
       if (opened !== null) return opened;
     }
-    const name = shown(fromUtf8(key) ?? `0x${toHex(key)}`);
-    const foreign = this.#present().find(({ keys }) => keys.some(({ id }) => id === keyId));
+    const name = nameOf(key);
+    const foreign = this.#ringWith(keyId);
     if (known.length === 0 && foreign !== undefined)
       throw new SealError(
         `the value of ${name} is forged or misplaced: its sealing key ${keyId} belongs to the prefix ${shown(fromUtf8(foreign.prefix) ?? '')}`,
       );
-    if (known.length === 0) throw new SealError(`the value of ${name} is ${missingKey(keyId)}`);
+    if (known.length === 0) {
+      const fault = this.faultFor(key);
+      const why =
+        fault === undefined ? missingKey(keyId) : `sealed with the sealing key ${keyId}: ${fault}`;
+      throw new MissingKeyError(`the value of ${name} is ${why}`);
+    }
     throw new SealError(
       `the value of ${name} was changed, or written for another key: the sealing key ${keyId} does not open it`,
     );

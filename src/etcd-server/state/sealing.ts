@@ -2,7 +2,7 @@
  * W21: seals values before a command leaves this server, and opens them when the state comes back. Everything above works
  * with plain values, whether the state is that of a node or of a gateway.
  */
-import { SealError } from '../../client/sealing/seal-error.ts';
+import { MissingKeyError, SealError } from '../../client/sealing/seal-error.ts';
 import type { Sealer } from '../../client/sealing/sealer.ts';
 import type { Operation, Transaction } from '../../etcd/command.ts';
 import type { Answer } from '../../etcd/query.ts';
@@ -12,18 +12,23 @@ import { checkValue } from '../kv/check.ts';
 
 /** A value that cannot be opened here. Lists and deletions go on with its sealed bytes. */
 class Unopened extends Uint8Array {
-  readonly reason: string;
+  readonly error: SealError;
 
-  constructor({ buffer, byteOffset, length }: Uint8Array, reason: string) {
+  constructor({ buffer, byteOffset, length }: Uint8Array, error: SealError) {
     super(buffer as ArrayBuffer, byteOffset, length);
-    this.reason = reason;
+    this.error = error;
   }
 }
 
 /** Why the value of a write cannot be opened here; null if it can, or if it was not read. */
 export function unopenedIn({ value }: Pick<Write, 'value'>): EtcdError | null {
   if (!(value instanceof Unopened)) return null;
-  return new EtcdError('FAILED_PRECONDITION', `etcdserver: ${value.reason}`);
+  return new EtcdError('FAILED_PRECONDITION', `etcdserver: ${value.error.message}`);
+}
+
+/** Whether the value of a write can be opened once a sealing key has arrived. */
+export function lacksKey({ value }: Pick<Write, 'value'>): boolean {
+  return value instanceof Unopened && value.error instanceof MissingKeyError;
 }
 
 export class Sealing {
@@ -33,14 +38,18 @@ export class Sealing {
     this.#sealer = sealer;
   }
 
-  /** The same transaction with sealed values. @throws EtcdError if one is too large then */
-  seal(transaction: Transaction): Transaction {
+  /**
+   * The same transaction with sealed values. `required`: the sealed prefixes in the configuration.
+   *
+   * @throws EtcdError if a value cannot be sealed, or is too large then
+   */
+  seal(transaction: Transaction, required: readonly string[]): Transaction {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true) return transaction;
     const within = (operation: Operation): Operation => {
-      if (operation.type === 'transaction') return this.seal(operation);
+      if (operation.type === 'transaction') return this.seal(operation, required);
       if (operation.type === 'delete' || operation.value === null) return operation;
-      const value = sealer.seal(operation.key, operation.value);
+      const value = sealedBy(sealer, operation.key, operation.value, required);
       checkValue(value);
       return { ...operation, value };
     };
@@ -71,12 +80,28 @@ export class Sealing {
   }
 }
 
+function sealedBy(
+  sealer: Sealer,
+  key: Uint8Array,
+  value: Uint8Array,
+  required: readonly string[],
+): Uint8Array {
+  try {
+    const sealed = sealer.seal(key, value);
+    sealer.checkOwnKey(key, sealed, required);
+    return sealed;
+  } catch (error) {
+    if (!(error instanceof SealError)) throw error;
+    throw new EtcdError('FAILED_PRECONDITION', `etcdserver: ${error.message}`);
+  }
+}
+
 function openedBy(sealer: Sealer, key: Uint8Array, value: Uint8Array): Uint8Array {
   try {
     return sealer.open(key, value);
   } catch (error) {
     if (!(error instanceof SealError)) throw error;
-    return new Unopened(value, error.message);
+    return new Unopened(value, error);
   }
 }
 

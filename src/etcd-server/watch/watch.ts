@@ -20,6 +20,8 @@ export class Watch {
   next: number;
   /** Whether the watch was cancelled or its stream has ended. */
   isOver = false;
+  /** The last revision at which it has waited for a sealing key. */
+  heldAt = 0;
   /** When the watch last received a response. */
   toldMs: number;
 

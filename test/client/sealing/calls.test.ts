@@ -13,7 +13,7 @@ import type { TangaroaError } from '../../../src/client/errors.ts';
 import { verifyReceipt } from '../../../src/client/receipt-proof.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
 import { fakeEd25519 } from '../../fixtures-crypto.ts';
-import { sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
+import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
 import { FakeCluster, opened } from '../fake-cluster.ts';
 
 const acme = sealingKeys('a', 'one');
@@ -122,8 +122,6 @@ test('a value that cannot be opened is an error for its readers alone', async ()
   const reason = `the value of a2 is sealed with the sealing key ${sealingKey('one').id}`;
   const failure = { code: 'sealed', message: expect.stringContaining(reason) as string };
   expect(await clock.failureOf(reader.get('a2'))).toMatchObject(failure);
-  const watch = reader.watch('a2');
-  expect(await clock.failureOf(watch.next())).toMatchObject(failure);
   const { items } = await clock.until(reader.scanPage({ prefix: 'a' }));
   expect(items.map(({ key }) => Buffer.from(key).toString())).toEqual(['a', 'a2', 'a3']);
   expect(items[2]?.text()).toBe('mine');
@@ -131,8 +129,9 @@ test('a value that cannot be opened is an error for its readers alone', async ()
   expect(isSealed(items[1]?.value as Uint8Array)).toBe(true);
   expect(await clock.until(reader.delete('a2'))).toMatchObject({ existed: true });
   // Without any sealing key, programs see what is stored.
-  const { value } = await clock.until(cluster.client().get('a3'));
-  expect(isSealed(value as Uint8Array)).toBe(true);
+  const stored = await clock.until(cluster.client().get('a3'));
+  expect(isSealed(stored.value as Uint8Array)).toBe(true);
+  expect(() => stored.json()).toThrow('is sealed with the sealing key');
 });
 
 test('a watch shows opened values', async () => {
@@ -199,4 +198,55 @@ test('if only the receipt is missing, the error has the opened answer', async ()
     succeeded: false,
     results: [{ value: Uint8Array.from(Buffer.from('1')) }],
   });
+});
+
+test.for([[[]], [[sealingKeys('a', 'two')]]])(
+  'a watch that lacks a key continues once it arrives: %#',
+  async ([first = []]) => {
+    const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+    await clock.until(client.put('a', 'x'));
+    let files = first;
+    const reader = cluster.client({ sealer: changingSealer(() => files) });
+    const [one, all] = [reader.watch('a'), reader.watch({ prefix: 'a' })];
+    const next = async () => {
+      const [of, page] = await clock.until(Promise.all([one.next(), all.next()]));
+      return [of.value as ReadableGet, ...(page.value as ReadablePage).items];
+    };
+    for (const item of await next()) expect(() => item.text()).toThrow('which is missing here');
+    files = [...first, acme];
+    expect((await next()).map((item) => item.text())).toEqual(['x', 'x']);
+  },
+);
+
+test('comparisons of a sealed value are repeated until their timeout', async () => {
+  const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+  const renew = (timeoutMs: number) => () =>
+    client.transaction(
+      { if: [{ key: 'a', value: '1' }], then: [{ type: 'put', key: 'a', value: '1' }] },
+      { timeoutMs },
+    );
+  const all = await cluster.until(Promise.all(Array.from({ length: 40 }, renew(30_000))));
+  expect(all.filter(({ succeeded }) => succeeded)).toHaveLength(40);
+  const hurried = Promise.allSettled(Array.from({ length: 100 }, renew(200)));
+  expect((await clock.until(hurried, 300)).at(-1)).toMatchObject({
+    reason: { code: 'overloaded' },
+  });
+});
+
+test('Q4: neither the key of an enclosing prefix nor an older key stands in', async () => {
+  const cluster = new FakeCluster(4, 'tangaroa', { sealed: ['a/staff/'] });
+  const fault = 'has mode 0644';
+  for (const [key, of, reason] of [
+    ['a/staff/x', sealer, 'needs the sealing key for a/staff/'],
+    ['a/x', sealerOf(acme, { prefix: 'a', keys: [], fault }), fault],
+  ] as const) {
+    const client = cluster.client({ sealer: of });
+    const then = [{ type: 'put', key, value: 'x' }] as const;
+    for (const write of [() => client.put(key, 'x'), () => client.transaction({ else: then })])
+      expect(await cluster.failureOf(write())).toMatchObject({
+        code: 'not-sealed',
+        message: expect.stringContaining(reason) as string,
+      });
+    await cluster.until(client.put('b', 'x'));
+  }
 });

@@ -101,3 +101,14 @@ test('Q4: the sealing key of one prefix opens no value below another', () => {
   // Nor does the key of a longer prefix open a value beside it.
   expect(() => sealerOf(acme, { ...shared, prefix: 'acme/b' }).open(key, forged)).toThrow('forged');
 });
+
+test('never seals twice', () => {
+  const sealed = sealerOf(acme).seal(key, utf8('x'));
+  const [newer, stranger] = [sealingKeys('acme/', 'one', 'two'), sealingKeys('acme/', 'two')];
+  for (const files of [acme, newer, stranger])
+    expect(sealerOf(files).seal(key, sealed)).toBe(sealed);
+  expect(() => sealerOf(acme).seal(other, sealed)).toThrow('written for another key');
+  // A value from before the prefix had its own key gets that key.
+  const inner = sealingKeys('acme/a', 'inner');
+  expect(sealerOf(inner).open(key, sealerOf(acme, inner).seal(key, sealed))).toEqual(utf8('x'));
+});

@@ -1,0 +1,88 @@
+/**
+ * The commands for sealed values, on a real node.
+ *
+ * @module-tag long
+ */
+import { cpSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
+import { run } from '../cli/fake-world.ts';
+import { RealCluster, ROOT } from './real-cluster.ts';
+
+async function started() {
+  const cluster = await RealCluster.make(1);
+  await cluster.start();
+  const on =
+    (folder: string) =>
+    (line: string, options: object = {}) =>
+      run([...line.split(' '), '-c', path.join(cluster.cwd, folder)], { cwd: ROOT, ...options });
+  let machines = 0;
+  /** Another machine, which has no epochs, and of the sealing keys only those of `from`. */
+  const machine = (from?: string) => {
+    const name = `m${++machines}`;
+    for (const file of ['genesis.json', 'clients', ...(from === undefined ? [] : ['sealing'])])
+      cpSync(path.join(cluster.directory, file), path.join(cluster.cwd, name, file), {
+        recursive: true,
+      });
+    return on(name);
+  };
+  return { cluster, own: on('c'), machine };
+}
+
+test('a machine with outdated epochs neither makes a second key nor sends a value without its own', async () => {
+  const { cluster, own, machine } = await started();
+  await using _ = cluster;
+  await own('seal new acme/');
+  await own('put acme/a secret');
+  expect((await machine()('seal new acme/')).err).toContain('another sealing key');
+  await own('change set --sealed acme/ --sealed acme/staff/');
+  const second = machine();
+  const refused = await second('seal new acme/');
+  expect(refused.code).toBe(EXIT_CODES.environment);
+  expect(refused.err).toContain('--lost');
+  expect(await second('seal new acme/ --lost')).toMatchObject({ code: 0 });
+  // The client refuses, so no log has the value.
+  expect((await machine()('put acme/b secret')).err).toContain('acme/b would be plain');
+  expect((await machine('c')('put acme/staff/b secret')).err).toContain(
+    'needs the sealing key for acme/staff/',
+  );
+});
+
+test('export and import work with and without the key, and a terminal gets no raw bytes', async () => {
+  const { cluster, own, machine } = await started();
+  await using _ = cluster;
+  await own('seal new acme/');
+  await own(`put acme/a ${'x'.repeat(500)}`);
+  const keyless = machine();
+  for (const from of [own, keyless]) {
+    const { out: stdin } = await from('export');
+    for (const to of from === own ? [own] : [own, keyless]) {
+      expect(await to('import -', { stdin })).toMatchObject({ code: 0 });
+      expect((await own('get acme/a --raw')).out).toBe('x'.repeat(500));
+    }
+  }
+  expect((await keyless('get acme/a', { isTerminal: true })).out).not.toMatch(
+    /(?![\t\n\r])\p{Cc}/u,
+  );
+});
+
+test('seal values names what it leaves, and exits with 0 only if nothing is left', async () => {
+  const { cluster, own } = await started();
+  await using _ = cluster;
+  await own('change set --limit acme/=1KiB');
+  for (const key of ['a', 'b']) await own(`put acme/${key} ${'x'.repeat(380)}`);
+  await own('increment acme/n');
+  await own('seal new acme/');
+  const partly = await own('seal values acme/');
+  expect(partly).toMatchObject({ code: EXIT_CODES.refused, out: 'sealed 0 of 3 values\n' });
+  expect(partly.err).toContain('left acme/b: its seal would exceed the limit');
+  expect(partly.err).toContain('left acme/n: a counter cannot be sealed');
+  await own('delete acme/n');
+  await own('change set --limit acme/=none');
+  expect(await own('seal values acme/')).toMatchObject({ code: 0, out: 'sealed 2 of 2 values\n' });
+  await own('seal rotate acme/');
+  const early = await own('seal values acme/');
+  expect(early.code).toBe(EXIT_CODES.refused);
+  expect(early.err).toContain('a newer sealing key waits until');
+});
