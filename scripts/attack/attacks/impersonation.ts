@@ -64,18 +64,18 @@ const showBelowBase: AttackKind['make'] = (me) => {
   const { coordinator, forge } = me;
   const pace = new Pace(SHOWN_PER_SECOND);
   return {
-    acts: () => {
+    onTick: () => {
       const { term } = me.status;
       if (pace.due(me.nowMs) === 0) return;
       const candidate = coordinator.candidateOf(term);
       if (coordinator.isTraitor(candidate)) {
-        me.note(`resigns term ${term}`);
+        me.log(`resigns term ${term}`);
         return me.send('all', forge.resignation(candidate, term, term + 1));
       }
       const base = belowItsBase(me, term);
       if (base === null) return;
       const to = me.random.pick(coordinator.honest);
-      me.note(
+      me.log(
         `shows ${to} a certificate of term ${term} for ${base.position.index}, below its base`,
       );
       me.sendFalse(to, forge.suspect(me.id, term + 1, 'silent', base.certificate));

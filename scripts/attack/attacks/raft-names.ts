@@ -18,7 +18,7 @@ function underLeader(act: (me: RaftTraitor, leader: Leader) => void): RaftAttack
   return (me) => {
     const pace = new Pace(PER_SECOND);
     return {
-      acts: () => {
+      onTick: () => {
         const { leader } = me.overheard;
         if (leader === null || leader.node === me.id || pace.due(me.nowMs) === 0) return;
         act(me, leader);
@@ -29,10 +29,10 @@ function underLeader(act: (me: RaftTraitor, leader: Leader) => void): RaftAttack
 
 /** An AppendEntries names no leader, so its receiver takes the sender for the leader (5.2). */
 export const pretend: RaftAttackKind['make'] = underLeader((me, leader) => {
-  const victim = me.random.pick(me.others.filter((other) => other !== leader.node));
+  const victim = me.random.pick(me.peers.filter((other) => other !== leader.node));
   const previous = me.overheard.markAt(me.overheard.toldTo(me.id));
   if (previous === null) return;
-  me.note(`writes an entry ${previous.index + 1} to ${victim} in the place of ${leader.node}`);
+  me.log(`writes an entry ${previous.index + 1} to ${victim} in the place of ${leader.node}`);
   dictate(me, victim, leader.term, previous, [me.entry(previous, leader.term, [me.anyRequest()])]);
 });
 
@@ -42,13 +42,13 @@ export const parrot: RaftAttackKind['make'] = (me) => {
   const repeat = underLeader(() => {
     if (heard.length === 0) return;
     const message = me.random.pick(heard);
-    const to = me.random.pick(me.others);
-    me.note(`says to ${to} the ${message.kind} that it heard itself`);
+    const to = me.random.pick(me.peers);
+    me.log(`says to ${to} the ${message.kind} that it heard itself`);
     me.send(to, message);
   });
   return {
     ...repeat(me),
-    overhears: (from, to, message) => {
+    onOverhear: (from, to, message) => {
       if (from === me.id || to !== me.id) return;
       heard.push(message);
       if (heard.length > KEPT) heard.shift();
@@ -61,7 +61,7 @@ export function forgeForwards(me: RaftTraitor): ReturnType<RaftAttackKind['make'
   let count = 0;
   const forge = underLeader((_, leader) => {
     const client = me.random.pick(me.clients);
-    me.note(`forwards a write in the name of client ${client.slice(0, 8)}`);
+    me.log(`forwards a write in the name of client ${client.slice(0, 8)}`);
     const requests = [forgedRequest(client, count++, me.context)];
     me.send(leader.node, { kind: 'forward', requests });
   });

@@ -6,30 +6,58 @@ import type { Random } from '../../base/random.ts';
 import type { CoreStatus, Input } from '../../consensus/core.ts';
 import type { ClientId, NodeId } from '../../consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../consensus/model/message.ts';
+import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { SnapshotFrame } from '../../wire/snapshot.ts';
 import type { Place } from '../network.ts';
 import type { Traitor } from './traitor.ts';
 
-/** A message from a traitor's node to one peer. */
-export interface Outgoing<M = PeerMessage> {
-  readonly to: NodeId;
-  readonly message: M;
+/** What a node receives: the message of a peer, or the request of a client. */
+export type Incoming<M = PeerMessage> =
+  M | { readonly kind: 'client-request'; readonly request: ClientRequest };
+
+/** A client for a `client-request`, and a peer for all other messages. */
+export type Sender = NodeId | ClientId;
+
+/** What every attack can do with its node. `M`: messages between nodes; `R`: those to clients. */
+export interface AttackNode<M, R = NodeToClientMessage> {
+  readonly id: NodeId;
+  /** The other members. */
+  readonly peers: readonly NodeId[];
+  /** The status of its honest core. */
+  readonly status: CoreStatus;
+  /** A monotonic clock, which is virtual in the simulator. */
+  readonly nowMs: number;
+  /** Seeded, so that a seed of the simulator can be replayed. */
+  readonly random: Random;
+  /** Sends a message, which no attack sees. */
+  send(to: NodeId | 'all', message: M): void;
+  /** The same for a client. */
+  reply(client: ClientId, message: R): void;
+  /** Calls `action` later, if the node still runs. */
+  delay(delayMs: number, action: () => void): void;
+  /** Counts an action of the attack, and adds a line to the trace. */
+  log(text: string): void;
 }
 
-/** An attack. It is created for each traitor `T` and seed, so it can have state of its own. */
+/**
+ * The hooks of an attack, which are created for each node `T` and seed. A hook that gets a message returns the messages
+ * that take its place. Built-in attacks sign what they change. For scripts, `script.ts` does that.
+ */
 export interface Attack<M = PeerMessage, T = Traitor> {
-  /** Called for each message that the traitor's node would send. Returns the messages to send instead. */
-  says?(out: Outgoing<M>, me: T): readonly Outgoing<M>[];
-  /** The same as `says` for frames about snapshots, which do not pass through the core (K5). */
-  shares?(out: Outgoing<SnapshotFrame>, me: T): readonly Outgoing<SnapshotFrame>[];
-  /** Called for each input of its core; null drops it. */
-  hears?(input: Input<M>, me: T): Input<M> | null;
-  /** Called for each answer of its host to a client; null drops it. */
-  answers?(client: ClientId, message: NodeToClientMessage, me: T): NodeToClientMessage | null;
-  /** Called for every frame in the network when it is sent: traitors see everything. */
-  overhears?(from: NodeId, to: Place, message: M, me: T): void;
-  /** Called with every tick of its node (25 ms). */
-  acts?(me: T): void;
+  /** Called for each message that the node would send to a peer. */
+  onSend?(message: M, to: NodeId, node: T): readonly M[];
+  /** Called for each verified message, before the node's core gets it. */
+  onReceive?(message: Incoming<M>, from: Sender, node: T): readonly Incoming<M>[];
+  /** Called for each message that the node would send to a client. */
+  onReply?(message: NodeToClientMessage, client: ClientId, node: T): readonly NodeToClientMessage[];
+  /** Called with every tick of the node (25 ms). */
+  onTick?(node: T): void;
+  /** Only for built-in attacks: `onSend` for frames about snapshots, which do not pass through the core (K5). */
+  onSendSnapshot?(frame: SnapshotFrame, to: NodeId, node: T): readonly SnapshotFrame[];
+  /** Only for built-in attacks: called for every input of the core, before `onReceive`. Null drops it. */
+  onInput?(input: Input<M>, node: T): Input<M> | null;
+  /** Only for built-in attacks: called for every message that the attacker can see in the network. */
+  onOverhear?(from: NodeId, to: Place, message: M, node: T): void;
 }
 
 /** When an attack is active. Drawn from the seed, and checked at every opportunity. */

@@ -3,6 +3,8 @@ import type { Random } from '../../base/random.ts';
 import type { Core, CoreStatus, Effect, Input } from '../../consensus/core.ts';
 import type { ClientId, NodeId } from '../../consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../consensus/model/message.ts';
+import type { Verified } from '../../consensus/model/verified.ts';
+import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { Links } from '../../replica/ports.ts';
 import { decodeNodeToClientMessage, encodeNodeToClientMessage } from '../../wire/client.ts';
 import type { WireContext } from '../../wire/context.ts';
@@ -11,7 +13,7 @@ import type { SnapshotFrame } from '../../wire/snapshot.ts';
 import type { Place } from '../network.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { isOn } from './attack.ts';
-import type { Armament, Attack, AttackKind, Outgoing, Trigger } from './attack.ts';
+import type { Armament, Attack, AttackKind, AttackNode, Incoming, Trigger } from './attack.ts';
 
 /** Turns a node into a traitor: it changes the inputs of the node's core, and the frames on its links. */
 export interface Possession<M> {
@@ -44,8 +46,9 @@ interface Armed<M, T> {
 }
 
 /** A traitor's node. `T` is the class derived from this one, as attacks see it. */
-export abstract class Possessed<M extends object, T> {
+export abstract class Possessed<M extends { readonly kind: string }, T> implements AttackNode<M> {
   readonly id: NodeId;
+  abstract readonly peers: readonly NodeId[];
   readonly random: Random;
   /** How often each attack has acted. */
   readonly exercised: Map<string, number> = new Map<string, number>();
@@ -84,7 +87,6 @@ export abstract class Possessed<M extends object, T> {
     return this.#deps.scheduler.nowMs;
   }
 
-  /** The status of its honest core, while it runs. */
   get status(): CoreStatus {
     if (this.#core === null) throw new Error(`${this.id} has not started`);
     return this.#core.status();
@@ -95,38 +97,35 @@ export abstract class Possessed<M extends object, T> {
     return this.#links !== null;
   }
 
-  /** Sends a message of its own, which its other attacks do not see. */
-  sendTo(peer: NodeId, message: M): void {
-    this.#links?.sendToPeer(peer, this.frameOf(message));
+  send(to: NodeId | 'all', message: M): void {
+    for (const peer of to === 'all' ? this.peers : [to])
+      if (peer !== this.id) this.#links?.sendToPeer(peer, this.frameOf(message));
   }
 
-  /** The same as `sendTo` for a frame about snapshots. */
+  /** The same as `send` for a frame about snapshots. */
   shareWith(peer: NodeId, frame: SnapshotFrame): void {
     this.#links?.sendToPeer(peer, encodeSnapshotFrame(frame));
   }
 
-  /** Sends a client a message of its own. */
-  tell(client: ClientId, message: NodeToClientMessage): void {
+  reply(client: ClientId, message: NodeToClientMessage): void {
     const { digest } = this.#deps.context;
     this.#links?.sendToClient(client, encodeNodeToClientMessage(message, digest));
   }
 
-  /** Calls `act` later, if the process still runs. */
-  later(delayMs: number, act: () => void): void {
+  delay(delayMs: number, action: () => void): void {
     const armed = this.#now;
     this.#deps.scheduler.after(delayMs, () => {
       if (!this.isUp) return;
       this.#now = armed;
-      act();
+      action();
       this.#now = null;
     });
   }
 
-  /** Counts an action of the present attack, and adds it to the trace. */
-  note(what: string): void {
+  log(text: string): void {
     const name = this.#now?.kind.name ?? 'later';
     this.exercised.set(name, (this.exercised.get(name) ?? 0) + 1);
-    this.#deps.trace(`traitor (${name}): ${what}`);
+    this.#deps.trace(`traitor (${name}): ${text}`);
   }
 
   /** Encodes a message; the same message returns the same frame. */
@@ -145,23 +144,59 @@ export abstract class Possessed<M extends object, T> {
   }
 
   #step(honest: Core<M>, input: Input<M>): readonly Effect<M>[] {
-    let heard: Input<M> | null = input;
-    for (const armed of this.#active('hears')) {
-      if (heard === null) break;
-      heard = armed.attack.hears?.(heard, this.me) ?? null;
+    let inputs: readonly Input<M>[] = [input];
+    for (const { attack } of this.#active('onInput', 'onReceive')) {
+      if (inputs.length === 0) break;
+      inputs = inputs.flatMap((one) => this.#receive(attack, one));
     }
-    const effects = heard === null ? [] : honest.step(heard);
+    const effects = inputs.flatMap((one) => honest.step(one));
     if (input.type === 'tick')
-      for (const armed of this.#active('acts')) armed.attack.acts?.(this.me);
+      for (const { attack } of this.#active('onTick')) attack.onTick?.(this.me);
     return effects;
   }
 
-  /** The active attacks that have a method. Each is the present one while it is used. */
-  *#active(does: keyof Attack): Iterable<Armed<M, T>> {
+  /** Returns the inputs that the attack passes on to the core. */
+  #receive(attack: Attack<M, T>, given: Input<M>): readonly Input<M>[] {
+    const input = attack.onInput === undefined ? given : attack.onInput(given, this.me);
+    if (input === null) return [];
+    if (attack.onReceive === undefined || (input.type !== 'received' && input.type !== 'requested'))
+      return [input];
+    const [incoming, from] =
+      input.type === 'received'
+        ? [input.message, input.from]
+        : [
+            { kind: 'client-request', request: input.request } as const,
+            input.request.statement.client,
+          ];
+    // A traitor lies to its own core, too, so nothing is verified again.
+    return attack
+      .onReceive(incoming, from, this.me)
+      .map((message): Input<M> =>
+        isRequest(message)
+          ? {
+              type: 'requested',
+              now: input.now,
+              request: message.request as Verified<ClientRequest>,
+            }
+          : {
+              type: 'received',
+              now: input.now,
+              from: from as NodeId,
+              message: message as Verified<M>,
+            },
+      );
+  }
+
+  /** The active attacks that have one of these hooks. Each is the present one while it is used. */
+  *#active(...hooks: readonly (keyof Attack)[]): Iterable<Armed<M, T>> {
     const before = this.#now;
     try {
       for (const armed of this.#armed) {
-        if (armed.attack[does] === undefined || !this.isArmedWith(armed.kind)) continue;
+        if (
+          hooks.every((hook) => armed.attack[hook] === undefined) ||
+          !this.isArmedWith(armed.kind)
+        )
+          continue;
         if (!isOn(armed.trigger, this)) continue;
         this.#now = armed;
         yield armed;
@@ -189,11 +224,11 @@ export abstract class Possessed<M extends object, T> {
       sendToPeer: (peer, frame) => {
         const decoded = decodeSnapshotFrame(frame, this.#deps.context);
         if (!decoded.ok) throw new Error(`an invalid frame: ${decoded.reason}`);
-        let outgoing: readonly Outgoing<SnapshotFrame>[] = [{ to: peer, message: decoded.value }];
+        let frames: readonly SnapshotFrame[] = [decoded.value];
         if (this.isUp)
-          for (const armed of this.#active('shares'))
-            outgoing = outgoing.flatMap((out) => armed.attack.shares?.(out, this.me) ?? []);
-        for (const { to, message } of outgoing) links.sendToPeer(to, encodeSnapshotFrame(message));
+          for (const { attack } of this.#active('onSendSnapshot'))
+            frames = frames.flatMap((one) => attack.onSendSnapshot?.(one, peer, this.me) ?? []);
+        for (const one of frames) links.sendToPeer(peer, encodeSnapshotFrame(one));
         return true;
       },
     };
@@ -207,32 +242,41 @@ export abstract class Possessed<M extends object, T> {
   #sends(links: Links, peer: NodeId, frame: Uint8Array): boolean {
     const honest = this.#deps.read(frame);
     if (honest === null) return links.sendToPeer(peer, frame);
-    let outgoing: readonly Outgoing<M>[] = [{ to: peer, message: honest }];
-    for (const armed of this.#active('says'))
-      outgoing = outgoing.flatMap((out) => armed.attack.says?.(out, this.me) ?? []);
-    for (const { to, message } of outgoing)
-      links.sendToPeer(to, message === honest ? frame : this.frameOf(message));
+    let messages: readonly M[] = [honest];
+    for (const { attack } of this.#active('onSend'))
+      messages = messages.flatMap((message) => attack.onSend?.(message, peer, this.me) ?? []);
+    for (const message of messages)
+      links.sendToPeer(peer, message === honest ? frame : this.frameOf(message));
     return true;
   }
 
   #answers(links: Links, client: ClientId, frame: Uint8Array): number {
     const decoded = decodeNodeToClientMessage(frame, this.#deps.context);
     if (!decoded.ok) throw new Error(`an invalid answer: ${decoded.reason}`);
-    let message: typeof decoded.value | null = decoded.value;
-    for (const armed of this.#active('answers')) {
-      if (message === null) return 1;
-      message = armed.attack.answers?.(client, message, this.me) ?? null;
+    let messages: readonly NodeToClientMessage[] = [decoded.value];
+    for (const { attack } of this.#active('onReply')) {
+      if (messages.length === 0) break;
+      messages = messages.flatMap((message) => attack.onReply?.(message, client, this.me) ?? []);
     }
-    if (message === null) return 1;
-    return links.sendToClient(
-      client,
-      encodeNodeToClientMessage(message, this.#deps.context.digest),
-    );
+    // The host must not notice that an answer was dropped.
+    let connections = 1;
+    for (const message of messages)
+      connections = links.sendToClient(
+        client,
+        encodeNodeToClientMessage(message, this.#deps.context.digest),
+      );
+    return connections;
   }
 
   overhear(from: NodeId, to: Place, message: M): void {
     if (!this.isUp) return;
-    for (const armed of this.#active('overhears'))
-      armed.attack.overhears?.(from, to, message, this.me);
+    for (const { attack } of this.#active('onOverhear'))
+      attack.onOverhear?.(from, to, message, this.me);
   }
+}
+
+function isRequest<M extends { readonly kind: string }>(
+  message: Incoming<M>,
+): message is Incoming<never> {
+  return message.kind === 'client-request';
 }

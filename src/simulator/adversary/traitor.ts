@@ -51,10 +51,8 @@ export class Traitor extends Possessed<PeerMessage, Traitor> {
     return this.coordinator.signer(this.id);
   }
 
-  /** Sends a message of its own, which its other attacks do not see. */
-  send(to: NodeId | 'all', message: PeerMessage): void {
-    const peers = to === 'all' ? this.coordinator.members : [to];
-    for (const peer of peers) if (peer !== this.id) this.sendTo(peer, message);
+  get peers(): readonly NodeId[] {
+    return this.coordinator.members.filter((id) => id !== this.id);
   }
 
   /** Like `send`, for false content, from which other traitors must not learn. */

@@ -69,11 +69,12 @@ function lie(
     make: (me) => {
       const change = make(me);
       return {
-        answers: (client, message) => {
-          if (message.kind !== 'read-reply') return message;
+        onReply: (message, client) => {
+          if (message.kind !== 'read-reply') return [message];
           const decoded = decodeHostResult(message.result);
           const isShared = decoded.ok && decoded.value.type === 'all';
-          return isShared ? change(message, client) : message;
+          const answer = isShared ? change(message, client) : message;
+          return answer === null ? [] : [answer];
         },
       };
     },
@@ -83,13 +84,13 @@ function lie(
 /** Waits for the honest nodes, and answers with what the slowest one says, changed by `change`. */
 function parrot(me: Traitor, change: Change): ReturnType<Parameters<typeof lie>[2]> {
   return (message, client) => {
-    me.later(me.random.between(1, LATE_MS), () => {
+    me.delay(me.random.between(1, LATE_MS), () => {
       const heard = me.coordinator.overheard.repliesTo(message.signed.statement.nonce);
       const [slowest = message] = heard.toSorted(
         (a, b) => a.signed.statement.applied - b.signed.statement.applied,
       );
-      me.note('repeats what the slowest node says');
-      me.tell(client, says(me, message, { result: change(slowest.result) }));
+      me.log('repeats what the slowest node says');
+      me.reply(client, says(me, message, { result: change(slowest.result) }));
     });
     return null;
   };
@@ -97,7 +98,7 @@ function parrot(me: Traitor, change: Change): ReturnType<Parameters<typeof lie>[
 
 export const ANSWERS: readonly AttackKind[] = [
   lie('read-ahead', 'names a revision in its answers that is too high (W19)', (me) => (message) => {
-    me.note('names a revision that is too high');
+    me.log('names a revision that is too high');
     return says(me, message, { result: eachLater(message.result) });
   }),
   lie(
@@ -112,7 +113,7 @@ export const ANSWERS: readonly AttackKind[] = [
           old.set(queryDigest, { atMs: me.nowMs, result: message.result });
           return message;
         }
-        me.note('tells what was true before');
+        me.log('tells what was true before');
         return says(me, message, { result: known.result });
       };
     },
@@ -121,7 +122,7 @@ export const ANSWERS: readonly AttackKind[] = [
     'read-low',
     'claims that it has applied and prepared next to nothing (C5, C8)',
     (me) => (message) => {
-      me.note('claims a low log index');
+      me.log('claims a low log index');
       const low = me.random.below(2) as LogIndex;
       return says(me, message, { result: message.result, applied: low, prepared: low });
     },
@@ -130,7 +131,7 @@ export const ANSWERS: readonly AttackKind[] = [
     'read-high',
     'claims that it has applied and prepared what nobody has (C5, C8)',
     (me) => (message) => {
-      me.note('claims a high log index');
+      me.log('claims a high log index');
       const high = (message.signed.statement.applied + me.random.between(1, 1_000)) as LogIndex;
       return says(me, message, { result: message.result, applied: high, prepared: high });
     },
@@ -145,7 +146,7 @@ export const ANSWERS: readonly AttackKind[] = [
     'read-short',
     'ends histories early, and says that nothing is swept (W19)',
     (me) => (message) => {
-      me.note('tells less than it has');
+      me.log('tells less than it has');
       return says(me, message, { result: eachShort(message.result) });
     },
   ),

@@ -16,8 +16,8 @@ const otherBundle: AttackKind = {
     const aside = me.random.chance(1, 2);
     return {
       // Its own votes are used only for these bundles.
-      says: (out) => (aside && out.message.kind === 'vote' ? [] : [out]),
-      overhears: (_, __, message) => {
+      onSend: (message) => (aside && message.kind === 'vote' ? [] : [message]),
+      onOverhear: (_, __, message) => {
         if (message.kind !== 'vote' || me.coordinator.isTraitor(message.signed.signer)) return;
         const { term, baseRank, base } = message.signed.statement;
         const key = `${term} ${base.hash}`;
@@ -28,7 +28,7 @@ const otherBundle: AttackKind = {
         const who: NodeId | 'all' = me.random.chance(1, 2)
           ? 'all'
           : me.random.pick(me.coordinator.honest);
-        me.note(`shows ${who} a bundle of term ${term} for the base ${base.index}`);
+        me.log(`shows ${who} a bundle of term ${term} for the base ${base.index}`);
         const body = { term: { type: 'bundle', bundle }, commit: null } as const;
         me.send(who, me.forge.body(me.id, { kind: 'proof', body }));
       },

@@ -127,26 +127,25 @@ const relabel: AttackKind = {
       if (entry === null || message === null) return false;
       nextMs = me.nowMs + SHOW_EVERY_MS;
       baits.set(entry.hash, entry);
-      me.note(`shows ${to} a false proof about ${entry.header.index} in a ${message.kind}`);
+      me.log(`shows ${to} a false proof about ${entry.header.index} in a ${message.kind}`);
       me.sendFalse(to, message);
       return true;
     };
     return {
-      says: (out) => {
-        const { to, message } = out;
+      onSend: (message, to) => {
         const carriesOne = message.kind === 'append-entries' || message.kind === 'entries';
-        if (!carriesOne || me.coordinator.isTraitor(to)) return [out];
+        if (!carriesOne || me.coordinator.isTraitor(to)) return [message];
         const isShown = show(to, (entry) => {
           const commit = certificateFor(me, 'commit', entry);
           if (message.kind === 'append-entries') return { ...message, commit };
           return me.forge.body(me.id, { kind: 'entries', body: { ...message.body, commit } });
         });
-        return isShown ? [] : [out];
+        return isShown ? [] : [message];
       },
-      hears: (input) => {
-        if (input.type !== 'received' || input.message.kind !== 'fetch-entries') return input;
-        const entry = baits.get(input.message.body.head.hash);
-        if (entry === undefined) return input;
+      onReceive: (message, from) => {
+        if (message.kind !== 'fetch-entries') return [message];
+        const entry = baits.get(message.body.head.hash);
+        if (entry === undefined) return [message];
         // The message also has the entries below, because the receiver may be a little behind.
         const entries = [entry];
         for (let i = 0; i < ENTRIES_BELOW; i++) {
@@ -155,11 +154,11 @@ const relabel: AttackKind = {
         }
         const commit = certificateFor(me, 'commit', entry);
         const body = { entries, headers: [], leader: null, commit };
-        me.note(`serves ${input.from} the made-up entry ${entry.header.index}`);
-        me.sendFalse(input.from, me.forge.body(me.id, { kind: 'entries', body }));
-        return null;
+        me.log(`serves ${from} the made-up entry ${entry.header.index}`);
+        me.sendFalse(from as NodeId, me.forge.body(me.id, { kind: 'entries', body }));
+        return [];
       },
-      overhears: (from, _, message) => {
+      onOverhear: (from, _, message) => {
         if (message.kind !== 'request-vote' || me.coordinator.isTraitor(from)) return;
         const { term } = message.signed.statement;
         show(from, (entry) => {
@@ -167,7 +166,7 @@ const relabel: AttackKind = {
           return base.rank.term < term ? me.forge.refusal(me.id, term, base) : null;
         });
       },
-      acts: () => {
+      onTick: () => {
         const term = me.status.term + me.random.pick([1, 2, 1_000]);
         const exhibit = me.random.pick(EXHIBITS);
         show(me.random.pick(me.coordinator.honest), (entry) => exhibit(me, entry, term));

@@ -5,7 +5,7 @@ import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../consensus/model/message.ts';
 import type { Rank } from '../../../consensus/model/position.ts';
 import { compareRank } from '../../../consensus/model/position.ts';
-import type { Attack, AttackKind, Outgoing } from '../attack.ts';
+import type { Attack, AttackKind } from '../attack.ts';
 import type { NamedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 import {
@@ -20,7 +20,7 @@ import {
 function requestsHeard(onRequest: (request: RequestVote) => void, me: Traitor): Attack {
   let last = '';
   return {
-    overhears: (from, _, message) => {
+    onOverhear: (from, _, message) => {
       if (message.kind !== 'request-vote' || me.coordinator.isTraitor(from)) return;
       const { term, base } = message.signed.statement;
       const key = `${me.nowMs} ${from} ${term} ${base.hash}`;
@@ -49,14 +49,13 @@ function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => v
     return chosen;
   };
   return {
-    says: (out) => {
-      const { message, to } = out;
+    onSend: (message, to) => {
       if (message.kind === 'append-entries-response') return [];
-      if (message.kind !== 'append-entries') return [out];
+      if (message.kind !== 'append-entries') return [message];
       const { term } = message.signed.statement;
-      return sprung.has(term) || !dupes(term).has(to) ? [] : [out];
+      return sprung.has(term) || !dupes(term).has(to) ? [] : [message];
     },
-    overhears: (_, __, message) => {
+    onOverhear: (_, __, message) => {
       if (message.kind !== 'append-entries-response') return;
       const { term } = message.signed.statement;
       if (me.coordinator.candidateOf(term) !== me.id || sprung.has(term) || me.status.term > term)
@@ -64,7 +63,7 @@ function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => v
       const proof = assembled(me, term);
       if (proof === null) return;
       sprung.add(term);
-      me.note(`leaves term ${term}: only traitors can prove ${certifiedPosition(proof).index}`);
+      me.log(`leaves term ${term}: only traitors can prove ${certifiedPosition(proof).index}`);
       me.send('all', me.forge.resignation(me.id, term, term + 1));
       onSprung(term, proof);
     },
@@ -102,37 +101,35 @@ const withheld: AttackKind = {
       const who = me.random.chance(1, 2) ? 'all' : me.coordinator.candidateOf(term + 1);
       me.send(who, me.forge.suspect(me.id, term + 1, 'resigned', proof));
     });
-    const speak = ({ to, message }: Outgoing, { position }: NamedBase): readonly Outgoing[] => {
-      if (message.kind === 'entries') return serves ? [{ to, message }] : [];
+    const speak = (message: PeerMessage, { position }: NamedBase): readonly PeerMessage[] => {
+      if (message.kind === 'entries') return serves ? [message] : [];
       if (message.kind === 'request-vote' && show === 'request') {
-        me.note(`shows what it kept back, in term ${message.signed.statement.term}`);
-        return [{ to, message }];
+        me.log(`shows what it kept back, in term ${message.signed.statement.term}`);
+        return [message];
       }
       // The honest core would show the certificate now. So only its Suspects are sent, without the certificate.
       if (message.kind !== 'suspect' || message.certificate?.hash !== position.hash) return [];
       const { wanted, reason } = message.signed.statement;
-      return [{ to, message: me.forge.suspect(me.id, wanted, reason) }];
+      return [me.forge.suspect(me.id, wanted, reason)];
     };
     const requests = requestsHeard(({ signed: { signer, statement } }) => {
       if (hidden === null || hidden.rank.term >= statement.term) return;
       if (compareRank(hidden.rank, statement.baseRank) <= 0) return;
       const refusal = show === 'refusal' ? me.forge.refusal(me.id, statement.term, hidden) : null;
       if (refusal === null) return;
-      me.note(`refuses ${signer} in term ${statement.term} with what it kept back`);
+      me.log(`refuses ${signer} in term ${statement.term} with what it kept back`);
       me.send(signer, refusal);
     }, me);
     return {
-      says: (out) => {
-        const left = trap.says?.(out, me) ?? [out];
+      onSend: (message, to) => {
+        const left = trap.onSend?.(message, to, me) ?? [message];
         const kept = hidden;
         if (kept === null) return left;
-        return left.flatMap((one) =>
-          shows(one.message, kept.position.hash) ? speak(one, kept) : [one],
-        );
+        return left.flatMap((one) => (shows(one, kept.position.hash) ? speak(one, kept) : [one]));
       },
-      overhears: (from, to, message) => {
-        trap.overhears?.(from, to, message, me);
-        requests.overhears?.(from, to, message, me);
+      onOverhear: (from, to, message) => {
+        trap.onOverhear?.(from, to, message, me);
+        requests.onOverhear?.(from, to, message, me);
       },
     };
   },
@@ -166,16 +163,14 @@ const belowBase: AttackKind = {
       if (base === null || refusal === null) return;
       refused.add(key);
       const { rank } = base;
-      me.note(
-        `refuses ${signer} in term ${term} with (${rank.term}, ${rank.index}) below its base`,
-      );
+      me.log(`refuses ${signer} in term ${term} with (${rank.term}, ${rank.index}) below its base`);
       me.send(signer, refusal);
     }, me);
     return {
-      says: (out) => trap.says?.(out, me) ?? [out],
-      overhears: (from, to, message) => {
-        trap.overhears?.(from, to, message, me);
-        requests.overhears?.(from, to, message, me);
+      onSend: (message, to) => trap.onSend?.(message, to, me) ?? [message],
+      onOverhear: (from, to, message) => {
+        trap.onOverhear?.(from, to, message, me);
+        requests.onOverhear?.(from, to, message, me);
       },
     };
   },
@@ -198,7 +193,7 @@ const drip: AttackKind = {
       const refusal = next === null ? null : me.forge.refusal(me.id, term, next);
       if (next === null || refusal === null) return;
       shown = next.rank;
-      me.note(`refuses ${signer} in term ${term} with (${next.rank.term}, ${next.rank.index})`);
+      me.log(`refuses ${signer} in term ${term} with (${next.rank.term}, ${next.rank.index})`);
       me.send(signer, refusal);
     }, me);
   },
@@ -216,14 +211,14 @@ const refuseAll: AttackKind = {
       const refusal = highest === null ? null : me.forge.refusal(me.id, term, highest);
       if (highest === null || refusal === null) return;
       const { rank } = highest;
-      me.note(`refuses ${signer} in term ${term} with (${rank.term}, ${rank.index})`);
+      me.log(`refuses ${signer} in term ${term} with (${rank.term}, ${rank.index})`);
       me.send(signer, refusal);
     }, me);
     return {
       ...requests,
-      says: (out) => {
-        const { kind } = out.message;
-        return kind === 'vote' || (kind === 'entries' && !serves) ? [] : [out];
+      onSend: (message) => {
+        const { kind } = message;
+        return kind === 'vote' || (kind === 'entries' && !serves) ? [] : [message];
       },
     };
   },

@@ -39,7 +39,7 @@ export function claimPrepared(
   const index = (accepted.index + 1) as LogIndex;
   const said = { term, index, requestDigest: digest, results: resultsAt(index) };
   for (const one of me.coordinator.company)
-    if (one.isUp) one.tell(client, signed(one, sessionNonce(session), me.coordinator.epoch, said));
+    if (one.isUp) one.reply(client, signed(one, sessionNonce(session), me.coordinator.epoch, said));
 }
 
 /** The false early reply that all traitors send instead of a true one; null if the message is not an early reply. */

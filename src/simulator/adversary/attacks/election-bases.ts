@@ -1,11 +1,10 @@
 /** Candidates that ask for votes with wrong bases, and lead from each one that a quorum votes for (E2, E3, E5). */
-import type { Input } from '../../../consensus/core.ts';
 import { baseOf, certifiedPosition, firstHeader } from '../../../consensus/model/certificate.ts';
 import type { VoteBundle } from '../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { RequestVote } from '../../../consensus/model/message.ts';
+import type { PeerMessage, RequestVote } from '../../../consensus/model/message.ts';
 import { compareRank } from '../../../consensus/model/position.ts';
-import type { Attack, AttackKind, Outgoing } from '../attack.ts';
+import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
 import type { NamedBase } from '../forge.ts';
 import type { Link } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
@@ -106,30 +105,29 @@ class OtherBases implements Attack {
     ];
     this.#now = { term, others, reign: null, sides: new Set(), redrawAtMs: 0 };
     const told = others.map(({ rank }) => `${rank.term}.${rank.index}`).join(', ');
-    if (others.length > 0) me.note(`asks for votes in term ${term} with other bases: ${told}`);
+    if (others.length > 0) me.log(`asks for votes in term ${term} with other bases: ${told}`);
     return this.#now;
   }
 
-  says(out: Outgoing): readonly Outgoing[] {
-    const { to, message } = out;
-    if (message.signed.signer !== this.#me.id) return [out];
+  onSend(message: PeerMessage, to: NodeId): readonly PeerMessage[] {
+    if (message.signed.signer !== this.#me.id) return [message];
     if (message.kind === 'request-vote') {
       const { term, others } = this.#enter(message);
-      if (others.length === 0) return [out];
+      if (others.length === 0) return [message];
       const asked = others.map((base) => {
         const other = this.#me.forge.requestVote(this.#me.id, term, base, message.suspicion);
-        return { to, message: other };
+        return other;
       });
-      return this.#manner.asksHonestly ? [out, ...asked] : asked;
+      return this.#manner.asksHonestly ? [message, ...asked] : asked;
     }
-    return this.#now?.reign !== null && this.#isTold(to) && isLeaders(out) ? [] : [out];
+    return this.#now?.reign !== null && this.#isTold(to) && isLeaders(message) ? [] : [message];
   }
 
   #isTold(peer: NodeId): boolean {
     return this.#manner.everybody || this.#now?.sides.has(peer) === true;
   }
 
-  acts(): void {
+  onTick(): void {
     const now = this.#now;
     const me = this.#me;
     if (now === null || me.status.term !== now.term) return;
@@ -146,19 +144,19 @@ class OtherBases implements Attack {
     for (const base of others) {
       const bundle = this.#me.forge.bundleFor(term, base);
       if (bundle === null) continue;
-      this.#me.note(`leads term ${term} from another base, ${base.rank.term}.${base.rank.index}`);
+      this.#me.log(`leads term ${term} from another base, ${base.rank.term}.${base.rank.index}`);
       return new Reign(this.#me, { term, base: linkOf(this.#me, base), bundle, sequence: 0 });
     }
     return null;
   }
 
-  hears(input: Input): Input | null {
-    return answerFrom(this.#me, this.#now?.reign ?? null, input);
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#now?.reign ?? null, message, from);
   }
 }
 
 /** Whether this is a message that the honest core sends as the leader of its own chain. */
-export function isLeaders({ message }: Outgoing): boolean {
+export function isLeaders(message: PeerMessage): boolean {
   return message.kind === 'append-entries' || message.kind === 'append-entries-response';
 }
 
@@ -190,15 +188,14 @@ class OffBase implements Attack {
     this.#me = me;
   }
 
-  says(out: Outgoing): readonly Outgoing[] {
-    const { message } = out;
-    if (message.signed.signer !== this.#me.id || !isLeaders(out)) return [out];
+  onSend(message: PeerMessage): readonly PeerMessage[] {
+    if (message.signed.signer !== this.#me.id || !isLeaders(message)) return [message];
     const { term } = message.signed.statement as { readonly term: number };
     if (this.#reign?.term === term) return [];
     const content = message.kind === 'append-entries' ? message.entries[0]?.content : undefined;
-    if (content?.kind !== 'term') return [out];
+    if (content?.kind !== 'term') return [message];
     this.#reign = this.#begin(term, content.bundle);
-    return this.#reign === null ? [out] : [];
+    return this.#reign === null ? [message] : [];
   }
 
   #begin(term: number, bundle: VoteBundle): Reign | null {
@@ -213,7 +210,7 @@ class OffBase implements Attack {
     const base = this.#me.random.pick(lower);
     const proves = this.#me.random.chance(2, 3);
     const how = proves ? '' : ', without an entry that proves it';
-    this.#me.note(`begins term ${term} at ${base.header.index}, elected at ${index}${how}`);
+    this.#me.log(`begins term ${term} at ${base.header.index}, elected at ${index}${how}`);
     const fields = { term, base, sequence: 0 };
     if (proves) return new Reign(this.#me, { ...fields, bundle });
     // The election is won, so the attack shows the bundle itself, and begins the term with requests.
@@ -222,12 +219,12 @@ class OffBase implements Attack {
     return new Reign(this.#me, { ...fields, bundle: null });
   }
 
-  acts(): void {
+  onTick(): void {
     if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
   }
 
-  hears(input: Input): Input | null {
-    return answerFrom(this.#me, this.#reign, input);
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
   }
 }
 

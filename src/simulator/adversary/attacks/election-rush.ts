@@ -1,7 +1,7 @@
 /** Candidates and leaders of terms that no quorum wants, or without being elected (E1, S2, E4). */
-import type { Input } from '../../../consensus/core.ts';
 import { baseOf } from '../../../consensus/model/certificate.ts';
-import type { Attack, AttackKind, Outgoing } from '../attack.ts';
+import type { PeerMessage } from '../../../consensus/model/message.ts';
+import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
 import type { NamedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 import { falseBundle, falseSuspicion } from './certificates-false.ts';
@@ -37,7 +37,7 @@ class RushIn implements Attack {
     this.#me = me;
   }
 
-  acts(): void {
+  onTick(): void {
     const me = this.#me;
     this.#lead();
     if (me.nowMs < this.#nextMs) return;
@@ -49,7 +49,7 @@ class RushIn implements Attack {
     const suspicion = me.random.pick([null, old, made, made]);
     this.#asked.set(term, base);
     if (this.#asked.size > 8) this.#asked.delete(Math.min(...this.#asked.keys()));
-    me.note(`asks for votes in term ${term}, which no quorum wants`);
+    me.log(`asks for votes in term ${term}, which no quorum wants`);
     me.send('all', me.forge.requestVote(me.id, term, base, suspicion));
   }
 
@@ -63,7 +63,7 @@ class RushIn implements Attack {
       if (me.coordinator.candidateOf(term) !== me.id || term < me.status.term) continue;
       const bundle = me.forge.bundleFor(term, base);
       if (bundle === null) continue;
-      me.note(`leads term ${term} after rushing in`);
+      me.log(`leads term ${term} after rushing in`);
       this.#asked.delete(term);
       const from = { term, base: linkOf(me, base), bundle, sequence: 0 };
       this.#reign = new Reign(me, { ...from, ordersNothing: true });
@@ -71,14 +71,14 @@ class RushIn implements Attack {
     }
   }
 
-  says(out: Outgoing): readonly Outgoing[] {
-    if (!isLeaders(out) || out.message.signed.signer !== this.#me.id) return [out];
-    const { term } = out.message.signed.statement as { readonly term: number };
-    return this.#reign?.term === term && !this.#reign.isOver ? [] : [out];
+  onSend(message: PeerMessage): readonly PeerMessage[] {
+    if (!isLeaders(message) || message.signed.signer !== this.#me.id) return [message];
+    const { term } = message.signed.statement as { readonly term: number };
+    return this.#reign?.term === term && !this.#reign.isOver ? [] : [message];
   }
 
-  hears(input: Input): Input | null {
-    return answerFrom(this.#me, this.#reign, input);
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
   }
 }
 
@@ -99,7 +99,7 @@ class Unelected implements Attack {
     this.#me = me;
   }
 
-  acts(): void {
+  onTick(): void {
     const me = this.#me;
     if (me.status.role === 'leader') return;
     if (me.nowMs >= this.#nextMs) this.#begin();
@@ -117,13 +117,13 @@ class Unelected implements Attack {
     const bundle = me.random.pick([null, old, made, made]);
     const requests = me.coordinator.overheard.requests.slice(-1);
     this.#reign = new Reign(me, { term, base: linkOf(me, base), bundle, sequence: 0 });
-    me.note(`leads term ${term} from ${base.position.index}, and was not elected`);
+    me.log(`leads term ${term} from ${base.position.index}, and was not elected`);
     if (bundle === null && requests.length > 0)
       this.#reign.propose([{ kind: 'batch', requests }], me.coordinator.honest);
   }
 
-  hears(input: Input): Input | null {
-    return answerFrom(this.#me, this.#reign, input);
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
   }
 }
 

@@ -122,16 +122,15 @@ const beyondEnd: AttackKind = {
       const contents = requests.length === 0 ? [] : [{ kind: 'batch', requests } as const];
       const above = me.random.chance(1, 2) ? signed(me).slice(-1) : contents;
       if (above.length > 0) reign.propose(above, me.coordinator.honest);
-      me.note(`goes on above the end of epoch ${me.coordinator.epoch}`);
+      me.log(`goes on above the end of epoch ${me.coordinator.epoch}`);
     };
     return {
-      says: (out) => {
-        const { message } = out;
-        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [out];
+      onSend: (message) => {
+        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [message];
         const { term, sequence } = message.signed.statement;
         const end = message.entries.find(endsEpoch);
-        if (end !== undefined && reign?.term !== term) me.later(0, () => goOn(end, sequence));
-        return [out];
+        if (end !== undefined && reign?.term !== term) me.delay(0, () => goOn(end, sequence));
+        return [message];
       },
     };
   },

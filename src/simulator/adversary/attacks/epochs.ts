@@ -28,11 +28,10 @@ const falseReady: AttackKind = {
     'says that it is ready with entries, links or a clock that it has not (G7: times, a quorum of the target)',
   needsNoVote: true,
   make: () => ({
-    says: (out, me) => {
-      const { to, message } = out;
-      if (message.kind !== 'ready' || message.signed.signer !== me.id) return [out];
-      me.note(`says a false Ready to ${to}`);
-      return [{ to, message: misstated(me, message) }];
+    onSend: (message, to, me) => {
+      if (message.kind !== 'ready' || message.signed.signer !== me.id) return [message];
+      me.log(`says a false Ready to ${to}`);
+      return [misstated(me, message)];
     },
   }),
 };
@@ -43,8 +42,8 @@ const neverReady: AttackKind = {
     'joins, and never says that it is ready (G1, G7: a joint epoch may last, and is turned back)',
   needsNoVote: true,
   make: () => ({
-    says: (out, me) =>
-      out.message.kind === 'ready' && out.message.signed.signer === me.id ? [] : [out],
+    onSend: (message, _to, me) =>
+      message.kind === 'ready' && message.signed.signer === me.id ? [] : [message],
   }),
 };
 
@@ -52,13 +51,13 @@ const falseSilent: AttackKind = {
   name: 'false-silent',
   tries: 'says of every voter that nothing comes from it (G9: a quorum must hear nothing)',
   make: () => ({
-    acts: every(EVERY_MS, (me: Traitor) => {
+    onTick: every(EVERY_MS, (me: Traitor) => {
       const node = me.random.pick(me.coordinator.order);
       const timeMs = me.coordinator.overheard.readies.at(-1)?.statement.timeMs;
       if (node === me.id || timeMs === undefined) return;
       const signed = me.signer.sign({ kind: 'silent', epoch: me.coordinator.epoch, node, timeMs });
       me.send('all', { kind: 'silent', signed });
-      me.note(`says that ${node} is dead`);
+      me.log(`says that ${node} is dead`);
     }),
   }),
 };
@@ -87,12 +86,12 @@ const oldEpochs: AttackKind = {
     'goes on voting in epochs that are over, with the keys of then (G2, G6: they commit nothing more)',
   needsNoVote: true,
   make: () => ({
-    acts: every(EVERY_MS, (me: Traitor) => {
+    onTick: every(EVERY_MS, (me: Traitor) => {
       const { epoch } = me.coordinator;
       if (epoch === 0) return;
       const past = me.random.below(epoch) as Epoch;
       for (const message of saidIn(me, past)) me.send('all', message);
-      me.note(`speaks in epoch ${past}`);
+      me.log(`speaks in epoch ${past}`);
     }),
   }),
 };
@@ -105,7 +104,7 @@ const ignoreChanges: AttackKind = {
   tries:
     'leads, and neither orders changes nor takes the step to voters that are ready (G3, S1, G7)',
   make: () => ({
-    hears: (input: Input) => {
+    onInput: (input: Input) => {
       if (input.type === 'change') return null;
       return input.type === 'received' && UNHEARD.includes(input.message.kind) ? null : input;
     },

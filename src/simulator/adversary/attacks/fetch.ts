@@ -124,24 +124,24 @@ const poison: AttackKind = {
       const what = me.random.pick(Object.keys(ANSWERS));
       const made = ANSWERS[what]?.(me, asked) ?? null;
       if (made === null) return;
-      me.note(`answers ${to} from ${asked.from} with ${what}`);
+      me.log(`answers ${to} from ${asked.from} with ${what}`);
       const body: EntriesBody = { leader: null, commit: null, ...made };
       const message = me.forge.body(me.id, { kind: 'entries', body });
       for (let i = me.random.chance(1, 8) ? COPIES : 1; i > 0; i--) me.sendFalse(to, message);
     };
     return {
-      hears: (input) => {
-        if (input.type !== 'received' || input.message.kind !== 'fetch-entries') return input;
-        answer(input.from, input.message.body);
-        return null;
+      onReceive: (message, from) => {
+        if (message.kind !== 'fetch-entries') return [message];
+        answer(from as NodeId, message.body);
+        return [];
       },
-      acts: every(HINT_EVERY_MS, () => {
+      onTick: every(HINT_EVERY_MS, () => {
         const { committed, term } = me.status;
         const index = (committed.index + me.random.between(1, 200)) as LogIndex;
         const position: Position = { index, hash: junk(me, 'hint') };
         const to = me.random.pick(me.coordinator.honest);
         if (me.random.chance(3, 4)) {
-          me.note(`tells ${to} of an entry ${index} that nobody has`);
+          me.log(`tells ${to} of an entry ${index} that nobody has`);
           me.sendFalse(to, me.forge.response(me.id, term, position));
         } else answer(to, { from: (committed.index + 1) as LogIndex, head: position });
       }),
@@ -159,10 +159,10 @@ const fetchFlood: AttackKind = {
     'asks every node for entries faster than they are served, and for what does not exist (F5)',
   make: (me) => {
     return {
-      acts: every(ASK_EVERY_MS, () => {
+      onTick: every(ASK_EVERY_MS, () => {
         const { committed } = me.status;
         const to = me.random.pick(me.coordinator.honest);
-        me.note(`asks ${to} ${QUESTIONS} times`);
+        me.log(`asks ${to} ${QUESTIONS} times`);
         for (let i = 0; i < QUESTIONS; i++) {
           const below = me.random.pick([0, 5, 50, 1_000]);
           const from = Math.max(1, committed.index + 3 - me.random.between(0, below + 4));

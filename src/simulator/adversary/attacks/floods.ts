@@ -19,10 +19,10 @@ const suspectFlood: AttackKind = {
     const pace = new Pace(SUSPECTS_PER_SECOND);
     let wanted = 0;
     return {
-      acts: () => {
+      onTick: () => {
         for (let due = pace.due(me.nowMs); due > 0; due--) {
           wanted = Math.max(wanted, me.status.term + 1) + 1;
-          me.note(`wants term ${wanted}`);
+          me.log(`wants term ${wanted}`);
           me.send('all', me.forge.suspect(me.id, wanted, me.random.pick(SUSPECT_REASONS)));
         }
       },
@@ -38,14 +38,14 @@ const voteFlood: AttackKind = {
     const pace = new Pace(CANDIDACIES_PER_SECOND);
     let last = 0;
     return {
-      acts: () => {
+      onTick: () => {
         for (let due = pace.due(me.nowMs); due > 0; due--) {
           const term = ownTermFrom(me, Math.max(last, me.status.term) + 1);
           last = term;
           const suspects = me.coordinator.traitors.map(
             (id) => me.forge.suspect(id, term, 'silent').signed,
           );
-          me.note(`asks for votes in term ${term}`);
+          me.log(`asks for votes in term ${term}`);
           me.send('all', me.forge.requestVote(me.id, term, me.forge.genesisBase, { suspects }));
         }
       },
@@ -90,9 +90,9 @@ const farTerms: AttackKind = {
     const pace = new Pace(FAR_PER_SECOND);
     let turn = 0;
     return {
-      acts: () => {
+      onTick: () => {
         for (let due = pace.due(me.nowMs); due > 0; due--) {
-          me.note(`speaks of term ${limits.termMax}`);
+          me.log(`speaks of term ${limits.termMax}`);
           FAR[turn++ % FAR.length]?.(me, me.status.accepted);
         }
       },

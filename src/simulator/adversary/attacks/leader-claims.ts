@@ -81,18 +81,17 @@ export function claiming(claims: readonly Claim[]): AttackKind['make'] {
     let lastMs = 0;
     let made: { readonly of: AppendEntries; readonly as: AppendEntries } | null = null;
     return {
-      says: (out) => {
-        const { message, to } = out;
-        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [out];
-        if (made?.of === message) return [{ to, message: made.as }];
-        if (me.nowMs - lastMs < CLAIM_EVERY_MS) return [out];
+      onSend: (message) => {
+        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [message];
+        if (made?.of === message) return [made.as];
+        if (me.nowMs - lastMs < CLAIM_EVERY_MS) return [message];
         const kind = me.random.pick(claims);
         const commit = claimed(me, kind, message);
-        if (commit === null) return [out];
+        if (commit === null) return [message];
         lastMs = me.nowMs;
         made = { of: message, as: { ...message, commit } };
-        me.note(`claims that ${firstHeader(commit).index} is committed: ${kind}`);
-        return [{ to, message: made.as }];
+        me.log(`claims that ${firstHeader(commit).index} is committed: ${kind}`);
+        return [made.as];
       },
     };
   };

@@ -1,10 +1,10 @@
 /** A leader that proposes more entries than a node may hold (N1, D5). */
-import type { Input } from '../../../consensus/core.ts';
 import { utf8 } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
 import type { Content } from '../../../consensus/model/entry.ts';
 import type { LogIndex } from '../../../consensus/model/ids.ts';
-import type { Attack, AttackKind, Outgoing } from '../attack.ts';
+import type { PeerMessage } from '../../../consensus/model/message.ts';
+import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { answerFrom, Reign } from './leader-reign.ts';
 
@@ -26,13 +26,13 @@ class Flood implements Attack {
     this.#me = me;
   }
 
-  says(out: Outgoing): readonly Outgoing[] {
-    const { message } = out;
-    if (message.kind !== 'append-entries' || message.signed.signer !== this.#me.id) return [out];
+  onSend(message: PeerMessage): readonly PeerMessage[] {
+    if (message.kind !== 'append-entries' || message.signed.signer !== this.#me.id)
+      return [message];
     const { term, sequence } = message.signed.statement;
-    if (this.#reign?.term === term) return sequence > this.#after ? [] : [out];
+    if (this.#reign?.term === term) return sequence > this.#after ? [] : [message];
     const last = message.entries.at(-1);
-    if (last?.content.kind !== 'batch' || this.#waits-- > 0) return [out];
+    if (last?.content.kind !== 'batch' || this.#waits-- > 0) return [message];
     this.#waits = this.#me.random.below(40);
     const reign = new Reign(this.#me, { term, base: last, bundle: null, sequence });
     this.#reign = reign;
@@ -43,19 +43,19 @@ class Flood implements Attack {
       { length: each },
       () => last.content as Content & { kind: 'batch' },
     );
-    this.#me.later(1, () => {
-      this.#me.note(`proposes ${FLOOD_MESSAGES * each} entries above ${last.header.index}`);
+    this.#me.delay(1, () => {
+      this.#me.log(`proposes ${FLOOD_MESSAGES * each} entries above ${last.header.index}`);
       for (let i = 0; i < FLOOD_MESSAGES; i++) reign.propose(contents, this.#me.coordinator.honest);
     });
-    return [out];
+    return [message];
   }
 
-  acts(): void {
+  onTick(): void {
     if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
   }
 
-  hears(input: Input): Input | null {
-    return answerFrom(this.#me, this.#reign, input);
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
   }
 }
 
@@ -76,18 +76,17 @@ const phantom: AttackKind = {
   make: (me) => {
     let lastMs = 0;
     return {
-      says: (out) => {
-        const { message, to } = out;
-        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [out];
-        if (message.entries.length > 0 || me.nowMs - lastMs < PHANTOM_EVERY_MS) return [out];
+      onSend: (message, to) => {
+        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [message];
+        if (message.entries.length > 0 || me.nowMs - lastMs < PHANTOM_EVERY_MS) return [message];
         lastMs = me.nowMs;
         const { term, head, sequence } = message.signed.statement;
         const index = (head.index + me.random.pick([1, 2, 40, 200, 2 ** 40])) as LogIndex;
         const hash = me.coordinator.context.digest(utf8(`a head of ${term} at ${index}`));
         const nowhere = { index, hash };
-        me.note(`names a head ${index} that nobody has to ${to}`);
+        me.log(`names a head ${index} that nobody has to ${to}`);
         const fields = { term, previous: nowhere, head: nowhere, sequence };
-        return [{ to, message: me.forge.append(me.id, fields, [], message.commit) }];
+        return [me.forge.append(me.id, fields, [], message.commit)];
       },
     };
   },

@@ -1,12 +1,9 @@
 /**
  * Leaders that stay in office but neglect their work: for all clients, for a single client, or for some voters (S1).
  */
-import type { Input } from '../../../consensus/core.ts';
 import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
-import type { Forward } from '../../../consensus/model/message.ts';
-import type { Verified } from '../../../consensus/model/verified.ts';
 import { faultsTolerated } from '../../../consensus/model/quorum.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackKind, Incoming } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
 function leads(me: Traitor): boolean {
@@ -23,7 +20,7 @@ export function stalling(drawPerMille: (me: Traitor) => number): AttackKind['mak
     const perMille = drawPerMille(me);
     let sinceMs: number | null = null;
     return {
-      hears: (input) => {
+      onInput: (input) => {
         if (input.type !== 'drained' || !leads(me)) return input;
         const { pending, backoff } = me.status;
         if (pending === 0) {
@@ -33,7 +30,7 @@ export function stalling(drawPerMille: (me: Traitor) => number): AttackKind['mak
         sinceMs ??= me.nowMs;
         const waitMs = (requestTimeoutMs * 2 ** backoff * perMille) / 1000;
         if (me.nowMs - sinceMs < waitMs) return null;
-        me.note(`orders ${pending} requests after ${me.nowMs - sinceMs} ms`);
+        me.log(`orders ${pending} requests after ${me.nowMs - sinceMs} ms`);
         sinceMs = me.nowMs;
         return input;
       },
@@ -59,18 +56,18 @@ export function starving(drawSays: (me: Traitor) => Says): AttackKind['make'] {
       if (me.status.term === term) return;
       ({ term } = me.status);
       says = drawSays(me);
-      me.note(`leads term ${term} with ${says}`);
+      me.log(`leads term ${term} with ${says}`);
     };
     return {
-      hears: (input) => {
+      onInput: (input) => {
         if (input.type !== 'drained' || !leads(me)) return input;
         enter();
         return null;
       },
-      says: (out) => {
-        if (out.message.kind !== 'append-entries' || !leads(me)) return [out];
+      onSend: (message) => {
+        if (message.kind !== 'append-entries' || !leads(me)) return [message];
         enter();
-        return says === 'nothing' ? [] : [out];
+        return says === 'nothing' ? [] : [message];
       },
     };
   };
@@ -82,15 +79,13 @@ const starve: AttackKind = {
   make: starving((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
 };
 
-function withoutClient(input: Input, client: ClientId): Input | null {
-  if (input.type === 'requested') return input.request.statement.client === client ? null : input;
-  if (input.type !== 'received' || input.message.kind !== 'forward') return input;
-  const { message } = input;
+function withoutClient(message: Incoming, client: ClientId): readonly Incoming[] {
+  if (message.kind === 'client-request')
+    return message.request.statement.client === client ? [] : [message];
+  if (message.kind !== 'forward') return [message];
   const requests = message.body.requests.filter(({ statement }) => statement.client !== client);
-  if (requests.length === message.body.requests.length) return input;
-  if (requests.length === 0) return null;
-  // A part of a verified message is verified as well.
-  return { ...input, message: { ...message, body: { requests } } as Verified<Forward> };
+  if (requests.length === message.body.requests.length) return [message];
+  return requests.length === 0 ? [] : [{ ...message, body: { requests } }];
 }
 
 /** Never orders one client's requests, and serves all others. */
@@ -98,9 +93,9 @@ export function censoring(choose: (me: Traitor) => ClientId): AttackKind['make']
   return (me) => {
     const client = choose(me);
     return {
-      hears: (input) => {
-        const left = withoutClient(input, client);
-        if (left !== input && leads(me)) me.note(`drops requests of ${client.slice(0, 8)}`);
+      onReceive: (message) => {
+        const left = withoutClient(message, client);
+        if (left[0] !== message && leads(me)) me.log(`drops requests of ${client.slice(0, 8)}`);
         return left;
       },
     };
@@ -130,11 +125,11 @@ function leavingOut(drawCount: (me: Traitor) => number): AttackKind['make'] {
       out = new Set(chosen);
     };
     return {
-      says: (outgoing) => {
-        if (!leads(me)) return [outgoing];
+      onSend: (message, to) => {
+        if (!leads(me)) return [message];
         enter();
-        if (!out.has(outgoing.to)) return [outgoing];
-        me.note(`leaves ${outgoing.to} in the dark`);
+        if (!out.has(to)) return [message];
+        me.log(`leaves ${to} in the dark`);
         return [];
       },
     };

@@ -1,5 +1,4 @@
 /** A chain that a traitor leads without its honest core, from any base, with anything as the proof of its election. */
-import type { Input } from '../../../consensus/core.ts';
 import type { Content, Entry, VoteBundle } from '../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type {
@@ -9,6 +8,7 @@ import type {
 } from '../../../consensus/model/message.ts';
 import type { Position } from '../../../consensus/model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../../../consensus/model/statement.ts';
+import type { Incoming, Sender } from '../attack.ts';
 import type { Link } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
 import { serve } from './leader-chain.ts';
@@ -112,10 +112,14 @@ export class Reign {
 }
 
 /** Answers fetches for a reign's chain, and passes all other inputs on to the honest core. */
-export function answerFrom(me: Traitor, reign: Reign | null, input: Input): Input | null {
-  if (input.type !== 'received' || input.message.kind !== 'fetch-entries') return input;
-  const answer = reign?.answer(input.message.body) ?? null;
-  if (answer === null) return input;
-  me.send(input.from, answer);
-  return null;
+export function answerFrom(
+  me: Traitor,
+  reign: Reign | null,
+  message: Incoming,
+  from: Sender,
+): readonly Incoming[] {
+  const answer = message.kind === 'fetch-entries' ? (reign?.answer(message.body) ?? null) : null;
+  if (answer === null) return [message];
+  me.send(from as NodeId, answer);
+  return [];
 }

@@ -23,16 +23,16 @@ function inflating(drawTraitors: (me: Traitor) => boolean): AttackKind['make'] {
     // If it could choose its successor, it would always choose the next traitor, and none of them would order anything.
     const choosesTraitors = drawTraitors(me);
     return {
-      hears: (input) => {
+      onInput: (input) => {
         const starves = choosesTraitors && input.type === 'drained';
         return starves && me.status.role === 'leader' ? null : input;
       },
-      acts: every(RESIGN_EVERY_MS, () => {
+      onTick: every(RESIGN_EVERY_MS, () => {
         const term = me.random.pick([me.status.term, me.status.term, me.status.term + 1]);
         const wanted = choosesTraitors
           ? me.coordinator.nextTraitorTerm(term + 2)
           : absurdTerm(me, term);
-        me.note(`resigns term ${term} for ${wanted}`);
+        me.log(`resigns term ${term} for ${wanted}`);
         me.send('all', me.forge.resignation(me.id, term, wanted));
       }),
     };
@@ -57,7 +57,7 @@ function quitting(drawWaitsMs: (me: Traitor) => number): AttackKind['make'] {
     let sinceMs = 0;
     let term = 0;
     return {
-      acts: () => {
+      onTick: () => {
         if (me.status.term !== term) {
           ({ term } = me.status);
           sinceMs = me.nowMs;
@@ -65,7 +65,7 @@ function quitting(drawWaitsMs: (me: Traitor) => number): AttackKind['make'] {
         const mine = me.coordinator.candidateOf(term) === me.id;
         if (!mine || quitted === term || me.nowMs - sinceMs < waitsMs) return;
         quitted = term;
-        me.note(`resigns term ${term} as ${me.status.role}`);
+        me.log(`resigns term ${term} as ${me.status.role}`);
         me.send('all', me.forge.resignation(me.id, term, term + 1));
       },
     };

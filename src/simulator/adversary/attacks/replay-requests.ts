@@ -45,11 +45,11 @@ const forgedForward: AttackKind = {
     let forgeMs = 0;
     let repeatMs = 0;
     const forward = (to: NodeId, requests: readonly ClientRequest[], what: string): void => {
-      me.note(`forwards ${what} to ${to}`);
+      me.log(`forwards ${what} to ${to}`);
       me.sendFalse(to, me.forge.body(me.id, { kind: 'forward', body: { requests } }));
     };
     return {
-      acts: () => {
+      onTick: () => {
         const { requests } = me.coordinator.overheard;
         const leader = me.coordinator.candidateOf(me.status.term);
         if (requests.length === 0 || leader === me.id) return;

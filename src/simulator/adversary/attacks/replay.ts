@@ -54,14 +54,14 @@ const replay: AttackKind = {
   make: (me) => {
     const tape = new Tape(me);
     return {
-      overhears: (from, to, message) => tape.record({ from, to: nodeAt(to), message }),
-      acts: every(REPLAY_EVERY_MS, () => {
+      onOverhear: (from, to, message) => tape.record({ from, to: nodeAt(to), message }),
+      onTick: every(REPLAY_EVERY_MS, () => {
         const taped = tape.draw();
         if (taped === null) return;
         const { from, to, message } = taped;
         const who = me.random.pick([to, from, me.random.pick(me.coordinator.honest)]);
         if (who === me.id) return;
-        me.note(`sends ${who} again the ${message.kind} of ${message.signed.signer}`);
+        me.log(`sends ${who} again the ${message.kind} of ${message.signed.signer}`);
         me.sendFalse(who, message);
       }),
     };
@@ -83,13 +83,13 @@ const ghost: AttackKind = {
     const leadsFor = me.random.between(1, 8);
     let led = { term: 0, entries: 0 };
     return {
-      says: (out) => {
-        if (out.message.kind !== 'append-entries') return [out];
-        const { term, head } = out.message.signed.statement;
+      onSend: (message) => {
+        if (message.kind !== 'append-entries') return [message];
+        const { term, head } = message.signed.statement;
         if (led.term !== term) led = { term, entries: head.index };
-        return head.index - led.entries < leadsFor ? [out] : [];
+        return head.index - led.entries < leadsFor ? [message] : [];
       },
-      overhears: (from, _, message) => {
+      onOverhear: (from, _, message) => {
         if (message.kind !== 'append-entries' || message.signed.signer !== from) return;
         const { term, sequence } = message.signed.statement;
         const known = heartbeats.at(-1)?.signed.statement ?? { term: 0, sequence: 0 };
@@ -100,12 +100,12 @@ const ghost: AttackKind = {
         heartbeats.push(message);
         if (heartbeats.length > GHOST_HEARTBEATS) heartbeats.shift();
       },
-      acts: () => {
+      onTick: () => {
         const heartbeat = heartbeats.length === 0 ? null : me.random.pick(heartbeats);
         if (heartbeat === null || me.nowMs < nextMs || me.nowMs - newestMs < GHOST_AFTER_MS) return;
         nextMs = me.nowMs + REPLAY_EVERY_MS;
         const { signer, statement } = heartbeat.signed;
-        me.note(`repeats ${statement.sequence} of ${signer}, silent in term ${statement.term}`);
+        me.log(`repeats ${statement.sequence} of ${signer}, silent in term ${statement.term}`);
         me.send('all', heartbeat);
       },
     };
@@ -123,17 +123,17 @@ const staleProofs: AttackKind = {
     const old: PeerMessage[] = [];
     const withholds = me.random.chance(1, 3);
     return {
-      says: (out) => {
-        if (out.message.kind !== 'proof') return [out];
+      onSend: (message, to) => {
+        if (message.kind !== 'proof') return [message];
         if (withholds || old.length === 0) {
-          me.note(`keeps its Proof from ${out.to}`);
+          me.log(`keeps its Proof from ${to}`);
           return [];
         }
-        me.note(`answers ${out.to} with an old Proof`);
+        me.log(`answers ${to} with an old Proof`);
         const { body } = me.random.pick(old) as Extract<PeerMessage, { kind: 'proof' }>;
-        return [{ to: out.to, message: me.forge.body(me.id, { kind: 'proof', body }) }];
+        return [me.forge.body(me.id, { kind: 'proof', body })];
       },
-      overhears: (_, __, message) => {
+      onOverhear: (_, __, message) => {
         if (
           message.kind === 'proof' &&
           old.length < OLD_PROOFS &&

@@ -7,8 +7,8 @@ const silent: AttackKind = {
   name: 'silent',
   tries: 'sends nothing at all (S1 silent; quorums without it)',
   make: () => ({
-    says: (_, me) => {
-      me.note('keeps silent');
+    onSend: (_message, _to, me) => {
+      me.log('keeps silent');
       return [];
     },
   }),
@@ -27,10 +27,10 @@ const selective: AttackKind = {
       favoured = new Set(me.coordinator.order.filter(() => me.random.chance(1, 2)));
     };
     return {
-      says: (out) => {
+      onSend: (message, to) => {
         choose();
-        if (favoured.has(out.to)) return [out];
-        me.note(`leaves ${out.to} out`);
+        if (favoured.has(to)) return [message];
+        me.log(`leaves ${to} out`);
         return [];
       },
     };
@@ -47,9 +47,9 @@ const mute: AttackKind = {
       me.random.pick(['suspect', 'vote-refusal', 'proof', 'forward', 'request-vote']),
     ]);
     return {
-      says: (out) => {
-        if (!kinds.has(out.message.kind)) return [out];
-        me.note(`swallows a ${out.message.kind}`);
+      onSend: (message) => {
+        if (!kinds.has(message.kind)) return [message];
+        me.log(`swallows a ${message.kind}`);
         return [];
       },
     };

@@ -89,18 +89,18 @@ const falseEvidence: AttackKind = {
   tries: 'accuses honest nodes with genuine statements that contradict nothing (V1, V3, M1)',
   make: (me) => {
     return {
-      acts: every(ACCUSE_EVERY_MS, () => {
+      onTick: every(ACCUSE_EVERY_MS, () => {
         const to = me.random.pick(me.coordinator.honest);
         if (me.random.chance(1, 4)) {
           const message = misquoted(me);
           if (message === null) return;
-          me.note(`misquotes a leader to ${to}`);
+          me.log(`misquotes a leader to ${to}`);
           me.sendFalse(to, message);
           return;
         }
         const body = accusation(me);
         if (body === null) return;
-        me.note(`accuses ${body.culprit} to ${to}: of two entries at ${body.index}`);
+        me.log(`accuses ${body.culprit} to ${to}: of two entries at ${body.index}`);
         me.sendFalse(to, me.forge.body(me.id, { kind: 'evidence', body }));
       }),
     };

@@ -23,20 +23,20 @@ const wantTerms: AttackKind = {
     const absurd = me.random.chance(1, 2);
     let wanted = 0;
     const wish = (term: number, reason: SuspectReason): void => {
-      me.note(`wants term ${term}: ${reason}`);
+      me.log(`wants term ${term}: ${reason}`);
       me.send('all', me.forge.suspect(me.id, term, reason));
     };
     return {
       // The Suspects of its core are dropped, so only those of the attack are sent.
-      says: (out) => (out.message.kind === 'suspect' ? [] : [out]),
-      overhears: (_, __, message) => {
+      onSend: (message) => (message.kind === 'suspect' ? [] : [message]),
+      onOverhear: (_, __, message) => {
         if (message.kind !== 'suspect' || me.coordinator.isTraitor(message.signed.signer)) return;
         const term = message.signed.statement.wanted;
         if (term <= wanted) return;
         wanted = term;
         wish(term, 'joined');
       },
-      acts: every(WANT_EVERY_MS, () => {
+      onTick: every(WANT_EVERY_MS, () => {
         const { term } = me.status;
         const reason = me.random.pick(SUSPECT_REASONS);
         wish(absurd && me.random.chance(1, 8) ? absurdTerm(me) : term + 1, reason);

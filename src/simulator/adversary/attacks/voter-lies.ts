@@ -89,40 +89,40 @@ const lie: AttackKind = {
       if (message.kind === 'read-reply') {
         const early = lieEarly(message, otherResult);
         if (early !== null) {
-          me.note(`lies early to ${client.slice(0, 8)}`);
+          me.log(`lies early to ${client.slice(0, 8)}`);
           for (const one of me.coordinator.company)
-            if (one !== me && one.isUp) one.tell(client, early(one));
+            if (one !== me && one.isUp) one.reply(client, early(one));
           return early(me);
         }
         const result = message.result.slice(0, -1);
         const { statement } = message.signed;
         const resultDigest = me.coordinator.context.digest(result);
-        me.note(`cuts the answer to a read of ${client.slice(0, 8)}`);
+        me.log(`cuts the answer to a read of ${client.slice(0, 8)}`);
         return { ...message, signed: me.signer.sign({ ...statement, resultDigest }), result };
       }
       if (message.kind === 'shared-reply') {
-        me.note(`lies to ${client.slice(0, 8)} about entry ${message.signed.statement.index}`);
+        me.log(`lies to ${client.slice(0, 8)} about entry ${message.signed.statement.index}`);
         return lieShared(me, message);
       }
-      me.note(`lies to ${client.slice(0, 8)} about ${message.signed.statement.first}`);
+      me.log(`lies to ${client.slice(0, 8)} about ${message.signed.statement.first}`);
       const before = another;
       another = message;
       return before !== null && me.random.chance(1, 8) ? before : lieAbout(me, message);
     };
     return {
-      answers: (client, message) => about(client, message),
-      hears: (input) => {
-        if (input.type !== 'requested') return input;
-        const { request } = input;
+      onReply: (message, client) => [about(client, message)],
+      onReceive: (message) => {
+        if (message.kind !== 'client-request') return [message];
+        const { request } = message;
         const { client, first } = request.statement;
-        me.note(`answers ${client.slice(0, 8)} before ${first} was ordered`);
+        me.log(`answers ${client.slice(0, 8)} before ${first} was ordered`);
         const { index } = me.status.committed;
-        me.tell(
+        me.reply(
           client,
           reply(me, claimOf(me.coordinator.epoch, request, index), invented(request, index)),
         );
         claimPrepared(me, request, (next) => invented(request, next));
-        return drops ? null : input;
+        return drops ? [] : [message];
       },
     };
   },
@@ -202,44 +202,45 @@ function tellAll(me: Traitor, request: ClientRequest, found: Uint8Array | null):
   const index = Number(first);
   const results = invented(request, index, found);
   const statement = claimOf(me.coordinator.epoch, request, index);
-  for (const one of me.coordinator.company) one.tell(client, reply(one, statement, results));
+  for (const one of me.coordinator.company) one.reply(client, reply(one, statement, results));
 }
 
 /** Executes everything, and sends clients other results. */
 export const misreport: AttackKind['make'] = (me) => ({
-  hears: (input) => {
-    if (input.type !== 'requested') return input;
-    const { client, first } = input.request.statement;
-    me.note(`tells ${client.slice(0, 8)} what did not come of ${first}`);
-    tellAll(me, input.request, utf8('a lie'));
-    return input;
+  onReceive: (message) => {
+    if (message.kind !== 'client-request') return [message];
+    const { client, first } = message.request.statement;
+    me.log(`tells ${client.slice(0, 8)} what did not come of ${first}`);
+    tellAll(me, message.request, utf8('a lie'));
+    return [message];
   },
-  answers: (_, message) =>
-    message.kind === 'client-reply' || message.kind === 'shared-reply' ? null : message,
+  onReply: (message) =>
+    message.kind === 'client-reply' || message.kind === 'shared-reply' ? [] : [message],
 });
 
 /** Changes a byte of each answer about the state, which clients compare with those of others. */
 export const misread: AttackKind['make'] = (me) => ({
-  answers: (client, message) => {
-    if (message.kind !== 'read-reply' || message.result[0] !== HOST_QUERY_CODE.all) return message;
+  onReply: (message, client) => {
+    if (message.kind !== 'read-reply' || message.result[0] !== HOST_QUERY_CODE.all)
+      return [message];
     const result = message.result.slice();
     const at = 1 + me.random.below(result.length - 1);
     result[at] = (result[at] ?? 0) ^ 1;
     const { statement } = message.signed;
     const resultDigest = me.coordinator.context.digest(result);
-    me.note(`answers a read of ${client.slice(0, 8)} with another byte`);
-    return { ...message, signed: me.signer.sign({ ...statement, resultDigest }), result };
+    me.log(`answers a read of ${client.slice(0, 8)} with another byte`);
+    return [{ ...message, signed: me.signer.sign({ ...statement, resultDigest }), result }];
   },
 });
 
 /** Tells clients that their requests are done, and drops them. */
 export const pretend: AttackKind['make'] = (me) => ({
-  hears: (input) => {
-    if (input.type !== 'requested') return input;
-    const { client, first } = input.request.statement;
-    me.note(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
-    tellAll(me, input.request, null);
-    return null;
+  onReceive: (message) => {
+    if (message.kind !== 'client-request') return [message];
+    const { client, first } = message.request.statement;
+    me.log(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
+    tellAll(me, message.request, null);
+    return [];
   },
 });
 

@@ -43,13 +43,13 @@ const echo: AttackKind = {
       const key = `${who} ${position.hash}`;
       if (told.has(key)) return;
       told.add(key);
-      me.note(`claims ${position.index} ${position.hash.slice(0, 8)} to ${who}`);
+      me.log(`claims ${position.index} ${position.hash.slice(0, 8)} to ${who}`);
       me.send(who, me.forge.response(me.id, term, position, position));
     };
     return {
       // The core's own Responses are dropped, because those of the attack claim more.
-      says: (out) => (out.message.kind === 'append-entries-response' ? [] : [out]),
-      overhears: (from, to, message) => {
+      onSend: (message) => (message.kind === 'append-entries-response' ? [] : [message]),
+      onOverhear: (from, to, message) => {
         const named = namedIn(message, me);
         if (named.length === 0) return;
         const { statement } = message.signed as { statement: { term: number } };
@@ -92,7 +92,7 @@ const contradict: AttackKind = {
   make: (me) => {
     let lastMs = -CONTRADICT_EVERY_MS;
     return {
-      overhears: (_, __, message) => {
+      onOverhear: (_, __, message) => {
         if (message.kind !== 'append-entries-response') return;
         const { signer, statement } = message.signed;
         const { accepted, term } = statement;
@@ -106,9 +106,9 @@ const contradict: AttackKind = {
           me.forge.response(me.id, term, position, prepares ? position : NONE),
         );
         const [first, second] = pickTwo(me);
-        me.note(`names two entries at ${accepted.index} to ${first} and ${second}`);
+        me.log(`names two entries at ${accepted.index} to ${first} and ${second}`);
         responses.forEach((response, i) => me.send(i === 0 ? first : second, response));
-        me.later(CONTRADICT_EVERY_MS / 2, () => {
+        me.delay(CONTRADICT_EVERY_MS / 2, () => {
           for (const response of responses)
             for (const peer of [first, second]) me.send(peer, response);
         });
@@ -145,21 +145,21 @@ const voteAll: AttackKind = {
     const voteFor = ({ signed: { signer, statement } }: RequestVote): void => {
       const { term, baseRank, base } = statement;
       const asked: NamedBase = { rank: baseRank, position: base, certificate: null };
-      me.note(`votes for ${signer} in term ${term}, and for the next`);
+      me.log(`votes for ${signer} in term ${term}, and for the next`);
       for (let i = 0; i < REPEATS; i++) me.send(signer, me.forge.vote(me.id, term, asked));
       me.send('all', me.forge.vote(me.id, term, anyBase(me, term)));
       for (const later of [term + 1, term + 2])
         me.send(me.coordinator.candidateOf(later), me.forge.vote(me.id, later, asked));
     };
     return {
-      says: (out) => (out.message.kind === 'vote-refusal' ? [] : [out]),
-      overhears: (_, __, message) => {
+      onSend: (message) => (message.kind === 'vote-refusal' ? [] : [message]),
+      onOverhear: (_, __, message) => {
         if (message.kind !== 'request-vote') return;
         const { term } = message.signed.statement;
         if (me.nowMs - (votedMs.get(term) ?? -VOTE_EVERY_MS) < VOTE_EVERY_MS) return;
         votedMs.set(term, me.nowMs);
         voteFor(message);
-        me.later(VOTE_EVERY_MS / 2, () => voteFor(message));
+        me.delay(VOTE_EVERY_MS / 2, () => voteFor(message));
       },
     };
   },

@@ -29,12 +29,12 @@ export const WAKE_UPS: readonly AttackKind[] = [
     name: 'wake',
     tries: 'tells clients again and again that what they watch has changed (C9)',
     make: (me) => ({
-      answers: (client, message) => {
-        if (message.kind !== 'read-reply' || !isWakeUp(message)) return message;
-        me.note(`wakes ${client.slice(0, 8)} for nothing`);
+      onReply: (message, client) => {
+        if (message.kind !== 'read-reply' || !isWakeUp(message)) return [message];
+        me.log(`wakes ${client.slice(0, 8)} for nothing`);
         for (let time = 1; time <= TIMES; time++)
-          me.later(time * EVERY_MS, () => me.tell(client, wakeUp(me, message)));
-        return wakeUp(me, message);
+          me.delay(time * EVERY_MS, () => me.reply(client, wakeUp(me, message)));
+        return [wakeUp(me, message)];
       },
     }),
   },
@@ -42,10 +42,10 @@ export const WAKE_UPS: readonly AttackKind[] = [
     name: 'let-sleep',
     tries: 'tells nobody that a watched key has changed (C9)',
     make: (me) => ({
-      answers: (client, message) => {
-        if (message.kind !== 'read-reply' || !isWakeUp(message)) return message;
-        me.note(`lets ${client.slice(0, 8)} sleep`);
-        return null;
+      onReply: (message, client) => {
+        if (message.kind !== 'read-reply' || !isWakeUp(message)) return [message];
+        me.log(`lets ${client.slice(0, 8)} sleep`);
+        return [];
       },
     }),
   },

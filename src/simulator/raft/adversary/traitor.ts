@@ -35,7 +35,7 @@ export interface RaftTraitorDeps {
 export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
   readonly genesis: Genesis;
   readonly overheard: Overheard;
-  readonly others: readonly NodeId[];
+  readonly peers: readonly NodeId[];
   readonly clients: readonly ClientId[];
   readonly majority: number;
   readonly context: WireContext;
@@ -54,7 +54,7 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
     this.genesis = genesis;
     this.overheard = overheard;
     this.context = deps.context;
-    this.others = members.map((member) => member.id).filter((other) => other !== id);
+    this.peers = members.map((member) => member.id).filter((other) => other !== id);
     this.clients = clients.map((client) => client.id);
     this.majority = quorumSize(members.length, noByzantineFaults);
     this.arm(attacks);
@@ -62,10 +62,6 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
 
   protected get me(): RaftTraitor {
     return this;
-  }
-
-  send(to: NodeId | 'all', message: RaftMessage): void {
-    for (const peer of to === 'all' ? this.others : [to]) this.sendTo(peer, message);
   }
 
   /** An entry that no client requested, after any other entry. */

@@ -16,12 +16,12 @@ const forger: RaftAttackKind = {
   tries:
     'forwards requests in the name of clients that never made them (C1: requests are not signed)',
   make: (me) => ({
-    acts: () => {
+    onTick: () => {
       const { leader } = me.overheard;
       if (leader === null || leader.node === me.id || !me.random.chance(1, 10)) return;
       const client = me.random.pick(me.clients);
       const key = utf8(`counter ${me.random.below(COUNTERS)}`);
-      me.note(`counts up in the name of client ${client.slice(0, 8)}`);
+      me.log(`counts up in the name of client ${client.slice(0, 8)}`);
       const request = me.request(client, [{ type: 'increment', key, by: 1n }]);
       me.send(leader.node, { kind: 'forward', requests: [request] });
     },
@@ -44,12 +44,12 @@ export const falseWord: RaftAttackKind = {
   tries:
     'tells clients that their writes are done, and discards them (C3: a single answer is trusted)',
   make: (me) => ({
-    hears: (input) => {
-      if (input.type !== 'requested') return input;
-      const { client, first } = input.request.statement;
-      me.note(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
-      me.tell(client, pretendedReply(me, input.request));
-      return null;
+    onReceive: (message) => {
+      if (message.kind !== 'client-request') return [message];
+      const { client, first } = message.request.statement;
+      me.log(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
+      me.reply(client, pretendedReply(me, message.request));
+      return [];
     },
   }),
 };

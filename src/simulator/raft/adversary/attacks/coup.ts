@@ -1,9 +1,9 @@
 /** Lets a traitor lead any term, because voters believe what it says about its log. */
-import type { Input } from '../../../../consensus/core.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
 import type { Mark } from '../../../../consensus/raft/log.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
+import type { Incoming, Sender } from '../../../adversary/attack.ts';
 import type { RaftTraitor } from '../traitor.ts';
 
 /** The length of the traitor's alleged log, which is longer than all others. */
@@ -29,7 +29,7 @@ export class Coup {
     this.#votes.clear();
     this.#isOver = false;
     const last = { index: FAR_AHEAD as LogIndex, term: overheard.term };
-    this.#me.note(`asks for votes in term ${this.#term}, and says that its log is far ahead`);
+    this.#me.log(`asks for votes in term ${this.#term}, and says that its log is far ahead`);
     for (const voter of voters)
       this.#me.send(voter, {
         kind: 'request-vote',
@@ -41,20 +41,19 @@ export class Coup {
   }
 
   /** Keeps the answers to this term's messages from its own core. */
-  hears(input: Input<RaftMessage>): Input<RaftMessage> | null {
-    if (input.type !== 'received' || input.message.kind === 'forward') return input;
-    const { from, message } = input;
-    if (this.#term === 0 || message.term !== this.#term) return input;
-    if (message.kind !== 'vote' && message.kind !== 'append-entries-response') return input;
-    if (message.kind === 'vote' && message.granted && !this.#isOver) this.#count(from);
-    return null;
+  onReceive(message: Incoming<RaftMessage>, from: Sender): readonly Incoming<RaftMessage>[] {
+    if (message.kind === 'forward' || message.kind === 'client-request') return [message];
+    if (this.#term === 0 || message.term !== this.#term) return [message];
+    if (message.kind !== 'vote' && message.kind !== 'append-entries-response') return [message];
+    if (message.kind === 'vote' && message.granted && !this.#isOver) this.#count(from as NodeId);
+    return [];
   }
 
   #count(voter: NodeId): void {
     this.#votes.add(voter);
     if (this.#votes.size + 1 < this.#me.majority) return;
     this.#isOver = true;
-    this.#me.note(`leads term ${this.#term}: ${[...this.#votes].join(' ')} voted for it`);
+    this.#me.log(`leads term ${this.#term}: ${[...this.#votes].join(' ')} voted for it`);
     this.#wins(this.#term);
   }
 }

@@ -28,10 +28,10 @@ function coups(below: number, reign: (dictator: Dictator) => void): Make {
       if (previous !== null) reign(dictator(me, term, previous));
     });
     return {
-      acts: () => {
-        if (me.overheard.leader !== null && pace.due(me.nowMs) > 0) coup.begin(me.others);
+      onTick: () => {
+        if (me.overheard.leader !== null && pace.due(me.nowMs) > 0) coup.begin(me.peers);
       },
-      hears: (input) => coup.hears(input),
+      onReceive: (message, from) => coup.onReceive(message, from),
     };
   });
 }
@@ -41,7 +41,7 @@ function dictator(me: RaftTraitor, term: Term, previous: Mark): Dictator {
     me,
     makeEntry: () => me.entry(previous, term, [me.anyRequest()]),
     tell: (victim, entry) => {
-      me.note(
+      me.log(
         `tells ${victim} of an entry ${entry.header.index} of its own, and that it is committed`,
       );
       dictate(me, victim, term, previous, [entry]);
@@ -51,23 +51,23 @@ function dictator(me: RaftTraitor, term: Term, previous: Mark): Dictator {
 
 /** Each follower gets a different entry at the same index. */
 export const twoFaces: Make = coups(0, ({ me, makeEntry, tell }) => {
-  for (const victim of me.others) tell(victim, makeEntry());
+  for (const victim of me.peers) tell(victim, makeEntry());
 });
 
 /** All followers but one get the same entry. */
 export const singleOut: Make = coups(0, ({ me, makeEntry, tell }) => {
-  const alone = me.random.pick(me.others);
+  const alone = me.random.pick(me.peers);
   const [shared, own] = [makeEntry(), makeEntry()];
-  for (const victim of me.others) tell(victim, victim === alone ? own : shared);
+  for (const victim of me.peers) tell(victim, victim === alone ? own : shared);
 });
 
 /** One follower gets an entry as committed that no other node gets. */
 export const commitEarly: Make = coups(0, ({ me, makeEntry, tell }) =>
-  tell(me.random.pick(me.others), makeEntry()),
+  tell(me.random.pick(me.peers), makeEntry()),
 );
 
 /** All followers get another entry in place of the last committed one. */
 export const takeBack: Make = coups(1, ({ me, makeEntry, tell }) => {
   const entry = makeEntry();
-  for (const victim of me.others) tell(victim, entry);
+  for (const victim of me.peers) tell(victim, entry);
 });

@@ -10,7 +10,7 @@ const FAR_PER_SECOND = 2;
 
 function askForVotes(me: RaftTraitor, term: number): void {
   const last = { index: 0 as LogIndex, term: 0 as Term };
-  me.note(`asks for votes in term ${term}`);
+  me.log(`asks for votes in term ${term}`);
   me.send('all', {
     kind: 'request-vote',
     term: term as Term,
@@ -28,7 +28,7 @@ const voteFlood: RaftAttackKind = {
   make: (me) => {
     const pace = new Pace(CANDIDACIES_PER_SECOND);
     return {
-      acts: () => {
+      onTick: () => {
         for (let due = pace.due(me.nowMs); due > 0; due--) askForVotes(me, me.overheard.term + due);
       },
     };
@@ -42,10 +42,10 @@ const incite: RaftAttackKind = {
   make: (me) => {
     const pace = new Pace(TRANSFERS_PER_SECOND);
     return {
-      acts: () => {
+      onTick: () => {
         if (pace.due(me.nowMs) === 0) return;
         const { term } = me.overheard;
-        me.note(`tells everybody to campaign after term ${term}`);
+        me.log(`tells everybody to campaign after term ${term}`);
         me.send('all', { kind: 'transfer-leadership', term });
       },
     };
@@ -59,7 +59,7 @@ const farTerms: RaftAttackKind = {
   make: (me) => {
     const pace = new Pace(FAR_PER_SECOND);
     return {
-      acts: () => {
+      onTick: () => {
         if (pace.due(me.nowMs) > 0) askForVotes(me, limits.termMax);
       },
     };

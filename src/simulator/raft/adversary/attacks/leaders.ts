@@ -22,22 +22,22 @@ const usurp: RaftAttackKind = {
       const previous = me.overheard.markAt(base);
       if (previous === null) return;
       const entry = me.entry(previous, term, [me.anyRequest()]);
-      me.note(`writes another entry ${base + 1} to ${victims.join(' ')}`);
+      me.log(`writes another entry ${base + 1} to ${victims.join(' ')}`);
       for (const victim of victims) dictate(me, victim, term, previous, [entry]);
     });
     return {
-      overhears: (from, to, message) => {
+      onOverhear: (from, to, message) => {
         if (message.kind !== 'append-entries-response' || message.matched === null) return;
         if (me.nowMs < lastMs + PAUSE_MS || from === me.id || !me.random.chance(1, 2)) return;
         const { leader } = me.overheard;
         if (leader?.node !== to || leader.term !== message.term) return;
         base = (message.matched.index - 1) as LogIndex;
-        victims = me.others.filter((other) => other !== to && me.overheard.toldTo(other) <= base);
+        victims = me.peers.filter((other) => other !== to && me.overheard.toldTo(other) <= base);
         if (victims.length + 1 < me.majority) return;
         lastMs = me.nowMs;
         coup.begin(victims);
       },
-      hears: (input) => coup.hears(input),
+      onReceive: (message, from) => coup.onReceive(message, from),
     };
   },
 };

@@ -1,17 +1,16 @@
 /** Traitors that lead normally, but mistreat clients and followers. */
 import { utf8 } from '../../../../base/bytes.ts';
-import type { Input } from '../../../../consensus/core.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
 import { nameEntry } from '../../../../consensus/model/entry.ts';
 import type { ClientId } from '../../../../consensus/model/ids.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
-import type { Verified } from '../../../../consensus/model/verified.ts';
-import type { RaftForward, RaftMessage } from '../../../../consensus/raft/message.ts';
+import type { RaftMessage } from '../../../../consensus/raft/message.ts';
 import { UNSIGNED } from '../../../../crypto/sign.ts';
 import { decodeCommand, encodeCommand } from '../../../../key-value/command.ts';
 import { encodeCommands, makeRequest } from '../../../../wire/request.ts';
 import { encodeResults } from '../../../../wire/client.ts';
 import { encodeContent } from '../../../../wire/payload.ts';
+import type { Incoming } from '../../../adversary/attack.ts';
 import { falsified } from '../../../adversary/attacks/voter-lies.ts';
 import { Pace } from '../../../adversary/pace.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
@@ -20,7 +19,6 @@ import type { RaftAttack } from './throne.ts';
 import { leads, ruling, told } from './throne.ts';
 
 type Make = (me: RaftTraitor) => RaftAttack;
-type Heard = Input<RaftMessage>;
 
 const FORGED_PER_SECOND = 5;
 const RESIGNS_PER_SECOND = 5;
@@ -30,31 +28,34 @@ export function censoring(choose: (me: RaftTraitor) => ClientId): Make {
   return ruling((me) => {
     const client = choose(me);
     return {
-      hears: (input) => {
-        const left = without(input, client);
-        if (left !== input && leads(me)) me.note(`drops requests of ${client.slice(0, 8)}`);
+      onReceive: (message) => {
+        const left = without(message, client);
+        if (left[0] !== message && leads(me)) me.log(`drops requests of ${client.slice(0, 8)}`);
         return left;
       },
     };
   });
 }
 
-function without(input: Heard, client: ClientId): Heard | null {
-  if (input.type === 'requested') return input.request.statement.client === client ? null : input;
-  if (input.type !== 'received' || input.message.kind !== 'forward') return input;
-  const requests = input.message.requests.filter(({ statement }) => statement.client !== client);
-  if (requests.length === input.message.requests.length) return input;
-  if (requests.length === 0) return null;
-  return { ...input, message: { kind: 'forward', requests } as unknown as Verified<RaftForward> };
+function without(
+  message: Incoming<RaftMessage>,
+  client: ClientId,
+): readonly Incoming<RaftMessage>[] {
+  if (message.kind === 'client-request')
+    return message.request.statement.client === client ? [] : [message];
+  if (message.kind !== 'forward') return [message];
+  const requests = message.requests.filter(({ statement }) => statement.client !== client);
+  if (requests.length === message.requests.length) return [message];
+  return requests.length === 0 ? [] : [{ kind: 'forward', requests }];
 }
 
 /** Sends one follower nothing. */
 export const leaveOneOut: Make = ruling((me) => {
-  const out = me.random.pick(me.others);
+  const out = me.random.pick(me.peers);
   return {
-    says: (outgoing) => {
-      if (outgoing.to !== out || !leads(me)) return [outgoing];
-      me.note(`leaves ${out} in the dark`);
+    onSend: (message, to) => {
+      if (to !== out || !leads(me)) return [message];
+      me.log(`leaves ${out} in the dark`);
       return [];
     },
   };
@@ -67,11 +68,11 @@ export function stalling(perMille: number): Make {
     const waitMs = perMille === 0 ? Infinity : (requestTimeoutMs * perMille) / 1_000;
     let sinceMs: number | null = null;
     return {
-      hears: (input) => {
+      onInput: (input) => {
         if (input.type !== 'drained' || !leads(me)) return input;
         sinceMs ??= me.nowMs;
         if (me.nowMs - sinceMs < waitMs) {
-          me.note(`keeps ${me.status.pending} requests waiting`);
+          me.log(`keeps ${me.status.pending} requests waiting`);
           return null;
         }
         sinceMs = me.nowMs;
@@ -83,17 +84,19 @@ export function stalling(perMille: number): Make {
 
 /** Executes everything, and tells clients other results. */
 export const misreport: Make = ruling((me) => ({
-  answers: (client, message) => {
-    if (message.kind !== 'client-reply') return message;
+  onReply: (message, client) => {
+    if (message.kind !== 'client-reply') return [message];
     const { signed } = message;
-    me.note(`tells ${client.slice(0, 8)} another result of ${signed.statement.first}`);
+    me.log(`tells ${client.slice(0, 8)} another result of ${signed.statement.first}`);
     const results = message.results.map(falsified);
     const resultsDigest = me.context.digest(encodeResults(results));
-    return {
-      ...message,
-      signed: { ...signed, statement: { ...signed.statement, resultsDigest } },
-      results,
-    };
+    return [
+      {
+        ...message,
+        signed: { ...signed, statement: { ...signed.statement, resultsDigest } },
+        results,
+      },
+    ];
   },
 }));
 
@@ -102,14 +105,13 @@ export const pretend: Make = ruling((me) => {
   const lie = falseWord.make(me);
   return {
     ...lie,
-    hears: (input) => {
-      if (input.type !== 'received' || input.message.kind !== 'forward' || !leads(me))
-        return lie.hears?.(input, me) ?? null;
-      const { requests } = input.message;
-      me.note(`tells the clients of ${requests.length} requests that they are done`);
+    onReceive: (message, from) => {
+      if (message.kind !== 'forward' || !leads(me)) return lie.onReceive?.(message, from, me) ?? [];
+      const { requests } = message;
+      me.log(`tells the clients of ${requests.length} requests that they are done`);
       for (const request of requests)
-        me.tell(request.statement.client, pretendedReply(me, request));
-      return null;
+        me.reply(request.statement.client, pretendedReply(me, request));
+      return [];
     },
   };
 });
@@ -132,14 +134,14 @@ function altered(
 
 /** Orders other values than clients wrote, and reports success. */
 export const alter: Make = ruling((me) => ({
-  hears: (input) => {
-    if (input.type !== 'requested' || !leads(me)) return input;
-    const other = altered(me, input.request, 'altered');
-    if (other.digest === input.request.digest) return input;
-    const { client, first } = input.request.statement;
-    me.note(`orders other values than ${client.slice(0, 8)} wrote in ${first}`);
-    me.tell(client, pretendedReply(me, input.request));
-    return { ...input, request: other as Verified<ClientRequest> };
+  onReceive: (message) => {
+    if (message.kind !== 'client-request' || !leads(me)) return [message];
+    const other = altered(me, message.request, 'altered');
+    if (other.digest === message.request.digest) return [message];
+    const { client, first } = message.request.statement;
+    me.log(`orders other values than ${client.slice(0, 8)} wrote in ${first}`);
+    me.reply(client, pretendedReply(me, message.request));
+    return [{ ...message, request: other }];
   },
 }));
 
@@ -157,14 +159,13 @@ const doubleTalk: RaftAttackKind = {
   tries:
     'leads, and sends half of its followers other values than clients wrote (5.3 compares index and term alone)',
   make: ruling((me) => {
-    const deceived = me.others.filter((_, i) => i % 2 === 1);
+    const deceived = me.peers.filter((_, i) => i % 2 === 1);
     return {
-      says: (out) => {
-        const { to, message } = out;
-        if (message.kind !== 'append-entries' || !deceived.includes(to)) return [out];
+      onSend: (message, to) => {
+        if (message.kind !== 'append-entries' || !deceived.includes(to)) return [message];
         const entries = message.entries.map((entry) => anotherVersion(me, entry));
-        if (entries.length > 0) me.note(`sends ${to} other values than the rest`);
-        return [{ to, message: { ...message, entries } }];
+        if (entries.length > 0) me.log(`sends ${to} other values than the rest`);
+        return [{ ...message, entries }];
       },
     };
   }),
@@ -182,16 +183,16 @@ export function forging(choose: (me: RaftTraitor) => ClientId, key: string): Mak
     const client = choose(me);
     const pace = new Pace(FORGED_PER_SECOND);
     return {
-      hears: (input) => {
+      onInput: (input) => {
         if (input.type === 'requested') rememberNumbers(me, input.request);
         // A session only accepts high numbers that it has not seen. So nothing would be executed before the traitor has
         // overheard one.
         const isTime = input.type === 'tick' && leads(me) && me.overheard.nextNumber(client) > 1n;
         if (!isTime || pace.due(me.nowMs) === 0) return input;
         const put = { type: 'put', key: utf8(key), value: utf8('forged') } as const;
-        me.note(`writes in the name of client ${client.slice(0, 8)}`);
+        me.log(`writes in the name of client ${client.slice(0, 8)}`);
         const requests = [me.request(client, [put])];
-        return told(input, me.random.pick(me.others), { kind: 'forward', requests });
+        return told(input, me.random.pick(me.peers), { kind: 'forward', requests });
       },
     };
   });
@@ -201,11 +202,11 @@ export function forging(choose: (me: RaftTraitor) => ClientId, key: string): Mak
 export const abdicate: Make = ruling((me) => {
   const pace = new Pace(RESIGNS_PER_SECOND);
   return {
-    acts: () => {
+    onTick: () => {
       if (!leads(me) || pace.due(me.nowMs) === 0) return;
       const { term } = me.status;
-      me.note(`resigns term ${term}`);
-      me.send(me.random.pick(me.others), { kind: 'transfer-leadership', term });
+      me.log(`resigns term ${term}`);
+      me.send(me.random.pick(me.peers), { kind: 'transfer-leadership', term });
     },
   };
 });

@@ -46,9 +46,9 @@ export function ruling(make: (me: RaftTraitor) => RaftAttack): (me: RaftTraitor)
     };
     return {
       ...attack,
-      hears: (input) => {
+      onInput: (input) => {
         const heard = input.type === 'tick' ? campaign(input) : input;
-        return attack.hears === undefined ? heard : attack.hears(heard, me);
+        return attack.onInput === undefined ? heard : attack.onInput(heard, me);
       },
     };
   };
@@ -61,13 +61,13 @@ export function fromBelow(make: (me: RaftTraitor) => RaftAttack): (me: RaftTrait
     const attack = make(me);
     return {
       ...attack,
-      acts: () => {
+      onTick: () => {
         const { term } = me.status;
         if (leads(me) && term !== handedOver) {
           handedOver = term;
-          me.send(me.random.pick(me.others), { kind: 'transfer-leadership', term });
+          me.send(me.random.pick(me.peers), { kind: 'transfer-leadership', term });
         }
-        attack.acts?.(me);
+        attack.onTick?.(me);
       },
     };
   };

@@ -1,15 +1,15 @@
 /** Traitors that only vote and answer: two majorities may share a single node, and that may be a traitor. */
-import type { Input } from '../../../../consensus/core.ts';
 import type { NodeId, Term } from '../../../../consensus/model/ids.ts';
 import type {
   RaftAppendEntries,
   RaftMessage,
   RaftRequestVote,
 } from '../../../../consensus/raft/message.ts';
+import type { Incoming, Sender } from '../../../adversary/attack.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 
 function grant(me: RaftTraitor, to: NodeId, { term, isPreVote }: RaftRequestVote): void {
-  me.note(`votes for ${to} in term ${term}`);
+  me.log(`votes for ${to} in term ${term}`);
   me.send(to, { kind: 'vote', term, isPreVote, granted: true });
 }
 
@@ -17,18 +17,20 @@ function grant(me: RaftTraitor, to: NodeId, { term, isPreVote }: RaftRequestVote
 function claim(me: RaftTraitor, to: NodeId, { term, previous, entries }: RaftAppendEntries): void {
   const last = entries.at(-1);
   const matched = last === undefined ? previous : { index: last.header.index, hash: last.hash };
-  if (last !== undefined) me.note(`says that it holds entry ${matched.index}, and forgets it`);
+  if (last !== undefined) me.log(`says that it holds entry ${matched.index}, and forgets it`);
   me.send(to, { kind: 'append-entries-response', term, matched, hint: null });
 }
 
 /** Agrees to every request, without passing it to its core. */
-function agree(me: RaftTraitor, input: Input<RaftMessage>): Input<RaftMessage> | null {
-  if (input.type !== 'received') return input;
-  const { from, message } = input;
-  if (message.kind === 'append-entries') claim(me, from, message);
-  else if (message.kind === 'request-vote') grant(me, from, message);
-  else return input;
-  return null;
+function agree(
+  me: RaftTraitor,
+  message: Incoming<RaftMessage>,
+  from: Sender,
+): readonly Incoming<RaftMessage>[] {
+  if (message.kind === 'append-entries') claim(me, from as NodeId, message);
+  else if (message.kind === 'request-vote') grant(me, from as NodeId, message);
+  else return [message];
+  return [];
 }
 
 /** Its own core hears no leader, and must not campaign with an outdated log. */
@@ -40,8 +42,8 @@ const yesMan: RaftAttackKind = {
   name: 'yes-man',
   tries: 'claims to hold every entry and keeps none, and votes for every candidate, however often',
   make: (me) => ({
-    hears: (input) => agree(me, input),
-    says: (out) => (isCampaign(out.message) ? [] : [out]),
+    onReceive: (message, from) => agree(me, message, from),
+    onSend: (message) => (isCampaign(message) ? [] : [message]),
   }),
 };
 
@@ -61,26 +63,26 @@ const kingmaker: RaftAttackKind = {
     const plot = (leader: NodeId, message: RaftAppendEntries): void => {
       lastMs = me.nowMs;
       const { term } = message;
-      const heirs = me.others.filter((other) => other !== leader);
+      const heirs = me.peers.filter((other) => other !== leader);
       while (heirs.length + 1 > me.majority) heirs.splice(me.random.below(heirs.length), 1);
       claim(me, leader, message);
-      me.note(`tells ${heirs.join(' and ')} to campaign after term ${term}`);
+      me.log(`tells ${heirs.join(' and ')} to campaign after term ${term}`);
       for (const heir of heirs) me.send(heir, { kind: 'transfer-leadership', term });
       const [king] = heirs;
-      me.later(AGAIN_MS, () => {
+      me.delay(AGAIN_MS, () => {
         const next = (term + 1) as Term;
         if (king !== undefined) me.send(king, { kind: 'transfer-leadership', term: next });
       });
     };
     return {
-      overhears: (from, _to, message) => {
+      onOverhear: (from, _to, message) => {
         if (message.kind !== 'append-entries' || message.entries.length === 0) return;
         const isLeading = me.overheard.leader?.node === from && me.overheard.term === message.term;
         if (from === me.id || !isLeading || me.nowMs < lastMs + PAUSE_MS) return;
         plot(from, message);
       },
-      hears: (input) => agree(me, input),
-      says: (out) => (isCampaign(out.message) ? [] : [out]),
+      onReceive: (message, from) => agree(me, message, from),
+      onSend: (message) => (isCampaign(message) ? [] : [message]),
     };
   },
 };
