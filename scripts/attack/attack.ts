@@ -10,6 +10,7 @@ import type { RealCluster } from '../../test/cluster/real-cluster.ts';
 import type { AttackKind } from '../../src/simulator/adversary/attack.ts';
 import type { RaftAttackKind } from '../../src/simulator/raft/adversary/traitor.ts';
 import type { AttackedNode } from './lab/attacked-node.ts';
+import type { CompiledScript } from './script-file.ts';
 
 export const GROUPS = [
   'control',
@@ -20,7 +21,8 @@ export const GROUPS = [
   'corruption',
   'exhaustion',
 ] as const;
-export type Group = (typeof GROUPS)[number];
+/** A group of the catalogue, or `script` for a user's own attack. */
+export type Group = (typeof GROUPS)[number] | 'script';
 
 export interface Common {
   /** The attack's name on the command line and in reports. */
@@ -44,6 +46,8 @@ export interface MemberAttack extends Common {
   readonly tangaroa: readonly Deed<AttackKind>[];
   /** The same against plain Raft; absent if Raft has nothing to attack in this way. */
   readonly raft?: readonly Deed<RaftAttackKind>[];
+  /** The script that the attack was made from. */
+  readonly script?: CompiledScript;
   /** Whether this attack always leaves evidence against the attacker (V1). Without the flag, it may or may not. */
   readonly convicts?: true;
   /** Whether to play the attack again, against a program that uses the etcd API behind a gateway. */
@@ -138,6 +142,10 @@ export interface RogueReport {
   readonly broke: readonly string[];
   /** Observations for a reader. Repeated lines are counted. */
   readonly said: readonly string[];
+}
+
+export function scriptOf(attack: LabAttack): CompiledScript | undefined {
+  return 'script' in attack ? attack.script : undefined;
 }
 
 export function protocolsOf(attack: LabAttack): readonly ProtocolName[] {

@@ -23,7 +23,7 @@ const NOBODY: Described = {
   },
 };
 
-const BY_GROUP: Readonly<Record<Group, readonly Described[]>> = {
+const BY_GROUP: Readonly<Record<Exclude<Group, 'script'>, readonly Described[]>> = {
   control: [NOBODY],
   'leaky-follower': LEAKY_FOLLOWER,
   'disruptive-follower': DISRUPTIVE_FOLLOWER,
@@ -51,7 +51,12 @@ export function attackNamed(name: string): LabAttack {
  * @throws RangeError that lists the valid groups
  */
 export function attacksFor(names: string): readonly LabAttack[] {
-  const chosen = new Set(names.split(' ').flatMap(attacksOf));
+  const chosen = new Set(
+    names
+      .split(' ')
+      .filter((name) => name !== '')
+      .flatMap(attacksOf),
+  );
   return ATTACKS.filter((attack) => chosen.has(attack));
 }
 
@@ -59,6 +64,6 @@ function attacksOf(name: string): readonly LabAttack[] {
   const found = ATTACKS.filter((one) => [one.name, one.group, 'all'].includes(name));
   if (found.length > 0) return found;
   throw new RangeError(
-    `there is no attack '${name}': --list names them; all of them are 'all', groups are ${GROUPS.join(', ')}`,
+    `there is no attack '${name}': --list names them; all of them are 'all', groups are ${GROUPS.join(', ')}; a script is named by its path, such as ./${name}.mjs`,
   );
 }

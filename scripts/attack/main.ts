@@ -15,10 +15,16 @@ import { htmlReport } from './report/page.ts';
 import { textReport } from './report/text.ts';
 import { EXIT, exitCodeOf, readReport, writeReport } from './result.ts';
 import type { Report } from './result.ts';
+import { attackOfScript } from './script-attack.ts';
+import { compileScript, ScriptError } from './script-file.ts';
 import { runSession } from './session.ts';
 
-async function chosen({ name, protocol }: PlayRequest): Promise<readonly LabAttack[]> {
-  const named = await asUsage(() => attacksFor(name));
+async function chosen({ name, scripts, protocol }: PlayRequest): Promise<readonly LabAttack[]> {
+  const named = [...(await asUsage(() => attacksFor(name)))];
+  for (const path of new Set(scripts)) named.push(attackOfScript(await compileScript(path)));
+  const twice = named.find((attack, at) => named.findIndex((one) => one.name === attack.name) < at);
+  if (twice !== undefined)
+    throw new UsageError(`two attacks are called '${twice.name}': rename one`);
   const possible = named.filter((attack) => protocolsOf(attack).includes(protocol));
   if (possible.length === 0) throw new UsageError(`no attack of '${name}' applies to ${protocol}`);
   return possible;
@@ -96,5 +102,6 @@ async function perform(request: Request): Promise<number> {
 try {
   process.exitCode = await perform(readArguments(process.argv.slice(2)));
 } catch (error) {
-  process.exitCode = tellFailure('attack', error) ? EXIT.usage : EXIT.failed;
+  process.exitCode =
+    tellFailure('attack', error) || error instanceof ScriptError ? EXIT.usage : EXIT.failed;
 }

@@ -23,6 +23,7 @@ import type { SimKeys } from './node/keys.ts';
 import type { Network, Place } from './network.ts';
 import type { ClientKeys } from './clients/client-keys.ts';
 import type { Plan } from './plan.ts';
+import type { Runtime } from './runtime.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Trace } from './trace.ts';
 import type { WatchDeps } from './node/observed.ts';
@@ -35,6 +36,7 @@ export interface Grounds {
   readonly random: Random;
   /** The generator for traitors. */
   readonly traitorRandom: Random;
+  readonly scripts?: Runtime['scripts'];
   readonly scheduler: Scheduler;
   readonly trace: Trace;
   readonly genesis: Genesis;

@@ -1,5 +1,6 @@
 /** The environment of a run: a Node process, or a page in a browser. */
 import type { Digest } from '../consensus/model/ids.ts';
+import type { ScriptKinds } from './adversary/script.ts';
 import type { World } from './world.ts';
 
 /** The programs of a run that speak etcd. */
@@ -19,4 +20,6 @@ export interface Runtime {
   readonly settled: () => Promise<void>;
   /** Opens the servers and programs that speak etcd; null if the plan has none. Pages cannot run them. */
   readonly openPrograms: (world: World) => Programs | null;
+  /** Attack scripts, by the paths with which the plan names them. */
+  readonly scripts?: ReadonlyMap<string, ScriptKinds>;
 }

@@ -54,6 +54,7 @@ export class World implements Surroundings {
   readonly plan: Plan;
   readonly random: Random;
   readonly traitorRandom: Random;
+  readonly scripts: Runtime['scripts'];
   readonly isChecked: boolean;
   readonly makeClient: Required<WorldOptions>['makeClient'];
   readonly scheduler: Scheduler = new Scheduler();
@@ -79,6 +80,7 @@ export class World implements Surroundings {
     const { digest } = runtime;
     this.makeMachine = options.makeMachine ?? (plan.etcd === null ? keyValueMachine : twoServices);
     this.#runtime = runtime;
+    this.scripts = runtime.scripts;
     this.plan = plan;
     this.random = random;
     this.traitorRandom = options.traitorRandom ?? random;

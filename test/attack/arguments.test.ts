@@ -12,6 +12,7 @@ describe('requests', () => {
     expect(read('equivocate')).toEqual({
       type: 'play',
       name: 'equivocate',
+      scripts: [],
       seed: null,
       json: null,
       html: null,
@@ -28,6 +29,7 @@ describe('requests', () => {
     expect(read(...asked.split(' '), ...more.split(' '))).toMatchObject({
       type: 'play',
       name: 'equivocate exhaustion',
+      scripts: [],
       rounds: 3,
       seconds: 0.5,
       nodes: 7,
@@ -62,7 +64,7 @@ describe('requests', () => {
 
 describe('errors name the wrong argument', () => {
   test.each([
-    [[], /name an attack, a group of attacks, or all/u],
+    [[], /name an attack, a group of attacks, all, or the file of a script/u],
     [['all', '--nonsense'], /--nonsense/u],
     [['all', '--protocol', 'paxos'], /--protocol is tangaroa or raft, not 'paxos'/u],
     [['all', '--nodes', '3'], /--nodes takes whole numbers from 4 to 64, not '3'/u],
@@ -105,7 +107,7 @@ test('the reported command repeats the run', () => {
   expect(asked(commandOf(options))).toMatchObject(options);
   expect(commandOf(OPTIONS)).toBe('npm run attack -- all --seed 42');
   expect(commandOf({ ...OPTIONS, standbys: 1 })).toContain(' --standbys 1');
-  expect(asked(roundCommand(options, 'liar', 43))).toMatchObject({
+  expect(asked(roundCommand(options, { name: 'liar' }, 43))).toMatchObject({
     ...options,
     name: 'liar',
     seed: 43,

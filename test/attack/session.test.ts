@@ -7,7 +7,7 @@ import { aRound, FOLLOWER, LEADER } from './rounds.ts';
 
 function asked(change: Partial<PlayRequest> = {}): PlayRequest {
   const telling = { json: null, html: null, verbose: false, evidence: null };
-  return { type: 'play', name: 'all', seed: 9, ...DEFAULTS, ...telling, ...change };
+  return { type: 'play', name: 'all', scripts: [], seed: 9, ...DEFAULTS, ...telling, ...change };
 }
 
 interface Scene {

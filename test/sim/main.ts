@@ -16,14 +16,16 @@ import type { Fixed } from '../../src/simulator/plan.ts';
 import { FEATURES } from '../../src/simulator/features.ts';
 import { reportContrast } from './raft/contrast-report.ts';
 import type { Outcome } from '../../src/simulator/run.ts';
-import { runSeed, SimFailure } from '../../src/simulator/run.ts';
+import { SimFailure } from '../../src/simulator/run.ts';
+import { compileScript, isScriptPath, ScriptError } from '../../scripts/attack/script-file.ts';
+import type { CompiledScript } from '../../scripts/attack/script-file.ts';
+import { runScripted, scriptVerdicts } from './run-scripted.ts';
 import { shrink } from './shrink.ts';
 import { summary } from './summary.ts';
-import { NODE_RUNTIME } from './node-runtime.ts';
 
 type Answer =
   | { readonly type: 'outcome'; readonly outcome: Outcome }
-  | { readonly type: 'failure'; readonly seed: number; readonly text: string };
+  | { readonly type: 'failure' | 'script-error'; readonly seed: number; readonly text: string };
 
 /**
  * Many times more than the longest seed needs on a slow machine. This is processor time, so a seed does not fail because
@@ -44,7 +46,8 @@ const USAGE = `npm run sim -- [options]
   --nodes N        every seed with N nodes (default: each draws its own)
   --traitors N     every seed with N traitors, of at least 3N+1 nodes unless --nodes is given (default: each draws
                    0 to f; beyond f nothing is promised, and plain Raft's f is 0)
-  --attacks A,B    every traitor makes these attacks all the time
+  --attacks A,B    every traitor makes these attacks all the time. The path of a script (docs/attacks.md) is an
+                   attack, too; then there is one traitor unless --traitors is given
   --storm S        S simulated seconds with faults (default: each seed draws 1 to 20)
   --delay MS       the longest delay once the faults are over (default: 20, or 1000 after a slow storm)
   --changes        every seed changes its configuration (default: half of them do)
@@ -84,16 +87,18 @@ type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'
 /** The options of the run, in one object that a worker can receive, too. */
 interface Job {
   readonly fixed: Fixed;
+  readonly scripts: readonly CompiledScript[];
 }
 
 async function work(): Promise<void> {
-  const { fixed } = workerData as Job;
+  const { fixed, scripts } = workerData as Job;
   parentPort?.on('message', (seed: number) => {
-    void runSeed(seed, NODE_RUNTIME, fixed).then(
+    void runScripted(seed, fixed, scripts).then(
       (outcome) => parentPort?.postMessage({ type: 'outcome', outcome } satisfies Answer),
       (error: unknown) => {
         const text = describe(seed, error);
-        parentPort?.postMessage({ type: 'failure', seed, text } satisfies Answer);
+        const type = error instanceof ScriptError ? 'script-error' : 'failure';
+        parentPort?.postMessage({ type, seed, text } satisfies Answer);
       },
     );
   });
@@ -101,6 +106,7 @@ async function work(): Promise<void> {
 
 /** Describes a failure, and names the file with the whole trace. */
 function describe(seed: number, error: unknown): string {
+  if (error instanceof ScriptError) return `sim: ${error.message}`;
   if (!(error instanceof SimFailure)) return String(error);
   const directory = fileURLToPath(new URL('../../traces/', import.meta.url));
   mkdirSync(directory, { recursive: true });
@@ -144,13 +150,15 @@ function readFixed(values: Values): Fixed {
   const known = attacksIn(arsenal);
   const attacks = values.attacks?.split(',') ?? null;
   for (const name of attacks ?? [])
-    if (!known.some((kind) => kind.name === name)) fail(`no attack ${name}; --list names them`);
+    if (!isScriptPath(name) && !known.some((kind) => kind.name === name))
+      fail(`no attack ${name}; --list names them`);
   const without = values.without?.split(',') ?? [];
   for (const name of without)
     if (FEATURES[name] === undefined && !known.some((kind) => kind.name === name))
       fail(`nothing to leave out is called ${name}`);
   const nodes = readNumber(values, 'nodes');
-  const traitors = readNumber(values, 'traitors');
+  const traitors =
+    readNumber(values, 'traitors') ?? (attacks?.some(isScriptPath) === true ? 1 : null);
   if (traitors !== null && nodes !== null && traitors >= nodes)
     fail(`--traitors ${traitors} of ${nodes} nodes leaves nobody honest`);
   const storm = readNumber(values, 'storm');
@@ -190,28 +198,38 @@ async function main(): Promise<void> {
     return;
   }
   const fixed = readFixed(values);
+  const paths = fixed.attacks?.filter(isScriptPath) ?? [];
+  const job = { fixed, scripts: await Promise.all(paths.map(compileScript)) };
   const seed = readNumber(values, 'seed');
-  if (seed !== null)
-    return values.shrink === true ? replaySmaller(seed, fixed) : replay(seed, fixed);
+  if (seed !== null) return values.shrink === true ? replaySmaller(seed, job) : replay(seed, job);
   if (values.shrink === true) fail('--shrink takes one seed: give --seed as well');
   const from = readNumber(values, 'from') ?? FIRST_SEED;
   const minutes = readNumber(values, 'minutes');
   const seeds = readNumber(values, 'seeds') ?? (minutes === null ? 100 : Infinity);
   const untilMs = minutes === null ? Infinity : performance.now() + minutes * 60_000;
-  await runMany({ from, seeds, untilMs, fixed });
+  await runMany({ from, seeds, untilMs, job });
 }
 
-async function replay(seed: number, fixed: Fixed): Promise<void> {
-  const outcome = await runSeed(seed, NODE_RUNTIME, fixed).catch((error: unknown) => {
+/** Shows an author what the script did in the replayed seed. */
+function logScripts(line: string): void {
+  process.stderr.write(`${line}\n`);
+}
+
+async function replay(seed: number, { fixed, scripts }: Job): Promise<void> {
+  const outcome = await runScripted(seed, fixed, scripts, logScripts).catch((error: unknown) => {
+    if (error instanceof ScriptError) throw error;
     process.stderr.write(`${describe(seed, error)}\n`);
     process.exit(1);
   });
   process.stdout.write(`${JSON.stringify(outcome, null, 2)}\n`);
 }
 
-async function replaySmaller(seed: number, fixed: Fixed): Promise<void> {
-  const shrunk = await shrink(seed, fixed, (line) =>
-    process.stderr.write(`still fails: ${line}\n`),
+async function replaySmaller(seed: number, { fixed, scripts }: Job): Promise<void> {
+  const shrunk = await shrink(
+    seed,
+    fixed,
+    (line) => process.stderr.write(`still fails: ${line}\n`),
+    scripts,
   );
   if (shrunk === null) {
     process.stdout.write(`seed ${seed} does not fail\n`);
@@ -225,25 +243,37 @@ interface Many {
   readonly from: number;
   readonly seeds: number;
   readonly untilMs: number;
-  readonly fixed: Fixed;
+  readonly job: Job;
 }
 
-async function runMany({ from, seeds, untilMs, fixed }: Many): Promise<void> {
+async function runMany({ from, seeds, untilMs, job }: Many): Promise<void> {
   const outcomes: Outcome[] = [];
   const failures: string[] = [];
+  const scriptErrors: string[] = [];
   const startedMs = performance.now();
   let next = from;
   const take = (): number | null =>
-    next < from + seeds && performance.now() < untilMs && failures.length === 0 ? next++ : null;
+    next < from + seeds &&
+    performance.now() < untilMs &&
+    failures.length + scriptErrors.length === 0
+      ? next++
+      : null;
   const workers = Array.from({ length: Math.max(1, Math.min(availableParallelism(), seeds)) }, () =>
-    runWorker({ fixed }, take, (answer) => {
+    runWorker(job, take, (answer) => {
       if (answer.type === 'outcome') outcomes.push(answer.outcome);
+      else if (answer.type === 'script-error') scriptErrors.push(answer.text);
       else failures.push(`seed ${answer.seed} failed\n${answer.text}`);
     }),
   );
   await Promise.all(workers);
+  if (scriptErrors.length > 0) {
+    process.stderr.write(`${scriptErrors[0]}\n`);
+    process.exitCode = 2;
+    return;
+  }
   process.stdout.write(summary(outcomes, (performance.now() - startedMs) / 1000));
-  if (failures.length === 0) return;
+  if (failures.length === 0)
+    return void process.stdout.write(scriptVerdicts(job.scripts, outcomes));
   process.stderr.write(`${failures.join('\n\n')}\n`);
   process.exitCode = 1;
 }
@@ -283,4 +313,8 @@ function runWorker(
   });
 }
 
-await (isMainThread ? main() : work());
+await (isMainThread ? main() : work()).catch((error: unknown) => {
+  if (!(error instanceof ScriptError)) throw error;
+  process.stderr.write(`sim: ${error.message}\n`);
+  process.exitCode = 2;
+});

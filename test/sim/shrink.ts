@@ -1,9 +1,10 @@
 /** Simplifies a failing seed: leaves out features while the same checker still fails. */
+import type { CompiledScript } from '../../scripts/attack/script-file.ts';
 import type { Fixed, Plan } from '../../src/simulator/plan.ts';
 import { FEATURES } from '../../src/simulator/features.ts';
 import { drawPlan } from '../../src/simulator/plan.ts';
-import { runSeed, SimFailure } from '../../src/simulator/run.ts';
-import { NODE_RUNTIME } from './node-runtime.ts';
+import { SimFailure } from '../../src/simulator/run.ts';
+import { runScripted } from './run-scripted.ts';
 
 export interface Shrunk {
   readonly fixed: Fixed;
@@ -15,15 +16,16 @@ export async function shrink(
   seed: number,
   fixed: Fixed,
   say: (text: string) => void,
+  scripts: readonly CompiledScript[] = [],
 ): Promise<Shrunk | null> {
-  let best = await failureOf(seed, fixed);
+  let best = await failureOf(seed, fixed, scripts);
   if (best === null) return null;
   let smallest = fixed;
   for (;;) {
     const smaller = candidates(drawPlan(seed, smallest), smallest);
     let found = false;
     for (const candidate of smaller) {
-      const failure = await failureOf(seed, candidate);
+      const failure = await failureOf(seed, candidate, scripts);
       if (failure?.checker !== best.checker) continue;
       say(failure.replay);
       best = failure;
@@ -35,9 +37,13 @@ export async function shrink(
   }
 }
 
-async function failureOf(seed: number, fixed: Fixed): Promise<SimFailure | null> {
+async function failureOf(
+  seed: number,
+  fixed: Fixed,
+  scripts: readonly CompiledScript[],
+): Promise<SimFailure | null> {
   try {
-    await runSeed(seed, NODE_RUNTIME, fixed);
+    await runScripted(seed, fixed, scripts);
     return null;
   } catch (error) {
     if (error instanceof SimFailure) return error;

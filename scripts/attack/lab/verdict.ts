@@ -3,7 +3,7 @@ import { median } from '../../../bench/figures/statistics.mjs';
 import { faultsOf } from '../../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { LabAttack } from '../attack.ts';
-import { roguesOf } from '../attack.ts';
+import { roguesOf, scriptOf } from '../attack.ts';
 import { BIN_MS } from '../load/figures.ts';
 import type { Failure, Medians, Result, RoundResult, Verdict } from '../result.ts';
 import { judge } from './judge.ts';
@@ -35,8 +35,9 @@ export function resultOf(played: Played): Result {
     ...idleness(rounds),
   ];
   const { name, group, by, tries, holds } = attack;
+  const script = scriptOf(attack);
   return {
-    attack: { name, group, by, tries, holds },
+    attack: { name, group, by, tries, holds, ...(script && { script: script.typed }) },
     rogues,
     isPromised,
     verdict: verdictOf(broken, cannotTell, isPromised),

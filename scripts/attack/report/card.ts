@@ -66,7 +66,7 @@ function outcome({ protocol, options, result }: Subject['told'][number]): Markup
           {},
           detailsOf(round).map((line) => element('li', {}, line)),
         ),
-        element('code', {}, roundCommand(options, result.attack.name, round.seed)),
+        element('code', {}, roundCommand(options, result.attack, round.seed)),
       ]),
     ),
   ]);

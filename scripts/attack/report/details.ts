@@ -8,7 +8,7 @@ type Honest = RoundResult['honest'][number];
 
 export function roundLines({ options }: Report, { attack, rounds }: Result): readonly string[] {
   return rounds.flatMap((round, at) => [
-    `${attack.name}, round ${at + 1}: ${roundCommand(options, attack.name, round.seed)}\n`,
+    `${attack.name}, round ${at + 1}: ${roundCommand(options, attack, round.seed)}\n`,
     ...[...detailsOf(round), ...round.rogue.said.map((line) => `said: ${line}`)].map(
       (line) => `  ${line}\n`,
     ),

@@ -16,6 +16,7 @@ const LEAD =
   'Clients read and write all the time, while one attack after another hits real processes with synced disks and real links.';
 
 const GROUP_TEXT: Readonly<Record<Result['attack']['group'], string>> = {
+  script: 'Your scripts',
   control: 'No attack: how much the figures vary',
   'leaky-follower': 'Leaky follower: joining, listening, fetching',
   'disruptive-follower': 'Disruptive follower: floods, absurd terms, rushing in',

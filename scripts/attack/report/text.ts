@@ -1,12 +1,12 @@
 /** The results for a terminal: a table, and a sentence for everything that did not hold. */
 import { machineLine } from '../../../bench/machine/machine.mjs';
-import { formatTable } from '../../../bench/text/table.mjs';
+import { formatTable, wrapped } from '../../../bench/text/table.mjs';
 import type { Report, Result } from '../result.ts';
 import { FIGURES } from './columns.ts';
 import { againCommand, commandOf } from './command.ts';
 import { roundLines } from './details.ts';
 import { outcomeLines } from './outcome.ts';
-import { grouped, limitText, noiseNotes, settingText, sumText, wrapped } from './words.ts';
+import { grouped, limitText, noiseNotes, settingText, sumText } from './words.ts';
 
 const WIDTH = 120;
 

@@ -119,16 +119,3 @@ export function grouped<T>(all: readonly T[], groupOf: (one: T) => Group): reado
   }
   return [...groups].map(([group, members]) => ({ group, members }));
 }
-
-/** Lines of at most `width` characters, broken between words. */
-export function wrapped(text: string, width: number): readonly string[] {
-  const lines: string[] = [];
-  let line = '';
-  for (const word of text.split(/\s+/u)) {
-    if (line !== '' && line.length + 1 + word.length > width) {
-      lines.push(line);
-      line = word;
-    } else line = line === '' ? word : `${line} ${word}`;
-  }
-  return line === '' ? lines : [...lines, line];
-}

@@ -2,19 +2,25 @@
  * The attacker's process. It runs the members that the attacker controls, or an outsider, and attacks between two
  * commands of the lab.
  */
+import process from 'node:process';
 import { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { readKeyFile } from '../../../src/storage/key-files.ts';
 import { RealCluster } from '../../../test/cluster/real-cluster.ts';
 import { clientKeyOf, STOLEN, STOLEN_READER } from '../lab/cluster.ts';
-import type { Outside, OutsiderAttack, RogueReport } from '../attack.ts';
+import type { LabAttack, Outside, OutsiderAttack, RogueReport } from '../attack.ts';
 import { attackNamed } from '../catalogue.ts';
+import { attackOfScript } from '../script-attack.ts';
+import { isOfScript, scriptErrorOf } from '../script-file.ts';
+import type { CompiledScript, ScriptError } from '../script-file.ts';
 import { serveParent } from '../../../bench/cluster/worker.mjs';
 import { Members } from './members.ts';
 import { Notes } from './witness.ts';
 
 export interface Setting {
   readonly attack: string;
+  /** If the attack is not in the catalogue. */
+  readonly script?: CompiledScript | undefined;
   /** The working directory of the cluster. */
   readonly cwd: string;
   /** The members that the attacker controls. */
@@ -25,6 +31,8 @@ export interface Setting {
 export type RogueQuestion =
   | ({ readonly type: 'prepare' } & Setting)
   | { readonly type: 'attack' }
+  /** Fails if the script has thrown an error. So does every other question from then on. */
+  | { readonly type: 'check' }
   /** Ends the attack, and asks for its report. */
   | { readonly type: 'cease' };
 
@@ -38,10 +46,21 @@ interface Rogue {
 
 const notes = new Notes();
 let rogue: Rogue | null = null;
+let scriptError: ScriptError | null = null;
+
+function attackIn({ attack, script }: Setting): LabAttack {
+  if (script === undefined) return attackNamed(attack);
+  // A script may throw in a timer or a promise of its own, too.
+  process.on('uncaughtException', (error) => {
+    if (!isOfScript(error)) throw error;
+    scriptError ??= scriptErrorOf(script, error);
+  });
+  return attackOfScript(script, (error) => (scriptError ??= error));
+}
 
 async function prepare(setting: Setting): Promise<void> {
   const cluster = new RealCluster(setting.cwd);
-  const attack = attackNamed(setting.attack);
+  const attack = attackIn(setting);
   const captured = await Promise.all(
     setting.captured.map(async (id) => {
       const directory = cluster.dataDirectory(id);
@@ -121,7 +140,10 @@ async function outsider(
 serveParent(async (question: RogueQuestion): Promise<unknown> => {
   if (question.type === 'prepare') return prepare(question);
   if (rogue === null) throw new Error('nothing was prepared');
+  if (scriptError !== null) throw new Error(`the script failed at ${scriptError.message}`);
   switch (question.type) {
+    case 'check':
+      return null;
     case 'attack':
       rogue.begin();
       return null;

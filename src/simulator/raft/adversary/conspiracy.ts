@@ -22,7 +22,10 @@ export class RaftConspiracy implements Conspirators {
     this.#traitors = new Map(
       plan.traitors.map(({ node, attacks }) => {
         const id = nodeIds[node] as NodeId;
-        const armed = attacks.map(({ name, trigger }) => ({ kind: raftAttackOf(name), trigger }));
+        const armed = attacks.map(({ name, trigger }) => ({
+          kind: grounds.scripts?.get(name)?.raft ?? raftAttackOf(name),
+          trigger,
+        }));
         const traitor = new RaftTraitor(id, armed, {
           genesis,
           context,
