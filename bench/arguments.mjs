@@ -26,6 +26,7 @@ const FLAGS = /** @type {const} */ ({
   directory: { type: 'string' },
   json: { type: 'string' },
   html: { type: 'string' },
+  chart: { type: 'string' },
   compare: { type: 'string' },
   from: { type: 'string' },
   quick: { type: 'boolean', default: false },
@@ -96,6 +97,7 @@ export function readArguments(args, reports) {
     directory: values.directory ?? null,
     json: values.json ?? null,
     html: values.html ?? null,
+    chart: values.chart ?? null,
     compare: values.compare ?? null,
     from: values.from ?? null,
   };

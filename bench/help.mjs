@@ -33,6 +33,7 @@ Output:
   --processes       adds the resources that each process used
   --json [FILE]     writes all results, with every round. Without FILE, they go to standard output instead of the tables
   --html FILE       writes a self-contained page with plots
+  --chart FILE      writes where the cost goes as an SVG file (report ablation)
   --compare FILE    adds the ratios to an earlier run's JSON, marked if they exceed the spread of the rounds
   --from FILE       measures nothing, but shows the results of an earlier run's JSON
 

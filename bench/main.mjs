@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { readArguments } from './arguments.mjs';
-import { asUsage, STANDARD_OUTPUT, tellFailure } from './flags.mjs';
+import { asUsage, STANDARD_OUTPUT, tellFailure, UsageError } from './flags.mjs';
 import { helpText } from './help.mjs';
 import { htmlPage } from './html/page.mjs';
 import { REPORTS, reportNamed, sectionsOf } from './reports/index.mjs';
@@ -32,6 +32,13 @@ function optionsFrom(args) {
     : options;
 }
 
+/** @param {import('./reports/plan.mjs').Report} report @throws UsageError */
+function chartOf({ name, chart }) {
+  if (chart === undefined)
+    throw new UsageError(`${name} has no chart: use --html, or the report ablation`);
+  return chart;
+}
+
 /** @param {Result} result @param {Options} options @param {Result | null} earlier */
 function tell(result, options, earlier) {
   const report = reportNamed(result.report);
@@ -45,6 +52,7 @@ function tell(result, options, earlier) {
     const page = htmlPage({ ...head, sections: [...sections, ...processes] }, result);
     writeFileSync(options.html, page);
   }
+  if (options.chart !== null) writeFileSync(options.chart, chartOf(report)(result));
   if (options.json === STANDARD_OUTPUT) return process.stdout.write(`${JSON.stringify(result)}\n`);
   if (options.json !== null) writeFileSync(options.json, `${JSON.stringify(result)}\n`);
   const shown = options.processes ? [...sections, ...processes] : sections;
@@ -56,6 +64,7 @@ async function measured(options) {
   const { from } = options;
   if (from !== null) return await asUsage(() => readResult(from));
   const report = reportNamed(options.report);
+  if (options.chart !== null) chartOf(report);
   const plan = await asUsage(() => report.plan(options));
   if (!('unavailable' in plan)) return await runSession(report.name, plan, options);
   process.stderr.write(`bench: ${plan.unavailable}\n`);

@@ -55,6 +55,22 @@ function unsignedSigner({ self, keys, genesis: { clusterId } }) {
 }
 
 /**
+ * Counts signatures in the node's report, as Tangaroa's own signer does.
+ *
+ * @param {Ed25519} ed25519 @param {import('../../src/replica/measures.ts').Measures | undefined} measures
+ * @returns {Ed25519}
+ */
+function counting(ed25519, measures) {
+  return {
+    ...ed25519,
+    sign: (message, secretKey) => {
+      if (measures !== undefined) measures.counters.signatures++;
+      return ed25519.sign(message, secretKey);
+    },
+  };
+}
+
+/**
  * Raft's core over hash-chained entries, with the mechanism that the rung adds.
  *
  * @param {object} how
@@ -79,7 +95,7 @@ function chainedRaft({ wrap = (wire) => wire, verifier = unsignedVerifier, respo
             recovered,
             deps.clock.now(),
           ),
-          wire: wrap(raftWire(deps), data, ed25519),
+          wire: wrap(raftWire(deps), data, counting(ed25519, deps.measures)),
           verifier: verifier(data, ed25519),
           signer: unsignedSigner(data),
           replyPolicy: new ReplyToAsker(),

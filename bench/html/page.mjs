@@ -2,6 +2,7 @@
 import { FIGURES } from '../figures/figures.mjs';
 import { machineLine } from '../machine/machine.mjs';
 import { paceText } from '../text/format.mjs';
+import { splitTable } from '../text/table.mjs';
 import { htmlDocument, htmlTable } from './document.mjs';
 import { element } from './svg.mjs';
 
@@ -14,10 +15,11 @@ function htmlSection({ title, text, plot, table, folded = false }) {
     ...(plot === undefined ? [] : [{ markup: plot() }]),
   ];
   if (table === undefined) return element('section', {}, [element('h2', {}, title), ...parts]);
+  const tables = splitTable(table).map(htmlTable);
   const figures = folded
-    ? element('details', {}, [element('summary', {}, 'figures'), htmlTable(table)])
-    : htmlTable(table);
-  return element('section', {}, [element('h2', {}, title), ...parts, figures]);
+    ? [element('details', {}, [element('summary', {}, 'figures'), ...tables])]
+    : tables;
+  return element('section', {}, [element('h2', {}, title), ...parts, ...figures]);
 }
 
 function glossary() {

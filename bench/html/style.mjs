@@ -50,9 +50,9 @@ section>p{color:var(--soft);font-size:15px;max-width:52em}
 svg{display:block;width:100%;height:auto;margin:14px 0 10px;font-family:inherit}
 .scroll{overflow-x:auto;margin-top:10px}
 table{border-collapse:collapse;font-size:13.5px;font-variant-numeric:tabular-nums;width:100%}
-th{font-weight:600;color:var(--soft);border-bottom:1px solid var(--axis);text-align:right;padding:6px 9px;white-space:nowrap;vertical-align:bottom}
+th{font-weight:600;color:var(--soft);border-bottom:1px solid var(--axis);text-align:right;padding:6px 9px;vertical-align:bottom}
 td{border-bottom:1px solid var(--grid);text-align:right;padding:6px 9px;white-space:nowrap}
-th.left,td.left{text-align:left;padding-left:0}
+th.left,td.left{text-align:left;padding-left:0;white-space:normal}
 tr.gap td{border:0;padding:7px 0}
 tr.heading td{text-align:left;padding:18px 0 5px;font-weight:600}
 details{margin-top:12px}

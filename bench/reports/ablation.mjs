@@ -6,11 +6,12 @@ import { subjects as rungs } from '../ablation/index.mjs';
 import { parseSubject } from '../cluster/subjects.mjs';
 import { areApart } from '../figures/compare.mjs';
 import { barChart } from '../html/bar-chart.mjs';
+import { costChart } from '../html/cost-chart.mjs';
 import { figureKind } from '../figures/figures.mjs';
 import { formatFigure, formatNumber, formatRatio, formatTick } from '../text/format.mjs';
 import { loadsFor, planRows, rowsOf } from './plan.mjs';
-import { inFlightOf, subjectsOf, ticksOf } from './plots.mjs';
-import { bundleText, chanceOf, ratioOf } from './ratios.mjs';
+import { inFlightOf, ticksOf } from './plots.mjs';
+import { bundleText, chanceOf, comparisonText, pairsWithLast, ratioOf } from './ratios.mjs';
 import { figureSections } from './sections.mjs';
 
 /** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
@@ -101,14 +102,40 @@ function pricePlot(rows, inFlight) {
   });
 }
 
+/** Names the step that adds most processor time at the lowest load. @param {readonly MeasuredRow[]} rows */
+function dearestText(rows) {
+  const [inFlight = 1] = ticksOf(rows, inFlightOf);
+  const cpuUs = (/** @type {MeasuredRow} */ { figures }) => figures['cpuUs']?.median ?? 0;
+  const [dearest] = steps(rows, inFlight)
+    .flatMap(({ row, before }) =>
+      before === undefined ? [] : [{ row, addedUs: cpuUs(row) - cpuUs(before) }],
+    )
+    .toSorted((a, b) => b.addedUs - a.addedUs);
+  if (dearest === undefined || dearest.addedUs <= 0) return '';
+  return `With ${formatTick(inFlight)} in flight, '${dearest.row.subject.label}' adds most: ${formatNumber(dearest.addedUs)} µs for a put. `;
+}
+
 /** @type {import('./plan.mjs').Report} */
 export const ablation = {
   name: 'ablation',
   summary:
     'from plain Raft to the whole protocol, one mechanism after the other, each with its price',
   title: 'What each mechanism costs',
-  lead: ({ rows }) =>
-    `${subjectsOf(rows).length} programs, each with one mechanism more than the one before. Only the second phase comes with a different core. Host, disk, links and load stay the same.`,
+  lead: ({ rows }) => {
+    const pairs = pairsWithLast(rows).slice(0, 1);
+    return `${comparisonText(rows, pairs, 'cpuUs', 'processor time')} ${dearestText(rows)}Each program has one mechanism more than the one before. Only the second phase comes with a different core.`;
+  },
+  chart: ({ rows }) =>
+    costChart(
+      'Processor time of one put on all nodes and the client, in µs',
+      ticksOf(rows, inFlightOf).map((inFlight) => ({
+        name: `${formatTick(inFlight)} in flight`,
+        steps: steps(rows, inFlight).map(({ row }) => ({
+          name: row.subject.label,
+          value: row.figures['cpuUs']?.median ?? 0,
+        })),
+      })),
+    ),
   plan: (options) => {
     const subjects = options.subjects?.map(chosen) ?? rungs;
     return planRows(rowsOf(subjects, loadsFor(options, IN_FLIGHT)), options);

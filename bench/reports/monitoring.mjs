@@ -25,7 +25,7 @@ export const monitoring = {
     const told =
       rate === undefined || rate === null ? '' : `: puts per second ${formatRatio(rate)}`;
     const price = cpu === undefined || cpu === null ? '' : `, CPU of the nodes ${formatRatio(cpu)}`;
-    return `Scrapes of all nodes every second, and ten open dashboards${told}${price}.`;
+    return `A cluster with scrapes of all nodes every second and ten open dashboards, compared with one without${told}${price}.`;
   },
   plan: (options) => {
     refuseSubjects(options, 'monitoring');

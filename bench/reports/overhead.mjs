@@ -1,8 +1,7 @@
 /** The cost of tolerating traitors: compares Tangaroa with plain Raft, with everything else equal. */
-import { formatRatio } from '../text/format.mjs';
 import { planLoads } from './plan.mjs';
 import { latencyPlot, subjectsOf, tellCpu, throughputPlot } from './plots.mjs';
-import { besideSections, bundleText, groupedBars, ratioOf } from './ratios.mjs';
+import { besideSections, bundleText, comparisonText, groupedBars } from './ratios.mjs';
 import { figureSections, present } from './sections.mjs';
 
 /** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
@@ -90,17 +89,7 @@ export const overhead = {
   summary:
     'plain Raft (3, 4, 5, 7 nodes) beside Tangaroa (4, 7 nodes): what tolerating traitors costs',
   title: 'What tolerating traitors costs',
-  lead: ({ rows }) => {
-    const [pair] = pairsOf(rows);
-    const [base, other] = [pair?.base, pair?.other].map((id) =>
-      rows.findLast(({ subject }) => subject.id === id),
-    );
-    const [rate, cpu] = ['perSecond', 'cpuUs'].map((key) => ratioOf(base, other, key));
-    if (base === undefined || other === undefined || rate === undefined || rate === null)
-      return 'The same host, disk, links and client library, two protocols.';
-    const price = cpu === undefined || cpu === null ? '' : `CPU of one put ${formatRatio(cpu)}, `;
-    return `${other.subject.label}, beside ${base.subject.label}, ${other.workload.label}: ${price}puts per second ${formatRatio(rate)}.`;
-  },
+  lead: ({ rows }) => comparisonText(rows, pairsOf(rows)),
   plan: (options) => planLoads(options, options.quick ? QUICK_SUBJECTS : SUBJECTS, [1, 64, 256]),
   sections: ({ rows }) => [
     ...comparisons(rows).flatMap(plotsOf),

@@ -1,12 +1,18 @@
 /** Compares Tangaroa with etcd, and with CometBFT, which also tolerates nodes that lie. */
 import { cometbftVersion } from '../cluster/cometbft.mjs';
 import { etcdVersion } from '../cluster/etcd.mjs';
-import { formatFigure, formatRatio } from '../text/format.mjs';
+import { formatFigure } from '../text/format.mjs';
 import { tableOf } from '../text/table.mjs';
 import { fromClients } from '../workloads.mjs';
 import { loadsFor, planRows, rowsOf, subjectsFor } from './plan.mjs';
-import { inFlightOf, latencyPlot, subjectsOf, throughputPlot } from './plots.mjs';
-import { besideSections, bundleText, groupedBars, ratioOf } from './ratios.mjs';
+import { latencyPlot, subjectsOf, throughputPlot } from './plots.mjs';
+import {
+  besideSections,
+  bundleText,
+  comparisonText,
+  groupedBars,
+  pairsWithLast,
+} from './ratios.mjs';
 import { figureSections, present } from './sections.mjs';
 
 /** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
@@ -25,8 +31,6 @@ const PEERS = [
 const IN_FLIGHT = [1, 16, 64, 256, 1_000];
 /** This load is also measured with a client key for each put, so that no two puts share a signature. */
 const SPREAD = 64;
-/** The summary names this load, and those in which each put has its own client key. */
-const TOLD = 256;
 
 /** @typedef {{ faults: (nodes: number) => string, believes: string, checks: string, syncs: string }} Guarantee */
 
@@ -117,46 +121,12 @@ function guaranteeTable(rows) {
   );
 }
 
-/**
- * Pairs the last subject with each of the others.
- *
- * @param {readonly MeasuredRow[]} rows @returns {import('./ratios.mjs').Pair[]}
- */
-function pairsWithLast(rows) {
-  const ids = subjectsOf(rows).map(({ id }) => id);
-  const other = ids.at(-1) ?? '';
-  return ids.slice(0, -1).map((base) => ({ base, other }));
-}
-
-/**
- * Compares the last subject with each of the others in a sentence.
- *
- * @param {readonly MeasuredRow[]} rows @returns {string}
- */
-function finding(rows) {
-  const told = rows.filter(
-    (row) => inFlightOf(row) === TOLD || row.workload.clients === inFlightOf(row),
-  );
-  const sentences = pairsWithLast(told).flatMap(({ base, other }) => {
-    const ratios = told.flatMap((row) => {
-      const ratio = ratioOf(rowOf(told, base, row.workload.id), row, 'perSecond');
-      if (row.subject.id !== other || ratio === null) return [];
-      return [`${formatRatio(ratio)} with ${loadName(row.workload)}`];
-    });
-    if (ratios.length === 0) return [];
-    const [from, to] = [base, other].map((id) => told.find((row) => row.subject.id === id));
-    return [`${to?.subject.label}, beside ${from?.subject.label}: ${ratios.join('; ')}.`];
-  });
-  return ['Puts per second.', ...sentences].join(' ');
-}
-
 /** @type {import('./plan.mjs').Report} */
 export const peers = {
   name: 'peers',
-  summary:
-    'Tangaroa, 4 nodes, beside etcd, 3 nodes, and CometBFT, 4 nodes: those that are installed',
-  title: 'Beside etcd and CometBFT',
-  lead: ({ rows }) => finding(rows),
+  summary: 'Tangaroa beside plain Raft, and beside etcd and CometBFT if they are installed',
+  title: 'Beside plain Raft, etcd and CometBFT',
+  lead: ({ rows }) => comparisonText(rows, pairsWithLast(rows)),
   plan: (options) => {
     const missing =
       options.subjects === null ? PEERS.filter(({ version }) => version() === null) : [];
@@ -169,7 +139,7 @@ export const peers = {
         ? [load, fromClients(load, SPREAD)]
         : [load],
     );
-    const rows = rowsOf(subjectsFor(options, [...there, 'tangaroa:4']), loads);
+    const rows = rowsOf(subjectsFor(options, ['raft:3', ...there, 'tangaroa:4']), loads);
     const { pace, measure } = planRows(rows, options);
     return {
       pace,

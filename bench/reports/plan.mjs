@@ -19,6 +19,7 @@ import { closed } from '../workloads.mjs';
  * @property {string} summary one line of the help
  * @property {string} title of the page
  * @property {(result: Result) => string} lead the finding, in one sentence
+ * @property {(result: Result) => string} [chart] an SVG file, for `--chart`
  * @property {(options: Options) => Plan | Unavailable | Promise<Plan | Unavailable>} plan a RangeError for arguments
  *   that do not fit; `unavailable` says what this machine lacks and how to get it
  * @property {(result: Result) => import('./sections.mjs').Section[]} sections of a result in which something is

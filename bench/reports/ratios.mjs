@@ -2,7 +2,7 @@
 import { barChart } from '../html/bar-chart.mjs';
 import { areApart, oddsApart } from '../figures/compare.mjs';
 import { figureKind } from '../figures/figures.mjs';
-import { chanceText, formatRatio, formatTick } from '../text/format.mjs';
+import { chanceText, formatFigure, formatRatio, formatTick } from '../text/format.mjs';
 import { barOf, inFlightOf, subjectsOf, ticksOf } from './plots.mjs';
 
 /** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
@@ -43,7 +43,7 @@ export function bundleText(rows) {
 
 /** The explanation of every table of ratios. @param {readonly MeasuredRow[]} rows at least one */
 export function ratiosText(rows) {
-  return `Medians of the second divided by medians of the first, at the same load; ~ where their rounds overlap, so that the difference may be noise. ${chanceOf(rows)}`;
+  return `Medians of the first subject divided by those of the second, at the same load; ~ where their rounds overlap, so that the difference may be noise. ${chanceOf(rows)}`;
 }
 
 /** @param {MeasuredRow} base @param {MeasuredRow} other @param {string} key */
@@ -56,23 +56,98 @@ function ratioCell(base, other, key) {
 
 /** @param {readonly MeasuredRow[]} rows @param {readonly Pair[]} pairs @returns {Table} */
 export function ratioTable(rows, pairs) {
-  const workloads = new Map(rows.map(({ workload }) => [workload.id, workload.label]));
   const columns = KEYS.map((key) => ({
     title: figureKind(key).title,
     meaning: figureKind(key).meaning,
   }));
   return {
-    columns: [{ title: '', left: true }, { title: '', left: true }, ...columns],
-    rows: pairs.flatMap(({ base, other }) =>
-      [...workloads].flatMap(([id, name], at) => {
-        const [a, b] = [rowOf(rows, base, id), rowOf(rows, other, id)];
-        if (a === undefined || b === undefined) return [];
-        const ratios = KEYS.map((key) => ratioCell(a, b, key));
-        const pair = at === 0 ? `${b.subject.label}, to ${a.subject.label}` : '';
-        return [[pair, name, ...ratios]];
-      }),
+    columns: [{ title: '', left: true }, ...columns],
+    rows: pairs.flatMap((pair) =>
+      matchesOf(rows, pair).flatMap(([base, other], at) => [
+        ...(at === 0 ? [[`${other.subject.label}, compared with ${base.subject.label}:`]] : []),
+        [other.workload.label, ...KEYS.map((key) => ratioCell(base, other, key))],
+      ]),
     ),
   };
+}
+
+/**
+ * The rows of two subjects at each load that both have.
+ *
+ * @param {readonly MeasuredRow[]} rows @param {Pair} pair @returns {(readonly [MeasuredRow, MeasuredRow])[]}
+ */
+function matchesOf(rows, { base, other }) {
+  return rows.flatMap((row) => {
+    const match = row.subject.id === other ? rowOf(rows, base, row.workload.id) : undefined;
+    return match === undefined ? [] : [/** @type {const} */ ([match, row])];
+  });
+}
+
+/**
+ * The conclusion of a report: a sentence for each pair, with the ratio at every load.
+ *
+ * @param {readonly MeasuredRow[]} rows @param {readonly Pair[]} pairs
+ */
+export function comparisonText(rows, pairs, key = 'perSecond', what = 'operations per second') {
+  const sentences = pairs.flatMap((pair) => {
+    const matches = matchesOf(rows, pair).filter(
+      ([base, other]) => ratioOf(base, other, key) !== null,
+    );
+    const ratios = matches.map(([base, other], at) => {
+      const { label } = other.workload;
+      // Names the operation only when it changes.
+      const operation = `${matches[at - 1]?.[1].workload.label.replace(/, [\d,]+ in flight.*/u, '')}, `;
+      const load = label.startsWith(operation) ? label.slice(operation.length) : label;
+      return `${formatRatio(ratioOf(base, other, key) ?? 0)} (${load})`;
+    });
+    const [[base, other] = []] = matches;
+    if (base === undefined || other === undefined) return [];
+    return [
+      `${other.subject.label}, compared with ${base.subject.label}: ${what} ${ratios.join(', ')}.`,
+    ];
+  });
+  if (sentences.length > 0) return sentences.join(' ');
+  const rates = rows.map(
+    ({ subject, workload, figures }) =>
+      `${formatFigure(figures['perSecond'])} (${subject.label}, ${workload.label})`,
+  );
+  return rates.length === 0
+    ? 'Nothing was measured.'
+    : `Operations per second: ${rates.join(', ')}.`;
+}
+
+/**
+ * Pairs the last subject with each of the others.
+ *
+ * @param {readonly MeasuredRow[]} rows @returns {Pair[]}
+ */
+export function pairsWithLast(rows) {
+  const ids = subjectsOf(rows).map(({ id }) => id);
+  const other = ids.at(-1) ?? '';
+  return ids.slice(0, -1).map((base) => ({ base, other }));
+}
+
+/**
+ * Compares two operations on the same subject, with each number in flight.
+ *
+ * @param {readonly MeasuredRow[]} rows
+ * @param {{ base: string, other: string, text: string }} operations `text`: what the ratio compares
+ */
+export function operationsText(rows, { base, other, text }) {
+  const ratios = rows.flatMap((row) => {
+    if (row.workload.operation !== other) return [];
+    const plain = rows.find(
+      (one) =>
+        one.workload.operation === base &&
+        one.subject.id === row.subject.id &&
+        inFlightOf(one) === inFlightOf(row),
+    );
+    const ratio = ratioOf(plain, row, 'perSecond');
+    return ratio === null
+      ? []
+      : [`${formatRatio(ratio)} (${row.subject.label}, ${inFlightOf(row)} in flight)`];
+  });
+  return ratios.length === 0 ? '' : `${text}: operations per second ${ratios.join(', ')}. `;
 }
 
 /**

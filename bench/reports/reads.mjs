@@ -1,7 +1,8 @@
 /** Measures linearizable reads: by a quorum of nodes, through the log, and etcd's if it is installed. */
 import { etcdVersion } from '../cluster/etcd.mjs';
 import { loadsFor, planRows, rowsOf, subjectsFor } from './plan.mjs';
-import { rateBars } from './plots.mjs';
+import { rateBars, subjectsOf } from './plots.mjs';
+import { comparisonText, operationsText } from './ratios.mjs';
 import { figureSections } from './sections.mjs';
 
 const IN_FLIGHT = [1, 64, 256];
@@ -11,8 +12,15 @@ export const reads = {
   name: 'reads',
   summary: 'linearizable reads by a quorum and through the log, beside etcd’s if it is installed',
   title: 'Linearizable reads',
-  lead: () =>
-    'A quorum read asks all nodes at once and writes nothing. An ordered one goes through the log like a write. etcd’s leader answers once a majority has confirmed that it still leads; its nodes sign nothing.',
+  lead: ({ rows }) => {
+    const text = 'Reads through the log, compared with reads by a quorum';
+    const ordered = operationsText(rows, { base: 'get', other: 'get-ordered', text });
+    const [other = '', ...bases] = subjectsOf(rows).map(({ id }) => id);
+    const pairs = bases.map((base) => ({ base, other }));
+    return pairs.length === 0 && ordered !== ''
+      ? ordered.trimEnd()
+      : ordered + comparisonText(rows, pairs);
+  },
   plan: (options) => {
     const loads = loadsFor(options, IN_FLIGHT, ['get', 'get-ordered']);
     const names = ['tangaroa:4', ...(etcdVersion() === null ? [] : ['etcd:3'])];
@@ -24,7 +32,11 @@ export const reads = {
     return planRows(rows.filter(isOne), options);
   },
   sections: ({ rows }) => [
-    { title: 'Reads per second', plot: () => rateBars(rows) },
+    {
+      title: 'Reads per second',
+      text: 'A quorum read asks all nodes at once and writes nothing. An ordered one goes through the log like a write. etcd’s leader answers once a majority has confirmed that it still leads; its nodes sign nothing.',
+      plot: () => rateBars(rows),
+    },
     ...figureSections(rows),
   ],
 };

@@ -2,7 +2,7 @@
 import { formatNumber, formatRatio } from '../text/format.mjs';
 import { inFlightOf, rateBars } from './plots.mjs';
 import { planLoads } from './plan.mjs';
-import { chanceOf, ratioOf } from './ratios.mjs';
+import { chanceOf, operationsText, ratioOf } from './ratios.mjs';
 import { figureSections } from './sections.mjs';
 
 /** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
@@ -60,8 +60,10 @@ export const receipts = {
   name: 'receipts',
   summary: 'what a receipt costs: puts with one beside puts without',
   title: 'Receipts',
-  lead: () =>
-    'A put with a receipt has its own request and signature, and a quorum of voters has to sign its result.',
+  lead: ({ rows }) => {
+    const text = 'Puts with a receipt, compared with puts without';
+    return `${operationsText(rows, { base: 'put', other: 'put-receipt', text })}A put with a receipt has its own request and signature, and a quorum of voters has to sign its result.`;
+  },
   plan: (options) => planLoads(options, ['tangaroa:4'], [1, 64], ['put', 'put-receipt']),
   sections: ({ rows }) => {
     const text = `Medians of puts with a receipt, divided by those without. ${chanceOf(rows)}`;

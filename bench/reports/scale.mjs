@@ -1,9 +1,10 @@
 /** Measures how the figures change with the number of nodes. */
 import { lineChart } from '../html/line-chart.mjs';
-import { formatFigure, formatTick } from '../text/format.mjs';
+import { formatTick } from '../text/format.mjs';
 import { AT_REST } from '../workloads.mjs';
 import { loadsFor, planRows, rowsOf, subjectsFor } from './plan.mjs';
-import { inFlightOf, pointsOf, ticksOf } from './plots.mjs';
+import { inFlightOf, pointsOf, subjectsOf, ticksOf } from './plots.mjs';
+import { comparisonText } from './ratios.mjs';
 import { figureSections, present } from './sections.mjs';
 
 /** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
@@ -50,14 +51,12 @@ const PLOTS = /** @type {const} */ ([
 export const scale = {
   name: 'scale',
   summary: 'Tangaroa with 4, 7, 10 and 13 nodes',
-  title: 'Tangaroa from 4 to 13 nodes',
+  title: 'Clusters of different sizes',
   lead: ({ rows }) => {
-    const most = rows.filter((row) => inFlightOf(row) === Math.max(...ticksOf(rows, inFlightOf)));
-    const told = most.map(
-      ({ subject, figures }) => `${formatFigure(figures['perSecond'])} with ${subject.nodes} nodes`,
-    );
-    if (told.length === 0) return 'All nodes share one machine.';
-    return `Puts each second, ${most[0]?.workload.label ?? ''}: ${told.join(', ')}. All nodes share one machine, so that each further node also takes its part of the same cores.`;
+    const loaded = rows.filter(({ workload }) => workload.id !== AT_REST.id);
+    const [base = '', ...others] = subjectsOf(loaded).map(({ id }) => id);
+    const pairs = others.map((other) => ({ base, other }));
+    return `${comparisonText(loaded, pairs)} All nodes share one machine, so each further node also takes its part of the same cores.`;
   },
   plan: (options) => {
     const subjects = subjectsFor(options, options.quick ? QUICK_SUBJECTS : SUBJECTS);

@@ -47,33 +47,34 @@ export function figureColumn(key) {
 const told = (keys, rows) =>
   keys.filter((key) => rows.some(({ figures }) => figures[key] !== undefined)).map(figureColumn);
 
-/** @param {readonly MeasuredRow[]} rows @returns {Column} */
-function nameColumn(rows) {
-  const hasMany = new Set(rows.map(({ subject }) => subject.id)).size > 1;
-  return {
-    title: '',
-    left: true,
-    of: ({ subject, workload }) =>
-      hasMany ? `${subject.label} · ${workload.label}` : workload.label,
-  };
-}
-
 /**
- * A table of rows, with a gap between subjects if they have several rows each.
+ * A table of rows. If several subjects have several rows each, the subjects are headings.
  *
  * @param {readonly MeasuredRow[]} rows @param {readonly Column[]} columns @returns {Table}
  */
 function rowTable(rows, columns) {
-  const table = tableOf([nameColumn(rows), ...columns], rows);
-  if (new Set(rows.map(({ subject }) => subject.id)).size === rows.length) return table;
-  const begins = (/** @type {number} */ at) =>
-    at > 0 && rows[at - 1]?.subject.id !== rows[at]?.subject.id;
-  return { ...table, rows: table.rows.flatMap((row, at) => (begins(at) ? [[''], row] : [row])) };
+  const loads = new Set(rows.map(({ workload }) => workload.label));
+  const subjects = new Set(rows.map(({ subject }) => subject.id));
+  const isBySubject = subjects.size > 1 && loads.size === 1;
+  /** @type {Column} */
+  const names = {
+    title: isBySubject ? [...loads].join() : '',
+    left: true,
+    of: ({ subject, workload }) => (isBySubject ? subject : workload).label,
+  };
+  const table = tableOf([names, ...columns], rows);
+  if (isBySubject || subjects.size === 1) return table;
+  const headed = table.rows.flatMap((cells, at) => {
+    const { id, label } = /** @type {MeasuredRow} */ (rows[at]).subject;
+    return rows[at - 1]?.subject.id === id ? [cells] : [[`${label}:`], cells];
+  });
+  return { ...table, rows: headed };
 }
 
 /** The resources that each process used in the last round. @param {readonly MeasuredRow[]} all @returns {Section} */
 export function processSection(all) {
-  const { of: nameOf } = nameColumn(all);
+  const nameOf = (/** @type {MeasuredRow} */ { subject, workload }) =>
+    `${subject.label} · ${workload.label}`;
   const processes = all
     .filter((row) => !isAtRest(row))
     .flatMap((row) => {
@@ -91,28 +92,32 @@ export function processSection(all) {
       return value === null || value === undefined ? '–' : formatNumber(value / unit);
     },
   });
+  const table = tableOf(
+    [
+      {
+        title: 'process',
+        left: true,
+        of: ({ one }) => (one.leads ? `${one.name} (leads)` : one.name),
+      },
+      column('CPU µs/op', ({ one, operations }) => [one.cpuUs, operations]),
+      column('KiB/op', ({ one, operations }) => [one.writtenBytes, 1024 * operations]),
+      column('disk KiB/op', ({ one, operations }) => [one.diskBytes, 1024 * operations]),
+      column('syncs/op', ({ one, operations }) => [one.counters?.['syncs'], operations]),
+      column('RSS MiB', ({ one }) => [one.rssBytes, 2 ** 20]),
+      column('peak MiB', ({ one }) => [one.peakBytes, 2 ** 20]),
+      column('loop ms', ({ one }) => [one.loopDelayMs, 1]),
+    ],
+    processes,
+  );
+  const rows = table.rows.flatMap((cells, at) => {
+    const name = processes[at]?.name ?? '';
+    return name === '' ? [cells] : [[name], cells];
+  });
   return {
     title: 'Every process by itself',
     text: 'Figures of the last round, per operation of the row.',
     folded: true,
-    table: tableOf(
-      [
-        { title: '', left: true, of: ({ name }) => name },
-        {
-          title: 'process',
-          left: true,
-          of: ({ one }) => (one.leads ? `${one.name} (leads)` : one.name),
-        },
-        column('CPU µs/op', ({ one, operations }) => [one.cpuUs, operations]),
-        column('KiB/op', ({ one, operations }) => [one.writtenBytes, 1024 * operations]),
-        column('disk KiB/op', ({ one, operations }) => [one.diskBytes, 1024 * operations]),
-        column('syncs/op', ({ one, operations }) => [one.counters?.['syncs'], operations]),
-        column('RSS MiB', ({ one }) => [one.rssBytes, 2 ** 20]),
-        column('peak MiB', ({ one }) => [one.peakBytes, 2 ** 20]),
-        column('loop ms', ({ one }) => [one.loopDelayMs, 1]),
-      ],
-      processes,
-    ),
+    table: { ...table, rows },
   };
 }
 

@@ -102,7 +102,11 @@ export const snapshots = {
     );
     const ratio = ratioOf(without, base, 'perSecond');
     const cost =
-      ratio === null ? [] : [`With snapshots, puts per second are ${formatRatio(ratio)}`];
+      ratio === null
+        ? []
+        : [
+            `A cluster with snapshots, compared with one without: puts per second ${formatRatio(ratio)}`,
+          ];
     const returns = absences.map(
       (one) =>
         `After ${formatNumber(one.puts)} puts a node is back within ${formatNumber(one.backMs / 1000)} s, while the others go on at ${formatRatio(shareOf(one))}`,

@@ -6,7 +6,7 @@ import { formatFigure, formatNumber, formatSpread } from '../text/format.mjs';
 import { INSTALL_ETCD } from './peers.mjs';
 import { loadsFor, planRows, rowsOf, subjectsFor } from './plan.mjs';
 import { inFlightOf, rateBars } from './plots.mjs';
-import { besideSections, groupedBars } from './ratios.mjs';
+import { besideSections, comparisonText, groupedBars } from './ratios.mjs';
 import { figureSections, present } from './sections.mjs';
 
 /** @typedef {import('../run/result.mjs').MeasuredRow} MeasuredRow */
@@ -82,9 +82,6 @@ function sections(rows, links) {
     rows.filter((row) => inFlightOf(row) === 1),
     rows.filter((row) => inFlightOf(row) !== 1),
   ];
-  const other = rows.findLast(({ subject }) => subject.id.startsWith('tangaroa'))?.subject.id;
-  const bases = new Set(rows.map(({ subject }) => subject.id).filter((id) => id !== other));
-  const pairs = other === undefined ? [] : [...bases].map((base) => ({ base, other }));
   return present([
     single.length > 0 && {
       title: 'One put at a time, and where its time goes',
@@ -95,10 +92,17 @@ function sections(rows, links) {
       title: 'Puts per second of one client, many in flight',
       plot: () => rateBars(many),
     },
-    ...besideSections(rows, pairs),
+    ...besideSections(rows, pairsOf(rows)),
     linksSection(links),
     ...figureSections(rows),
   ]);
+}
+
+/** Pairs Tangaroa with each other subject. @param {readonly MeasuredRow[]} rows */
+function pairsOf(rows) {
+  const other = rows.findLast(({ subject }) => subject.id.startsWith('tangaroa'))?.subject.id;
+  const bases = new Set(rows.map(({ subject }) => subject.id).filter((id) => id !== other));
+  return other === undefined ? [] : [...bases].map((base) => ({ base, other }));
 }
 
 /** @type {import('./plan.mjs').Report} */
@@ -106,8 +110,8 @@ export const wan = {
   name: 'wan',
   summary: 'puts over links with a delay: Tangaroa beside plain Raft, and etcd if it is installed',
   title: 'Nodes and clients in several places',
-  lead: ({ links }) =>
-    `${links === undefined ? 'Every link has a delay' : `Every link takes ${links.delayMs} ms in each direction`}, between any two nodes and between clients and nodes. All settings are defaults. One client writes; etcd’s is connected to the leader.`,
+  lead: ({ rows, links }) =>
+    `${comparisonText(rows, pairsOf(rows))} ${links === undefined ? 'Every link has a delay' : `Every link takes ${links.delayMs} ms in each direction`}, between any two nodes and between clients and nodes. All settings are defaults. One client writes; etcd’s is connected to the leader.`,
   plan: (options) => {
     const delayMs = options.delayMs ?? DELAY_MS;
     const lacksEtcd = options.subjects === null && etcdVersion() === null;

@@ -58,7 +58,7 @@ export const watches = {
   lead: ({ rows }) => {
     const last = pairsOf(rows).at(-1);
     const told = last === undefined ? '' : `: puts per second ${formatRatio(median(last.ratios))}`;
-    return `A thousand watches of keys to which nobody writes, in ten processes${told}.`;
+    return `A cluster with a thousand watches of quiet keys in ten processes, compared with the same one without${told}.`;
   },
   plan: (options) => {
     refuseSubjects(options, 'watches');

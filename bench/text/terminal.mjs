@@ -10,7 +10,7 @@ import {
   formatSpread,
   paceText,
 } from './format.mjs';
-import { formatTable } from './table.mjs';
+import { formatTable, splitTable, WIDTH, wrapped } from './table.mjs';
 
 /** @typedef {import('../run/result.mjs').Result} Result */
 /** @typedef {import('../reports/sections.mjs').Section} Section */
@@ -32,7 +32,6 @@ export function comparisonSection(earlier, result) {
     text: `Commit ${machine.commit} of ${machine.date.slice(0, 16).replace('T', ' ')} on ${machine.cpu}. Ratios are marked if the rounds of the two runs do not overlap. ${chanceText(oddsApart(earlier.pace.rounds, result.pace.rounds))}`,
     table: {
       columns: [
-        { title: '', left: true },
         { title: 'figure', left: true },
         { title: 'before' },
         { title: 'min–max' },
@@ -41,24 +40,33 @@ export function comparisonSection(earlier, result) {
         { title: 'ratio' },
         { title: '', left: true },
       ],
-      rows: all.map(({ id, key, before, now, ratio, mark }, at) => [
-        all[at - 1]?.id === id ? '' : (names.get(id) ?? id),
-        figureKind(key).title,
-        formatFigure(before),
-        formatSpread(before),
-        formatFigure(now),
-        formatSpread(now),
-        ratio === null ? '–' : formatRatio(ratio),
-        MARKS[mark],
+      rows: all.flatMap(({ id, key, before, now, ratio, mark }, at) => [
+        ...(all[at - 1]?.id === id ? [] : [[names.get(id) ?? id]]),
+        [
+          figureKind(key).title,
+          formatFigure(before),
+          formatSpread(before),
+          formatFigure(now),
+          formatSpread(now),
+          ratio === null ? '–' : formatRatio(ratio),
+          MARKS[mark],
+        ],
       ]),
     },
   };
 }
 
+/** @param {string} text */
+function paragraph(text) {
+  return wrapped(text, WIDTH)
+    .map((line) => `${line}\n`)
+    .join('');
+}
+
 /** @param {Section} section */
 function shown({ title, text, table }) {
   if (table === undefined) return '';
-  return `\n${title}${text === undefined ? '' : `\n${text}`}\n\n${formatTable(table)}`;
+  return `\n${paragraph(title)}${paragraph(text ?? '')}\n${splitTable(table).map(formatTable).join('\n')}`;
 }
 
 /** @param {import('../figures/statistics.mjs').Figure} figure */
@@ -68,21 +76,27 @@ const within = (figure) => (formatSpread(figure) === '' ? '' : ` (${formatSpread
 function yardstickLine({ yardsticks }) {
   if (yardsticks === null) return '';
   const { syncsPerSecond, hashMibPerSecond } = yardsticks;
-  return `the machine alone: ${formatNumber(syncsPerSecond.median)} fdatasync/s of 4 KiB appends${within(syncsPerSecond)}, SHA-256 ${formatNumber(hashMibPerSecond.median)} MiB/s${within(hashMibPerSecond)}\n`;
+  return `the machine alone: ${formatNumber(syncsPerSecond.median)} fdatasync/s of 4 KiB appends${within(syncsPerSecond)}, SHA-256 ${formatNumber(hashMibPerSecond.median)} MiB/s${within(hashMibPerSecond)}`;
 }
 
 /** @param {{ title: string, lead: string, sections: readonly Section[] }} report @param {Result} result @returns {string} */
 export function terminalText({ title, lead, sections }, result) {
   const { machine, loadAtEnd, notes, failures, pace } = result;
   const how = `${paceText(pace)}, after ${pace.warmUpSeconds} s to warm up`;
-  return [
-    `${title}\n${lead}\n\n${machineLine(machine, loadAtEnd)}\n`,
-    result.rows.length === 0 ? '' : `${how}\n`,
+  const circumstances = [
+    machineLine(machine, loadAtEnd),
+    result.rows.length === 0 ? '' : how,
     yardstickLine(result),
-    ...notes.map((note) => `note: ${note}\n`),
+    ...notes.map((note) => `note: ${note}`),
     ...failures.map(
-      ({ where, round, message }) => `FAILED in round ${round}: ${where}: ${message}\n`,
+      ({ where, round, message }) => `FAILED in round ${round}: ${where}: ${message}`,
     ),
+  ];
+  return [
+    paragraph(title),
+    paragraph(lead),
+    '\n',
+    ...circumstances.map(paragraph),
     ...sections.map(shown),
   ].join('');
 }

@@ -7,6 +7,7 @@ import { REPORTS, reportNamed, sectionsOf } from '../../bench/reports/index.mjs'
 import { bundleText } from '../../bench/reports/ratios.mjs';
 import { FORMAT, makeResult } from '../../bench/run/result.mjs';
 import type { MeasuredRow, Result } from '../../bench/run/result.mjs';
+import { splitTable } from '../../bench/text/table.mjs';
 import { comparisonSection, terminalText } from '../../bench/text/terminal.mjs';
 import { AT_REST, closed, fromClients, open } from '../../bench/workloads.mjs';
 
@@ -27,6 +28,8 @@ const COPIES = {
   next: { seconds: 5, bytes: 1.5e9, newBytes: 2e7, puts: [140] },
   unchanged: { seconds: 2, bytes: 1.5e9, newBytes: 4e6 },
 };
+
+const LONGEST_STEP = '+ second phase, certificates, proven elections';
 
 const LINKS = { delayMs: 40, directMs: 0.1, relayMs: 0.4, distantMs: 81 };
 
@@ -115,11 +118,43 @@ describe.each(REPORTS.map(({ name }) => name))('%s', (name) => {
     expect(text).toContain(figure);
   });
 
+  test('the text fits 100 columns', () => {
+    const rows = result.rows.map((row) => ({
+      ...row,
+      subject: { ...row.subject, label: name === 'ablation' ? LONGEST_STEP : 'Tangaroa, 13 nodes' },
+    }));
+    const lines = terminalText(told({ ...result, rows }), result).split('\n');
+    expect(lines.filter((line) => line.length > 100)).toEqual([]);
+  });
+
   test('a result without measurements has a page and a text', () => {
     const empty = { ...result, rows: [], outages: [] };
     expect(htmlPage(told(empty), empty)).toContain('<h1>');
     expect(terminalText(told(empty), empty)).toContain('FAILED');
   });
+});
+
+test.each(['overhead', 'ablation', 'scale', 'peers', 'etcd-api', 'wan', 'reads'])(
+  'the conclusion of %s names what it compares, and has a ratio',
+  (name) => {
+    const { lead } = told(resultOf(name));
+    for (const part of ['raft:3', 'tangaroa:4', '× 1.00']) expect(lead).toContain(part);
+  },
+);
+
+test('a wide table is split, and each part names the rows', () => {
+  const columns = ['', 'aaaa', 'bbbb', 'cccc'].map((title) => ({ title }));
+  const parts = splitTable({ columns, rows: [['a long heading'], ['row', '1', '2', '3']] }, 15);
+  expect(parts.map(({ rows }) => rows)).toEqual([
+    [['a long heading'], ['row', '1', '2']],
+    [['a long heading'], ['row', '3']],
+  ]);
+});
+
+test('the chart of the ablation has a bar for each step and load, and escapes their names', () => {
+  const chart = reportNamed('ablation').chart?.(resultOf('ablation')) ?? '';
+  expect(chart.match(/<rect /gu)).toHaveLength(1 + 2 * 4);
+  expect(chart).not.toMatch(/<img|NaN/u);
 });
 
 test('the cost of watches is the median of the ratios within each round', () => {
@@ -149,10 +184,10 @@ test('compared with a run of half the speed, every rate is marked as better', ()
     figures: { ...row.figures, perSecond: { median: 500, min: 400, max: 600 } },
   }));
   const { table } = comparisonSection({ ...result, rows: slower }, result);
-  const rates = (table?.rows ?? []).filter((row) => row[1] === 'ops/s');
+  const rates = (table?.rows ?? []).filter((row) => row[0] === 'ops/s');
   expect(rates).toHaveLength(result.rows.length);
-  for (const row of rates) expect(row.slice(6)).toEqual(['× 3.00', 'better']);
-  const others = (table?.rows ?? []).filter((row) => row[1] !== 'ops/s');
+  for (const row of rates) expect(row.slice(5)).toEqual(['× 3.00', 'better']);
+  const others = (table?.rows ?? []).filter((row) => row.length > 1 && row[0] !== 'ops/s');
   for (const row of others) expect(row.at(-1)).toBe('');
 });
 
@@ -181,7 +216,7 @@ test('the same load from one and from many client keys has two columns', () => {
   ]);
   expect(guarantees?.rows.map(([name]) => name)).toEqual(['cometbft:4', 'tangaroa:4']);
   expect(lead).toContain(
-    'tangaroa:4, beside cometbft:4: × 1.00 with 64 in flight, 64 client keys; × 1.00 with 256 in flight.',
+    'tangaroa:4, compared with cometbft:4: operations per second × 1.00 (put 200 B, 64 in flight), × 1.00 (64 in flight, 64 client keys), × 1.00 (256 in flight).',
   );
 });
 

@@ -1,0 +1,62 @@
+/** Stacked bars as an SVG file that needs no page: where the cost of an operation goes. */
+import { formatNumber } from '../text/format.mjs';
+import { element, label } from './svg.mjs';
+
+/** @typedef {{ name: string, steps: readonly { name: string, value: number }[] }} CostGroup each step adds to the last */
+
+const [WIDTH, NAMES, VALUES, ROW, BAR, MARGIN] = [860, 330, 150, 24, 16, 20];
+const COLORS = { paper: '#ffffff', ink: '#1b1f24', before: '#a9c7d8', added: '#d9622b' };
+
+/** @param {CostGroup} group @param {number} top */
+function groupOf({ name, steps }, top) {
+  const scale = (WIDTH - NAMES - VALUES) / Math.max(...steps.map(({ value }) => value));
+  const rows = steps.flatMap((step, at) => {
+    const y = top + ROW * (at + 1);
+    const previous = steps[at - 1]?.value ?? step.value;
+    const kept = Math.min(previous, step.value);
+    /** @param {number} from @param {number} to @param {string} fill */
+    const bar = (from, to, fill) =>
+      element('rect', {
+        x: NAMES + from * scale,
+        y: y - 13,
+        width: (to - from) * scale,
+        height: BAR,
+        fill,
+      });
+    const change = step.value - previous;
+    const added = at === 0 ? '' : ` (${change < 0 ? '−' : '+'}${formatNumber(Math.abs(change))})`;
+    return [
+      label(NAMES - 10, y, step.name, { 'text-anchor': 'end' }),
+      bar(0, kept, COLORS.before),
+      bar(kept, step.value, COLORS.added),
+      label(NAMES + step.value * scale + 8, y, `${formatNumber(step.value)}${added}`),
+    ];
+  });
+  return [label(MARGIN, top, name, { 'font-weight': 'bold' }), ...rows];
+}
+
+/** Each group has its own scale. @param {string} title @param {readonly CostGroup[]} groups @returns {string} */
+export function costChart(title, groups) {
+  let top = MARGIN + 2 * ROW;
+  const drawn = groups.flatMap((group) => {
+    const parts = groupOf(group, top);
+    top += ROW * (group.steps.length + 1.5);
+    return parts;
+  });
+  const height = top - ROW;
+  const attributes = {
+    xmlns: 'http://www.w3.org/2000/svg',
+    viewBox: `0 0 ${WIDTH} ${height}`,
+    width: WIDTH,
+    'font-family': 'sans-serif',
+    'font-size': 13,
+    fill: COLORS.ink,
+  };
+  const content = [
+    element('title', {}, title),
+    element('rect', { width: WIDTH, height, fill: COLORS.paper }),
+    label(MARGIN, MARGIN + 10, title, { 'font-size': 15, 'font-weight': 'bold' }),
+    ...drawn,
+  ];
+  return `${element('svg', attributes, content).markup}\n`;
+}
