@@ -20,7 +20,7 @@ import type { Header } from '../src/consensus/model/header.ts';
 import type { Change } from '../src/consensus/model/change.ts';
 import { DEFAULT_PARAMETERS } from '../src/consensus/model/configuration.ts';
 import type { Configuration, Parameters } from '../src/consensus/model/configuration.ts';
-import { hashChain } from '../src/consensus/model/entry.ts';
+import { hashChain, headerKindOf } from '../src/consensus/model/entry.ts';
 import type { EvidenceBody, Testimony } from '../src/consensus/model/testimony.ts';
 import { ENTRY_KINDS, hashHeader } from '../src/consensus/model/header.ts';
 import { makeEntry } from '../src/simulator/make-entry.ts';
@@ -345,12 +345,22 @@ const configurationContent = successor.map((said) => ({
   ...said,
 }));
 
+const checkpointStatement = fc.record({
+  kind: kind('checkpoint'),
+  epoch,
+  index,
+  hash,
+  snapshot: hash,
+  keepsFrom: index,
+});
+
 /** All contents of payloads, except `malformed` and the genesis. */
 export const content: Arbitrary<Exclude<Content, { kind: 'malformed' }>> = fc.oneof(
   fc.record({
     kind: kind('batch'),
     requests: fc.array(request, { minLength: 1, maxLength: LIST }),
   }),
+  fc.record({ kind: kind('checkpoint'), checkpoints: signatures(checkpointStatement) }),
   fc.record({ kind: kind('term'), bundle }),
   configurationContent,
 );
@@ -360,7 +370,7 @@ function entryOf(said: typeof content): Arbitrary<Entry> {
     .record({ index, epoch, term, parent: hash, timestamp: number, content: said })
     .map((fields) => {
       const { content: of, ...rest } = fields;
-      return makeEntry({ ...rest, kind: of.kind }, encodeContent(of), of, portableDigest);
+      return makeEntry({ ...rest, kind: headerKindOf(of) }, encodeContent(of), of, portableDigest);
     });
 }
 export const entry: Arbitrary<Entry> = entryOf(content);

@@ -13,7 +13,12 @@ import type { Content, Entry, VoteBundle } from '../src/consensus/model/entry.ts
 import type { Header } from '../src/consensus/model/header.ts';
 import type { Configuration } from '../src/consensus/model/configuration.ts';
 import { DEFAULT_PARAMETERS, INITIAL } from '../src/consensus/model/configuration.ts';
-import { configurationIn, hashChain, positionOf } from '../src/consensus/model/entry.ts';
+import {
+  configurationIn,
+  hashChain,
+  headerKindOf,
+  positionOf,
+} from '../src/consensus/model/entry.ts';
 import { makeEntry } from '../src/simulator/make-entry.ts';
 import type {
   ClusterId,
@@ -202,7 +207,7 @@ export function entryOn(
       epoch: (fields.epoch ?? header.epoch) as Epoch,
       term: (fields.term ?? header.term) as Term,
       parent: fields.parent ?? parent.hash,
-      kind: content.kind,
+      kind: headerKindOf(content),
       timestamp: fields.timestamp ?? header.timestamp + 1,
     },
     encodeContent(content),

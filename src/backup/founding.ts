@@ -72,7 +72,7 @@ function foundingEntry(last: Linked, nowMs: number, { genesis, administrator }: 
   return nameEntry(fields, encodeContent(content), content, namingOf(document.protocol, digest));
 }
 
-/** K2, K3: Checkpoints that all voters sign in epoch 1, so that nodes accept the state after the founding entry. */
+/** K2: Checkpoints that all voters sign in epoch 1, so that nodes accept the state after the founding entry. */
 export function foundingCheckpoints(
   { entry }: Pick<EpochProof, 'entry'>,
   snapshot: Hash,

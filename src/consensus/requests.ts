@@ -6,7 +6,7 @@ import { limits } from '../base/limits.ts';
 import type { CoreDeps, Executed } from './core.ts';
 import type { CoreState } from './effects.ts';
 import type { Content, Entry, Linked, Naming } from './model/entry.ts';
-import { nameEntry } from './model/entry.ts';
+import { headerKindOf, nameEntry } from './model/entry.ts';
 import type { LogIndex, NodeId } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
 
@@ -80,7 +80,7 @@ export function nextEntry<M>(
     epoch,
     term,
     parent: hash,
-    kind: content.kind,
+    kind: headerKindOf(content),
     timestamp: Math.max(now.wallMs, header.timestamp),
   };
   return nameEntry(fields, encodeContent(content), content, naming);

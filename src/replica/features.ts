@@ -21,6 +21,13 @@ export function lacking(feature: Feature, { links }: Deps): readonly NodeId[] {
   );
 }
 
+/** The linked peers that know a feature. */
+export function knowing(feature: Feature, { links }: Deps): readonly NodeId[] {
+  return [...links.peers()].flatMap(([id, { connected, knows }]) =>
+    connected && knows?.has(feature) !== false ? [id] : [],
+  );
+}
+
 /**
  * Whether the log may take the first entry that uses the feature. This requires that all linked nodes know it, and that
  * they are a quorum. A node that was away needs the new release when it returns.

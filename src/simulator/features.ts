@@ -85,7 +85,10 @@ function ofChanges(
   };
 }
 
-function ofSnapshots(name: 'losesStates' | 'damagesLogs' | 'makesBackups', what: string): Feature {
+function ofSnapshots(
+  name: 'losesStates' | 'damagesLogs' | 'makesBackups' | 'hasEnding',
+  what: string,
+): Feature {
   return {
     what,
     protocol: 'tangaroa',
@@ -204,6 +207,10 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   backups: ofSnapshots(
     'makesBackups',
     'snapshots for backups come between the others, and read only what has changed (B1)',
+  ),
+  ending: ofSnapshots(
+    'hasEnding',
+    'with changes: at the end a voter misses a truncation and an epoch, f voters stop permanently, and the others restart',
   ),
   etcd: {
     protocol: 'tangaroa',

@@ -14,6 +14,8 @@ export interface SnapshotPlan {
   readonly damagesLogs: boolean;
   /** Whether administrators order snapshots (B1): one after each entry whose index is a multiple of `BACKUP_EVERY`. */
   readonly makesBackups: boolean;
+  /** Whether a seed with changes of the configuration has the directed ending. */
+  readonly hasEnding: boolean;
   /** Attacks on snapshots that every traitor has. */
   readonly attacks: readonly AttackPlan[];
   /**
@@ -47,5 +49,6 @@ export function drawSnapshots(
     liesAlone: fixed.attacks === null && random.chance(1, 2),
     damagesLogs: random.chance(1, 2),
     makesBackups: random.chance(1, 2),
+    hasEnding: true,
   };
 }

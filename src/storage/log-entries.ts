@@ -1,8 +1,10 @@
 /** Reads entries from the log's database, where several entries (siblings) may have the same index. */
 import type { Linked } from '../consensus/model/entry.ts';
+import type { Header } from '../consensus/model/header.ts';
 import type { Decoded } from '../base/binary.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
+import type { Ancestors } from '../replica/ports.ts';
 import { scan } from './log-database.ts';
 import type { LogDatabase, ScanRange } from './log-database.ts';
 import { LostEntries } from './log-errors.ts';
@@ -98,4 +100,25 @@ export async function readChain<T extends Linked>(
     last = position;
   }
   return chainTo(stored, to, from);
+}
+
+/** See `CutLogStore`. A peer names `to`, so a missing entry is no sign of damage. */
+export async function readAncestors(
+  database: LogDatabase,
+  { from, to, bytesMax }: Omit<ChainBounds, 'countMax'>,
+  decode: DecodeEntry<Linked>,
+): Promise<Ancestors> {
+  const headers: Header[] = [];
+  let bytes = 0;
+  let next = to;
+  const range = { ...entryRange(from, to.index), reverse: true };
+  for await (const { position, entry, bytes: size } of entriesIn(database, range, decode)) {
+    bytes += size;
+    if (position.index < next.index) break;
+    if (entry?.hash !== next.hash) continue;
+    headers.push(entry.header);
+    next = parentOf(entry);
+    if (bytes >= bytesMax) break;
+  }
+  return { headers, bytes };
 }

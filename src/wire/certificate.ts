@@ -22,9 +22,10 @@ import type {
 import type { VoteBundle } from '../consensus/model/entry.ts';
 import type { Header } from '../consensus/model/header.ts';
 import { hashHeader, headerLayout } from '../consensus/model/header.ts';
-import { position, rank } from '../consensus/model/layout.ts';
+import { index, position, rank } from '../consensus/model/layout.ts';
 import type { TermProof } from '../consensus/model/message.ts';
 import { samePosition } from '../consensus/model/position.ts';
+import type { CheckpointCommit } from '../consensus/model/record.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
 import type { ClientContext } from './context.ts';
 import { signed } from './signed.ts';
@@ -113,3 +114,9 @@ export const base: Codec<Base, ClientContext> = {
     return { ...genesisBase.read(reader, context), certificate: null };
   },
 };
+
+/** K4: the index of a checkpoint entry, and the certificate that commits it. */
+export const checkpointCommit: Codec<CheckpointCommit, ClientContext> = struct({
+  index,
+  certificate: optional(commitCertificate),
+});

@@ -15,12 +15,10 @@ const backup = (): string => stage.path('kv');
 beforeAll(async () => {
   stage = await Stage.make(1);
   await stage.start('old', ['node1']);
-  for (const value of ['kia ora', 'hello']) {
-    await stage.do('put', 'greeting', value);
-    // After the second backup, the node deletes the entries up to the first (K4).
-    await stage.do('backup', backup(), '--key', 'admin');
-  }
-  await stage.do('increment', 'visits');
+  await stage.do('put', 'greeting', 'kia ora');
+  await stage.checkpoint(backup(), () => stage.do('put', 'greeting', 'hello'));
+  // The node now deletes the entries up to the first backup (K4).
+  await stage.checkpoint(backup(), () => stage.do('increment', 'visits'));
   await stage.stop('old', ['node1']);
 });
 afterAll(() => stage[Symbol.asyncDispose]());

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../src/network/free-ports.ts';
 import { openClient } from '../../src/network/client-transport.ts';
 import { readCluster } from '../../src/server/cluster-folder.ts';
@@ -88,6 +89,18 @@ export class Stage implements AsyncDisposable {
 
   async stop(cluster: string, ids: readonly string[] = NODES): Promise<void> {
     await Promise.all(ids.map(async (id) => this.#nodes.get(this.path(cluster, id))?.stop()));
+  }
+
+  /** K4: takes a backup of `old`, writes, and waits until the log of node1 names the backup's snapshot. */
+  async checkpoint(backup: string, write: () => Promise<unknown>): Promise<void> {
+    const client = await this.client('old', 'reader');
+    const logFrom = async (): Promise<number> =>
+      ((await client.status('node1')).report['snapshots'] as { logFrom: number }).logFrom;
+    const before = await logFrom();
+    await this.do('backup', backup, '--key', 'admin');
+    await write();
+    while ((await logFrom()) === before) await sleep(20);
+    await client.close();
   }
 
   async client(cluster: string, name = 'writer'): Promise<TangaroaClient> {

@@ -1,7 +1,7 @@
 /** N2, F4: tests served entries, and which node is to blame for errors. Each case changes one thing. */
 import { describe, expect, it } from 'vitest';
 import { baseOf } from '../../src/consensus/model/certificate.ts';
-import type { Entry } from '../../src/consensus/model/entry.ts';
+import type { CheckpointCertificate, Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId, Term } from '../../src/consensus/model/ids.ts';
 import type { EntriesBody } from '../../src/consensus/model/message.ts';
@@ -181,5 +181,38 @@ describe('N2, F4: Entries', () => {
     );
     // M5: a late answer to a question from before this epoch.
     expect(send([entryOn(first, batchOf(known), { epoch: 0, index: 6 })])).toBe('other-epoch');
+  });
+});
+
+describe('K3: a checkpoint entry', () => {
+  const statement = {
+    kind: 'checkpoint',
+    epoch: 0 as Epoch,
+    ...positionOf(last),
+    snapshot: 'bb'.repeat(32) as Hash,
+    keepsFrom: last.header.index,
+  } as const;
+  const signedBy = (signers: readonly NodeId[], change = {}) =>
+    signers.map((id) => cluster.signer(id).sign({ ...statement, ...change }));
+  const verdictOf = (checkpoints: CheckpointCertificate): object => {
+    const entries = [...chain, entryOn(last, { kind: 'checkpoint', checkpoints })];
+    const signed = appendStatement(cluster, leader, entries);
+    const body = { entries, headers: [], leader: signed, commit: null };
+    return verify(cluster.signer(server).signBody({ kind: 'entries', body }));
+  };
+  const [first, others] = [cluster.quorum[0]!, cluster.quorum.slice(1)];
+
+  it('is valid with equal Checkpoints of a quorum', () => {
+    expect(verdictOf(signedBy(cluster.quorum))).toMatchObject({ type: 'verified' });
+  });
+
+  it.each([
+    ['too few Checkpoints', signedBy(others)],
+    ['two snapshots', [...signedBy([first], { snapshot: last.hash }), ...signedBy(others)]],
+    ['two entries', [...signedBy([first], { index: 1 }), ...signedBy(others)]],
+    ['Checkpoints of another epoch', signedBy(cluster.quorum, { epoch: 1 })],
+    ['a forged Checkpoint', [{ ...signedBy(others)[0]!, signer: first }, ...signedBy(others)]],
+  ])('accuses its leader with %s', (_, checkpoints) => {
+    expect(verdictOf(checkpoints)).toMatchObject({ type: 'accused', culprit: leader });
   });
 });

@@ -1,6 +1,7 @@
 /** K4: tests a node whose log begins above its state, so that it installs a snapshot. */
 import { expect, test, vi } from 'vitest';
 import type { Recovered } from '../../src/consensus/model/record.ts';
+import type { LoadedLog } from '../../src/replica/ports.ts';
 import type { Arrived } from '../../src/replica/snapshots/ports.ts';
 import { CatchUp } from '../../src/server/catch-up.ts';
 import type { CatchUpDeps } from '../../src/server/catch-up.ts';
@@ -26,9 +27,10 @@ async function writtenWith(known: Arrived, other: Arrived) {
   const base = { header: { index: INDEX }, checkpoints: known.checkpoints };
   const committed = { committed: { index: INDEX }, recent: [], tail: [] } as unknown as Recovered;
   const kept = { known: () => Promise.resolve(known), restore: write, install: write };
+  const recover = vi.fn<LoadedLog['recover']>(() => Promise.resolve(committed));
   const deps = {
-    data: { damage: { log: null } },
-    loaded: { store: { base }, epochs: {}, recover: () => Promise.resolve(committed) },
+    data: { damage: { log: null }, forgetDamage: () => Promise.resolve() },
+    loaded: { store: { base }, epochs: {}, recover },
     machine,
     clock: { every: () => () => undefined },
     log: () => undefined,
@@ -37,7 +39,7 @@ async function writtenWith(known: Arrived, other: Arrived) {
   };
   const catchUp = new CatchUp(deps as unknown as CatchUpDeps);
   await catchUp.run();
-  return { catchUp, written, resume };
+  return { catchUp, written, resume, recover };
 }
 
 test('K4: the state is written once, even if peers name the same snapshot meanwhile', async () => {
@@ -64,4 +66,10 @@ test('K6: a newer snapshot that arrives meanwhile is installed afterwards', asyn
   const [known, newer] = [snapshot('known'), snapshot('newer', INDEX + 1)];
   const { written } = await writtenWith(known, newer);
   expect(written).toEqual([known, newer]);
+});
+
+test('D6: a node checks its whole log after it has installed a state from below that log', async () => {
+  const { recover } = await writtenWith(snapshot('known'), snapshot('older', INDEX - 1));
+  expect(recover.mock.calls[0]?.[1]).toBeNull();
+  expect(recover.mock.calls[1]?.[1]).toContain(`above the state at ${INDEX - 1}`);
 });

@@ -45,12 +45,11 @@ beforeEach(async () => {
   stage = await Stage.make(1);
   await using _ = await start();
   const client = await stage.client('old');
-  // The log names a snapshot only once a later one is stable.
-  for (const backup of ['first', 'second']) {
-    await client.propose('visits');
-    await stage.do('backup', stage.path(backup), '--key', 'admin');
-  }
-  for (let n = 0; n < 3; n++) await client.propose('visits');
+  await client.propose('visits');
+  // The second snapshot lets the node delete the entries up to the first.
+  for (const backup of ['first', 'second'])
+    await stage.checkpoint(stage.path(backup), () => client.propose('visits'));
+  for (let n = 0; n < 2; n++) await client.propose('visits');
   await client.close();
 });
 afterEach(() => stage[Symbol.asyncDispose]());

@@ -31,6 +31,7 @@ export const FREQUENT_SNAPSHOTS: SnapshotPlan = {
   losesStates: false,
   damagesLogs: false,
   makesBackups: false,
+  hasEnding: false,
   attacks: [],
   liesAlone: false,
 };

@@ -74,7 +74,7 @@ test.for([
   for (const [name, sum] of sums) expect(sum, name).toBeGreaterThan(0);
 });
 
-/** With changes of epochs, in each of which a state may have to be proven again (K2, K3). */
+/** With changes of epochs, which the proof of a state has to outlast (K6). */
 const CUTTING = { snapshots: true, changes: true, nodes: 4, traitors: 1 };
 
 const RAFT: Fixed = { ...NOTHING_FIXED, protocol: 'raft' };

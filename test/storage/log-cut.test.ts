@@ -7,9 +7,9 @@ import type { StoreRecord } from '../../src/consensus/model/record.ts';
 import { readAnswer } from '../../src/replica/fetch-answer.ts';
 import type { KeysBetween } from '../../src/machine/database.ts';
 import { FREED_BYTES_MAX, openLevelLog } from '../../src/storage/level-log.ts';
-import { BASE, entryKey, entryRange } from '../../src/storage/log-records.ts';
+import { BASE, entryKey, entryRange, META } from '../../src/storage/log-records.ts';
 import { epochsOf, proofAfter } from '../epochs.ts';
-import { certificateOf, item } from '../fixtures-crypto.ts';
+import { certificateOf, entryOn, item } from '../fixtures-crypto.ts';
 import { proofBy } from '../replica/fetch-log.ts';
 import { chain, cluster, commitRecord, entryRecords, memory, open, OPTIONS } from './fixtures.ts';
 import type { Database } from './fixtures.ts';
@@ -182,4 +182,47 @@ test('K6: the epochs that a snapshot skips are written together with the beginni
   await store.cut(base(middle), [proof]);
   expect(batches).toHaveBeenCalledTimes(1);
   expect((await open(database)).epochs.configuration.epoch).toBe(1);
+});
+
+const formatOf = async (database: Database) => (await database.get(META.key))?.[0];
+
+test('D1, K3: the log has format 4 from its first checkpoint entry on, and no earlier', async () => {
+  const database = await cutLog();
+  expect(await formatOf(database)).toBe(3);
+  const entry = entryOn(last, { kind: 'checkpoint', checkpoints: base(last).checkpoints });
+  await (await open(database, applied)).store.write([{ type: 'entry', entry }]);
+  expect(await formatOf(database)).toBe(4);
+  const { store, recovered } = await open(database, applied);
+  expect(recovered.tail.map(({ content }) => content)).toEqual([entry.content]);
+  await store.cut(base(last));
+  expect(await formatOf(database)).toBe(4);
+});
+
+test.each([certificateOf(cluster, 'commit', [last]), null])(
+  'K4: the log keeps the proof of its checkpoint entry (%#)',
+  async (certificate) => {
+    const { database, store } = await written();
+    const record = { ...base(middle), commit: { index: last.header.index, certificate } };
+    await store.cut(record);
+    expect((await open(database, applied)).store.base).toEqual(record);
+    expect(await formatOf(database)).toBe(4);
+  },
+);
+
+test('K6: ancestors are read past siblings, until the bytes are used up or an entry is missing', async () => {
+  const sibling = entryOn(middle, { kind: 'checkpoint', checkpoints: base(middle).checkpoints });
+  const { database, store } = await written({ type: 'entry', entry: sibling });
+  const from = middle.header.index;
+  const descending = entries
+    .slice(6)
+    .map(({ header }) => header)
+    .reverse();
+  const all = await store.readAncestors(from, applied, Infinity);
+  expect(all.headers).toEqual(descending);
+  expect(all.bytes).toBeGreaterThan(descending.length * last.payload.length);
+  expect((await store.readAncestors(from, applied, 1)).headers).toEqual([last.header]);
+  const highest = { ...applied, index: Number.MAX_SAFE_INTEGER as LogIndex };
+  expect((await store.readAncestors(from, highest, Infinity)).headers).toEqual([]);
+  await database.del(entryKey(positionOf(item(entries, entries.length - 2))));
+  expect((await store.readAncestors(from, applied, Infinity)).headers).toEqual([last.header]);
 });

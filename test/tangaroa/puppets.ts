@@ -12,7 +12,7 @@ import type {
 import type { Content, Entry, VoteBundle } from '../../src/consensus/model/entry.ts';
 import { baseOf } from '../../src/consensus/model/certificate.ts';
 import { candidateOrder } from '../../src/consensus/model/configuration.ts';
-import { positionOf } from '../../src/consensus/model/entry.ts';
+import { headerKindOf, positionOf } from '../../src/consensus/model/entry.ts';
 import type {
   Epoch,
   Hash,
@@ -140,7 +140,7 @@ export class Puppets extends Cluster {
       epoch: EPOCH,
       term: inTerm as Term,
       parent: parent.hash,
-      kind: content.kind,
+      kind: headerKindOf(content),
       timestamp,
     };
     return makeEntry(fields, payload, content, digest);

@@ -78,6 +78,7 @@ import {
   values as plainValues,
 } from '../machine/arbitraries.ts';
 import { raftContext, raftMessages } from '../raft/arbitrary.ts';
+import { headerKindOf } from '../../src/consensus/model/entry.ts';
 import type { Content } from '../../src/consensus/model/entry.ts';
 
 /** A value with its bytes and its decoder. The type of the value stays inside. */
@@ -119,7 +120,7 @@ function each<T>(
 /** Contents may have the value `malformed`. Here it becomes a reason, as with the other decoders. */
 function payloadCodec(kind: 'batch' | 'term' | 'configuration'): Codec {
   type Sound = Exclude<Content, { kind: 'malformed' }>;
-  const values = content.filter((value) => value.kind === kind);
+  const values = content.filter((value) => headerKindOf(value) === kind);
   return codec<Sound>(`payload of kind ${kind}`, values, encodeContent, (bytes) => {
     const decoded = decodeContent(kind, bytes, context);
     return decoded.kind === 'malformed'

@@ -203,11 +203,11 @@ export const STATEMENT_KINDS = {
       hash: 'hash',
       /** Hash of the snapshot's manifest. */
       snapshot: 'hash',
-      /** K4: once a quorum has signed the same checkpoint, this voter deletes all entries below this index. */
+      /** K6: the first entry of the voter's log; 1 if that log names a checkpoint entry, because offers then say it. */
       keepsFrom: 'index',
     },
   },
-  // The codes 26 and 27 belong to frames that nobody signs (`wire/snapshot.ts`).
+  // The codes 26, 27 and 29 to 32 belong to frames that nobody signs (`wire/snapshot.ts`).
   /** C10: a node's reply to all clients of a committed entry. */
   'shared-reply': {
     code: 28,

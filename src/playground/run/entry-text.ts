@@ -42,6 +42,8 @@ export function entryText({ header, content }: Entry): string {
   switch (content.kind) {
     case 'configuration':
       return header.index === 1 ? 'start' : 'nodes';
+    case 'checkpoint':
+      return 'snapshot';
     case 'term':
       return 'votes';
     case 'batch':

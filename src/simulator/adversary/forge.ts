@@ -4,7 +4,7 @@
 import type { Certificate, SuspicionCertificate } from '../../consensus/model/certificate.ts';
 import type { Content, Entry, VoteBundle } from '../../consensus/model/entry.ts';
 import type { Header } from '../../consensus/model/header.ts';
-import { positionOf } from '../../consensus/model/entry.ts';
+import { headerKindOf, positionOf } from '../../consensus/model/entry.ts';
 import { makeEntry } from '../make-entry.ts';
 import type { Epoch, LogIndex, NodeId, Sequence, Term } from '../../consensus/model/ids.ts';
 import type {
@@ -66,7 +66,7 @@ export class Forge {
       epoch: this.#coordinator.epoch,
       term: term as Term,
       parent: parent.hash,
-      kind: content.kind,
+      kind: headerKindOf(content),
       timestamp,
     };
     return makeEntry(fields, encodeContent(content), content, this.#coordinator.context.digest);

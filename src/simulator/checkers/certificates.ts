@@ -44,11 +44,14 @@ export class Certificates implements Checker {
       }
       case 'term':
         return this.#termProof(node, record.record);
+      case 'base': {
+        const certificate = record.record.commit?.certificate ?? null;
+        return certificate === null ? undefined : this.#certificate(node, certificate);
+      }
       case 'accepted':
       case 'drop':
       case 'vote':
       case 'halt':
-      case 'base':
       // The checker `Succession` examines the proofs of epochs.
       case 'epoch':
     }

@@ -7,7 +7,7 @@ import { configurationIn } from '../../consensus/model/entry.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import type { Signed } from '../../consensus/model/statement.ts';
-import type { Checker, StoredParts } from './checker.ts';
+import type { Checker, StoredData } from './checker.ts';
 import { Violation } from './checker.ts';
 
 export class Succession implements Checker {
@@ -29,7 +29,7 @@ export class Succession implements Checker {
    * The last write of the earlier process may have become durable after it ended. The node signs snapshots (K2) before
    * it runs.
    */
-  opened(node: NodeId, _base: BaseRecord | null, _parts: StoredParts, epoch: Epoch): void {
+  opened(node: NodeId, _base: BaseRecord | null, _data: StoredData, epoch: Epoch): void {
     const before = this.#entered.get(node) ?? epoch;
     if (epoch < before)
       throw new Violation(this.name, `${node} comes back in epoch ${epoch} from epoch ${before}`);

@@ -3,7 +3,7 @@ import type { Random } from '../../base/random.ts';
 import type { Digest, Hash } from '../../consensus/model/ids.ts';
 import type { Position } from '../../consensus/model/position.ts';
 import type { LogMark } from '../../storage/log-mark.ts';
-import { positionOfKey } from '../../storage/log-records.ts';
+import { entryKey, positionOfKey } from '../../storage/log-records.ts';
 import type { DiskImage, DiskOptions } from './disk.ts';
 import { SimDisk } from './disk.ts';
 import { PartDisk } from './part-disk.ts';
@@ -37,6 +37,10 @@ export class SimDirectory {
     this.state = new SimDisk(scheduler, { syncMs: () => 0 });
     const hasFailed = (): boolean => this.log.failure !== null;
     this.parts = new PartDisk({ scheduler, syncMs, digest, hasFailed });
+  }
+
+  hasEntry(position: Position): boolean {
+    return this.log.level.getSync(entryKey(position)) !== undefined;
   }
 
   /** The machine loses power. */

@@ -1,5 +1,6 @@
 /** Invalid entries that a leader may propose. Each breaks one rule of N2, or of the machine (C2). */
 import { utf8 } from '../../../base/bytes.ts';
+import { headerKindOf } from '../../../consensus/model/entry.ts';
 import type { Content, Entry } from '../../../consensus/model/entry.ts';
 import type { Header } from '../../../consensus/model/header.ts';
 import { makeEntry } from '../../make-entry.ts';
@@ -46,7 +47,7 @@ function changed(entry: Entry, parent: Link, me: Traitor, changes: Changes): Ent
     ...header,
     index: (parent.header.index + 1) as LogIndex,
     parent: parent.hash,
-    kind: content.kind === 'malformed' ? header.kind : content.kind,
+    kind: content.kind === 'malformed' ? header.kind : headerKindOf(content),
     ...changes.header,
   };
   return makeEntry(fields, payload, content, me.coordinator.context.digest);

@@ -1,0 +1,42 @@
+/** K3: checkpoint entries on their way into the log. */
+import type { DueCheckpoint } from '../core.ts';
+import type { Content, Entry } from '../model/entry.ts';
+import { checkpointOf } from '../model/entry.ts';
+import type { LeaderRole, State } from './state.ts';
+
+/** The host reports which checkpoint entry is due. A newer snapshot does not restart the timer (S1). */
+export function onCheckpointDue(s: State, due: DueCheckpoint | null): void {
+  const snapshot = due && checkpointOf(due.checkpoints);
+  // The host learns of epochs earlier than this core, and of commits later.
+  if (due === null || snapshot?.epoch !== s.epoch || snapshot.index <= s.checkpointed) {
+    s.dueCheckpoint = null;
+    return;
+  }
+  const sinceMs = due.isTimed ? (s.dueCheckpoint?.sinceMs ?? s.now.monotonicMs) : null;
+  s.dueCheckpoint = { checkpoints: due.checkpoints, sinceMs };
+}
+
+/** Returns the content of the due checkpoint entry, once in a term; otherwise null. */
+export function takeDueCheckpoint(
+  { dueCheckpoint }: State,
+  role: LeaderRole,
+): Extract<Content, { kind: 'checkpoint' }> | null {
+  if (dueCheckpoint === null) return null;
+  const { checkpoints } = dueCheckpoint;
+  const { index } = checkpointOf(checkpoints);
+  if (index <= role.checkpointed) return null;
+  role.checkpointed = index;
+  return { kind: 'checkpoint', checkpoints };
+}
+
+/** A committed entry for a newer snapshot stops the timer. A repeated one does not, or a faulty leader could stall. */
+export function noteCheckpoints(s: State, committed: readonly Entry[]): void {
+  for (const { content } of committed) {
+    if (content.kind !== 'checkpoint') continue;
+    const { index } = checkpointOf(content.checkpoints);
+    if (index <= s.checkpointed) continue;
+    s.checkpointed = index;
+    s.dueCheckpoint = null;
+    s.isCertificateUrgent = true;
+  }
+}

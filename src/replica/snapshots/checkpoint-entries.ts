@@ -1,0 +1,127 @@
+/** K3: decides which stable snapshot needs a checkpoint entry, and notes the entries that commit. */
+import { limits } from '../../base/limits.ts';
+import { checkpointOf } from '../../consensus/model/entry.ts';
+import type { CheckpointCertificate, Entry } from '../../consensus/model/entry.ts';
+import type { LogIndex } from '../../consensus/model/ids.ts';
+import { checkCheckpoints } from '../../crypto/certificates.ts';
+import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
+import { knowing } from '../features.ts';
+import { stableOf } from './checkpoints.ts';
+import type { Checkpoints, Stable } from './checkpoints.ts';
+import type { SnapshotsDeps } from './ports.ts';
+import { UpgradeGate } from './upgrade-gate.ts';
+
+/** A snapshot whose checkpoint entry is committed. */
+export interface Checkpointed extends Stable {
+  readonly entryIndex: LogIndex;
+}
+
+type CheckpointEntriesDeps = Pick<
+  SnapshotsDeps,
+  'self' | 'epochs' | 'store' | 'links' | 'clock' | 'log' | 'applied' | 'onCheckpointDue'
+>;
+
+export class CheckpointEntries {
+  readonly #deps: CheckpointEntriesDeps;
+  readonly #checkpoints: Checkpoints;
+  readonly #gate: UpgradeGate;
+  #committed: readonly Checkpointed[] = [];
+  /** The indexes of the newest snapshots that this process has taken. It has seen every entry above them. */
+  #taken: readonly LogIndex[] = [];
+  /** The last applied entry that is neither the order of a backup nor a needed checkpoint entry. */
+  #lastWrite: number | null = null;
+  /** The newest snapshot that a peer has forwarded. */
+  #forwarded: Stable | null = null;
+  /** The snapshot that the core knows to be due, and whether the core times it. */
+  #due: (Stable & { readonly isTimed: boolean }) | null = null;
+
+  constructor(deps: CheckpointEntriesDeps, checkpoints: Checkpoints) {
+    this.#deps = deps;
+    this.#checkpoints = checkpoints;
+    this.#gate = new UpgradeGate(deps);
+  }
+
+  /** The snapshots of the last checkpoint entries that this process has applied, the newest first. */
+  get committed(): readonly Checkpointed[] {
+    return this.#committed;
+  }
+
+  /** The index of the newest snapshot that is known to have a checkpoint entry; 0 if there is none. */
+  get #checkpointed(): number {
+    const { base } = this.#deps.store;
+    const named = base?.commit === undefined ? 0 : checkpointOf(base.checkpoints).index;
+    return Math.max(named, this.#committed[0]?.index ?? 0);
+  }
+
+  onTaken(index: LogIndex): void {
+    this.#taken = [...this.#taken, index].slice(-limits.checkpointsPerVoterMax);
+  }
+
+  /** The state was replaced. This class does not see the entries that the node applies to catch up. */
+  reset(): void {
+    this.#taken = [];
+    this.#lastWrite = null;
+  }
+
+  /** Returns whether the entry is the checkpoint entry of a newer snapshot. `isOrdered`: it orders a backup (B1). */
+  onApplied({ header, content }: Entry, isOrdered: boolean): boolean {
+    const stable = content.kind === 'checkpoint' ? stableOf(content) : null;
+    if (stable === null || stable.index <= this.#checkpointed) {
+      if (!isOrdered) this.#lastWrite = header.index;
+      return false;
+    }
+    const all = [{ ...stable, entryIndex: header.index }, ...this.#committed];
+    this.#committed = all.slice(0, limits.checkpointsPerVoterMax);
+    return true;
+  }
+
+  onForwarded(checkpoints: CheckpointCertificate): void {
+    const stable = stableOf({ checkpoints });
+    if (stable.index <= Math.max(this.#checkpointed, this.#due?.index ?? 0)) return;
+    if (checkCheckpoints(checkpoints, this.#checkpoints.signatures) === null)
+      this.#forwarded = stable;
+  }
+
+  /** Tells the core which checkpoint entry is due. */
+  review(): void {
+    const { self, epochs, onCheckpointDue } = this.#deps;
+    const candidates = this.#candidates();
+    const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
+    // A faulty node may pose as an earlier release to the leader alone. So the leader also follows a peer that waits.
+    const [newest] = candidates.filter((each) => isAllowed || each === this.#forwarded);
+    if (newest === undefined && this.#due === null) return;
+    // A node cannot know whether the log has an entry for a snapshot that is older than its process.
+    const isTimed =
+      isAllowed &&
+      epochs.configuration.voters.includes(self) &&
+      candidates.some(({ index }) => this.#taken.includes(index));
+    this.#due = newest === undefined ? null : { ...newest, isTimed };
+    onCheckpointDue(this.#due);
+  }
+
+  /**
+   * Forwards the entry that this voter times, because a faulty voter may hide its Checkpoint from the leader, or show it
+   * another one. Must be called regularly.
+   */
+  forward(): void {
+    if (this.#due?.isTimed !== true) return;
+    const { checkpoints } = this.#due;
+    const frame = encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints });
+    for (const peer of knowing('checkpoint-entries', this.#deps))
+      this.#deps.links.sendToPeer(peer, frame);
+  }
+
+  /** The stable snapshots of the newest epoch that lack a checkpoint entry, the newest first. */
+  #candidates(): readonly Stable[] {
+    const { epochs, applied } = this.#deps;
+    // B2: the entry waits for a later write, so that an idle cluster stays at the entry of its last backup.
+    const lastWrite = this.#lastWrite ?? applied();
+    const all = this.#checkpoints.stable.filter(({ index }) => index < lastWrite);
+    if (this.#forwarded !== null) all.push(this.#forwarded);
+    const { epoch } = epochs.configuration;
+    return all
+      .filter((each) => each.index > this.#checkpointed)
+      .filter((each) => checkpointOf(each.checkpoints).epoch === epoch)
+      .sort((a, b) => b.index - a.index);
+  }
+}

@@ -1,0 +1,42 @@
+/** K6: sends peers the headers that prove this node's offer, one answer at a time for each peer. */
+import { limits } from '../../base/limits.ts';
+import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
+import type { Position } from '../../consensus/model/position.ts';
+import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
+import { WORK_US } from '../work.ts';
+import type { SnapshotsDeps } from './ports.ts';
+
+type HeaderServerDeps = Pick<SnapshotsDeps, 'store' | 'links' | 'charge'>;
+
+export class HeaderServer {
+  readonly #deps: HeaderServerDeps;
+  /** The peers for which headers are being read. */
+  readonly #serving = new Set<NodeId>();
+  /** The lowest header that each peer has received since the last truncation. */
+  readonly #lowest = new Map<NodeId, number>();
+
+  constructor(deps: HeaderServerDeps) {
+    this.#deps = deps;
+  }
+
+  /** L2: each peer may walk down the log once for each offer. It is charged for all bytes that are read beyond that. */
+  renew(): void {
+    this.#lowest.clear();
+  }
+
+  async serve(peer: NodeId, lowest: LogIndex, to: Position): Promise<void> {
+    const { store, links, charge } = this.#deps;
+    const from = Math.max(lowest, to.index - limits.offerHeadersMax + 1) as LogIndex;
+    if (this.#serving.has(peer) || from > to.index) return;
+    this.#serving.add(peer);
+    const { headers, bytes } = await store
+      .readAncestors(from, to, limits.offerEntryBytesMax)
+      .finally(() => this.#serving.delete(peer));
+    const last = headers.at(-1);
+    if (last !== undefined && to.index < (this.#lowest.get(peer) ?? Infinity))
+      this.#lowest.set(peer, last.index);
+    else charge(peer, (headers.length + 1) * WORK_US.recordServed + bytes * WORK_US.byteAnswered);
+    if (last !== undefined)
+      links.sendToPeer(peer, encodeSnapshotFrame({ kind: 'headers', headers }));
+  }
+}

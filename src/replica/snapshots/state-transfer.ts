@@ -1,0 +1,126 @@
+/** K6, K7: decides whether this node downloads a snapshot, and which one. */
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { isBlockingSet } from '../../consensus/model/quorum.ts';
+import type { Manifest } from '../../wire/snapshot.ts';
+import type { Stable } from './checkpoints.ts';
+import { Download } from './download.ts';
+import type { DownloadDeps } from './download.ts';
+import type { SnapshotsDeps } from './ports.ts';
+
+/** How long the log, or a download, may bring nothing before the node takes an offer, or another one. */
+const PATIENCE_MS = 2_000;
+/** The patience with a download doubles with each failure of its source, because the link may be slow. */
+const DOUBLINGS_MAX = 7;
+/** The patience once the source has answered that it lacks a part. */
+const LACKING_MS = 250;
+
+/** The peer that offers a snapshot; null for the snapshot that this node requires by itself. */
+type Source = NodeId | null;
+type Candidate = readonly [Source, Stable];
+
+interface Attempt {
+  readonly download: Download;
+  readonly source: Source;
+}
+
+export interface StateTransferDeps
+  extends
+    Pick<SnapshotsDeps, 'epochs' | 'parts' | 'links' | 'digest' | 'clock' | 'log' | 'applied'>,
+    Pick<DownloadDeps, 'onBegun' | 'onFailure'> {
+  /** The proven offers of the peers that lack the entry which this node needs next. */
+  readonly offers: () => ReadonlyMap<NodeId, Stable>;
+  readonly onDone: (stable: Stable, manifest: Manifest) => void;
+}
+
+export class StateTransfer {
+  readonly #deps: StateTransferDeps;
+  #present: Attempt | null = null;
+  #required: Stable | null = null;
+  /** How often the download of each source's snapshot has stalled. */
+  readonly #failures = new Map<Source, number>();
+  /** The last applied entry, and since when it has been the last. */
+  #applied = { index: -1, sinceMs: 0 };
+
+  constructor(deps: StateTransferDeps) {
+    this.#deps = deps;
+  }
+
+  get download(): Download | null {
+    return this.#present?.download ?? null;
+  }
+
+  /** K4, K7: this node's state is lost or wrong, so it needs this snapshot, or an offered one. */
+  require(stable: Stable): void {
+    this.#required = stable;
+  }
+
+  /** The transfer is over. */
+  reset(): void {
+    this.download?.end();
+    this.#present = null;
+    this.#required = null;
+    this.#failures.clear();
+  }
+
+  /** Begins a download, or replaces one that has stalled. Must be called regularly. */
+  review(): void {
+    const nowMs = this.#deps.clock.now().monotonicMs;
+    const applied = this.#deps.applied();
+    if (applied !== this.#applied.index) this.#applied = { index: applied, sinceMs: nowMs };
+    // Another download would delete the parts of a complete one before they are installed.
+    if (this.download?.isComplete === true) return;
+    // The log has brought the node up to date.
+    if (this.#required === null && applied >= (this.download?.of.index ?? Infinity)) this.reset();
+    if (this.#present !== null && !this.#hasStalled(this.#present, nowMs)) return;
+    const candidates = this.#candidates(nowMs);
+    if (candidates.length === 0) return;
+    if (this.#present !== null)
+      this.#failures.set(this.#present.source, this.#failuresOf(this.#present.source) + 1);
+    // Sources take turns, and among equals the newest snapshot goes first.
+    const [source, stable] = candidates.toSorted(
+      ([a, x], [b, y]) => this.#failuresOf(a) - this.#failuresOf(b) || y.index - x.index,
+    )[0] as Candidate;
+    this.#present = { download: this.#downloadOf(stable), source };
+  }
+
+  #failuresOf(source: Source): number {
+    return this.#failures.get(source) ?? 0;
+  }
+
+  #hasStalled({ download, source }: Attempt, nowMs: number): boolean {
+    const isLacking = source === null ? download.lacking.size > 0 : download.lacking.has(source);
+    const doublings = Math.min(this.#failuresOf(source), DOUBLINGS_MAX);
+    return nowMs - download.progressMs > (isLacking ? LACKING_MS : PATIENCE_MS * 2 ** doublings);
+  }
+
+  #candidates(nowMs: number): readonly Candidate[] {
+    const offers = this.#deps.offers();
+    // A single peer may lie about the entries that it keeps. So its offer counts only while the log brings nothing.
+    const isLogGone =
+      isBlockingSet(this.#deps.epochs.configuration.voters, new Set(offers.keys())) ||
+      nowMs - this.#applied.sinceMs >= PATIENCE_MS;
+    const candidates: Candidate[] = isLogGone ? [...offers] : [];
+    if (this.#required !== null) candidates.push([null, this.#required]);
+    return candidates;
+  }
+
+  /** Goes on with the present download if it is of this snapshot, so that the parts under way are not lost. */
+  #downloadOf(stable: Stable): Download {
+    const { log, clock, applied, onDone } = this.#deps;
+    const present = this.download;
+    if (present?.of.snapshot === stable.snapshot) {
+      present.retry();
+      return present;
+    }
+    present?.end();
+    const { index } = stable;
+    const text = `downloading the state after entry ${index} from peers; this node is at ${applied()}`;
+    const deps: DownloadDeps = {
+      ...this.#deps,
+      nowMs: () => clock.now().monotonicMs,
+      onMissing: () => log('info', 'fetching-state', text, { index, applied: applied() }),
+      onDone: (manifest) => onDone(stable, manifest),
+    };
+    return new Download(stable, deps, present);
+  }
+}

@@ -1,0 +1,55 @@
+/** K3: holds back the first checkpoint entry during an upgrade, because it stops the nodes of earlier releases. */
+import { list } from '../../base/text.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { isQuorum } from '../../consensus/model/quorum.ts';
+import { knowing } from '../features.ts';
+import type { SnapshotsDeps } from './ports.ts';
+
+/** How long a quorum waits for the other nodes. A faulty node may pose as one of an earlier release for ever. */
+const GRACE_MS = 3_600_000;
+/** A new link looks like that of an earlier release until the peer has named its features. */
+const WARN_AFTER_MS = 10_000;
+
+type UpgradeGateDeps = Pick<SnapshotsDeps, 'self' | 'epochs' | 'links' | 'clock' | 'log'>;
+
+export class UpgradeGate {
+  readonly #deps: UpgradeGateDeps;
+  /** When a quorum first knew checkpoint entries. */
+  #upgradedMs = Infinity;
+  /** Since when an entry has waited for outdated peers. */
+  #waitingSinceMs = Infinity;
+  #hasWarned = false;
+
+  constructor(deps: UpgradeGateDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether the log may take its first checkpoint entry. `isNeeded`: a stable snapshot waits for one. */
+  isOpen(isNeeded: boolean): boolean {
+    const { self, epochs, clock } = this.#deps;
+    const nowMs = clock.now().monotonicMs;
+    const upgraded = new Set([self, ...knowing('checkpoint-entries', this.#deps)]);
+    const hasQuorum = isQuorum(epochs.configuration.voters, upgraded);
+    if (hasQuorum) this.#upgradedMs = Math.min(this.#upgradedMs, nowMs);
+    const outdated = this.#outdated();
+    if (hasQuorum && (outdated.length === 0 || nowMs - this.#upgradedMs >= GRACE_MS)) return true;
+    const isWaiting = isNeeded && outdated.length > 0;
+    this.#waitingSinceMs = isWaiting ? Math.min(this.#waitingSinceMs, nowMs) : Infinity;
+    if (nowMs - this.#waitingSinceMs >= WARN_AFTER_MS) this.#warn(outdated);
+    return false;
+  }
+
+  /** The peers that ran an earlier release when they were last linked. A short outage must not end the upgrade. */
+  #outdated(): readonly NodeId[] {
+    return [...this.#deps.links.peers()].flatMap(([id, { connected, lastHeardMs, knows }]) =>
+      (connected || lastHeardMs !== null) && knows?.has('checkpoint-entries') === false ? [id] : [],
+    );
+  }
+
+  #warn(peers: readonly NodeId[]): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const text = `this node does not truncate its log: upgrade ${list(peers)}. An hour after a quorum is upgraded, it goes on without nodes of earlier releases`;
+    this.#deps.log('warn', 'upgrade-needed', text, { peers });
+  }
+}

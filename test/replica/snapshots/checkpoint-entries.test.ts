@@ -1,0 +1,166 @@
+/** K3, K4: tests when a checkpoint entry is due, and what a node deletes once it is committed. */
+import { expect, test } from 'vitest';
+import type { Member } from '../../../src/consensus/model/configuration.ts';
+import { checkpointOf } from '../../../src/consensus/model/entry.ts';
+import type { BaseRecord } from '../../../src/consensus/model/record.ts';
+import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
+import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { Net, nodes } from './nodes-with-states.ts';
+import type { Four, Node } from './nodes-with-states.ts';
+
+const dueAt = ({ due }: Node) => due && checkpointOf(due.checkpoints).index;
+
+test('K4: a stable snapshot deletes nothing until its checkpoint entry is committed', async () => {
+  const net = new Net();
+  net.ordersCheckpoints = false;
+  await net.run(1, 50);
+  for (const node of net.nodes) {
+    expect([node.cuts, dueAt(node), node.due?.isTimed]).toEqual([[], 48, true]);
+    expect(node.snapshots.status.snapshots.stable?.index).toBe(48);
+  }
+});
+
+test('K4: the log names a snapshot only once the disk proves its checkpoint entry', async () => {
+  const net = new Net();
+  const [node] = net.nodes as Four;
+  node.certifiedUpTo = 17;
+  await net.run(1, 20);
+  expect(node.cuts).toEqual([]);
+  node.certifiedUpTo = Infinity;
+  await net.pass(250);
+  expect(node.cuts).toMatchObject([{ commit: { index: 18, certificate: { phase: 'commit' } } }]);
+});
+
+test('K4: the end of the epoch takes the place of a certificate', async () => {
+  const net = new Net();
+  const [node] = net.nodes as Four;
+  node.certifiedUpTo = 0;
+  await net.run(1, 20);
+  node.enterNextEpoch();
+  await net.settle();
+  expect(node.cuts).toMatchObject([{ commit: { index: 18, certificate: null } }]);
+});
+
+test('K3, B2: no checkpoint entry follows backups until another entry does', async () => {
+  const net = new Net();
+  await net.run(1, 4);
+  for (const index of [5, 6]) {
+    for (const node of net.nodes) node.apply(index, true);
+    await net.pass(1_000);
+    expect(net.nodes.map(dueAt)).toEqual([null, null, null, null]);
+  }
+  await net.run(7, 7);
+  expect(net.nodes.map(dueAt)).toEqual([6, 6, 6, 6]);
+});
+
+test('K3: a voter forwards the entry that it times to a leader that lacks a Checkpoint', async () => {
+  const net = new Net();
+  const [leader, voter, away, liar] = net.nodes as Four;
+  net.up.delete(away.id);
+  net.ordersCheckpoints = false;
+  leader.ignore(liar);
+  await net.run(1, 16);
+  for (const node of [leader, voter]) node.apply(17);
+  leader.tick();
+  expect(leader.due).toBeNull();
+  voter.tick();
+  await net.settle();
+  expect([dueAt(voter), leader.due?.checkpoints]).toEqual([16, voter.due?.checkpoints]);
+});
+
+test('K3: forwarded Checkpoints of less than a quorum make no entry due', async () => {
+  const net = new Net();
+  const [node, liar, , away] = net.nodes as Four;
+  net.up.delete(away.id);
+  net.ordersCheckpoints = false;
+  await net.run(1, 17);
+  const checkpoints = node.due!.checkpoints.slice(1);
+  away.snapshots.peerFrame(
+    liar.id,
+    encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints }),
+  );
+  expect(away.due).toBeNull();
+});
+
+test('K3: a restarted voter times no entry, because it may have applied that entry before', async () => {
+  const net = new Net();
+  const [node] = net.nodes as Four;
+  await net.run(1, 33);
+  net.ordersCheckpoints = false;
+  node.restart();
+  await net.meet(node);
+  expect([dueAt(node), node.due?.isTimed]).toEqual([32, false]);
+});
+
+test.each([
+  ['is linked', true],
+  ['was linked', false],
+])(
+  'K3: the first entry waits for an hour while a node of an earlier release %s',
+  async (_, isLinked) => {
+    const net = new Net();
+    const [node, , , old] = net.nodes as Four;
+    net.old.add(old.id);
+    old.snapshots.stop();
+    if (!isLinked) net.up.delete(old.id);
+    await net.run(1, 18);
+    await net.pass(11_000);
+    expect(dueAt(node)).toBeNull();
+    expect(node.log.filter((line) => line.startsWith('upgrade-needed'))).toEqual([
+      expect.stringContaining(`upgrade ${old.id}.`),
+    ]);
+    net.ms += 3_600_000;
+    await net.pass(250);
+    expect([dueAt(node), node.due?.isTimed]).toEqual([16, true]);
+  },
+);
+
+test('K3: the first entry never comes while fewer nodes than a quorum know it', async () => {
+  const net = new Net();
+  const [node, , ...old] = net.nodes as Four;
+  for (const { id } of old) net.old.add(id);
+  await net.run(1, 16);
+  node.apply(17);
+  net.ms += 7_200_000;
+  await net.pass(250);
+  expect(dueAt(node)).toBeNull();
+});
+
+test('K4: the log of an earlier release gets an entry for the snapshot that it names, in a later epoch', async () => {
+  const net = new Net();
+  await net.run(1, 52);
+  for (const node of net.nodes) {
+    node.cuts.push({ ...(node.cuts.at(-1) as BaseRecord), commit: undefined });
+    node.restart();
+    node.enterNextEpoch();
+  }
+  net.chain.checkpointed = 0;
+  await net.settle();
+  await net.run(53, 55);
+  for (const { deleted, named, cuts } of net.nodes)
+    expect([deleted, named, cuts.at(-1)?.commit?.index]).toEqual([32, 48, 54]);
+});
+
+test.each([
+  ['with a standby', true],
+  ['without a standby', false],
+])(
+  'K4: a node that restarts after each snapshot deletes as much as the others, %s',
+  async (_, hasStandby) => {
+    const net = new Net();
+    const [restarts, runs] = net.nodes as Four;
+    const standby = makeTestCluster(5).configuration.members.find(
+      ({ id }) => !nodes.includes(id),
+    ) as Member;
+    for (const node of hasStandby ? net.nodes : []) {
+      const members = [...node.epochs.configuration.members, standby];
+      node.enterNextEpoch({ members, standbys: [standby.id] });
+    }
+    await net.run(1, 2);
+    for (let from = 2; from < 64; from += 16) {
+      await net.run(from + 1, from + 16);
+      restarts.restart();
+    }
+    expect([restarts.deleted, runs.deleted]).toEqual([48, 48]);
+  },
+);

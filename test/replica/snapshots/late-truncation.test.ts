@@ -1,0 +1,46 @@
+/** K4: tests truncations that an installed state overtakes. */
+import { expect, test } from 'vitest';
+import type { LogIndex } from '../../../src/consensus/model/ids.ts';
+import type { BaseRecord } from '../../../src/consensus/model/record.ts';
+import { Net } from './nodes-with-states.ts';
+import type { Four } from './nodes-with-states.ts';
+
+test.each([16, 32])(
+  'K4: a snapshot at %i that ends while a later state is installed leaves the log as it is',
+  async (slow) => {
+    const net = new Net();
+    const [late, other] = net.nodes as Four;
+    await net.run(1, slow - 1);
+    late.parts.stands = true;
+    await net.run(slow, slow);
+    late.parts.stands = false;
+    for (let index = slow + 1; index <= slow + 34; index++) {
+      for (const node of net.nodes) if (node !== late) node.apply(index);
+      await net.settle();
+      for (const node of net.nodes) if (node !== late) node.tick();
+      await net.settle();
+    }
+    await net.pass(1_000);
+    await late.install(other, async () => {
+      late.parts.goOn();
+      await net.settle();
+    });
+    await net.settle();
+    expect([late.cuts.at(-1)?.header.index, late.named]).toEqual([slow + 32, slow + 32]);
+  },
+);
+
+test('K4: a cut that had to wait never moves the beginning of the log back', async () => {
+  const net = new Net();
+  const [late] = net.nodes as Four;
+  await net.run(1, 34);
+  let end = (): void => undefined;
+  late.catchingUp = new Promise((resolve) => (end = resolve));
+  await net.run(35, 50);
+  // D6: a node whose log has lost entries may install a state below its own.
+  const { header, checkpoints } = late.cuts.at(-1) as BaseRecord;
+  late.cuts.push({ header: { ...header, index: 40 as LogIndex }, checkpoints });
+  end();
+  await net.settle();
+  expect(late.cuts.at(-1)?.header.index).toBe(40);
+});
