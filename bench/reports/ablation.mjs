@@ -123,7 +123,9 @@ export const ablation = {
   title: 'What each mechanism costs',
   lead: ({ rows }) => {
     const pairs = pairsWithLast(rows).slice(0, 1);
-    return `${comparisonText(rows, pairs, 'cpuUs', 'processor time')} ${dearestText(rows)}Each program has one mechanism more than the one before. Only the second phase comes with a different core.`;
+    const total = comparisonText(rows, pairs, 'cpuUs', 'processor time');
+    // The label of the last step ends with the name of the whole program.
+    return `${total.replace(/^\+ [^:]*: (?=Tangaroa)/u, '')} ${dearestText(rows)}Each program has one mechanism more than the one before. Only the second phase comes with a different core.`;
   },
   chart: ({ rows }) =>
     costChart(
