@@ -30,6 +30,12 @@ export interface HandshakeEpochs {
   readonly follow: (proof: EpochProof) => string | null;
 }
 
+/** When the former and the present key of a client were listed, in milliseconds since 1970. */
+export interface KeyChange {
+  readonly formerMs: number;
+  readonly sinceMs: number;
+}
+
 const VERIFIED_FOR: unique symbol = Symbol('the cluster whose genesis proves these epochs');
 
 /** The proofs of epoch 1 and all later ones, each verified by the epoch before. Only `verifyEpochs` makes such a list. */
@@ -194,9 +200,39 @@ export class Epochs {
     return this.#configurations.slice(epoch).some((each) => memberOf(each, id) !== null);
   }
 
+  /**
+   * L1: the keys of a node in the last configuration that lists it, its next key first. Any other key of the node was
+   * replaced or withdrawn, and may be stolen.
+   */
+  latestKeysOf(id: NodeId): readonly PublicKey[] {
+    const last = this.#configurations.findLast((each) => memberOf(each, id) !== null);
+    const { nextKey = null, publicKey = null } = (last && memberOf(last, id)) ?? {};
+    return [nextKey, publicKey].filter((key) => key !== null);
+  }
+
+  /** L1: whether this key may carry a link of the node. */
+  isLatestKey(id: NodeId, key: PublicKey): boolean {
+    return this.latestKeysOf(id).some((each) => equalBytes(each, key));
+  }
+
   /** The epoch since which a member has had its present key. */
   keySince(id: NodeId): Epoch {
     return keySince(this.#configurations, id);
+  }
+
+  /** W14: for each client that had another key under its name before: when that key was listed, and when the present one. */
+  get keyChanges(): ReadonlyMap<string, KeyChange> {
+    const listed = new Map<string, { readonly key: PublicKey; readonly sinceMs: number }>();
+    const changes = new Map<string, KeyChange>();
+    for (const entry of [this.#genesis, ...this.#proofs.map((proof) => proof.entry)])
+      for (const { name, publicKey: key } of configurationIn(entry).clients) {
+        const former = listed.get(name);
+        if (former !== undefined && equalBytes(former.key, key)) continue;
+        const sinceMs = entry.header.timestamp;
+        listed.set(name, { key, sinceMs });
+        if (former !== undefined) changes.set(name, { formerMs: former.sinceMs, sinceMs });
+      }
+    return changes;
   }
 
   /** The standby that has taken the vote of a node; null if none has. */

@@ -9,6 +9,7 @@ import { limits } from '../base/limits.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type { Address } from './address.ts';
 import { originOf, parseAddress } from './address.ts';
+import { CLOSE } from './connection.ts';
 import type { Connection } from './connection.ts';
 import { Dialer } from './dialer.ts';
 import type { DialerDeps } from './dialer.ts';
@@ -37,6 +38,10 @@ export interface Peer {
 export interface PeersDeps extends DialerDeps {
   /** The address at which to dial a peer. By default the one in the configuration. */
   readonly addressOf?: (peer: NodeId) => Address;
+}
+
+export function replacedKey(id: NodeId): string {
+  return `this key of ${id} is not listed any more`;
 }
 
 export class Peers {
@@ -70,7 +75,10 @@ export class Peers {
     const { self, epochs } = this.#options;
     const listed = new Set(epochs.configuration.members.map(({ id }) => id));
     listed.delete(self);
-    for (const [id, { connection, dialer }] of this.all) {
+    for (const [id, { connection, dialer, key }] of this.all) {
+      // L1: the owner of the new key dials again with it.
+      if (key !== null && !epochs.isLatestKey(id, key))
+        connection?.close(CLOSE.policy, replacedKey(id));
       if (listed.has(id) || connection !== null) continue;
       dialer.stop();
       this.all.delete(id);

@@ -124,6 +124,30 @@ describe('L1: a key that was rotated', () => {
   );
   const joint = { target: voters, members: rotated };
 
+  const replaced = members.map((each) => (each.id === GAMMA ? memberOf(GAMMA, 'new key') : each));
+
+  it.each([
+    ['replaced', 'gamma', 'new key', { target: null, members: replaced }],
+    ['withdrawn', 'new key', 'gamma', { target: null, members }],
+  ])('L1: loses its link when it is %s, and gets no other', async (_, former, present, next) => {
+    const epochs = epochsAfter(joint);
+    const beta = await stage.node('beta', LOOPBACK, undefined, epochs);
+    const join = async (key: string): Promise<End> => {
+      const end = await stage.open(beta);
+      await end.prove(initiator(beta, { role: 'peer', id: GAMMA }, key, epochs.copy()));
+      return end;
+    };
+    const refusal = { code: 1008, reason: 'this key of gamma is not listed any more' };
+    const before = await join(former);
+    beta.links.enter(nextProof(epochs, next));
+    expect(beta.links.sendToPeer(GAMMA, Uint8Array.of(3))).toBe(false);
+    expect(await before.closed).toEqual(refusal);
+    expect(await (await join(former)).closed).toEqual(refusal);
+    const owner = await join(present);
+    beta.links.sendToPeer(GAMMA, Uint8Array.of(4));
+    expect(await owner.next()).toEqual(Uint8Array.of(4));
+  });
+
   it('L1, execution 19: a link with the old key, which may be stolen, does not replace one with the new key', async () => {
     const beta = await stage.node('beta', LOOPBACK, undefined, epochsAfter(joint));
     const join = async (key: string): Promise<End> => {
