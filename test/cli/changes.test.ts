@@ -320,7 +320,7 @@ describe('join', () => {
     expect(await add('x'.repeat(5_000))).toContain('more than 4096 bytes');
     expect(await add(text, 'client', 'add')).toContain('use tangaroa member add');
     // The file as some editors and shells save it.
-    const accepted = /^the key of n5 is [0-9a-f]{16}…\n$/u;
+    const accepted = /^members\.n5\.publicKey +- +[0-9a-f]{32}$/mu;
     expect(await add(`\ufeff\r\n${text.replaceAll(',', ',\r\n ')}\r\n`)).toMatch(accepted);
     expect(await add(Buffer.from(`\ufeff${text}`, 'utf16le'))).toMatch(accepted);
   });
@@ -347,7 +347,7 @@ describe('several administrators', () => {
     expect(early.err).toContain('1 more administrator must sign it');
     const shown = await stage.run('change', 'show', file);
     expect(shown.out).toBe('would make epoch 1: client shop is writer\n');
-    expect(shown.err).toMatch(/^the key of shop is [0-9a-f]{16}…\n$/u);
+    expect(shown.err).toMatch(/^clients\.shop\.publicKey +- +[0-9a-f]{32}$/mu);
     const second = await stage.out('change', 'sign', file, '--key', 'alice');
     expect(second).toContain('signed by alice and root; it is enough');
     expect(await stage.run('change', 'submit', file)).toEqual({
@@ -366,7 +366,7 @@ describe('several administrators', () => {
     const added = await stage.run('client', 'add', 'shop', ...to('b.json'));
     expect(added.err).toContain('once the change is in force:\nits key: c/clients/shop.key\n');
     const set = await stage.run('change', 'set', '--administrators', '1', ...to('c.json'));
-    expect(set.err).toBe('');
+    expect(set.err).not.toContain('once the change is in force');
   });
 
   test('sign separate copies of one file', async () => {

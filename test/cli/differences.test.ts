@@ -4,9 +4,11 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { changedFields } from '../../src/cli/output/changed-fields.ts';
 import { differences } from '../../src/cli/output/configuration.ts';
 import type { ClientRecord, Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
+import { toHex } from '../../src/base/bytes.ts';
 import { listed } from './listed.ts';
 
 const ALL = listed(['n1', 'n2', 'n3', 'n4', 'n5', 'n6']);
@@ -56,7 +58,7 @@ test.each<[string, Partial<Configuration>, Partial<Configuration>, readonly stri
     'a client keeps its key under another name',
     {},
     { clients: [client('till', '7')] },
-    ['client shop is removed', 'client till is writer'],
+    ['client shop is removed', 'client till has the key of shop, and is writer'],
   ],
 ])('%s', (_, before, after, said) => {
   const present = { ...PRESENT, ...before };
@@ -115,5 +117,51 @@ test('no difference between two configurations is passed over in silence', () =>
       expect(differences(before, after).join() === 'nothing changes').toBe(isSame);
     }),
     { seed: 1, numRuns: 5_000 },
+  );
+});
+
+test('G3: a key that moves to the name of another administrator is named', () => {
+  const ben = { ...TWO.ben, role: 'admin' } as const;
+  const before = { ...PRESENT, clients: [ben, client('till', '7')] };
+  const after = { ...PRESENT, clients: [{ ...client('ben', '7'), role: ben.role }] };
+  expect(differences(before, after)).toEqual([
+    'client till is removed',
+    'client ben has the key of till, and is admin',
+  ]);
+  expect(changedFields(before, after)).toContainEqual({
+    field: 'clients.ben.publicKey',
+    before: '08'.repeat(16),
+    after: '07'.repeat(16),
+  });
+});
+
+/** All copies of a value in which one part is different, with the text of that part. It knows no field by name. */
+function* alterations(value: unknown): Generator<readonly [unknown, string]> {
+  if (value instanceof Uint8Array)
+    yield [value.map(() => 0x5a), toHex(value.map(() => 0x5a)).slice(0, 16)];
+  else if (typeof value === 'boolean') yield [!value, String(!value)];
+  else if (typeof value === 'number') yield [value + 4_321, String(value + 4_321)];
+  else if (typeof value !== 'object' || value === null) yield ['other', 'other'];
+  else
+    for (const [name, inner] of Object.entries(value)) {
+      // Nobody signs the id of a client: it follows from the other fields.
+      if (name === 'id' && 'role' in value) continue;
+      for (const [altered, text] of alterations(inner))
+        yield [Object.assign(Array.isArray(value) ? [] : {}, value, { [name]: altered }), text];
+    }
+}
+
+test('G3: any difference in any field is shown with its new value, whatever else changes', () => {
+  fc.assert(
+    fc.property(choices, choices, (one, other) => {
+      const [before, meant] = [configurationOf(one), configurationOf(other)];
+      const expected = JSON.stringify(changedFields(before, meant));
+      for (const [altered, text] of alterations(meant)) {
+        const shown = JSON.stringify(changedFields(before, altered as Configuration));
+        expect(shown).not.toBe(expected);
+        if (text !== 'true' && text !== 'false') expect(shown).toContain(text);
+      }
+    }),
+    { seed: 1, numRuns: 40 },
   );
 });

@@ -7,8 +7,10 @@ import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSy
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { readCluster } from '../../src/server/cluster-folder.ts';
 import { answerFile, takeAnswer } from '../../src/network/certificates/answers.ts';
-import { makeRoot } from '../../src/network/certificates/authority.ts';
+import { certify, makeRoot } from '../../src/network/certificates/authority.ts';
 import { nodeTlsFiles } from '../../src/network/certificates/files.ts';
+import { requestCertificate } from '../../src/network/certificates/requests.ts';
+import { readRequest } from '../../src/network/certificates/x509.ts';
 import { namesIn } from '../../src/network/tls/owner.ts';
 import { CommandStage, openFakeClient } from './fake-cluster.ts';
 
@@ -139,9 +141,9 @@ test('if several administrators sign, the one who submits the change learns abou
   const change = stage.path('change.json');
   await stage.out('member', 'add', await askForNode(), '--output', change, '--key', 'root');
   await stage.out('change', 'sign', change, '--key', 'alice');
-  rmSync(stage.path('c/ca.key'));
+  expect(existsSync(stage.path('c/n5.answer'))).toBe(false);
   const { err } = await stage.run('change', 'submit', change, '--wait', '0');
-  expect(err).toContain('c/epochs.json and c/n5.answer into its data directory');
+  expect(err).toContain('tangaroa cert issue REQUEST --cluster c > n5.answer');
 });
 
 test('a client whose key was made here has a certificate, whichever administrator submits the change', async () => {
@@ -151,8 +153,9 @@ test('a client whose key was made here has a certificate, whichever administrato
   const change = stage.path('change.json');
   await stage.out('client', 'add', 'bob', '--output', change, '--key', 'root');
   await stage.out('change', 'sign', change, '--key', 'alice');
+  expect(existsSync(stage.path('c/clients/bob.pem'))).toBe(false);
   const { err } = await stage.run('change', 'submit', change);
-  expect(err).toBe('the certificate of bob: c/clients/bob.pem\n');
+  expect(err).toBe('the key of bob: c/clients/bob.key\nits certificate: c/clients/bob.pem\n');
 });
 
 test('the request for a certificate cannot be replaced', async () => {
@@ -197,4 +200,53 @@ test('a client whose key is made here has its certificate beside it, or the comm
   const { err } = await stage.run('client', 'add', 'late');
   expect(err).toContain('\n  tangaroa join c --client late > late.json\n');
   expect(err).toContain('cert issue late.json --cluster c > late.answer');
+});
+
+test('a request with the name of a listed client gets no certificate', async () => {
+  const request = await ask('thief', '--client', 'alice');
+  expect((await stage.run('client', 'add', request)).code).not.toBe(0);
+  expect(existsSync(stage.path('c/alice.answer'))).toBe(false);
+  const issued = await stage.run('cert', 'issue', request);
+  expect(issued).toMatchObject({ code: 3, out: '' });
+  expect(issued.err).toContain('asks for the name alice, which has another key');
+});
+
+test('a request does not get the role of a former administrator by its name', async () => {
+  await stage.out('client', 'add', 'anna', '--role', 'admin');
+  await stage.out('client', 'remove', 'anna', '--key', 'root');
+  const add = ['client', 'add', await ask('shop', '--client', 'anna'), '--key', 'root'];
+  expect((await stage.run(...add)).err).toContain('say what it may do with --role');
+  expect(await stage.out(...add, '--role', 'reader')).toContain('client anna is reader');
+});
+
+test.each([
+  [[], 'names no host'],
+  [[''], 'which is no host'],
+  [['.example'], 'which is no host'],
+  [['n4.example'], 'the host of n4'],
+  [['example'], 'the host of n4'],
+])('a node gets no authority for the hosts %j', async (hosts, reason) => {
+  await stage.out('member', 'move', 'n4', 'n4.example:7101');
+  const request = await requestCertificate(stage.path('key.pem'), 'n2', hosts);
+  writeFileSync(stage.path('n2.request'), request);
+  const issued = await stage.run('cert', 'issue', stage.path('n2.request'));
+  expect(issued.out).toBe('');
+  expect(issued.err).toContain(reason);
+});
+
+test('whoever carries an answer can add no authority', async () => {
+  const [home, answer] = [stage.path('c/n1'), stage.path('n1.answer')];
+  await stage.out('join', home, '--name', 'n1', '--address', '127.0.0.1:7001');
+  const request = await stage.out('cert', 'request', home, '--host', '127.0.0.1');
+  writeFileSync(stage.path('n1.request'), request);
+  const issued = await stage.out('cert', 'issue', stage.path('n1.request'));
+  const carrier = await makeRoot('carrier');
+
+  writeFileSync(answer, issued.replace(read('c/ca.pem'), carrier.certificate) + read('c/ca.pem'));
+  expect((await stage.run('cert', 'accept', home, answer)).err).toContain('stays untrusted');
+  const wish = (await readRequest(request))!;
+  const own = await certify({ ...wish, kind: 'node', name: 'n1' }, carrier);
+  writeFileSync(answer, own + carrier.certificate + read('c/ca.pem'));
+  expect((await stage.run('cert', 'accept', home, answer)).err).toContain('is not signed by');
+  expect(read('c/n1/tls/ca.pem')).toBe(read('c/ca.pem'));
 });

@@ -1,10 +1,12 @@
 import { once } from 'node:events';
 import { request } from 'node:https';
 import { connect, type ConnectionOptions } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { encodeCommand } from '../../src/etcd/command.ts';
-import { certify } from '../../src/network/certificates/authority.ts';
+import type { KeyChange } from '../../src/crypto/epochs.ts';
+import { certify, certifySelf } from '../../src/network/certificates/authority.ts';
 import { newKey } from '../../src/network/certificates/x509.ts';
 import type { Holder } from '../../src/network/certificates/x509.ts';
 import { Certificates } from '../network/certificates.ts';
@@ -166,4 +168,46 @@ test('a certificate of another authority gives no access', async () => {
   await using others = await Certificates.make();
   const impostor = await as('client/app', others);
   expect(await impostor.call('Range', { key: 'a' })).toMatchObject({ code: UNAVAILABLE });
+});
+
+test('W14: an authority that release 0.3.0 made for a node without hosts certifies no client', async () => {
+  const { certificates, stage, as } = await openOverTls(clientsOf());
+  await using _ = certificates;
+  await using __ = stage;
+  const { key, publicKey } = newKey();
+  const node = { kind: 'node', name: 'n4', hosts: [], publicKey } as const;
+  const authority = { certificate: await certify(node, certificates.root), key };
+  const holder = (): Promise<Holder> => certifySelf('app', authority, 'client');
+  expect(await (await as('client/app', { holder })).put('a', '1')).toEqual(DENIED);
+});
+
+test('W14: a certificate ends when its client gets another key, also if it names no key', async () => {
+  const app = { name: 'app', role: 'writer', publicKey: new Uint8Array(32).fill(0xaa) };
+  const keyChanges = new Map<string, KeyChange>();
+  const { certificates, stage, as } = await openOverTls([app], keyChanges);
+  await using _ = certificates;
+  await using __ = stage;
+  const certified = async (clientKey?: string) => {
+    const { key, publicKey } = newKey();
+    const client = { kind: 'client', name: 'app', hosts: [], publicKey, clientKey } as const;
+    const certificate = await certify(client, certificates.root);
+    return as('client/app', { holder: () => Promise.resolve({ certificate, key }) });
+  };
+  const programs = [
+    await certified('aa'.repeat(32)),
+    await certified('bb'.repeat(32)),
+    // Of release 0.3.0, and of another authority.
+    await certified(),
+    await as('client/app'),
+  ];
+  const mayWrite = (): Promise<readonly boolean[]> =>
+    Promise.all(programs.map(async (each) => !isDeepStrictEqual(await each.put('a', '1'), DENIED)));
+  expect(await mayWrite()).toEqual([true, false, true, true]);
+  const nowMs = Date.now();
+  app.publicKey.fill(0xbb);
+  keyChanges.set('app', { formerMs: nowMs, sinceMs: nowMs + 10_000 });
+  expect(await mayWrite()).toEqual([false, true, false, false]);
+  // Release 0.3.0 has issued its certificate a moment before the change.
+  keyChanges.set('app', { formerMs: nowMs - 86_400_000, sinceMs: nowMs + 1_000 });
+  expect(await mayWrite()).toEqual([false, true, true, false]);
 });

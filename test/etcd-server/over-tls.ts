@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import type { SecureClientSessionOptions } from 'node:http2';
 import { dirname } from 'node:path';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
+import type { KeyChange } from '../../src/crypto/epochs.ts';
 import { nodeTlsFiles } from '../../src/network/certificates/files.ts';
 import type { Holder } from '../../src/network/certificates/x509.ts';
 import { openApiTls } from '../../src/server/etcd/tls.ts';
@@ -10,7 +11,10 @@ import { Certificates } from '../network/certificates.ts';
 import { Stage } from './stage.ts';
 
 /** Opens a server over TLS. `clients` has the clients' names and roles, which a test may change. */
-export async function openOverTls(clients: { name: string; role: string }[]) {
+export async function openOverTls(
+  clients: { name: string; role: string }[],
+  keyChanges = new Map<string, KeyChange>(),
+) {
   const certificates = await Certificates.make();
   const ca = certificates.root.certificate;
   const files = nodeTlsFiles(certificates.directory);
@@ -21,7 +25,10 @@ export async function openOverTls(clients: { name: string; role: string }[]) {
   const members = [{ id: 'n2', address: '127.0.0.1:7101' }];
   const known = { members, clients } as unknown as Configuration;
   const stage = await Stage.open(
-    await openApiTls({ directory: certificates.directory, name: 'n2', tls: {} }, { known }),
+    await openApiTls(
+      { directory: certificates.directory, name: 'n2', tls: {} },
+      { known, keyChanges },
+    ),
   );
   const showing = (holder: Holder | null): SecureClientSessionOptions => ({
     ca,

@@ -1,21 +1,27 @@
 /** Certificates for a whole cluster, beside the keys that `init` makes (`network/certificates/files.ts`). */
+import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { toHex } from '../../base/bytes.ts';
+import type { Configuration, Member } from '../../consensus/model/configuration.ts';
 import { certify, makeRoot } from '../../network/certificates/authority.ts';
 import type { CertificateSubject } from '../../network/certificates/authority.ts';
 import {
   clientCertificateFile,
   nodeTlsFiles,
+  readParts,
   readRoot,
   renewNode,
   writePem,
   writeRoot,
 } from '../../network/certificates/files.ts';
-import { answerRequest } from '../../network/certificates/requests.ts';
+import { readOrder } from '../../network/certificates/requests.ts';
+import type { CertificateOrder } from '../../network/certificates/requests.ts';
 import { newKey } from '../../network/certificates/x509.ts';
 import type { Holder } from '../../network/certificates/x509.ts';
-import { readAddress } from '../../network/typed-address.ts';
+import { clientKeyIn, withoutDot } from '../../network/tls/owner.ts';
+import { isLoopback, readAddress } from '../../network/typed-address.ts';
 import { CliError } from '../cli-error.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
 import type { JoinRequest } from './join-request.ts';
@@ -30,7 +36,7 @@ export async function makeCertificates(
   directory: string,
   domain: string,
   nodes: readonly { readonly id: string; readonly address: string }[],
-  clients: readonly { readonly name: string }[],
+  clients: readonly Pick<JoinRequest, 'name' | 'publicKey'>[],
 ): Promise<readonly string[]> {
   let root = await readRoot(directory);
   if (root === null) {
@@ -49,17 +55,24 @@ export async function makeCertificates(
     await renewNode(home, id);
     made.push(id);
   }
-  for (const { name } of clients) {
+  for (const { name, publicKey: clientKey } of clients) {
     // The key of a node's own client is in the node's directory.
     const home = path.join(directory, name);
     const isOwn = existsSync(clientKeyFile(home, name));
     const file = clientCertificateFile(isOwn ? home : directory, name);
-    if (existsSync(file)) continue;
+    if (existsSync(file) && !(await isOfOtherKey(file, clientKey))) continue;
     await mkdir(path.dirname(file), { recursive: true });
-    await writeCertified(file, { kind: 'client', name, hosts: [] }, root);
+    await writeCertified(file, { kind: 'client', name, hosts: [], clientKey }, root);
     made.push(name);
   }
   return made;
+}
+
+/** W14: whether the certificate in a file has ended, because its client has another key now. */
+async function isOfOtherKey(file: string, clientKey: string): Promise<boolean> {
+  const { certificate } = await readParts(file);
+  const named = certificate === '' ? null : clientKeyIn(new X509Certificate(certificate));
+  return named !== null && !clientKey.startsWith(named);
 }
 
 /** Writes a new key and its owner's certificate. */
@@ -73,20 +86,55 @@ async function writeCertified(
 }
 
 /**
- * Issues the certificate for a request to join. The certificate is for the name under which the newcomer wants to be
- * listed. `file`: the file of the request.
+ * Reads what a request to join asks the root for. The certificate is for the name and key under which the newcomer wants
+ * to be listed. `file`: the file of the request.
  *
  * @throws TlsError, CliError `input` if the request does not ask for a certificate
  */
-export function certifyNewcomer(
+export function orderOf(
   directory: string,
-  { join: kind, name, address, certificateRequest }: JoinRequest,
+  { join: kind, name, address, publicKey, certificateRequest }: JoinRequest,
   file: string,
-): ReturnType<typeof answerRequest> {
+): Promise<CertificateOrder> {
   if (certificateRequest === undefined)
     throw new CliError('input', `${file} asks for no certificate: an earlier version printed it`, {
       hint: 'print it again where it was made: tangaroa join',
     });
   const hosts = kind === 'node' ? [readAddress(address).host] : [];
-  return answerRequest(directory, certificateRequest, file, { kind, name, hosts });
+  return readOrder(directory, certificateRequest, file, {
+    kind,
+    name,
+    hosts,
+    clientKey: publicKey,
+  });
+}
+
+/**
+ * Anybody can write a request. So it gets no certificate with the name of a listed client that has another key, or with
+ * the host of another node.
+ *
+ * @throws CliError `input`
+ */
+export function refuseImpostor(
+  { kind, name, hosts, clientKey }: CertificateSubject,
+  { members, clients, epoch }: Configuration,
+  file: string,
+): void {
+  const refusal = (reason: string): CliError =>
+    new CliError('input', `${file} ${reason} in epoch ${epoch}`, {
+      code: 'bad-request',
+      hint: 'if the change for it is in force, copy the newest epochs.json here',
+    });
+  const client = clients.find((each) => kind === 'client' && each.name === name);
+  if (client !== undefined && toHex(client.publicKey) !== clientKey)
+    throw refusal(`asks for the name ${name}, which has another key`);
+  const hostOf = ({ address }: Member): string => withoutDot(readAddress(address).host);
+  const own = members.filter(({ id }) => id === name).map(hostOf);
+  // The authority of a node may also certify the subdomains of its hosts.
+  const isAsked = (host: string): boolean =>
+    hosts.map(withoutDot).some((each) => host === each || host.endsWith(`.${each}`));
+  const other = members.find(
+    (each) => !own.includes(hostOf(each)) && !isLoopback(hostOf(each)) && isAsked(hostOf(each)),
+  );
+  if (other !== undefined) throw refusal(`asks for ${hostOf(other)}, the host of ${other.id}`);
 }

@@ -4,19 +4,25 @@
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { equalBytes, toHex } from '../../base/bytes.ts';
 import { forShell, list } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
+import { answerOrder } from '../../network/certificates/requests.ts';
+import { pemBlocks } from '../../network/tls/pem.ts';
+import { pairOf } from '../../platform/native-crypto.ts';
+import { readIfThere } from '../../storage/disk-error.ts';
 import { EPOCHS_FILE } from '../../storage/epochs-file.ts';
-import { clientKeyFile } from '../../storage/key-files.ts';
+import { clientKeyFile, readKeyFile } from '../../storage/key-files.ts';
 import { answerFile } from '../../network/certificates/answers.ts';
 import {
   clientCertificateFile,
-  readParts,
+  readRoot,
   ROOT,
   ROOT_KEY,
   writePem,
 } from '../../network/certificates/files.ts';
-import { certifyNewcomer, makeCertificates } from './certificates.ts';
+import { makeCertificates, orderOf } from './certificates.ts';
+import type { NextSteps } from './changes.ts';
 import { GENESIS_FILE, shownPath } from './files.ts';
 import type { JoinRequest } from './join-request.ts';
 import { trustDomainOf } from './plan.ts';
@@ -39,73 +45,90 @@ export function copyStep(
 }
 
 /**
- * Issues the newcomer's certificate if the root's key is here, and returns the next steps. `file`: its request. @throws
- * TlsError
+ * Checks that the newcomer's certificate can be issued, if the root's key is here. The steps issue it. `file`: the
+ * request. @throws TlsError, CliError
  */
 export async function requestSteps(
   request: JoinRequest,
   file: string,
   session: Session,
-): Promise<readonly string[]> {
+): Promise<NextSteps> {
   const { directory } = session.cluster;
   const isAsked = request.certificateRequest !== undefined;
-  if (isAsked && existsSync(path.join(directory, ROOT_KEY))) {
-    const { answer } = await certifyNewcomer(directory, request, file);
+  const without = (): readonly string[] => stepsWithout(request, isAsked ? file : null, session);
+  if (!isAsked || !existsSync(path.join(directory, ROOT_KEY))) return without;
+  const order = await orderOf(directory, request, file);
+  return async (isInForce) => {
+    if (!isInForce) return without();
     const target = answerFile(directory, request.name);
     // The client of a node has the same name as the node, and both answers must remain in the file.
-    await writePem(target, answer, (await readParts(target)).certificate);
+    await writePem(target, await answerOrder(order), await earlierAnswer(target));
     return [copyStep(request, session, target)];
-  }
-  return stepsWithout(request, isAsked ? file : null, session);
+  };
+}
+
+async function earlierAnswer(file: string): Promise<string> {
+  const blocks = pemBlocks((await readIfThere(file)) ?? new Uint8Array());
+  return blocks.map(({ pem }) => pem).join('');
 }
 
 /** The same for a client whose key was made here. It may not need a certificate. @throws TlsError */
 export async function certificateSteps(
-  name: string,
+  client: Pick<JoinRequest, 'name' | 'publicKey'>,
   { cluster: { directory, genesis }, cwd }: Session,
-): Promise<readonly string[]> {
-  if (!existsSync(path.join(directory, ROOT))) return [];
+): Promise<NextSteps> {
+  if (!existsSync(path.join(directory, ROOT))) return () => [];
+  const { name } = client;
   const shown = forShell(shownPath(directory, cwd));
   if (!existsSync(path.join(directory, ROOT_KEY)))
-    return [
+    return () => [
       `it has no certificate, since ${ROOT_KEY} is not in ${shown}. Where nodes demand one:`,
       `  tangaroa join ${shown} --client ${name} > ${name}.json`,
       `  ${issueCommand(name, `${name}.json`, shown)}     # where ${ROOT_KEY} is`,
       `and copy ${name}.answer into ${shown}`,
     ];
-  const domain = trustDomainOf(genesis.document.name);
-  await makeCertificates(directory, domain, [], [{ name }]);
-  return [`its certificate: ${shownPath(clientCertificateFile(directory, name), cwd)}`];
+  await readRoot(directory);
+  return async (isInForce) => {
+    if (!isInForce)
+      return [
+        `unless change submit runs here, make its certificate: tangaroa cert create --cluster ${shown}`,
+      ];
+    await makeCertificates(directory, trustDomainOf(genesis.document.name), [], [client]);
+    return [`its certificate: ${shownPath(clientCertificateFile(directory, name), cwd)}`];
+  };
 }
 
-/** The next steps for each node and client that a change adds. Some of their requests may be on other machines. */
-export function newcomerSteps(
+/**
+ * The next steps for each node and client that a change has added, or given another key. Some of their requests may be on
+ * other machines. Clients whose keys are here get their certificates.
+ */
+export async function newcomerSteps(
   before: Configuration,
   after: Configuration,
   session: Session,
-): readonly string[] {
-  const newcomers: readonly Newcomer[] = [
-    ...after.members
-      .filter(({ id }) => before.members.every((each) => each.id !== id))
-      .map(({ id }) => ({ join: 'node', name: id }) as const),
-    ...after.clients
-      .filter(({ name }) => before.clients.every((each) => each.name !== name))
-      .map(({ name }) => ({ join: 'client', name }) as const),
-  ];
-  return newcomers.flatMap((newcomer) => stepsFor(newcomer, session));
+): Promise<readonly string[]> {
+  const { directory } = session.cluster;
+  const steps = after.members
+    .filter(({ id }) => before.members.every((each) => each.id !== id))
+    .flatMap(({ id }) => stepsFor({ join: 'node', name: id }, session));
+  const clients = after.clients.filter(({ id }) => before.clients.every((each) => each.id !== id));
+  for (const { name, publicKey } of clients) {
+    const file = clientKeyFile(directory, name);
+    const key = existsSync(file) ? await readKeyFile(file, 'client') : null;
+    if (key === null || !equalBytes(pairOf(key.secretKey).publicKey, publicKey))
+      steps.push(...stepsFor({ join: 'client', name }, session));
+    else {
+      const certify = await certificateSteps({ name, publicKey: toHex(publicKey) }, session);
+      steps.push(`the key of ${name}: ${shownPath(file, session.cwd)}`, ...(await certify(true)));
+    }
+  }
+  return steps;
 }
 
 /** The next steps for one newcomer. They can be shown again later. */
 export function stepsFor(newcomer: Newcomer, session: Session): readonly string[] {
   const { directory } = session.cluster;
   const answer = answerFile(directory, newcomer.name);
-  const own = clientCertificateFile(directory, newcomer.name);
-  // The client's key was made here.
-  if (newcomer.join === 'client' && existsSync(own))
-    return [`the certificate of ${newcomer.name}: ${shownPath(own, session.cwd)}`];
-  const key = clientKeyFile(directory, newcomer.name);
-  if (newcomer.join === 'client' && existsSync(key) && !existsSync(path.join(directory, ROOT)))
-    return [`the key of ${newcomer.name}: ${shownPath(key, session.cwd)}`];
   return existsSync(answer)
     ? [copyStep(newcomer, session, answer)]
     : stepsWithout(newcomer, '-', session);

@@ -2,17 +2,17 @@
 import { memberOf } from '../../consensus/model/configuration.ts';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { isNodeId } from '../../consensus/model/ids.ts';
+import { toHex } from '../../base/bytes.ts';
 import { readKeyFile } from '../../storage/key-files.ts';
 import { readAddress } from '../../network/typed-address.ts';
 import { acceptAnswer } from '../../network/certificates/answers.ts';
 import { nodeTlsFiles, renewNode } from '../../network/certificates/files.ts';
-import { answerRequest, requestCertificate } from '../../network/certificates/requests.ts';
+import { answerOrder, readOrder, requestCertificate } from '../../network/certificates/requests.ts';
 import { decodeText } from '../../platform/text-file.ts';
 import { pemBlocks } from '../../network/tls/pem.ts';
 import { NODE_KEY } from '../../storage/node-keys.ts';
 import { CliError, tried } from '../cli-error.ts';
-import { certifyNewcomer, makeCertificates } from '../cluster/certificates.ts';
+import { makeCertificates, orderOf, refuseImpostor } from '../cluster/certificates.ts';
 import { findCluster, shownPath } from '../cluster/files.ts';
 import { readRequest } from '../cluster/join-request.ts';
 import { historyOf } from '../cluster/members.ts';
@@ -40,7 +40,11 @@ To replace the certificates of a node that has already run:
 
 async function create(cli: Cli): Promise<void> {
   const { directory, configuration, genesis } = await findCluster(cli.flags.cluster, cli.cwd);
-  const { members, clients } = configuration;
+  const { members } = configuration;
+  const clients = configuration.clients.map((each) => ({
+    ...each,
+    publicKey: toHex(each.publicKey),
+  }));
   const domain = cli.flags.trustDomain ?? trustDomainOf(genesis.document.name);
   const made = await makeCertificates(directory, domain, members, clients);
   const shown = shownPath(directory, cli.cwd);
@@ -77,21 +81,23 @@ async function hostsOf(name: string, directory: string, cwd: string): Promise<re
 }
 
 async function issue(cli: Cli, file: string): Promise<void> {
-  const { directory, genesis, epochs } = await findCluster(cli.flags.cluster, cli.cwd);
+  const { directory, genesis, epochs, configuration } = await findCluster(
+    cli.flags.cluster,
+    cli.cwd,
+  );
   const bytes = await readFile(path.resolve(cli.cwd, file));
   const decoded = decodeText(bytes);
-  const { candidate, answer } =
+  const order =
     decoded.ok && decoded.text.trimStart().startsWith('{')
-      ? await certifyNewcomer(
+      ? await orderOf(
           directory,
           await readRequest(file, null, cli, historyOf(genesis, epochs)),
           file,
         )
-      : await answerRequest(directory, pemBlocks(bytes)[0]?.pem ?? '', file);
-  const { kind, name, hosts } = candidate;
-  if (kind === 'node' && !isNodeId(name))
-    throw new CliError('input', `${file} is of no node: '${name}'`);
-  await cli.out.write(answer);
+      : await readOrder(directory, pemBlocks(bytes)[0]?.pem ?? '', file);
+  const { name, hosts } = order.candidate;
+  refuseImpostor(order.candidate, configuration, file);
+  await cli.out.write(await answerOrder(order));
   const where = hosts.length === 0 ? '' : ` at ${hosts.join(', ')}`;
   await cli.err.write(`certified ${name}${where}\n`);
 }
@@ -101,7 +107,11 @@ async function accept(cli: Cli, directory: string, file: string): Promise<void> 
   const { name } = await readKeyFile(path.join(home, NODE_KEY), 'node');
   const { ca, issuer } = nodeTlsFiles(home);
   const answer = await readFile(path.resolve(cli.cwd, file));
-  await acceptAnswer(answer, file, { ca, own: issuer });
+  const ignored = await acceptAnswer(answer, file, { ca, own: issuer });
+  for (const authority of ignored)
+    await cli.err.write(
+      `warning: ${file} also has the authority ${authority}, which stays untrusted because your root does not vouch for it\n`,
+    );
   await renewNode(home, name);
   await cli.err.write(`${name} has its certificates in ${path.join(directory, 'tls')}\n`);
 }

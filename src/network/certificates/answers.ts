@@ -1,15 +1,17 @@
 /**
  * The answer to a certificate request: the new certificate, and those of all trusted roots, in PEM. It contains no
  * secret. A node or client finds the answer beside its genesis document, and moves the certificates to their places.
+ * Whoever carries the answer could add a root, so the root that answers signs each of the others.
  */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, sign, verify, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { quoted } from '../../base/text.ts';
 import { readIfThere } from '../../storage/disk-error.ts';
 import { TlsError } from '../tls/credentials.ts';
-import { isOfNode } from '../tls/owner.ts';
-import { pemBlocks } from '../tls/pem.ts';
+import { isIssuer, isOfNode } from '../tls/owner.ts';
+import { certificatesIn, derOf, pemBlocks, pemOf } from '../tls/pem.ts';
 import { clientCertificateFile, readParts, ROOT, writePem } from './files.ts';
 
 /** The files to which an answer's certificates are moved. */
@@ -39,8 +41,8 @@ export async function takeAnswer(
   const answer = await readIfThere(path);
   if (answer === null) return;
   const ofClient = clientCertificateFile(directory, name);
-  const isForClient = pairFor((await readParts(ofClient)).key, answer) !== null;
-  const isForOwn = pairFor((await readParts(own)).key, answer) !== null;
+  const isForClient = certificateFor((await readParts(ofClient)).key, answer) !== null;
+  const isForOwn = certificateFor((await readParts(own)).key, answer) !== null;
   if (isForClient) await acceptAnswer(answer, path, { ca, own: ofClient });
   if (isForOwn || !isForClient) await acceptAnswer(answer, path, { ca, own });
   await rm(path, { force: true });
@@ -64,46 +66,64 @@ export async function clientFiles(
   return { ca: existsSync(ca) ? ca : null, own: certificate === '' ? null : own };
 }
 
-/** Stores the certificates of an answer. @throws TlsError */
+/**
+ * Stores the certificates of an answer. Returns the names of the authorities in it that stay untrusted.
+ *
+ * @throws TlsError
+ */
 export async function acceptAnswer(
   answer: Uint8Array,
   path: string,
   { ca, own }: AnswerFiles,
-): Promise<void> {
+): Promise<readonly string[]> {
+  const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
   const { key } = await readParts(own);
-  const pair = pairFor(key, answer);
+  const all = certificatesIn(answer);
   // The shell also creates the file if `cert issue` fails.
-  if (!pemBlocks(answer).some(({ label }) => label === 'CERTIFICATE'))
-    throw new TlsError('certificate-invalid', path, 'holds no certificate: run cert issue again');
-  if (pair === null)
-    throw new TlsError(
-      'certificate-invalid',
-      path,
-      `does not answer the request whose key is in ${own}: make a new request`,
+  if (all.length === 0) throw invalid('holds no certificate: run cert issue again');
+  const certificate = certificateFor(key, answer);
+  if (certificate === null)
+    throw invalid(`does not answer the request whose key is in ${own}: make a new request`);
+  const { certificate: text } = await readParts(ca);
+  const trusted = certificatesIn(Buffer.from(text));
+  const offered = all.filter((each) => each.ca && !isOfNode(each));
+  // A newcomer knows no root yet. With a false one it gets no links, because the others refuse its certificate.
+  const root = (trusted.length > 0 ? trusted : offered).find((each) => isIssuer(each, certificate));
+  if (root === undefined)
+    throw invalid(
+      `is not signed by an authority in ${trusted.length > 0 ? ca : 'it'}. If the cluster has a new root, get its certificate from an administrator, and append it to ${ca}`,
     );
-  const [certificate, ...roots] = pair;
-  // While a new root replaces an old one, both are trusted.
-  const { certificate: trusted } = await readParts(ca);
-  const missing = roots.filter((root) => !trusted.includes(root));
-  if (missing.length > 0) await writePem(ca, trusted, ...missing);
-  await writePem(own, certificate, key);
+  const signatures = pemBlocks(answer).filter(({ label }) => label === VOUCHER);
+  const isVouched = (other: X509Certificate): boolean =>
+    signatures.some(({ pem }) =>
+      verify('sha256', vouchedBytes(other, certificate), root.publicKey, derOf(pem)),
+    );
+  const wanted = new Set([root, ...offered.filter(isVouched)].map(String));
+  const missing = [...wanted].filter((pem) => !text.includes(pem));
+  if (missing.length > 0) await writePem(ca, text, ...missing);
+  await writePem(own, String(certificate), key);
+  return offered
+    .filter((each) => !wanted.has(String(each)) && !text.includes(String(each)))
+    .map(({ subject }) => quoted(subject));
 }
 
-/**
- * The certificate for a key, the certificate of the root that signed it, and those of other trusted roots. Null if the
- * answer belongs to another request.
- */
-function pairFor(key: string, answer: Uint8Array): readonly [string, ...string[]] | null {
+/** The label of a root's signature of another root. Earlier releases ignore it. */
+const VOUCHER = 'TANGAROA TRUSTED ROOT';
+
+/** The signature by which the root with `key` tells the owner of `certificate` to trust `other`, too. */
+export function vouchFor(other: string, certificate: string, key: string): string {
+  const bytes = vouchedBytes(new X509Certificate(other), new X509Certificate(certificate));
+  return pemOf(VOUCHER, sign('sha256', bytes, key));
+}
+
+/** These bytes begin with a letter, so they are no certificate. They name the answer, so they count in no other. */
+function vouchedBytes(other: X509Certificate, certificate: X509Certificate): Uint8Array {
+  return Buffer.concat([Buffer.from(VOUCHER), certificate.raw, other.raw]);
+}
+
+/** The certificate for a key. Null if the answer belongs to another request. */
+function certificateFor(key: string, answer: Uint8Array): X509Certificate | null {
   if (key === '') return null;
   const secret = createPrivateKey(key);
-  const all = pemBlocks(answer).flatMap(({ label, pem }) => (label === 'CERTIFICATE' ? [pem] : []));
-  const at = all.findIndex((pem) => new X509Certificate(pem).checkPrivateKey(secret));
-  const [certificate, root, ...others] = at < 0 ? [] : all.slice(at);
-  if (certificate === undefined || root === undefined) return null;
-  // The file may contain a second answer, with the authority of a node.
-  const isRoot = (pem: string): boolean => {
-    const each = new X509Certificate(pem);
-    return each.ca && !isOfNode(each);
-  };
-  return [certificate, ...new Set([root, ...others.filter(isRoot)])];
+  return certificatesIn(answer).find((each) => each.checkPrivateKey(secret)) ?? null;
 }

@@ -3,7 +3,7 @@
  * intermediate authority for each node. With its intermediate authority, a node makes and renews its own certificate.
  */
 import { X509Certificate } from 'node:crypto';
-import { namesIn, withoutDot } from '../tls/owner.ts';
+import { clientSubject, namesIn, NODE_AUTHORITY, withoutDot } from '../tls/owner.ts';
 import type { Owner } from '../tls/owner.ts';
 import { issue, newKey } from './x509.ts';
 import type { Holder } from './x509.ts';
@@ -14,6 +14,8 @@ const DAYS = { root: 7_300, intermediate: 3_650, client: 3_650, node: 90 } as co
 export interface CertificateSubject extends Pick<Owner, 'kind' | 'name'> {
   readonly hosts: readonly string[];
   readonly publicKey: string;
+  /** W14: the key with which the configuration lists a client, hexadecimal. The certificate ends with that key. */
+  readonly clientKey?: string | undefined;
 }
 
 /** Creates a root. `domain` is a SPIFFE trust domain. */
@@ -26,17 +28,17 @@ export async function makeRoot(domain: string): Promise<Holder> {
 
 /** Makes a client's certificate, or a node's intermediate authority. */
 export function certify(candidate: CertificateSubject, root: Holder): Promise<string> {
-  const { kind, name, hosts, publicKey } = candidate;
+  const { kind, name, hosts, publicKey, clientKey } = candidate;
   const domain = domainOf(root);
   const order = { publicKey, hosts: hosts.map(withoutDot) };
   if (kind === 'client') {
     const uri = `${domain}/client/${name}`;
     return issue(
-      { type: 'end', subject: `Client ${name}`, uri, days: DAYS.client, ...order },
+      { type: 'end', subject: clientSubject(name, clientKey), uri, days: DAYS.client, ...order },
       root,
     );
   }
-  const subject = `Authority of node ${name}`;
+  const subject = `${NODE_AUTHORITY} ${name}`;
   const type = 'intermediate';
   return issue({ type, subject, uri: domain, days: DAYS.intermediate, ...order }, root);
 }

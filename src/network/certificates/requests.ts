@@ -4,12 +4,18 @@
  */
 import { createPublicKey } from 'node:crypto';
 import { dirname, join } from 'node:path';
+import { quoted } from '../../base/text.ts';
+import { isNodeId } from '../../consensus/model/ids.ts';
 import { makePath } from '../../platform/make-directory.ts';
 import { TlsError } from '../tls/credentials.ts';
+import { pemBlocks } from '../tls/pem.ts';
+import { AddressError, readHost } from '../typed-address.ts';
+import { vouchFor } from './answers.ts';
 import { certify } from './authority.ts';
 import type { CertificateSubject } from './authority.ts';
 import { readParts, readRoot, ROOT, writePem } from './files.ts';
 import { makeRequest, newKey, readRequest } from './x509.ts';
+import type { Holder } from './x509.ts';
 
 /**
  * Creates a request. `own` is the file that contains the key from now on, and later also the certificate. A repeated
@@ -28,27 +34,59 @@ export async function requestCertificate(
   return makeRequest({ subject: name, hosts, publicKey }, key);
 }
 
+/** A request that was checked, and the root that can answer it. */
+export interface CertificateOrder {
+  readonly candidate: CertificateSubject;
+  readonly root: Holder;
+  /** The other trusted roots, because nodes may show certificates of those. */
+  readonly others: readonly string[];
+}
+
 /**
- * Answers a request. `directory` is the cluster's, with the root's key. `listed` is the node or client to certify as
- * the key's owner, whatever the request names; by default it is the node in the request. @throws TlsError
+ * Reads a request. `directory` is the cluster's, with the root's key. `listed` is the node or client to certify as the
+ * key's owner, whatever the request names; by default it is the node in the request. @throws TlsError
  */
-export async function answerRequest(
+export async function readOrder(
   directory: string,
   request: string,
   path: string,
   listed?: Omit<CertificateSubject, 'publicKey'>,
-): Promise<{ readonly candidate: CertificateSubject; readonly answer: string }> {
+): Promise<CertificateOrder> {
+  const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
   const wish = await readRequest(request);
-  if (wish === null)
-    throw new TlsError('certificate-invalid', path, 'holds no request for a certificate');
+  if (wish === null) throw invalid('holds no request for a certificate');
   const root = await readRoot(directory);
   if (root === null)
     throw new TlsError('certificate-missing', directory, 'this cluster has no certificates');
   const { subject: name, hosts, publicKey } = wish;
   const candidate = { ...(listed ?? { kind: 'node', name, hosts }), publicKey };
-  // The answer includes all trusted roots, because nodes may show certificates of another one. Earlier releases read
-  // only the first.
+  const fault = candidate.kind === 'node' ? nodeFault(candidate) : null;
+  if (fault !== null) throw invalid(`${fault}: make it with tangaroa cert request`);
   const { certificate: all } = await readParts(join(directory, ROOT));
-  const others = all.replace(root.certificate, '');
-  return { candidate, answer: (await certify(candidate, root)) + root.certificate + others };
+  const roots = pemBlocks(Buffer.from(all)).map(({ pem }) => pem);
+  return { candidate, root, others: roots.filter((pem) => pem !== root.certificate) };
+}
+
+/** The authority of a node is limited to its hosts. Without any, or with an empty one, it could certify anybody. */
+function nodeFault({ name, hosts }: CertificateSubject): string | null {
+  if (!isNodeId(name)) return `is of no node: ${quoted(name)}`;
+  if (hosts.length === 0) return 'names no host';
+  const bad = hosts.find((host) => !isHost(host));
+  return bad === undefined ? null : `names ${quoted(bad)}, which is no host`;
+}
+
+function isHost(text: string): boolean {
+  try {
+    return readHost(text) === text;
+  } catch (error) {
+    if (error instanceof AddressError) return false;
+    throw error;
+  }
+}
+
+/** Issues the certificate, and returns the answer. */
+export async function answerOrder({ candidate, root, others }: CertificateOrder): Promise<string> {
+  const certificate = await certify(candidate, root);
+  const vouched = others.map((other) => other + vouchFor(other, certificate, root.key));
+  return [certificate, root.certificate, ...vouched].join('');
 }

@@ -25,13 +25,12 @@ import {
   Time,
 } from 'pkijs';
 import { DAY_MS } from '../tls/ending.ts';
+import { LEEWAY_MS } from '../tls/owner.ts';
 import { derOf, pemOf } from '../tls/pem.ts';
 import { hostName, hostOf, onlyHosts } from './host-names.ts';
 
 const CURVE = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const HASH = 'SHA-256';
-/** How far a certificate's time begins in the past, so that machines whose clocks are behind can use it at once. */
-const LEEWAY_MS = 3_600_000;
 
 const OID = {
   commonName: '2.5.4.3',

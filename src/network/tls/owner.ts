@@ -5,9 +5,11 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { toHex } from '../../base/bytes.ts';
+import type { ClientRecord } from '../../consensus/model/configuration.ts';
 import type { Hello } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type { Epochs } from '../../crypto/epochs.ts';
+import type { Epochs, KeyChange } from '../../crypto/epochs.ts';
 import { parseAddress } from '../address.ts';
 
 export interface Owner {
@@ -53,23 +55,91 @@ export function familyOf(certificate: X509Certificate): string | null {
 
 /**
  * W14: the client to which a certificate of this family belongs; null if it belongs to none. The authority of a node
- * certifies no client, or a node could act as any of them.
+ * certifies no client, or a node could act as any of them. So this must find each authority from the certificate up to a
+ * `trusted` one. A socket shows the authorities that its other end has sent only the first time that it is asked.
  */
-export function clientIn(certificate: X509Certificate, family: string | null): string | null {
+export function clientIn(
+  certificate: X509Certificate,
+  family: string | null,
+  trusted: readonly X509Certificate[] | null = [],
+): string | null {
   const [uri = '', ...others] = namesIn(certificate).uris;
   const [, prefix = null, kind, name = null] = NAME.exec(uri) ?? [];
-  const isOwn = kind === 'client' && prefix === family && others.length === 0;
-  return isOwn && !issuersOf(certificate).some(isOfNode) ? name : null;
+  if (kind !== 'client' || prefix !== family || others.length > 0) return null;
+  const sent = sentWith(certificate);
+  if (sent.some(isOfNode)) return null;
+  // Node does not list the authorities that it trusts. None is of a node, so the other end had to send such a one.
+  if (trusted === null) return name;
+  return leadsTo(
+    trusted.filter((each) => !isOfNode(each)),
+    certificate,
+    sent,
+  )
+    ? name
+    : null;
 }
 
-/** The authorities that the other end of a link has sent with its certificate. */
-function issuersOf({ issuerCertificate: issuer }: X509Certificate): readonly X509Certificate[] {
-  return issuer === undefined ? [] : [issuer, ...issuersOf(issuer)];
+/** The authorities that the other end of a link has sent with its certificate, in the order that it chose. */
+function sentWith({ issuerCertificate: next }: X509Certificate): readonly X509Certificate[] {
+  return next === undefined ? [] : [next, ...sentWith(next)];
 }
 
-/** Whether this is the authority of a node. All others name no hosts. */
+function leadsTo(
+  trusted: readonly X509Certificate[],
+  certificate: X509Certificate,
+  sent: readonly X509Certificate[],
+): boolean {
+  if (trusted.some((each) => isIssuer(each, certificate))) return true;
+  const issuer = sent.find((each) => each.ca && isIssuer(each, certificate));
+  const rest = sent.filter((each) => each !== issuer);
+  return issuer !== undefined && leadsTo(trusted, issuer, rest);
+}
+
+export function isIssuer(authority: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+}
+
+/** The beginning of the name of a node's authority. */
+export const NODE_AUTHORITY = 'Authority of node';
+
+/** Whether this is the authority of a node. All others name no hosts. Release 0.3.0 also made some for nodes without. */
 export function isOfNode(authority: X509Certificate): boolean {
-  return namesIn(authority).hosts.length > 0;
+  return (
+    namesIn(authority).hosts.length > 0 || authority.subject.startsWith(`CN=${NODE_AUTHORITY} `)
+  );
+}
+
+/** W14: the name in a client's certificate. It has the beginning of the client's key, which is hexadecimal. */
+export function clientSubject(name: string, key: string | undefined): string {
+  return key === undefined ? `Client ${name}` : `Client ${name} key ${key.slice(0, 16)}`;
+}
+
+/** The beginning of the key that `clientSubject` has named; null if the certificate names none. */
+export function clientKeyIn({ subject }: X509Certificate): string | null {
+  return /^CN=Client \S+ key ([0-9a-f]{16})$/u.exec(subject)?.[1] ?? null;
+}
+
+/** How far a certificate's time begins in the past, so that machines whose clocks are behind can use it at once. */
+export const LEEWAY_MS = 3_600_000;
+/** Release 0.3.0 issued the certificate for a new key just before it made the change. */
+const BEFORE_CHANGE_MS = 60_000;
+
+/**
+ * W14: whether a certificate belongs to the present key of its client. One of release 0.3.0 or of another authority names
+ * no key. It ends when its client gets another one.
+ */
+export function isOfPresentKey(
+  certificate: X509Certificate,
+  { name, publicKey }: ClientRecord,
+  change: KeyChange | undefined,
+): boolean {
+  const named = clientKeyIn(certificate);
+  if (named !== null) return toHex(publicKey).startsWith(named);
+  if (change === undefined) return true;
+  const { formerMs, sinceMs } = change;
+  const fromMs = Date.parse(certificate.validFrom);
+  if (certificate.subject !== `CN=${clientSubject(name, undefined)}`) return fromMs >= sinceMs;
+  return fromMs + LEEWAY_MS >= Math.max(sinceMs - BEFORE_CHANGE_MS, (formerMs + sinceMs) / 2);
 }
 
 /** Removes the final dot of an absolute name, which TLS and certificates omit (RFC 6066, 3). */

@@ -1,4 +1,5 @@
 /** Reads PEM (RFC 7468) as people and programs save it: with text around the blocks, any line endings and any width. */
+import { X509Certificate } from 'node:crypto';
 import { decodeText } from '../../platform/text-file.ts';
 
 export interface PemBlock {
@@ -26,6 +27,17 @@ export function pemBlocks(file: Uint8Array): readonly PemBlock[] {
       ? `-----BEGIN ${label}-----\n${body.trim().replaceAll(/\r\n?/gu, '\n')}\n-----END ${label}-----\n`
       : pemOf(label, Buffer.from(body, 'base64')),
   }));
+}
+
+/** The certificates that can be read, in their order. */
+export function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
+  return pemBlocks(file).flatMap(({ label, pem }) => {
+    try {
+      return label === 'CERTIFICATE' ? [new X509Certificate(pem)] : [];
+    } catch {
+      return [];
+    }
+  });
 }
 
 export function pemOf(label: string, der: ArrayBuffer | Uint8Array): string {

@@ -3,8 +3,10 @@
  * the certificate of a client of the cluster, and has the rights of this client's role.
  */
 import { constants } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
-import type { TangaroaClient } from '../../client/client.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
+import type { KeyChange } from '../../crypto/epochs.ts';
 import type { ServerTls } from '../../etcd-server/open.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { parseAddress } from '../../network/address.ts';
@@ -12,7 +14,7 @@ import { nodeTlsFiles } from '../../network/certificates/files.ts';
 import { secureContext, setContext } from '../../network/tls/channel.ts';
 import type { Credentials } from '../../network/tls/credentials.ts';
 import { LiveCredentials } from '../../network/tls/live-credentials.ts';
-import { clientIn } from '../../network/tls/owner.ts';
+import { clientIn, isOfPresentKey } from '../../network/tls/owner.ts';
 import type { Owner } from '../../network/tls/owner.ts';
 import type { ApiOptions } from './messages.ts';
 
@@ -31,14 +33,20 @@ const FOR_PROGRAMS: SecureContextOptions = {
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
 };
 
+/** The newest configuration, and the clients in it that had another key before. The fields change with the epoch. */
+interface Listing {
+  readonly known: Configuration;
+  readonly keyChanges?: ReadonlyMap<string, KeyChange>;
+}
+
 /** @throws TlsError */
 export async function openApiTls(
   { directory, name, tls }: Pick<ApiOptions, 'directory' | 'name' | 'tls'>,
-  client: Pick<TangaroaClient, 'known'>,
+  listing: Listing,
 ): Promise<ServerTls> {
   const { ca, node } = nodeTlsFiles(directory);
   const owner = (): Owner => {
-    const { address = '' } = client.known.members.find(({ id }) => id === name) ?? {};
+    const { address = '' } = listing.known.members.find(({ id }) => id === name) ?? {};
     return { kind: 'node', name, host: parseAddress(address)?.host ?? null };
   };
   const credentials = await LiveCredentials.open(
@@ -49,6 +57,8 @@ export async function openApiTls(
   );
   const timer = setInterval(() => void credentials.check(), CHECK_MS);
   timer.unref();
+  // Each call asks for the role of its connection, and finding the owner verifies signatures.
+  const owners = new WeakMap<X509Certificate, string | null>();
   return {
     secure: (server) => {
       const set = ({ pem }: Credentials): void =>
@@ -57,8 +67,14 @@ export async function openApiTls(
       credentials.onChange(set);
     },
     roleOf: (certificate) => {
-      const shown = clientIn(certificate, credentials.current.family);
-      return client.known.clients.find((each) => each.name === shown)?.role ?? null;
+      const { family, authorities } = credentials.current;
+      if (!owners.has(certificate))
+        owners.set(certificate, clientIn(certificate, family, authorities));
+      const shown = owners.get(certificate);
+      const client = listing.known.clients.find((each) => each.name === shown);
+      if (client === undefined) return null;
+      const change = listing.keyChanges?.get(client.name);
+      return isOfPresentKey(certificate, client, change) ? client.role : null;
     },
   };
 }

@@ -18,7 +18,11 @@ import {
   writeRoot,
 } from '../../../src/network/certificates/files.ts';
 import { acceptAnswer, answerFile, takeAnswer } from '../../../src/network/certificates/answers.ts';
-import { answerRequest, requestCertificate } from '../../../src/network/certificates/requests.ts';
+import {
+  answerOrder,
+  readOrder,
+  requestCertificate,
+} from '../../../src/network/certificates/requests.ts';
 import { issue, makeRequest, newKey, readRequest } from '../../../src/network/certificates/x509.ts';
 import type { Holder } from '../../../src/network/certificates/x509.ts';
 import { readCredentials } from '../../../src/network/tls/credentials.ts';
@@ -109,6 +113,11 @@ it('W1: a node also certifies its client, anew after half of the time', async ()
   await renewNode(home, 'n1');
   expect((await readCredentials(files, owner)).endMs).toBeGreaterThan(first.endMs + 45 * DAY_MS);
 });
+
+async function answerRequest(...of: Parameters<typeof readOrder>) {
+  const order = await readOrder(...of);
+  return { ...order, answer: await answerOrder(order) };
+}
 
 it("the root answers a node's request, and no secret leaves the node", async () => {
   const home = join(directory, 'n5');

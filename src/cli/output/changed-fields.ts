@@ -1,0 +1,68 @@
+/**
+ * G3: the whole difference between two configurations, for an administrator who is asked to sign the second one. Its
+ * author may hide something in it. So this knows no field by name: it walks both values, and lists whatever differs.
+ */
+import { toHex } from '../../base/bytes.ts';
+import { fieldsOf } from '../../base/json.ts';
+import { shown } from '../../base/text.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
+import type { Style } from './style.ts';
+import { left, tableOf } from './table.ts';
+import type { ColumnOf } from './table.ts';
+
+export interface ChangedField {
+  /** For example `clients.ben.publicKey`. */
+  readonly field: string;
+  /** Null if the configuration has no such field, or it is empty. */
+  readonly before: string | null;
+  readonly after: string | null;
+}
+
+type Field = readonly [path: string, value: string];
+
+/** 128 bits: nobody can make another key that begins alike. */
+const KEY_CHARACTERS = 32;
+
+export function changedFields(
+  before: Configuration,
+  after: Configuration,
+): readonly ChangedField[] {
+  const [old, now] = [new Map(fieldsIn(before, [])), new Map(fieldsIn(after, []))];
+  return [...new Set([...old.keys(), ...now.keys()])]
+    .filter((field) => old.get(field) !== now.get(field))
+    .sort()
+    .map((field) => ({ field, before: old.get(field) ?? null, after: now.get(field) ?? null }));
+}
+
+function fieldsIn(value: unknown, path: readonly string[]): readonly Field[] {
+  const field = (text: string): readonly Field[] => [[path.join('.'), text]];
+  if (value === null || value === undefined) return [];
+  if (value instanceof Uint8Array) return field(toHex(value).slice(0, KEY_CHARACTERS));
+  if (typeof value !== 'object') return field(textOf(value));
+  if (!Array.isArray(value))
+    return Object.entries(value).flatMap(([name, inner]) => fieldsIn(inner, [...path, name]));
+  const items: readonly unknown[] = value;
+  if (items.length > 0 && items.every((item) => typeof item === 'string'))
+    return field(items.map(textOf).join(' '));
+  return items.flatMap((item) => {
+    // The id of a client follows from its other fields (C1). The id of a node is its name.
+    const { id, prefix = id, name = prefix, ...others } = fieldsOf(item);
+    return fieldsIn(others, [...path, textOf(name)]);
+  });
+}
+
+/** A text is quoted unless it is a plain word, so that no two values look alike. */
+function textOf(value: unknown): string {
+  if (typeof value === 'string' && /^\w[\w.:,/-]*$/u.test(value)) return value;
+  return shown(JSON.stringify(value), Infinity);
+}
+
+const COLUMNS: readonly ColumnOf<ChangedField>[] = [
+  [left('field'), ({ field }) => field],
+  [left('now'), ({ before }) => before ?? '-'],
+  [left('after the change'), ({ after }) => after ?? '-'],
+];
+
+export function changedFieldsTable(fields: readonly ChangedField[], style: Style): string {
+  return tableOf(COLUMNS, fields, style);
+}
