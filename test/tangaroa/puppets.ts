@@ -132,7 +132,7 @@ export class Puppets extends Cluster {
     parent: Entry,
     inTerm: number,
     content: Exclude<Content, { kind: 'malformed' }>,
-    timestamp = parent.header.timestamp,
+    timestamp = Math.max(parent.header.timestamp, content.kind === 'batch' ? this.now.wallMs : 0),
     payload = depsOf(idOf(9)).encodeContent(content),
   ): Entry {
     const fields = {
@@ -173,11 +173,11 @@ export class Puppets extends Cluster {
     const content = { kind: 'batch', requests: [makeRequest()] } as const;
     while (chain.length < count) {
       const parent = chain.at(-1)!;
-      const { term, timestamp } = parent.header;
+      const { term } = parent.header;
       chain.push(
         bytes === undefined
           ? this.batch(parent)
-          : this.entry(parent, term, content, timestamp, new Uint8Array(bytes)),
+          : this.entry(parent, term, content, undefined, new Uint8Array(bytes)),
       );
     }
     return chain;

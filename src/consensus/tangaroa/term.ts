@@ -9,7 +9,7 @@ import type { Entry, VoteBundle } from '../model/entry.ts';
 import { rankOf } from '../model/certificate.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage, TermProof } from '../model/message.ts';
-import { quorumValue } from '../model/quorum.ts';
+import { faultsTolerated, quorumValue } from '../model/quorum.ts';
 import type { Position, Rank } from '../model/position.ts';
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
 import type { State } from './state.ts';
@@ -112,6 +112,8 @@ function learnLeader(s: State, bundle: VoteBundle): void {
  */
 function enterTerm(s: State, term: Term, proof: TermProof): void {
   if (!hasServed(s)) s.backoff = Math.min(s.backoff + 1, limits.backoffMax);
+  s.acceptsOldEntries =
+    s.backoff > Math.min(faultsTolerated(s.order.length), limits.backoffMax - 1);
   s.term = term;
   s.proof = proof;
   s.lock = s.best;
