@@ -20,6 +20,9 @@ export interface ChangePlan {
   readonly replacesConvicted: boolean;
 }
 
+/** This attack can only gain something where standbys replace convicted voters. */
+const THIEF = 'former-key';
+
 /** Some of these names sort before the nodes of the genesis, and some after them. */
 const NEWCOMERS = ['m1', 'm2', 'p1', 'p2'] as readonly string[] as readonly NodeId[];
 
@@ -40,8 +43,9 @@ export function drawChanges(
   const newcomers = random.chance(1, 5) ? [] : NEWCOMERS;
   const traitors = newcomers.length > 0 && fixed.traitors !== 0 ? random.below(2) : 0;
   const wanted = { nodes: newcomers.length, traitors, attacks: fixed.attacks };
-  const attacks = arsenal.onEpochs.filter(() => fixed.attacks === null && random.chance(1, 4));
-  return {
+  const known = fixed.attacks === null ? arsenal.onEpochs.map(({ name }) => name) : [];
+  const attacks = known.filter((name) => name !== THIEF && random.chance(1, 4));
+  const plan = {
     pauseMsMax,
     newcomers,
     losesDisks: random.chance(1, 2),
@@ -50,7 +54,9 @@ export function drawChanges(
       node: nodes + traitor.node,
       twin: false,
     })),
-    attacks: attacks.map(({ name }) => ({ name, trigger: drawTrigger(random) })),
+    attacks: attacks.map((name) => ({ name, trigger: drawTrigger(random) })),
     replacesConvicted: newcomers.length > 0 && random.chance(3, 4),
   };
+  if (!known.includes(THIEF) || !plan.replacesConvicted || random.chance(1, 2)) return plan;
+  return { ...plan, attacks: [...plan.attacks, { name: THIEF, trigger: drawTrigger(random) }] };
 }

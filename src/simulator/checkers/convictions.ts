@@ -1,16 +1,20 @@
-/** V1, V3: there is never evidence against an honest node, and no honest node calls it rogue (S1). */
+/** V1, V3: there is no evidence against an honest node unless its key was stolen, and no honest node calls it rogue (S1). */
 import type { StoreRecord } from '../../consensus/model/record.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
+import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import type { Checker, Report } from './checker.ts';
 import { Violation } from './checker.ts';
+
+type IsRobbed = (node: NodeId, epoch: Epoch) => boolean;
 
 export class Convictions implements Checker {
   readonly name = 'convictions';
   readonly #isHonest: (node: NodeId) => boolean;
+  readonly #isRobbed: IsRobbed;
   /** Traitors against which an honest node has evidence. */
   readonly convicted: Set<NodeId> = new Set<NodeId>();
 
-  constructor(isHonest: (node: NodeId) => boolean) {
+  constructor(isHonest: (node: NodeId) => boolean, isRobbed: IsRobbed = () => false) {
+    this.#isRobbed = isRobbed;
     this.#isHonest = isHonest;
   }
 
@@ -20,7 +24,8 @@ export class Convictions implements Checker {
 
   storing(node: NodeId, records: readonly StoreRecord[]): void {
     for (const record of records)
-      if (record.type === 'evidence') this.#convicts(node, record.body.culprit);
+      if (record.type === 'evidence' && !this.#isRobbed(record.body.culprit, record.body.epoch))
+        this.#convicts(node, record.body.culprit);
   }
 
   #convicts(node: NodeId, culprit: NodeId): void {

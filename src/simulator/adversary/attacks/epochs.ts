@@ -7,6 +7,7 @@ import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { every } from '../pace.ts';
 import { EPOCH_LEADERS } from './epochs-leader.ts';
+import { formerKey } from './former-key.ts';
 
 const EVERY_MS = 200;
 
@@ -118,4 +119,5 @@ export const EPOCHS: readonly AttackKind[] = [
   oldEpochs,
   ignoreChanges,
   ...EPOCH_LEADERS,
+  formerKey,
 ];
