@@ -54,6 +54,13 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has little room left under the prefix "{{ $labels.prefix }}" of its keys'
           description: Delete keys there, and compact with etcd, or raise the limit with `tangaroa change set --limit`. `tangaroa status` says how full it is.
+      - alert: TangaroaLogAhead
+        expr: time() + (quantile by (job, cluster) (0.5, tangaroa_log_ahead_seconds) > 0)
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: The log of {{ $labels.job }} is ahead of the clocks, and no value expires until {{ $value | humanizeTimestamp }}
+          description: The clocks were ahead, or are behind now. `tangaroa why` says what to do.
       - alert: TangaroaCertificateEnds
         expr: tangaroa_certificate_end_timestamp_seconds - time() < 14 * 86400
         labels: { severity: ticket }

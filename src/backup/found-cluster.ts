@@ -40,7 +40,7 @@ export async function foundCluster(
   const homes = [...voters.keys()].map((id) => join(directory, id));
   const [first = directory, ...others] = homes;
   const writer = new PartWriter(await PartFiles.open(join(first, SNAPSHOTS)), digest);
-  const elapsedMs = header.timestamp - origin.last.header.timestamp;
+  const elapsedMs = Math.max(0, header.timestamp - origin.last.header.timestamp);
   const { service } = genesis.document;
   for await (const records of restoredItems(origin, service, elapsedMs)) {
     await writer.add(records);

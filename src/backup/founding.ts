@@ -47,6 +47,12 @@ export function foundingProof(last: Linked, nowMs: number, founders: Founders): 
   };
 }
 
+/** N1: the log's time continues, unless wrong clocks have set it further ahead than the allowed drift. */
+function foundingTime({ header }: Linked, nowMs: number, { configuration }: Genesis): number {
+  const isAhead = header.timestamp > nowMs + configuration.parameters.clockDriftMs;
+  return isAhead ? nowMs : Math.max(nowMs, header.timestamp);
+}
+
 function foundingEntry(last: Linked, nowMs: number, { genesis, administrator }: Founders): Entry {
   const { clusterId, document } = genesis;
   const configuration = { ...genesis.configuration, epoch: (EPOCH + 1) as Epoch };
@@ -66,8 +72,7 @@ function foundingEntry(last: Linked, nowMs: number, { genesis, administrator }: 
     term: TERM,
     parent: last.hash,
     kind: 'configuration',
-    // N1: the log's time continues as well.
-    timestamp: Math.max(nowMs, last.header.timestamp),
+    timestamp: foundingTime(last, nowMs, genesis),
   } as const;
   return nameEntry(fields, encodeContent(content), content, namingOf(document.protocol, digest));
 }

@@ -114,11 +114,11 @@ export class Pipeline {
       : inFlight;
   }
 
-  /** Orders a command of the key-value service. While it waits, only its bytes are kept. */
-  order<C extends Ordered>(ordered: C, options?: ReceiptOptions): Promise<Answers[C['type']]> {
+  /** Checks and encodes a command of the key-value service. While it waits, only its bytes are kept. */
+  encode(ordered: Ordered): Uint8Array {
     checkCommand(ordered, this.#deps.identity.edition);
     checkSealed(ordered, this.#deps.identity.configuration.sealed, this.#sealer);
-    return this.send<C['type']>(ordered.type, encodeCommand(ordered), options);
+    return encodeCommand(ordered);
   }
 
   /** Orders a command. Resolves with the result that f+1 voters agree on (C3). */

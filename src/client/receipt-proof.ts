@@ -167,6 +167,9 @@ function openedBy(sealer: Sealer | undefined, content: ReceiptContent): ReceiptC
 }
 
 /** R3, point 4: the first demand that the receipt does not meet, or null. */
+/** How far the clocks of the cluster and of a reader may differ. */
+const AHEAD_MS_MAX = 60_000;
+
 function unmetDemand(
   { header }: Receipt,
   { command }: ReceiptContent,
@@ -178,6 +181,9 @@ function unmetDemand(
   if (header.index < minIndex)
     return `it is of entry ${header.index}, where ${minIndex} or a later one was asked for`;
   const ageMs = nowMs - header.timestamp;
+  // N1: the log's time stands still while it is ahead, so such a receipt may be of any age.
+  if (-ageMs > Math.max(maxAgeMs, AHEAD_MS_MAX))
+    return `its time is ${age(-ageMs)} ahead of this clock, so its age is unknown`;
   return ageMs > maxAgeMs ? `it is ${age(ageMs)} old, where ${age(maxAgeMs)} are allowed` : null;
 }
 

@@ -61,6 +61,11 @@ export class Expiry {
     return this.#nextMs;
   }
 
+  /** Whether expired records are left. */
+  get hasLeft(): boolean {
+    return this.#nextMs <= this.#nowMs;
+  }
+
   /** Makes room for the commands of the entry. */
   async begin(): Promise<void> {
     await this.#delete(DELETED_FIRST);
@@ -72,8 +77,7 @@ export class Expiry {
     const writes = this.#state.count - this.#first;
     this.#index();
     await this.#delete(DELETED_PER_WRITE * writes);
-    if (this.#nextMs <= this.#nowMs)
-      this.#state.put(EXPIRED_KEY, EXPIRED.encode(this.#state.arena, this.#nowMs));
+    if (this.hasLeft) this.#state.put(EXPIRED_KEY, EXPIRED.encode(this.#state.arena, this.#nowMs));
     else if (this.#hasDeleted && this.#state.getSync(EXPIRED_KEY) !== undefined)
       this.#state.delete(EXPIRED_KEY);
   }

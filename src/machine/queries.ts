@@ -41,10 +41,12 @@ export class Queries {
     client: Asker,
     budget: RequestBudget,
   ): Promise<Uint8Array> {
-    const answers = queries.map((query) => this.ask(query, client, budget));
+    const answers = await Promise.all(queries.map((query) => this.ask(query, client, budget)));
+    // Expired records may have used up the reads of the other queries, too.
+    const isStarved = budget.reads === 0 && answers.some(({ time }) => time.hasHidden);
     let bytes = 0;
-    const results = (await Promise.all(answers)).map(({ result: told, time }) => {
-      const result = time.hasHidden ? encodeError('expiring') : told;
+    const results = answers.map(({ result: told, time }) => {
+      const result = time.hasHidden || isStarved ? encodeError('expiring') : told;
       bytes += result.length + 4;
       return bytes > limits.resultBytesMax - 16 ? encodeError('result-too-large') : result;
     });

@@ -28,7 +28,7 @@ import type { Handshakes } from './handshakes.ts';
 import { channelOf } from './tls/channel.ts';
 import { beginsTls, Door } from './tls/door.ts';
 import type { DoorDeps, NodeTls } from './tls/door.ts';
-import { WEB_SOCKET_OPTIONS } from './web-socket.ts';
+import { LOG_TIME_HEADER, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
 export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
   readonly log: Log;
@@ -38,6 +38,8 @@ export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
   readonly ownerOf: DoorDeps['ownerOf'];
   /** Whether a missing peer last connected from this address (see `originOf`). */
   readonly isPeerMissing: (origin: string) => boolean;
+  /** N1: the log's time if it is ahead of this node's clock; otherwise null. */
+  readonly logAheadUntilMs?: () => number | null;
   /** Explains why an authenticated node or client gets no link now; null if it gets one. */
   readonly whyNot: (role: LinkRole, id: string) => Reject | null;
   /** Called when the link is up. `key` proved the name. From now on the connection belongs to the callee. */
@@ -90,7 +92,11 @@ export class LinkServer {
       response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
     });
     // Lets other nodes compare clocks before they have a link.
-    this.#upgrader.on('headers', (headers) => headers.push(`Date: ${new Date().toUTCString()}`));
+    this.#upgrader.on('headers', (headers) => {
+      headers.push(`Date: ${new Date().toUTCString()}`);
+      const untilMs = deps.logAheadUntilMs?.() ?? null;
+      if (untilMs !== null) headers.push(`${LOG_TIME_HEADER}: ${untilMs}`);
+    });
     this.#http.on('clientError', (_error, socket) => socket.destroy());
     this.#upgrader.on('wsClientError', (_error, socket) => socket.destroy());
     this.#http.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));

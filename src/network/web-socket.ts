@@ -88,3 +88,6 @@ export function plainBytes(data: RawData): Uint8Array {
 export function dialFault(error: NodeJS.ErrnoException): string {
   return tlsFault(error) ?? networkFault(error.code ?? '') ?? messageOf(error);
 }
+
+/** In the answer to an upgrade, for `doctor`, which has no client key: the log's time, if it is ahead of the clock. */
+export const LOG_TIME_HEADER = 'tangaroa-log-time';

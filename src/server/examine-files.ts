@@ -29,13 +29,14 @@ import { openingFailure } from './node-failure.ts';
 import { openFiles } from './node-files.ts';
 
 export type Opening =
-  | { readonly type: 'opens' }
+  /** `timeMs`: the timestamp of the last committed entry. */
+  | { readonly type: 'opens'; readonly timeMs: number }
   /** The node is running, and uses its files. */
   | { readonly type: 'runs' }
   /** Damage that the node repairs when it starts, by itself or with the help of peers (D6). */
   | { readonly type: 'mends'; readonly reason: string }
   /** Only a program with this machine can start the node. */
-  | { readonly type: 'needs-machine'; readonly name: string }
+  | { readonly type: 'needs-machine'; readonly name: string; readonly timeMs: number }
   | { readonly type: 'refuses'; readonly reason: string };
 
 /**
@@ -86,8 +87,10 @@ async function openCopy(copy: string, identity: Identity): Promise<Opening> {
   const machine = hosted(undefined, identity.genesis.document, { log });
   const files = await openFiles(data, machine, { log, ed25519: nodeEd25519() });
   let damage = data.damage.log ?? data.damage.state;
+  let timeMs = 0;
   try {
-    await recoverWith(files, data.damage.log, (reason) => (damage = reason));
+    const { recent } = await recoverWith(files, data.damage.log, (reason) => (damage = reason));
+    timeMs = recent.at(-1)?.header.timestamp ?? 0;
   } catch (error) {
     // Plain Raft has no message with which a follower could request lost entries.
     const isRaft = identity.genesis.document.protocol === 'raft';
@@ -95,5 +98,7 @@ async function openCopy(copy: string, identity: Identity): Promise<Opening> {
     damage = `${error.record} is lost, and peers are asked for it`;
   }
   if (damage !== null) return { type: 'mends', reason: damage };
-  return own === undefined ? { type: 'opens' } : { type: 'needs-machine', name: own };
+  return own === undefined
+    ? { type: 'opens', timeMs }
+    : { type: 'needs-machine', name: own, timeMs };
 }

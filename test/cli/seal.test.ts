@@ -10,7 +10,7 @@ let cwd = '';
 beforeAll(async () => {
   cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-seal-'));
   await run(['init', 'kv'], { cwd });
-  // Without a client key, `seal new` does not wait for the nodes.
+  // Other clusters may run at the default ports.
   rmSync(path.join(cwd, 'kv/clients'), { recursive: true });
 });
 afterAll(() => rmSync(cwd, { recursive: true }));

@@ -9,7 +9,12 @@ import { statusOf } from '../../src/cli/cluster/status.ts';
 import type { ClusterStatus } from '../../src/cli/cluster/status.ts';
 import { plain } from '../../src/cli/output/style.ts';
 import { memberSentences } from '../../src/cli/output/members.ts';
-import { statusJson, statusSentences, statusTable } from '../../src/cli/output/status.ts';
+import {
+  briefTable,
+  statusJson,
+  statusSentences,
+  statusTable,
+} from '../../src/cli/output/status.ts';
 import { differences } from '../../src/cli/output/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { WITHOUT_CERTIFICATES } from '../../src/cli/cluster/before-tls.ts';
@@ -140,10 +145,12 @@ describe('status', () => {
     const tableOf = (address: string, width: number): readonly string[] => {
       const reports = IDS.map((id) => (id === 'n4' ? silent(id) : report(id)));
       const cluster = statusOf('tangaroa', [listed(IDS, () => address)], reports);
-      return statusTable(cluster, plain, width).split('\n').slice(0, -1);
+      return briefTable(cluster, { style: plain, isTerminal: true, columns: width })
+        .split('\n')
+        .slice(0, -1);
     };
     for (const [address, titles] of [
-      ['10.0.0.1:7101', 'node address role term committed applied links last heard'],
+      ['10.0.0.1:7101', 'node address role term accepted committed applied links'],
       ['[2001:db8:85a3::8a2e:370:7334]:7101', 'node address role term committed links'],
     ] as const) {
       const lines = tableOf(address, 80);
@@ -153,6 +160,24 @@ describe('status', () => {
       expect(lines.slice(1).every((line) => line.includes(address))).toBe(true);
     }
     expect(tableOf('h:1', 10).slice(0, 2)).toEqual(['node  role', 'n1    leader']);
+  });
+
+  test('the default table has 100 columns at most, and scripts find the first ones in their places', () => {
+    const titles = 'node address role epoch term accepted prepared committed applied links health';
+    for (const [address, last] of [
+      ['127.0.0.1:7101', 'health'],
+      ['tangaroa-0.tangaroa.default.svc:7101', 'committed'],
+    ] as const) {
+      const reports = IDS.map((id) => report(id));
+      const cluster = statusOf('tangaroa', [listed(IDS, () => address)], reports);
+      const lines = briefTable(cluster, {
+        style: plain,
+        isTerminal: false,
+        columns: Infinity,
+      }).split('\n');
+      expect(lines[0]?.split(/ +/u).join(' ')).toBe(titles.slice(0, titles.indexOf(last)) + last);
+      expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(100);
+    }
   });
 
   test('three of four are a quorum, two are not', () => {

@@ -196,6 +196,10 @@ test('R3, 4: it must be about the key that the reader names, and as new as the r
   expect(reasonOf(make(), { maxAgeMs: 59_000 })).toBe(
     'not-proven: it is 1 min old, where 59 s are allowed',
   );
+  const dayBefore = { ...DEPS, clock: { wallMs: () => NOW_MS - 86_400_000 } };
+  expect(verifyReceipt(textOf(make()), genesis, dayBefore, [], { maxAgeMs: 60_000 })).toMatchObject(
+    { reason: expect.stringContaining('its age is unknown') as string },
+  );
   const { clock: _, ...timeless } = DEPS;
   expect(() => verifyReceipt('', genesis, timeless, [], { maxAgeMs: 5 })).toThrow('the clock');
   expect(() => verify(make(), { minIndex: 5 } as unknown as ReceiptDemands)).toThrow(

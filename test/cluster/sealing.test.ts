@@ -86,3 +86,10 @@ test('seal values names what it leaves, and exits with 0 only if nothing is left
   expect(early.code).toBe(EXIT_CODES.refused);
   expect(early.err).toContain('a newer sealing key waits until');
 });
+
+test('seal new does not wait for a cluster that is down', async () => {
+  const { cluster, own } = await started();
+  await using _ = cluster;
+  await cluster.end('SIGKILL');
+  expect((await own('seal new acme/ --timeout 1h')).err).toContain('could not be asked');
+});

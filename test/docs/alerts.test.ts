@@ -18,7 +18,13 @@ const why = promtool === null ? ': SKIPPED, no promtool in PATH (apt-get install
  * `down`: scrapes fail. `opening`: the node only has metrics of its process. A list: the peers that the node does not
  * reach.
  */
-type State = 'down' | 'opening' | 'sees a liar' | 'sees a replaced liar' | readonly string[];
+type State =
+  | 'down'
+  | 'opening'
+  | 'sees a liar'
+  | 'has a log ahead'
+  | 'sees a replaced liar'
+  | readonly string[];
 
 const WELL_MINUTES = 10;
 const TROUBLED_MINUTES = 30;
@@ -53,12 +59,14 @@ async function said(state: State, at: number): Promise<ReadonlyMap<string, strin
     node.configuration = { ...node.configuration, ...lists } as Configuration;
     node.replaced = { node3: 'node5' };
   }
-  node.said =
-    typeof state === 'string'
-      ? { evidence: [{ ...CONTRADICTION, culprit: 'node3' }] }
-      : { missing: Object.fromEntries(state.map((id) => [id, { forMs: 60_000 }])) };
+  if (state === 'has a log ahead') node.said = { timeMs: Date.now() + 86_400_000 };
+  else
+    node.said =
+      typeof state === 'string'
+        ? { evidence: [{ ...CONTRADICTION, culprit: 'node3' }] }
+        : { missing: Object.fromEntries(state.map((id) => [id, { forMs: 60_000 }])) };
   const lines = (await scrape(node, NODES[at])).matchAll(
-    /^(tangaroa_(?:ready|voters|evidence|has_leader|member_suspended)\{.*\}) (\S+)$/gmu,
+    /^(tangaroa_(?:ready|voters|evidence|has_leader|member_suspended|log_ahead_seconds)\{.*\}) (\S+)$/gmu,
   );
   return new Map([...lines].map(([, series = '', value = '']) => [series, value]));
 }
@@ -82,6 +90,8 @@ const CASES: readonly (readonly [string, readonly State[], readonly string[]])[]
     ['sees a replaced liar', 'sees a replaced liar', 'sees a replaced liar', 'sees a liar'],
     ['NodeReplaced'],
   ],
+  ['the log is ahead', Array<State>(4).fill('has a log ahead'), ['LogAhead']],
+  ['one clock is behind', ['has a log ahead', [], [], []], []],
   ['nothing is scraped', [], ['CannotWrite']],
 ];
 

@@ -80,3 +80,19 @@ test.each([
     }
   },
 );
+
+test('G9: while the log is ahead, a voter that hears a node does not accept that it is dead', () => {
+  const ready = { signer: idOf(5) };
+  const silent = [{ statement: { node: idOf(4) } }];
+  for (const type of ['dead', 'convicted']) {
+    const p = new Puppets(2);
+    const opening = p.termEntry(1);
+    const timestamp = p.now.wallMs + 86_400_000;
+    p.now = { ...p.now, wallMs: timestamp };
+    const batch = p.entry(opening, 1, p.batch(opening).content as never, timestamp);
+    p.appends([opening, batch]);
+    p.now = { ...p.now, wallMs: timestamp - 86_400_000 };
+    p.appends([end(p, batch, { type, silent, ready } as unknown as Reason, timestamp)]);
+    expect(p.status.accepted.index).toBe(type === 'dead' ? 3 : 4);
+  }
+});

@@ -43,10 +43,11 @@ async function examine(node: CheckedNode, cli: Cli): Promise<Finding[]> {
     return [unwritable(directory, error), checkOpenFiles()];
   }
   const runs = await isRunning(directory);
-  const files = await checkFiles(node);
+  const [files, ...logTime] = await checkFiles(node);
   const { finding: certificate, tls, refusal, client } = await checkCertificate(node, options);
   const found = [
     files,
+    ...logTime,
     ...checkVote(node),
     ...checkSealing(node),
     disk,
@@ -66,7 +67,8 @@ async function examine(node: CheckedNode, cli: Cli): Promise<Finding[]> {
     return [...found, warning('peers', 'not asked', 'they would refuse this certificate')];
   const { listen } = cli.flags;
   const listed = listen === undefined ? parseAddress(known.addressOf(self) ?? '') : null;
-  return [...found, ...(await checkPeers(node, listed ?? parsePlace(listen ?? ''), tls, runs))];
+  const peers = await checkPeers(node, listed ?? parsePlace(listen ?? ''), tls, runs);
+  return [...found, ...peers.filter(({ check }) => check !== logTime[0]?.check)];
 }
 
 /** A line such as `fault    disk  …; make room`. */

@@ -1,4 +1,5 @@
 /** `tangaroa seal new|rotate|values`. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { utf8 } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -6,6 +7,7 @@ import { prefixDoubt } from '../../base/prefix.ts';
 import { isPrefix, PREFIX_FORM } from '../../base/space-limit.ts';
 import { forShell } from '../../base/text.ts';
 import { TangaroaError } from '../../client/errors.ts';
+import { NO_ANSWER_YET } from '../../client/link.ts';
 import { jsonField } from '../../client/readable.ts';
 import { COPY_ADVICE } from '../../client/sealing/seal-error.ts';
 import type { Obstacle, SealSummary, SealValuesOptions } from '../../server/seal-values.ts';
@@ -137,8 +139,12 @@ interface InCluster {
 
 /** Null if the cluster cannot be asked: it does not run yet, or this folder has no client key. */
 async function askCluster(cli: Cli, prefix: string): Promise<InCluster | null> {
-  const ask = async (session: Session): Promise<InCluster> => {
+  const ask = async (session: Session): Promise<InCluster | null> => {
     const { client, call } = session;
+    while (client.missing.length === client.nodes.length) {
+      if (client.missing.every(({ reason }) => reason !== NO_ANSWER_YET)) return null;
+      await sleep(50, undefined, { signal: call.signal });
+    }
     const { sealed } = await client.configuration(call);
     const { keyIdsBelow } = await import('../../server/seal-values.ts');
     const keyIds = await keyIdsBelow(optionsOf(session, prefix), client).catch((error: unknown) => {

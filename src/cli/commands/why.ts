@@ -11,6 +11,7 @@ import {
   stateDifferences,
 } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
+import { whyLogAhead } from '../../monitoring/health/log-time.ts';
 import { unservedText } from '../../monitoring/health/overview.ts';
 import { whyRefused } from '../../monitoring/health/refused.ts';
 import { executedBetween, whySlow } from '../../monitoring/health/slow.ts';
@@ -67,7 +68,10 @@ function answerTo(
       const notes = [...faultsIn(view, ids), ...cutLinksIn(view), ...unserved, ...differences];
       const led = leader === null ? 'no leader is known yet in' : `${leader} leads`;
       const well = `nothing is stalled: the log is committed up to index ${grouped(committedIn(view))}, and ${led} term ${grouped(term)}`;
-      return [whyStalled(view, earlier), [well, ...notes].join('; ')];
+      const cause = whyStalled(view, earlier);
+      const ahead = whyLogAhead(view);
+      const noted = ahead && { ...ahead, text: [ahead.text, ...notes].join('; ') };
+      return [cause ?? noted, [well, ...notes].join('; ')];
     }
     case 'slow': {
       const executed = executedBetween(view, earlier);
@@ -106,7 +110,7 @@ async function why(session: Session, question: Question | undefined): Promise<vo
     // If no node answers, nothing else is known.
     const isAnswered = view.reports.size > 0;
     const [cause, well] = answerTo(isAnswered ? asked : 'stalled', session, view, earlier);
-    isStalled ||= asked === 'stalled' && cause !== null;
+    isStalled ||= asked === 'stalled' && cause !== null && cause.code !== 'log-ahead';
     const text = cause?.text ?? well;
     const answer = { question: asked, cause: cause?.code ?? null, text, ...cause?.detail };
     await print(session, answer, toPaste(lines([text]), session));

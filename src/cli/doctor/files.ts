@@ -6,7 +6,7 @@ import process from 'node:process';
 import { systemClock } from '../../platform/clock.ts';
 import { removeLeft } from '../../platform/make-directory.ts';
 import { readClientOfNode, uncertified } from '../../server/cluster-folder.ts';
-import { examineFiles } from '../../server/examine-files.ts';
+import { examineFiles, type Opening } from '../../server/examine-files.ts';
 import { GENESIS, lookAtIdentity } from '../../storage/data-directory.ts';
 import type { Identity } from '../../storage/data-directory.ts';
 import { refuseLocked } from '../../storage/databases.ts';
@@ -20,6 +20,7 @@ import type { NodeTls } from '../../network/tls/door.ts';
 import { dayOf, faultOf, isValidAt } from '../../network/tls/ending.ts';
 import { openNodeTls } from '../../network/tls/node-tls.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
+import { LOG_AHEAD_ADVICE, logAheadText } from '../../monitoring/health/log-time.ts';
 import { fault, ok, warning } from './finding.ts';
 import type { Finding } from './finding.ts';
 
@@ -43,9 +44,16 @@ const REBUILD =
   'restart the node with this release: it rebuilds the state, or logs why it cannot (rebuild-postponed)';
 
 /** Checks whether a node could start from these files. */
-export async function checkFiles(node: CheckedNode): Promise<Finding> {
-  const { directory, self, known, epochsDamage } = node;
-  const opening = await examineFiles(directory, node);
+export async function checkFiles(node: CheckedNode): Promise<readonly [Finding, ...Finding[]]> {
+  const opening = await examineFiles(node.directory, node);
+  const timeMs = 'timeMs' in opening ? opening.timeMs : 0;
+  return [await judgeFiles(node, opening), ...checkLogTime(node, node.self, timeMs)];
+}
+
+async function judgeFiles(
+  { directory, self, known, epochsDamage }: CheckedNode,
+  opening: Opening,
+): Promise<Finding> {
   const wouldStart = opening.type !== 'refuses' && opening.type !== 'mends';
   if (wouldStart && (await isOutdated(directory))) return warning('files', OUTDATED, REBUILD);
   switch (opening.type) {
@@ -137,4 +145,16 @@ function judge(
   const make = isValidAt(now, times) ? warning : fault;
   const advice = 'renew it, unless the clock is wrong: others refuse one out of its time';
   return make(check, `${subject} ${problem}`, advice);
+}
+
+/** N1: `untilMs`: the time of the log of the node `source`. */
+export function checkLogTime(
+  { known }: CheckedNode,
+  source: string,
+  untilMs: number,
+): readonly Finding[] {
+  const aheadMs = untilMs - Date.now();
+  if (aheadMs <= known.configuration.parameters.clockDriftMs) return [];
+  const text = `on ${source}, ${logAheadText({ aheadMs, untilMs })}`;
+  return [warning('log time', text, LOG_AHEAD_ADVICE)];
 }

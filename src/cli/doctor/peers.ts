@@ -24,6 +24,7 @@ import { freshBytes, nodeEd25519 } from '../../platform/native-crypto.ts';
 import { compareClocks, describeDifference } from '../../replica/clocks.ts';
 import type { ClockReading } from '../../replica/clocks.ts';
 import { MARK } from '../../storage/data-directory.ts';
+import { checkLogTime } from './files.ts';
 import type { CheckedNode } from './files.ts';
 import { fault, ok, warning } from './finding.ts';
 import type { Finding } from './finding.ts';
@@ -94,6 +95,7 @@ export async function checkPeers(
       ...peers.map((peer) => judgePeer(peer, closed === null ? heard : null, otherCluster(node))),
       judgeGenesis(peers, otherCluster(node)),
       judgeClock(node, peers),
+      ...dialed.flatMap(({ id, logTimeMs }) => checkLogTime(node, id, logTimeMs)).slice(0, 1),
     ];
   } finally {
     server.close();

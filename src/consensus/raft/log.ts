@@ -75,6 +75,11 @@ export class Log {
     return markOf(this.#slot(this.#committed) as Slot);
   }
 
+  /** The timestamp of the last committed entry. */
+  get timeMs(): number {
+    return (this.#slot(this.#committed) as Slot).header.timestamp;
+  }
+
   /** The highest index up to which the log is durable on this node. */
   get durable(): LogIndex {
     return this.#durable;

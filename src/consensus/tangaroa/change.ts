@@ -10,6 +10,7 @@ import type { ForwardChange, Ready } from '../model/message.ts';
 import { isQuorum } from '../model/quorum.ts';
 import type { Verified } from '../model/verified.ts';
 import { send } from '../effects.ts';
+import { isRecent, statementTime } from './state.ts';
 import type { State } from './state.ts';
 import { exchangeOf } from './standby.ts';
 import { candidateOf } from './term.ts';
@@ -53,7 +54,10 @@ export function successorOf(
   }
   const at = { index: tip.index + 1, timestamp: Math.max(s.now.wallMs, tip.timestamp) };
   if (s.configuration.target === null) return exchangeOf(s, at);
-  const ready = [...s.readies.values()].map(({ signed }) => signed).sort(bySigner);
+  const ready = [...s.readies.values()]
+    .filter((each) => isRecent(s, each))
+    .map(({ signed }) => signed)
+    .sort(bySigner);
   if (unready(s.configuration, ready, at) !== null) return null;
   return {
     kind,
@@ -80,7 +84,7 @@ export function sendReady(s: State, to: NodeId | 'all' = 'all'): void {
     epoch: s.epoch,
     committed: s.chain.committed.index,
     linked: isQuorum(target ?? voters, new Set(linked)),
-    timeMs: Math.round(s.now.wallMs),
+    timeMs: statementTime(s),
   });
   s.readies.set(s.self, { signed, heardAtMs: s.now.monotonicMs });
   send(s, to, { kind: 'ready', signed });

@@ -9,7 +9,11 @@ export function moodOf(overview: Overview): Mood {
   const { stalled, reserve, notReady, leader, diverged } = overview;
   if (stalled !== null) return 'lost';
   const isShort = reserve.mayStop <= 0 || reserve.healthy < reserve.voters;
-  const isOdd = leader === null || diverged.length > 0 || faultyIn(overview).length > 0;
+  const isOdd =
+    leader === null ||
+    overview.logAhead !== null ||
+    diverged.length > 0 ||
+    faultyIn(overview).length > 0;
   const isTight = tightIn(overview).length > 0;
   return isShort || isOdd || isTight || notReady.length > 0 ? 'worn' : 'well';
 }
@@ -32,6 +36,7 @@ export function titleOf(overview: Overview): string {
   if (isCutOff) return `${node} does not reach ${leader}`;
   if (leader === null) return `${node} knows no leader yet`;
   if (diverged.length > 0) return 'It works, and states differ';
+  if (overview.logAhead !== null) return 'It works, and no value expires';
   return 'It works, with less in reserve';
 }
 
@@ -66,6 +71,7 @@ export function verdictOf(overview: Overview): string {
       ({ prefix, used, bytes }) =>
         `${prefix || 'The cluster'} is nearly full: ${usedOf(used, bytes)}`,
     ),
+    ...(overview.logAhead === null ? [] : [`Here, ${overview.logAhead.text}`]),
     ...sealedTexts(overview),
     ...certificateTexts(overview),
     ...notReady.filter((reason) => reason !== stalled?.text).map((reason) => `Here, ${reason}`),

@@ -7,6 +7,8 @@ export const CAUSES = {
     'an entry or a request waits, though enough voters are up; the text names each missing signature and the reason',
   diverged:
     'nodes executed the same log and have different states, so that no f+1 of them give the same answer',
+  'log-ahead':
+    "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
   elections: 'the leader changed while the command looked',
   busy: 'the thread of the leader, or of others, has no time left',
   load: "other programs take the processors of a node's machine",

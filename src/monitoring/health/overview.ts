@@ -11,6 +11,7 @@ import type { Cause } from './cause.ts';
 import { evidenceIn, healthOf, isUp, leadershipIn, reserveOf } from './cluster-view.ts';
 import type { ClusterView, NodeHealth, Reserve } from './cluster-view.ts';
 import { contradictionSentence } from './evidence.ts';
+import { logAheadIn, logAheadText, type LogAhead } from './log-time.ts';
 import { spaceIn, type Space } from './space.ts';
 import { whyStalled } from './stalled.ts';
 
@@ -58,6 +59,8 @@ export interface Overview extends Told {
   readonly certificateEndMs: number | null;
   /** The same for the client with which it writes for programs that speak etcd. */
   readonly clientCertificateEndMs: number | null;
+  /** N1: null unless the log's time is ahead of this node's clock. */
+  readonly logAhead: (LogAhead & { readonly text: string }) | null;
   readonly reserve: Reserve;
   /** Q1: the limit and the used space of each limited prefix. */
   readonly space: readonly Space[];
@@ -98,6 +101,7 @@ export function overviewOf(
   const { core } = report;
   const { members, clients } = view.configuration;
   const stalled = whyStalled(view, earlier);
+  const ahead = logAheadIn(view);
   return {
     cluster: names.cluster,
     node: core.id,
@@ -117,6 +121,7 @@ export function overviewOf(
     certificateEndMs: report.certificateEndMs ?? null,
     clientCertificateEndMs: report.ownClient?.certificateEndMs ?? null,
     pending: core.pending,
+    logAhead: ahead && { ...ahead, text: logAheadText(ahead) },
     reserve: reserveOf(view),
     space: spaceIn(view),
     sealed: view.configuration.sealed,

@@ -97,6 +97,10 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
       ...endOf({ owner: 'client' }, clientCertificateEndMs),
     ],
   ],
+  log_ahead_seconds: [
+    "How far the log's time is ahead of this node's clock; 0 within the allowed drift",
+    ({ overview: { logAhead } }) => one((logAhead?.aheadMs ?? 0) / 1_000),
+  ],
   pending_requests: ['Requests that wait to be executed', ({ report }) => one(report.core.pending)],
   pending_bytes: [
     'Bytes of the requests that wait to be executed',

@@ -46,6 +46,7 @@ export interface Said {
   readonly committed?: number;
   readonly pending?: number;
   readonly evidence?: readonly object[];
+  readonly timeMs?: number;
   readonly dead?: readonly string[];
   readonly progress?: readonly object[];
   /** Peers without a link, with the duration and the reason. */
@@ -73,6 +74,7 @@ export function reportOf(node: string, said: Said = {}): Readonly<Record<string,
       backoff: 0,
       progress: said.progress ?? [],
       dead: said.dead ?? [],
+      timeMs: said.timeMs,
     },
     applied: { index: committed, hash: '' },
     stateDigest: 'ab'.repeat(32),

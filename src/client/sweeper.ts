@@ -1,0 +1,148 @@
+/**
+ * X2: an entry deletes only some of the expired records. Those that are left take space and the reads of a scan, and all
+ * releases have to execute an entry alike. So a client that they may have hindered has them deleted, and tries again.
+ */
+import { concatBytes } from '../base/bytes.ts';
+import { limits } from '../base/limits.ts';
+import { blockingValue } from '../consensus/model/quorum.ts';
+import { decodeCommand, type Command, type Scan } from '../key-value/command.ts';
+import { writtenBy } from '../key-value/permission.ts';
+import { readReport } from '../wire/report.ts';
+import type { Answers } from './answers.ts';
+import type { ReadablePage, ReadOptions, ReceiptOptions } from './api.ts';
+import type { Engine } from './engine.ts';
+import { TangaroaError } from './errors.ts';
+import { failed } from './explain.ts';
+import type { CallOptions } from './ports.ts';
+import { askAll, STATUS_TIMEOUT_MS } from './status.ts';
+
+/** The most entries between two attempts. They delete as many records as a scan can read twice. */
+const ENTRIES_MAX = 64;
+
+export class Sweeper {
+  readonly #engine: Engine;
+  /** The last entry of which f+1 voters have reported that it left expired records. */
+  #leftAt = 0;
+  /** The running query to the voters, and the next one, which all callers share that have come since. */
+  #asking: Promise<boolean> = Promise.resolve(true);
+  #next: Promise<boolean> | null = null;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** Orders a command. It fails with `no-space` only if the values that have not expired leave none. */
+  order<C extends Command>(command: C, options?: ReceiptOptions): Promise<Answers[C['type']]> {
+    const { pipeline, deadlines } = this.#engine;
+    const bytes = pipeline.encode(command);
+    const inTime = deadlines.within(options);
+    const attempt = (type: C['type'], round: number): Promise<Answers[C['type']]> => {
+      const before = this.#leftAt;
+      return pipeline
+        .send(type, bytes, round === 0 ? options : inTime())
+        .catch(async (error: unknown) => {
+          const isFull = error instanceof TangaroaError && error.code === 'no-space';
+          const decoded = isFull ? decodeCommand(bytes) : null;
+          const [written] = decoded?.ok === true ? writtenBy(decoded.value) : [];
+          if (written === undefined || !(await this.#sweep(written.key, before, round, inTime)))
+            throw error;
+          return attempt(type, round + 1);
+        });
+    };
+    return attempt(command.type, 0);
+  }
+
+  /**
+   * Reads a page again while expired records may have ended it early. `mayBeShort`: a page that is still short at the
+   * timeout is returned, and no error.
+   */
+  async page(
+    scan: Scan,
+    options: ReadOptions | undefined,
+    mayBeShort: boolean,
+    read: (options: ReadOptions | undefined) => Promise<ReadablePage>,
+  ): Promise<ReadablePage> {
+    const inTime = this.#engine.deadlines.within(options);
+    let before = this.#leftAt;
+    let page = await read(options);
+    // A single node answers without the log.
+    if (options?.consistency === 'local') return page;
+    try {
+      for (let round = 0; page.next !== null && page.items.length < scan.limit; round++) {
+        if (!(await this.#sweep(scan.start, before, round, inTime))) break;
+        before = this.#leftAt;
+        page = await read(inTime());
+      }
+    } catch (error) {
+      if (!mayBeShort || !(error instanceof TangaroaError && error.code === 'timeout')) throw error;
+    }
+    return page;
+  }
+
+  /**
+   * If an entry after `before` has left expired records, adds entries, twice as many in each round. Returns whether it
+   * did. `near`: a key that this client may read.
+   *
+   * @throws TangaroaError
+   */
+  async #sweep(
+    near: Uint8Array,
+    before: number,
+    round: number,
+    inTime: () => CallOptions,
+  ): Promise<boolean> {
+    if (this.#engine.identity.edition === 1) return false;
+    let hasQuorum = await this.#ask();
+    // Expired records keep the nodes busy, so their reports may be late.
+    while (!hasQuorum && this.#leftAt <= before) {
+      await this.#addEntry(near, inTime());
+      hasQuorum = await this.#ask();
+    }
+    if (this.#leftAt <= before) return false;
+    for (let left = Math.min(2 ** round, ENTRIES_MAX); left > 0; left--)
+      await this.#addEntry(near, inTime());
+    return true;
+  }
+
+  async #addEntry(near: Uint8Array, { timeoutMs, signal }: CallOptions): Promise<void> {
+    const { pipeline } = this.#engine;
+    if (timeoutMs === 1)
+      throw failed('timeout', 'the nodes are still deleting expired values', { retryable: true });
+    // This key has the same prefixes, and probably no value.
+    const key = near.length < limits.keyBytesMax ? concatBytes(near, Uint8Array.of(0)) : near;
+    await pipeline.send('get', pipeline.encode({ type: 'get', key }), { timeoutMs, signal });
+  }
+
+  #ask(): Promise<boolean> {
+    this.#next ??= this.#asking.then(() => {
+      this.#next = null;
+      return (this.#asking = this.#askVoters());
+    });
+    return this.#next;
+  }
+
+  /** Returns whether a quorum has answered. */
+  async #askVoters(): Promise<boolean> {
+    const { identity, links, reads } = this.#engine;
+    const { voters } = identity.configuration;
+    const asked = links
+      .serving()
+      .map(({ id }) => id)
+      .filter((id) => voters.includes(id));
+    const answers = await askAll(
+      reads,
+      asked,
+      { timeoutMs: STATUS_TIMEOUT_MS, waitForAll: false },
+      true,
+    );
+    const reported = new Map(
+      answers.map((each) => [
+        each.node,
+        each.ok ? readReport(each.status.report).expiredLeftAt : 0,
+      ]),
+    );
+    const leftAt = blockingValue(voters, (id) => reported.get(id) ?? 0);
+    this.#leftAt = Math.max(this.#leftAt, leftAt);
+    return identity.isQuorum(answers.filter(({ ok }) => ok).map(({ node }) => node));
+  }
+}

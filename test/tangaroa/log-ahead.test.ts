@@ -1,0 +1,53 @@
+/** Changes of voters while the log is a day ahead of the clocks. */
+import { expect, test } from 'vitest';
+import { changeOf, moveTo, started } from './changing.ts';
+import { idOf, makeConfiguration, type Cluster } from './cluster.ts';
+
+const NEXT = [5, 6, 7, 8];
+
+function ahead(cluster: Cluster): void {
+  cluster.now = { ...cluster.now, wallMs: cluster.now.wallMs + 86_400_000 };
+  cluster.propose(1);
+  cluster.run(500);
+  expect(cluster.node(1).core.status().timeMs).toBeGreaterThan(86_400_000);
+  cluster.now = { ...cluster.now, wallMs: cluster.now.wallMs - 86_400_000 };
+}
+
+function withStandby(): Cluster {
+  const cluster = started();
+  cluster.join(5);
+  const change = {
+    members: makeConfiguration(5).members,
+    standbys: [idOf(5)],
+    deadAfterMs: 1_000,
+  };
+  cluster.change(1, changeOf(cluster.configuration, change));
+  cluster.run(1_000);
+  ahead(cluster);
+  return cluster;
+}
+
+test('G7, G9: the voters change', () => {
+  const cluster = started();
+  ahead(cluster);
+  moveTo(cluster, NEXT);
+  cluster.run(3_000);
+  expect(cluster.node(5).configuration).toMatchObject({ voters: NEXT.map(idOf), target: null });
+});
+
+test('G7, G9: a standby replaces a dead voter', () => {
+  const cluster = withStandby();
+  cluster.crash(4);
+  cluster.run(4_000);
+  expect(cluster.node(1).configuration.voters).toEqual(['n1', 'n2', 'n3', 'n5']);
+});
+
+test('G7, G9: statements from different moments do not add up', () => {
+  const cluster = withStandby();
+  for (const deaf of ['n1', 'n2', 'n3']) {
+    cluster.passes = ({ from, to }) => !(from === 'n4' && to === deaf);
+    cluster.run(11_000);
+  }
+  expect(cluster.node(1).configuration.voters).toContain('n4');
+  expect(cluster.node(1).core.status().dead).toEqual([]);
+});
