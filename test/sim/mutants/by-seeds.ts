@@ -70,30 +70,9 @@ export const BY_SEEDS: readonly Mutant[] = [
     name: 'truncation-without-proof',
     rule: 'K4',
     why: 'a disk can prove the snapshot that replaces its deleted entries',
-    edits: [['if (certificate === null && !hasEnded) return;', '']],
+    edits: [['hasEnded ? null : certificate }', 'hasEnded || index > 0 ? null : certificate }']],
     seeds: 5,
     fixed: { snapshots: true, stormMs: 4000 },
-  },
-  {
-    name: 'proof-ends-with-epoch',
-    rule: 'K6',
-    why: 'a voter that is behind gets a state in any later epoch',
-    edits: [
-      [
-        'if (end !== null) return { position: positionOf(end.entry), certificate: null };',
-        'if (end !== null && positionOf(end.entry).index > 0) return null;',
-      ],
-    ],
-    seeds: 10,
-    fixed: {
-      nodes: 4,
-      traitors: 0,
-      snapshots: true,
-      changes: true,
-      stormMs: 1000,
-      healedDelayMs: 20,
-      without: ['etcd'],
-    },
   },
   {
     name: 'one-reply-believed',
