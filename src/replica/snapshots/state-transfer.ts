@@ -1,5 +1,5 @@
 /** K6, K7: decides whether this node downloads a snapshot, and which one. */
-import type { NodeId } from '../../consensus/model/ids.ts';
+import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import type { Manifest } from '../../wire/snapshot.ts';
 import type { Stable } from './checkpoints.ts';
@@ -21,6 +21,8 @@ type Candidate = readonly [Source, Stable];
 interface Attempt {
   readonly download: Download;
   readonly source: Source;
+  /** The newest epoch that this node knew when it took the offer. */
+  readonly epoch: Epoch;
 }
 
 export interface StateTransferDeps
@@ -69,6 +71,7 @@ export class StateTransfer {
     if (applied !== this.#applied.index) this.#applied = { index: applied, sinceMs: nowMs };
     // Another download would delete the parts of a complete one before they are installed.
     if (this.download?.isComplete === true) return;
+    this.#dropIfUnproven();
     // The log has brought the node up to date.
     if (this.#required === null && applied >= (this.download?.of.index ?? Infinity)) this.reset();
     if (this.#present !== null && !this.#hasStalled(this.#present, nowMs)) return;
@@ -80,7 +83,16 @@ export class StateTransfer {
     const [source, stable] = candidates.toSorted(
       ([a, x], [b, y]) => this.#failuresOf(a) - this.#failuresOf(b) || y.index - x.index,
     )[0] as Candidate;
-    this.#present = { download: this.#downloadOf(stable), source };
+    const { epoch } = this.#deps.epochs.configuration;
+    this.#present = { download: this.#downloadOf(stable), source, epoch };
+  }
+
+  /** K6: an offer needs a new proof when an epoch ends, because a thief may have made it with that epoch's keys. */
+  #dropIfUnproven(): void {
+    if (this.#present === null || this.#present.source === null) return;
+    if (this.#present.epoch === this.#deps.epochs.configuration.epoch) return;
+    this.#present.download.end();
+    this.#present = null;
   }
 
   #failuresOf(source: Source): number {
@@ -119,7 +131,10 @@ export class StateTransfer {
       ...this.#deps,
       nowMs: () => clock.now().monotonicMs,
       onMissing: () => log('info', 'fetching-state', text, { index, applied: applied() }),
-      onDone: (manifest) => onDone(stable, manifest),
+      onDone: (manifest) => {
+        this.#dropIfUnproven();
+        if (this.#present !== null) onDone(stable, manifest);
+      },
     };
     return new Download(stable, deps, present);
   }

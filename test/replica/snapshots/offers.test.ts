@@ -195,6 +195,27 @@ test.each([
   },
 );
 
+test('K6, execution 5: a node drops the download of a forged state when it learns that the epoch has ended', async () => {
+  const [net, c] = await forgedOffer();
+  net.partMs = 1_500;
+  await net.pass(2_500);
+  expect(c.snapshots.status.snapshots.fetching?.index).toBe(48);
+  c.enterNextEpoch();
+  await net.pass(8_000);
+  expect([c.took, c.snapshots.status.snapshots.fetching]).toEqual([[], null]);
+});
+
+test('K6: a node gets the true state although the epoch ends during the download', async () => {
+  const [net, a, , c] = await withoutC(50);
+  net.partMs = 1_500;
+  only(net, a, c);
+  await net.pass(2_500);
+  expect(c.snapshots.status.snapshots.fetching?.index).toBe(48);
+  for (const node of [a, c]) node.enterNextEpoch();
+  await net.pass(8_000);
+  expect(c.took).toEqual([48]);
+});
+
 test.each<[string, (offered: Offer, net: Net, liar: Node) => Partial<Offer>]>([
   [
     'a stable snapshot without a checkpoint entry',
