@@ -2,7 +2,8 @@
 import { limits } from '../../base/limits.ts';
 import { checkpointOf } from '../../consensus/model/entry.ts';
 import type { CheckpointCertificate, Entry } from '../../consensus/model/entry.ts';
-import type { LogIndex } from '../../consensus/model/ids.ts';
+import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
+import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import { checkCheckpoints } from '../../crypto/certificates.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
 import { knowing } from '../features.ts';
@@ -32,6 +33,8 @@ export class CheckpointEntries {
   #lastWrite: number | null = null;
   /** The newest snapshot that a peer has forwarded. */
   #forwarded: Stable | null = null;
+  /** The peers that have forwarded any. An honest one does so only when its wait for earlier releases is over. */
+  readonly #forwarders = new Set<NodeId>();
   /** The snapshot that the core knows to be due, and whether the core times it. */
   #due: (Stable & { readonly isTimed: boolean }) | null = null;
 
@@ -75,7 +78,8 @@ export class CheckpointEntries {
     return true;
   }
 
-  onForwarded(checkpoints: CheckpointCertificate): void {
+  onForwarded(from: NodeId, checkpoints: CheckpointCertificate): void {
+    this.#forwarders.add(from);
     const stable = stableOf({ checkpoints });
     if (stable.index <= Math.max(this.#checkpointed, this.#due?.index ?? 0)) return;
     if (checkCheckpoints(checkpoints, this.#checkpoints.signatures) === null)
@@ -87,8 +91,9 @@ export class CheckpointEntries {
     const { self, epochs, onCheckpointDue } = this.#deps;
     const candidates = this.#candidates();
     const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
-    // A faulty node may pose as an earlier release to the leader alone. So the leader also follows a peer that waits.
-    const [newest] = candidates.filter((each) => isAllowed || each === this.#forwarded);
+    // A faulty node may pose as an earlier release to the leader alone. So the leader also follows f+1 voters that wait.
+    const isAwaited = isBlockingSet(epochs.configuration.voters, this.#forwarders);
+    const [newest] = isAllowed || isAwaited ? candidates : [];
     if (newest === undefined && this.#due === null) return;
     // A node cannot know whether the log has an entry for a snapshot that is older than its process.
     const isTimed =

@@ -126,6 +126,24 @@ test('K3: the first entry never comes while fewer nodes than a quorum know it', 
   expect(dueAt(node)).toBeNull();
 });
 
+test('K3: one voter’s forward does not end the wait for earlier releases, but that of f+1 does', async () => {
+  // The same history without an earlier release yields the Checkpoints.
+  const [net, upgraded] = [new Net(), new Net()];
+  const [leader, first, second, poser] = net.nodes as Four;
+  net.old.add(poser.id);
+  poser.snapshots.stop();
+  for (const each of [net, upgraded]) {
+    each.ordersCheckpoints = false;
+    await each.run(1, 17);
+  }
+  const { checkpoints } = upgraded.nodes[0]!.due!;
+  const forward = encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints });
+  for (const { id } of [first, first]) leader.snapshots.peerFrame(id, forward);
+  expect(dueAt(leader)).toBeNull();
+  leader.snapshots.peerFrame(second.id, forward);
+  expect([dueAt(leader), leader.due?.isTimed]).toEqual([16, false]);
+});
+
 test('K4: the log of an earlier release gets an entry for the snapshot that it names, in a later epoch', async () => {
   const net = new Net();
   await net.run(1, 52);
