@@ -102,8 +102,12 @@ export class BoundedStore implements Store {
     return this.#reading > 0;
   }
 
-  /** Ends the scans of a machine that will not go on with them. */
-  async closeScans(): Promise<void> {
+  /**
+   * A6: ends the scans of a canceled query. It pays for all steps that it was allowed, because the number that it took
+   * differs from node to node, and later commands of the entry get the rest.
+   */
+  async cancel(): Promise<void> {
+    this.#context.budget.begin(0, Math.max(0, limits.commandStepsMax - this.#steps));
     await Promise.all(this.#scans.map((rows) => rows.return()));
   }
 

@@ -107,7 +107,7 @@ class FramedMachine implements RawMachine {
     }
     const code = store.end();
     if (failure?.error instanceof QueryTimeout) {
-      await store.closeScans();
+      await store.cancel();
       return errorResult('query-timeout');
     }
     if (code === 'too-many-operations') {

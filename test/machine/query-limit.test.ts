@@ -72,6 +72,27 @@ test('A6: a query that was ordered in the log is canceled, too, so that later en
   expect(resources()).toBe(0);
 });
 
+test('A6: what later commands may read does not depend on how far a canceled query came', async () => {
+  const resultsAfter = async (reads: number) => {
+    const { machine, advance } = await setUp(async (_, state) => {
+      for (let n = 0; n < reads; n++) state.get('a');
+      await NEVER;
+    });
+    const raw = Array.from(
+      { length: limits.entryReadsMax / limits.commandStepsMax + 1 },
+      () => QUERY,
+    );
+    const applied = applyNext(machine, request({ first: 2n, raw }));
+    for (const _ of raw) await advance(limits.queryMsMax);
+    return (await applied)[0]?.results?.map((result) => errorCodeIn(result));
+  };
+  const early = await resultsAfter(1);
+  expect([early?.[0], early]).toEqual([
+    'query-timeout',
+    await resultsAfter(limits.commandStepsMax),
+  ]);
+});
+
 test('A6: a slow disk does not change the result of an ordered query', async () => {
   const { database, order, advance, timers } = await setUp(async (_, state) => {
     for await (const [, value] of state.scan('')) return value;
