@@ -109,6 +109,13 @@ describe('a script', () => {
   });
 });
 
+test('a script can lie about reads, and is outvoted', async () => {
+  const hook = `onReply(m, _, node) {
+    node.mapResults(m, (bytes) => (node.decodeResult(bytes)?.found ? node.encodeResult({ type: 'get', found: null }) : bytes));
+  }`;
+  expect((await simulate(saved(scriptWith(hook)))).trace).toContain('changes read-reply');
+});
+
 describe('the examples', () => {
   const example = (name: string): string => path.join(ROOT, 'examples/attacks', `${name}.js`);
 
@@ -152,6 +159,7 @@ describe('the error of a script names its file', () => {
       'onSend() {\n  return [{ kind: "vote" }];\n}',
       /:4: in onSend: .*kind vote is not valid in tangaroa/u,
     ],
+    ['onSend(m) {\n  m.term = 7;\n}', /:4: in onSend: .*has no effect.*signed\.statement/u],
     ['onSend() {\n  throw "a text";\n}', /:4: in onSend: a text/u],
   ] as const)('and line, and is no failure of the cluster: %j', async ([hook, reason]) => {
     const file = saved(scriptWith(hook), 'ts');

@@ -97,7 +97,8 @@ test('the report of a single attack begins with its outcome', () => {
   );
   const silent = load({ during: { perSecond: 0 } });
   expect(outcome(aResult(OUTSIDER, [{ ...calm, load: silent, audits: lost.audits }]))).toBe(
-    'Data was damaged: 2 acknowledged writes lost, 0 changed, 0 that no client wrote. ' +
+    'The attack succeeded: an acknowledged write is missing at node2 (2 in all: lost load1 5, lost load2 9). ' +
+      'Data was damaged: 2 acknowledged writes lost, 0 changed, 0 that no client wrote. ' +
       'No write or read was answered during the attack. No node was convicted, as none lied.',
   );
 });

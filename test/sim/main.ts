@@ -222,6 +222,7 @@ async function replay(seed: number, { fixed, scripts }: Job): Promise<void> {
     process.exit(1);
   });
   process.stdout.write(`${JSON.stringify(outcome, null, 2)}\n`);
+  process.stderr.write(scriptVerdicts(scripts, [outcome]));
 }
 
 async function replaySmaller(seed: number, { fixed, scripts }: Job): Promise<void> {

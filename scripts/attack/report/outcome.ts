@@ -5,10 +5,12 @@
 import type { Result } from '../result.ts';
 import { counted, whole } from './words.ts';
 
-/** One sentence for each of the three; none if no round was played. */
+/** One sentence for each of the three, after a broken promise if there is one; none if the run failed. */
 export function outcomeLines(result: Result): readonly string[] {
-  if (result.medians === null) return [];
-  return [dataLine(result), serviceLine(result.medians), convictionLine(result)];
+  const { medians, verdict, reasons } = result;
+  if (medians === null || verdict === 'failed') return [];
+  const success = verdict === 'held' ? [] : [`The attack succeeded: ${reasons.join('; ')}.`];
+  return [...success, dataLine(result), serviceLine(medians), convictionLine(result)];
 }
 
 function dataLine({ rounds }: Result): string {

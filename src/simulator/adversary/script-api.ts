@@ -53,6 +53,8 @@ export interface ScriptNode {
   encodeCommand(command: Plain<Command, Uint8Array | string>): Uint8Array;
   decodeResult(bytes: Uint8Array): Plain<Result> | null;
   encodeResult(result: Plain<Result, Uint8Array | string>): Uint8Array;
+  /** Replaces each result in the reply to a write or a read. */
+  mapResults(reply: Reply, change: (result: Uint8Array) => Uint8Array): void;
 }
 
 export interface ScriptHooks {

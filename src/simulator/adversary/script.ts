@@ -1,5 +1,5 @@
 /** Runs a user's script as an attack on either protocol. A mistake in the script never reaches the node. */
-import { utf8 } from '../../base/bytes.ts';
+import { equalBytes, utf8 } from '../../base/bytes.ts';
 import { messageOf } from '../../base/text.ts';
 import type { ClientId, NodeId } from '../../consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../consensus/model/message.ts';
@@ -8,6 +8,7 @@ import type { RaftMessage } from '../../consensus/raft/message.ts';
 import { UNSIGNED } from '../../crypto/sign.ts';
 import { decodeCommand, encodeCommand, type Command } from '../../key-value/command.ts';
 import { decodeResult, encodeResult, type Result } from '../../key-value/result.ts';
+import { decodeHostResult, encodeHostResult } from '../../machine/host-query.ts';
 import { encodeNodeToClientMessage } from '../../wire/client.ts';
 import type { WireContext } from '../../wire/context.ts';
 import { encodePeerMessage } from '../../wire/peer.ts';
@@ -124,7 +125,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       if (returned !== undefined && !Array.isArray(returned))
         throw new TypeError('the hook must return an array: [message] keeps it, and [] drops it');
       messages = ((returned ?? [copy]) as readonly T[]).map((message) =>
-        isSame(message, original) ? original : this.#complete(message, hook),
+        isSame(message, original) ? original : this.#changed(message, original, hook),
       );
       if (messages.length === 1 && messages[0] === original) return;
       const verb = messages.length === 0 ? 'drops' : 'changes';
@@ -133,15 +134,31 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
     return messages;
   }
 
+  /** Refuses a change that never reaches the wire. It would count as an attack that the cluster has withstood. */
+  #changed<T extends AnyMessage>(given: T, original: T, hook: MessageHook): T {
+    const message = this.#complete(given, hook);
+    if (!equalBytes(this.#encode(message, hook), this.#encode(original, hook))) return message;
+    const { protocol } = this.#target;
+    const hint = protocol === 'raft' ? '' : ', and signed fields are in message.signed.statement';
+    throw new TypeError(
+      `the change of ${original.kind} has no effect in ${protocol}: unknown fields and hashes are ignored${hint}`,
+    );
+  }
+
+  #encode(message: AnyMessage, use: MessageHook): Uint8Array {
+    const { context, encode } = this.#target;
+    if (use === 'onReply')
+      return encodeNodeToClientMessage(message as NodeToClientMessage, context.digest);
+    if (use === 'onReceive' && message.kind === 'client-request') return message.request.bytes;
+    return encode(message as M);
+  }
+
   /** Encodes the message once here, so that its mistakes are reported as those of the script. */
   #complete<T extends AnyMessage>(given: T, use: MessageHook): T {
-    const { protocol, context, encode } = this.#target;
+    const { protocol } = this.#target;
     try {
       const message = this.#messages.complete(given);
-      if (use === 'onReply')
-        encodeNodeToClientMessage(message as NodeToClientMessage, context.digest);
-      else if (use === 'onSend' || message.kind !== 'client-request')
-        encode(message as unknown as M);
+      this.#encode(message, use);
       return message;
     } catch (error) {
       const kind = String((given as Partial<T> | null)?.kind);
@@ -196,8 +213,19 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       encodeCommand: (command) => encodeCommand(withBytes(command) as Command),
       decodeResult: (bytes) => copy(valueOf(decodeResult(bytes))),
       encodeResult: (result) => encodeResult(withBytes(result) as Result),
+      mapResults: (reply, change) => {
+        if (reply.kind === 'read-reply') reply.result = mapAnswers(reply.result, change);
+        else if ('results' in reply) reply.results = reply.results.map((bytes) => change(bytes));
+      },
     };
   }
+}
+
+/** Reads that a client has sent together get one result, which contains their answers. */
+function mapAnswers(result: Uint8Array, change: (bytes: Uint8Array) => Uint8Array): Uint8Array {
+  const shared = valueOf(decodeHostResult(result));
+  if (shared?.type !== 'all') return change(result);
+  return encodeHostResult({ type: 'all', results: shared.results.map((bytes) => change(bytes)) });
 }
 
 /** The node does not wait for a hook, and the simulator could not replay what happens later. */
