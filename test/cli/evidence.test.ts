@@ -12,6 +12,7 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { nativeDigest, nodeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatEvidenceLine } from '../../src/wire/evidence-file.ts';
+import type { VerifiedEpochs } from '../../src/crypto/epochs.ts';
 import { parseGenesis } from '../../src/wire/genesis.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import { contradict, signerOf } from '../true-evidence.ts';
@@ -193,7 +194,11 @@ describe('verify', () => {
     const { world } = fakeWorld({ cwd });
     let lines = 0;
     const read = async (): Promise<void> => {
-      const verdicts = verifyFile('-', { genesis, epochs: [] }, { ...world, stdin: endless() });
+      const verdicts = verifyFile(
+        '-',
+        { genesis, epochs: [] as unknown as VerifiedEpochs },
+        { ...world, stdin: endless() },
+      );
       for await (const { verdict } of verdicts) if (!verdict.ok) lines++;
     };
     await expect(read()).rejects.toMatchObject({ exit: 'input', code: 'bad-evidence' });

@@ -12,6 +12,12 @@ import { fakeEd25519, makeTestCluster, testSecretKey } from '../fixtures-crypto.
 const cluster = makeTestCluster(4, { administrators: 1 });
 const [n00, n01, n02, n03] = cluster.nodes as [NodeId, NodeId, NodeId, NodeId];
 
+function epochsWith(proof: EpochProof): Epochs {
+  const epochs = new Epochs(cluster.genesis);
+  epochs.add(proof);
+  return epochs;
+}
+
 describe('G5: the epochs that an end knows', () => {
   const { clusterId, context } = cluster;
   const follow = (epochs: Epochs, proof: EpochProof): string | null =>
@@ -64,7 +70,7 @@ describe('G5: the epochs that an end knows', () => {
   });
 
   test('assign an entry to the epoch that ended at or above it', () => {
-    const epochs = new Epochs(cluster.genesis, [first]);
+    const epochs = epochsWith(first);
     const { index } = positionOf(first.entry);
     expect(epochs.endAbove(index)).toBe(first);
     expect(epochs.endAbove((index + 1) as LogIndex)).toBeNull();
@@ -74,7 +80,7 @@ describe('G5: the epochs that an end knows', () => {
     const members = cluster.configuration.members.filter(({ id }) => id !== n03);
     const voters = [n00, n01, n02];
     const later = successionOf(cluster, changeOf(cluster, nextOf(cluster, { members, voters })));
-    const epochs = new Epochs(cluster.genesis, [later]);
+    const epochs = epochsWith(later);
     const isListedSince = (id: NodeId, epoch: number): boolean =>
       epochs.isListedSince(id, epoch as Epoch);
     expect([isListedSince(n03, 0), isListedSince(n03, 1)]).toEqual([true, false]);
@@ -89,7 +95,7 @@ describe('G5: the epochs that an end knows', () => {
     );
     const target = cluster.configuration.voters;
     const rotation = changeOf(cluster, nextOf(cluster, { members, target }));
-    const epochs = new Epochs(cluster.genesis, [successionOf(cluster, rotation)]);
+    const epochs = epochsWith(successionOf(cluster, rotation));
     const before = configurationIn(cluster.genesis);
     expect(epochs.keysOf('peer', n01)).toEqual([
       nextKey,

@@ -307,7 +307,8 @@ describe('G8: a removed node', () => {
       configuration: { epoch },
     }: TestNode): boolean => {
       const pair = { secretKey: new Uint8Array(), publicKey: new Uint8Array() };
-      const epochs = new Epochs(cluster.genesis, proofs);
+      const epochs = new Epochs(cluster.genesis);
+      for (const proof of proofs) epochs.add(proof);
       const last = settled.get(self)?.includes(epoch) === true ? epoch : null;
       return (
         whyRemoved({ self, keys: { pairOf: () => pair }, epochs, settled: () => last }) !== null
