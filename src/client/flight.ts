@@ -13,6 +13,7 @@ import type { Command } from './queue.ts';
 import { RoundTrip } from './round-trip.ts';
 import type { Numbers } from './session.ts';
 import type { CountedReply, Tally } from './tally.ts';
+import { Witnesses } from './witnesses.ts';
 
 /** A request: several commands under one signature (C2). Its bytes stay the same whenever it is sent (M3). */
 export interface Outstanding extends SignedRequest {
@@ -22,12 +23,14 @@ export interface Outstanding extends SignedRequest {
   readonly question: Hash | null;
   readonly tally: Tally;
   readonly firstSentMs: number;
+  /** C11: whether all voters got the request at once. */
+  readonly isShown: boolean;
   isRepeated: boolean;
   patienceMs: number;
   resendAtMs: number;
   /** When the last reply of a voter came. */
   repliedAtMs: number;
-  /** The leader, if only it has the request. Null if all nodes have it, or get it as soon as they are linked. */
+  /** The leader, while the client relies on it. Null if all nodes have the request, or get it once they are linked. */
   sentTo: Link | null;
   /** The newest refusal of each node that does not take the request. */
   readonly refusals: Map<NodeId, RefusalCode>;
@@ -40,6 +43,7 @@ export class Flight {
   readonly #deps: SharedDeps;
   readonly #leader: LeaderTracker;
   readonly #roundTrip = new RoundTrip();
+  readonly #witnesses: Witnesses;
   /** A few requests, in the order of their numbers. */
   readonly requests: Set<Outstanding> = new Set();
   #answeredMs = -Infinity;
@@ -47,6 +51,11 @@ export class Flight {
   constructor(deps: SharedDeps, leader: LeaderTracker) {
     this.#deps = deps;
     this.#leader = leader;
+    this.#witnesses = new Witnesses({
+      parameters: () => deps.identity.configuration.parameters,
+      quorumRoundTripMs: () => leader.quorumRoundTripMs,
+      random: deps.random,
+    });
   }
 
   get callersWaiting(): number {
@@ -97,6 +106,7 @@ export class Flight {
     const leader = this.#leader.current;
     const sentTo = leader?.send(request.frame) === true ? leader : null;
     if (sentTo === null) links.sendToAll(request.frame);
+    const isShown = sentTo === null || this.#show(request.frame, sentTo, nowMs);
     this.requests.add({
       ...request,
       commands: [...commands],
@@ -104,6 +114,7 @@ export class Flight {
         isProvable && commands.length === 1 ? digest(encodeReceiptQuery(request.statement)) : null,
       tally: new Map(),
       firstSentMs: nowMs,
+      isShown,
       isRepeated: false,
       patienceMs,
       resendAtMs: nowMs + patienceMs,
@@ -111,6 +122,18 @@ export class Flight {
       sentTo,
       refusals: new Map(),
     });
+  }
+
+  /** C11: sends a request to the other voters, too, if they should time it. Returns whether it did. */
+  #show(frame: Uint8Array, leader: Link, nowMs: number): boolean {
+    const { identity, links } = this.#deps;
+    // Nodes of plain Raft time nothing.
+    if (!identity.trust.verifies) return false;
+    const isAnyShown = this.find(({ isShown }) => isShown) !== null;
+    if (!this.#witnesses.shows(frame.length, isAnyShown, nowMs)) return false;
+    const { voters } = identity.configuration;
+    for (const link of links.all) if (link !== leader && voters.includes(link.id)) link.send(frame);
+    return true;
   }
 
   /**
@@ -122,6 +145,7 @@ export class Flight {
     this.#leader.served(request.sentTo, term);
     this.#answeredMs = this.#deps.clock.monotonicMs();
     const tookMs = this.#answeredMs - request.firstSentMs;
+    this.#witnesses.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
     if (!request.isRepeated) this.#roundTrip.measured(tookMs, request.sentTo?.id ?? null);
   }
 

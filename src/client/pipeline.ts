@@ -182,8 +182,7 @@ export class Pipeline {
       this.#flight.replied(request, reply);
       return this.#endIfDiverged(request);
     }
-    if (believed.answer?.kind === 'shared-reply')
-      this.#wanted.answered(believed, tally, request.isRepeated);
+    if (believed.answer?.kind === 'shared-reply') this.#wanted.answered(believed, request);
     this.#flight.answered(request, term);
     this.#finish(request, believed);
     this.#flushSoon();

@@ -13,11 +13,12 @@ import {
   type EarlyReply,
   type ReplyWish,
 } from '../wire/early-reply.ts';
+import type { Outstanding } from './flight.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import type { Link } from './link.ts';
 import type { SharedDeps } from './shared-deps.ts';
 import { sameReply } from './tally.ts';
-import type { CountedReply, Tally } from './tally.ts';
+import type { CountedReply } from './tally.ts';
 
 /**
  * How often the client repeats its wishes. A node that did not serve yet has not received them, and a node that serves
@@ -87,17 +88,19 @@ export class WantedReplies {
   }
 
   /**
-   * C10: a request was answered under load. `wasRepeated`: the client had to ask further voters. On a busy cluster, this
-   * may happen once. If it happens again, one of the f+1 voters is silent or lies.
+   * C10: a request was answered under load. If it was repeated, the client had to ask further voters. On a busy cluster,
+   * this may happen once. If it happens again, one of the f+1 voters is silent or lies.
    */
-  answered({ signed }: CountedReply, tally: Tally, wasRepeated: boolean): void {
+  answered({ signed }: CountedReply, { tally, isRepeated, isShown }: Outstanding): void {
+    // C11: all voters answer a shown request, so it says nothing about the chosen ones.
+    if (isShown) return;
     const leader = this.#leader.current;
     const isMissing = ({ id }: Link): boolean => {
       const reply = tally.get(id)?.reply;
       return reply === undefined || !sameReply(reply.signed.statement, signed.statement);
     };
     const chosen = leader === null ? this.#helpers : [...this.#helpers, leader];
-    this.#failures = wasRepeated && chosen.some(isMissing) ? this.#failures + 1 : 0;
+    this.#failures = isRepeated && chosen.some(isMissing) ? this.#failures + 1 : 0;
     if (this.#failures > 1) this.pause();
   }
 

@@ -228,9 +228,10 @@ export class Pool {
     for (const { request } of this.#own.values()) this.#forwards.add(request);
   }
 
-  /** S1 `stalled`: when the oldest waiting request of this node's own clients arrived; null if none waits. */
-  oldestMs(): number | null {
-    for (const { arrivedAtMs } of this.#own.values()) return arrivedAtMs;
+  /** S1, S5: when the oldest waiting request of this node's own clients arrived; null if none waits. */
+  oldestMs(except?: ReadonlySet<Hash>): number | null {
+    for (const { request, arrivedAtMs } of this.#own.values())
+      if (except?.has(request.digest) !== true) return arrivedAtMs;
     return null;
   }
 

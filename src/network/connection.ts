@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import type { RawData, WebSocket } from 'ws';
 import { messageOf } from '../base/text.ts';
 import { originOf } from './address.ts';
+import { RoundTripTimer } from './round-trip-timer.ts';
 import { plainBytes } from './web-socket.ts';
 
 /** Pings are answered only while no more than this is queued, so that pongs cannot fill the memory. */
@@ -67,6 +68,7 @@ export class Connection {
   readonly #ws: WebSocket;
   readonly #socket: Socket;
   readonly #nowMs: () => number;
+  readonly #roundTrips = new RoundTripTimer();
   /** The reason why this end began to close the connection, or null. */
   #ending: string | null = null;
   #corked = false;
@@ -97,6 +99,7 @@ export class Connection {
     });
     ws.on('pong', (data) => {
       this.#control(data);
+      this.#roundTrips.pong(data, nowMs());
       this.handlers.pong?.(data);
     });
     ws.on('error', (error) => (this.#ending ??= messageOf(error)));
@@ -133,6 +136,16 @@ export class Connection {
     this.#cork();
     this.#ws.send(frame, { binary: true });
     return true;
+  }
+
+  /** S5: how long the other end takes to answer `measureRoundTrip`. */
+  get roundTripMs(): number | undefined {
+    return this.#roundTrips.roundTripMs(this.#nowMs());
+  }
+
+  measureRoundTrip(): void {
+    const nonce = this.#isOpen ? this.#roundTrips.ping(this.#nowMs()) : null;
+    if (nonce !== null) this.#ws.ping(nonce);
   }
 
   /** Answers a ping. Sends nothing if the other end does not read, so that its pings cannot fill the memory (L2). */

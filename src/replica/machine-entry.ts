@@ -105,6 +105,23 @@ export function executedOf(entry: Entry, outcomes: readonly Outcome[]): readonly
   });
 }
 
+export interface RequestLoad {
+  readonly requests: number;
+  readonly bytes: number;
+}
+
+/** The requests that an entry executed for the first time. A faulty leader may repeat a request, also within an entry. */
+export function newLoadOf(entry: Entry, outcomes: readonly Outcome[]): RequestLoad {
+  const seen = new Set<string>();
+  let bytes = 0;
+  for (const [at, request] of requestsOf(entry).entries()) {
+    if (outcomes[at]?.index !== entry.header.index || seen.has(request.digest)) continue;
+    seen.add(request.digest);
+    bytes += request.bytes.length;
+  }
+  return { requests: seen.size, bytes };
+}
+
 /**
  * Applies committed entries again that the machine has lost, because its disk is not synced. This must happen before
  * the core is made (`Recovered.applied`).

@@ -6,11 +6,14 @@ import type { Header } from '../consensus/model/header.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import type { RefusalBody, RefusalCode } from '../consensus/model/message.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
+import { describeSlowness } from '../consensus/model/slowness.ts';
+import type { SlowCause, Slowness } from '../consensus/model/slowness.ts';
 import { encodeCommand } from '../key-value/command.ts';
 import { errorCodeIn, RESULT_ERRORS, type ResultCode } from '../machine/error-result.ts';
 import { isSnapshotCommand } from '../machine/host-query.ts';
 import { readReport } from '../wire/report.ts';
 import type { Counters, Refusal, Report } from '../wire/report.ts';
+import type { Log } from './ports.ts';
 
 /** New counters, all 0. */
 export function freshCounters(): Counters {
@@ -31,9 +34,14 @@ export class Measures {
     RefusalCode | ResultCode,
     Omit<Refusal, 'agoMs'> & { readonly atMs: number }
   > = new Map();
+  /** S5: the last leader that was replaced after this voter found it slow, and their number, by cause. */
+  readonly slowLeaders: Map<
+    SlowCause,
+    Slowness & { readonly count: number; readonly atMs: number }
+  > = new Map();
 }
 
-export type MeasuresReport = Pick<Report, 'counters' | 'timings' | 'refused'>;
+export type MeasuresReport = Pick<Report, 'counters' | 'timings' | 'refused' | 'slowLeaders'>;
 
 export function noteRefusal(
   { counters, refusals }: Pick<Measures, 'counters' | 'refusals'>,
@@ -80,6 +88,19 @@ function remember(
   refusals.set(code, { code, count, client, detail, atMs });
 }
 
+/** S5: logs and counts that a slow leader was replaced. */
+export function noteSlowLeader(
+  { slowLeaders }: Measures,
+  slowness: Slowness,
+  atMs: number,
+  log: Log,
+): void {
+  const count = (slowLeaders.get(slowness.cause)?.count ?? 0) + 1;
+  slowLeaders.set(slowness.cause, { ...slowness, count, atMs });
+  const text = `leader ${slowness.leader} was replaced for being slow: ${describeSlowness(slowness)}`;
+  log('warn', 'slow-leader-replaced', text, { ...slowness });
+}
+
 /** Counts the outcomes of one entry. */
 export function noteExecuted(
   { counters, commits }: Measures,
@@ -93,10 +114,15 @@ export function noteExecuted(
 }
 
 export function readMeasures(
-  { counters, syncs, commits, refusals }: Measures,
+  { counters, syncs, commits, refusals, slowLeaders }: Measures,
   nowMs: number,
 ): MeasuresReport {
+  const slow = [...slowLeaders.values()].map(({ atMs, ...last }) => ({
+    ...last,
+    agoMs: Math.round(nowMs - atMs),
+  }));
   return {
+    ...(slow.length > 0 && { slowLeaders: slow }),
     counters: { ...counters },
     timings: { syncs: syncs.read(), commits: commits.read() },
     // Readers of the report take only the first ones, so the newest come first.

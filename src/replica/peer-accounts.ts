@@ -5,6 +5,7 @@
 import { Allowance } from '../base/allowance.ts';
 import { limits } from '../base/limits.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
+import type { RequestLoad } from './machine-entry.ts';
 import { WORK_US } from './work.ts';
 
 const RATE = { max: limits.peerWasteUsMax, perSecond: limits.peerWasteUsPerSecond };
@@ -18,6 +19,9 @@ const WAIT_MS = 50;
  * node that is behind reads thousands of them in vain.
  */
 const ENTRY_US = 2 * (WORK_US.frame + WORK_US.signatureRead + WORK_US.signature);
+
+/** The cost of reading a Forward with one request, without the request's bytes. */
+const FORWARD_US = WORK_US.frame + 2 * WORK_US.signatureRead;
 
 /** Accounts of all peers. Times are monotonic milliseconds. */
 export class PeerAccounts {
@@ -48,6 +52,12 @@ export class PeerAccounts {
     this.#certified = index;
     if (grown <= 0) return;
     for (const account of this.#accounts.values()) account.give(grown * ENTRY_US);
+  }
+
+  /** C11: each voter may forward a request that a client showed it, although the leader has the request already. */
+  creditForwards({ requests, bytes }: RequestLoad): void {
+    const us = requests * FORWARD_US + bytes * WORK_US.byteRead;
+    for (const account of this.#accounts.values()) account.give(us);
   }
 
   #of(peer: NodeId): Allowance {

@@ -6,6 +6,7 @@ import { FairQueue } from '../base/fair-queue.ts';
 import { limits } from '../base/limits.ts';
 import type { Core, CoreEvent } from '../consensus/core.ts';
 import type { ClientId, NodeId, Term } from '../consensus/model/ids.ts';
+import type { RequestLoad } from './machine-entry.ts';
 import type { PeerAccounts } from './peer-accounts.ts';
 import type { Links } from './ports.ts';
 import type { AnyMessage, Arrival, PeerWire } from './protocol.ts';
@@ -70,6 +71,11 @@ export class PeerHandler<M extends AnyMessage> {
     const { accounts, nowMs } = this.#deps;
     accounts.charge(peer, us, nowMs());
     return accounts.waitMs(peer, nowMs());
+  }
+
+  /** L2: this node has ordered these requests, so Forwards of them were no waste. */
+  creditForwards(load: RequestLoad): void {
+    this.#deps.accounts.creditForwards(load);
   }
 
   /** L2: a frame beyond the limit is lost, as on any network. */

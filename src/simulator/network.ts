@@ -35,6 +35,13 @@ export interface Flight {
   readonly arrivesMs: number;
 }
 
+export interface Shaper {
+  /** The time that a frame takes instead of `delayMs`. */
+  delayMs(frame: Pick<Flight, 'from' | 'to' | 'frame'>, delayMs: number): number;
+  /** S5: the round trip as `from` has measured it. */
+  roundTripMs(from: Place, to: Place): number | undefined;
+}
+
 export type Receive = (from: NodeId, frame: Uint8Array) => void;
 /** Where a process listens: `n4`, or `n4~2` for its twin. */
 export type Place = string;
@@ -74,6 +81,8 @@ export class Network {
   watch: ((flight: Flight) => void) | null = null;
   /** The additional delay of frames for each pair `from>to`. */
   lagMs: ReadonlyMap<string, number> = new Map();
+  /** Models slow processors and links, for tests of timing. */
+  shaper: Shaper | null = null;
   /** Returns whether a frame must not pass between two places, besides partitions. This keeps twins apart. */
   splits: ((from: Place, to: Place, frame: Uint8Array) => boolean) | null = null;
 
@@ -105,9 +114,17 @@ export class Network {
         const connected = places.some((from) => this.#isLinked(from, place));
         const heard = places.map((from) => this.#heardMs.get(`${from}>${place}`) ?? -Infinity);
         const lastMs = Math.max(...heard);
-        return [id, { connected, lastHeardMs: lastMs === -Infinity ? null : lastMs }];
+        const roundTripMs = connected ? this.#roundTripMs(place, id) : undefined;
+        return [id, { connected, lastHeardMs: lastMs === -Infinity ? null : lastMs, roundTripMs }];
       }),
     );
+  }
+
+  /** S5: the mean round trip. Pings would only add events. */
+  #roundTripMs(from: Place, to: Place): number | undefined {
+    if (this.shaper !== null) return this.shaper.roundTripMs(from, to);
+    const lagMs = (this.lagMs.get(`${from}>${to}`) ?? 0) + (this.lagMs.get(`${to}>${from}`) ?? 0);
+    return this.faults.delayMsMin + this.faults.delayMsMax + lagMs;
   }
 
   #isLinked(from: Place, to: Place): boolean {
@@ -149,7 +166,8 @@ export class Network {
   /** Calls `arrive` when the frame arrives. */
   carry(frame: Pick<Flight, 'from' | 'to' | 'frame'>, arrive: () => void): void {
     const { scheduler } = this.#deps;
-    const delayMs = this.delayMs() + (this.lagMs.get(`${frame.from}>${frame.to}`) ?? 0);
+    const drawnMs = this.delayMs() + (this.lagMs.get(`${frame.from}>${frame.to}`) ?? 0);
+    const delayMs = this.shaper?.delayMs(frame, drawnMs) ?? drawnMs;
     const { nowMs: sentMs } = scheduler;
     this.watch?.({ ...frame, sentMs, arrivesMs: sentMs + delayMs });
     scheduler.after(delayMs, arrive);

@@ -28,6 +28,9 @@ test('L2: an invalid frame closes the link, which the client then restores', asy
 });
 
 describe('C4: where requests go', () => {
+  /** A request with this value is too large to be shown after slow answers (C11). */
+  const UNSHOWN = 'x'.repeat(32_768);
+
   test('C4: after silence, a request goes to all nodes with the same bytes (M3), and repetitions wait longer', async () => {
     const { cluster, client, clock } = await opened();
     cluster.leader.stalls = true;
@@ -53,7 +56,7 @@ describe('C4: where requests go', () => {
     await clock.advance(10);
     await clock.until(client.put('second', '1'));
     await clock.until(lost);
-    await clock.until(client.put('third', '1'));
+    await clock.until(client.put('third', UNSHOWN));
     expect(cluster.asked.slice(0, 2)).toEqual([4, 1]);
   });
 
@@ -64,10 +67,19 @@ describe('C4: where requests go', () => {
       cluster.orderMs = orderMs;
       for (let i = 0; i < 8; i++) await clock.until(client.put('a', String(i)), 10_000);
       cluster.forgetRequests();
-      for (let i = 0; i < 8; i++) await clock.until(client.put('b', String(i)), 10_000);
+      for (let i = 0; i < 8; i++) await clock.until(client.put('b', UNSHOWN), 10_000);
       expect(cluster.asked).toEqual([8, 0, 0, 0]);
     },
   );
+
+  test('C11: after a slow answer, all voters get the next request at once', async () => {
+    const { cluster, client, clock } = await opened();
+    cluster.orderMs = 100;
+    await clock.until(client.put('a', '1'));
+    cluster.forgetRequests();
+    await clock.until(client.put('b', '1'));
+    expect(cluster.asked).toEqual([1, 1, 1, 1]);
+  });
 
   describe('while answers name a term', () => {
     const statusAsked = (cluster: FakeCluster): number =>
@@ -118,7 +130,7 @@ describe('C4: where requests go', () => {
       const putAfter = async (orderMs: number) => {
         cluster.orderMs = orderMs;
         cluster.forgetRequests();
-        await clock.until(client.put('a', '2'));
+        await clock.until(client.put('a', UNSHOWN));
         return cluster.asked;
       };
       expect(await putAfter(400)).toEqual([2, 1, 1, 1]);
@@ -132,7 +144,7 @@ describe('C4: where requests go', () => {
       const { cluster, client, clock } = await preparing();
       let isOver = false;
       const work = async (): Promise<void> => {
-        while (!isOver) await client.put('a', '2');
+        while (!isOver) await client.put('a', UNSHOWN);
       };
       const working = work();
       cluster.orderMs = 1_500;

@@ -37,6 +37,15 @@ async function atBeta(answers: (ws: WebSocket, socket: Socket) => void) {
 }
 
 describe('L2: links between peers', () => {
+  it('S5: a link knows its round trip once the peer has answered a ping', async () => {
+    const [, { links, connected }] = [await stage.node('beta'), await stage.node('alpha')];
+    await until(() => connected.length === 1);
+    expect(links.peers().get(BETA)?.roundTripMs).toBeUndefined();
+    links.measureRoundTrips();
+    await until(() => links.peers().get(BETA)?.roundTripMs !== undefined);
+    expect(links.peers().get(GAMMA)?.roundTripMs).toBeUndefined();
+  });
+
   it('L2: three nodes have one link for each pair, and frames go both ways', async () => {
     const [beta, gamma, alpha] = [
       await stage.node('beta'),

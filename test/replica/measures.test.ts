@@ -1,11 +1,11 @@
-/** Tests what a node remembers about refusals, for `tangaroa why refused`. */
+/** Tests what a node remembers about refusals and slow leaders, for `tangaroa why`. */
 import { expect, test } from 'vitest';
 import { EPOCH_QUESTION } from '../../src/client/admin/epoch-question.ts';
-import type { ClientId } from '../../src/consensus/model/ids.ts';
+import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import { encodeCommand } from '../../src/key-value/command.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
 import { SNAPSHOT_COMMAND } from '../../src/machine/host-query.ts';
-import { Measures, noteResults, readMeasures } from '../../src/replica/measures.ts';
+import { Measures, noteResults, noteSlowLeader, readMeasures } from '../../src/replica/measures.ts';
 
 const client = 'aa'.repeat(32) as ClientId;
 const put = Uint8Array.of(2, 1, 1);
@@ -37,4 +37,23 @@ test('a node does not take the answers to questions of the client library for re
   expect(readMeasures(measures, 2_000).refused).toEqual([]);
   noteResults(measures, client, [SNAPSHOT_COMMAND, put], [refused, refused], 1_000);
   expect(readMeasures(measures, 2_000).refused).toMatchObject([{ count: 1 }]);
+});
+
+test('S5: a node logs each slow leader that was replaced, and counts them by cause', () => {
+  const measures = new Measures();
+  const lines: string[] = [];
+  const slow = { leader: 'n1' as NodeId, cause: 'ping', tookMs: 200, allowedMs: 31 } as const;
+  for (const term of [1, 5])
+    noteSlowLeader(
+      measures,
+      { ...slow, term },
+      1_000,
+      (_, code, text) => void lines.push(`${code}: ${text}`),
+    );
+  expect(readMeasures(measures, 3_000).slowLeaders).toEqual([
+    { ...slow, term: 5, count: 2, agoMs: 2_000 },
+  ]);
+  expect(lines[0]).toBe(
+    'slow-leader-replaced: leader n1 was replaced for being slow: its answers took 200 ms or more, and the limit was 31 ms. Check its processor and its network link',
+  );
 });

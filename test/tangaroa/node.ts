@@ -193,6 +193,8 @@ export class TestNode<
         return void this.reports.push(effect.code);
       case 'succeed':
         return void (this.#successor = effect.recovered);
+      case 'slow-leader-replaced':
+        return void this.reports.push(effect.type);
       case 'settled':
         return;
       case 'halt':

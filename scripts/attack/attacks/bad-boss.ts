@@ -160,7 +160,7 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     tries:
       'the leader orders the waiting requests just before the others would depose it, and sends heartbeats all the time',
     holds:
-      'a request waits no longer than the request timeout, so the cluster is slow but never stops (S1, S3, S4)',
+      'clients show their requests to all voters, which time them and replace the slow leader (S5, C11)',
     by: 'leader',
     tangaroa: [stalling(() => STALL_PER_MILLE)],
     raft: [rulers.stalling(STALL_PER_MILLE)],

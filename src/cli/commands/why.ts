@@ -14,7 +14,7 @@ import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
 import { whyLogAhead } from '../../monitoring/health/log-time.ts';
 import { unservedText } from '../../monitoring/health/overview.ts';
 import { whyRefused } from '../../monitoring/health/refused.ts';
-import { executedBetween, whySlow } from '../../monitoring/health/slow.ts';
+import { executedBetween, lastSlowLeader, whySlow } from '../../monitoring/health/slow.ts';
 import { spaceIn, usedText } from '../../monitoring/health/space.ts';
 import { whyStalled } from '../../monitoring/health/stalled.ts';
 import { CliError } from '../cli-error.ts';
@@ -79,7 +79,10 @@ function answerTo(
         executed === 0
           ? `no request was executed in ${lookMs} ms${waitingText(view)}: ask again while the slow requests run`
           : `nothing is slow: ${counted(executed, 'request')} in ${lookMs} ms, each executed soon after it was ordered`;
-      return [whySlow(view, earlier), well];
+      const cause = whySlow(view, earlier);
+      const replaced = cause?.code === 'slow-leader' ? null : lastSlowLeader(view);
+      const note = replaced === null ? '' : `; ${replaced.text}`;
+      return [cause && { ...cause, text: cause.text + note }, well + note];
     }
     case 'refused': {
       const client = view.configuration.clients.find((each) => each.name === name);

@@ -16,7 +16,7 @@ export interface Suspicion {
 /** S1: texts for a voter's reasons. */
 const REASONS: ReadonlyMap<string, string> = new Map([
   ['silent', 'the leader was silent'],
-  ['stalled', 'a request was not executed in time'],
+  ['stalled', 'a request was not executed in time, or the leader was slow'],
   ['rogue', 'the leader broke the protocol under its own signature'],
   ['resigned', 'the leader gave up its term'],
   ['joined', 'f+1 other voters want it'],

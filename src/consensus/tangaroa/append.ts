@@ -11,7 +11,7 @@ import { hold, leaderCeiling, noteHeld } from './accept.ts';
 import { isMute } from './old-copy.ts';
 import type { State } from './state.ts';
 import { durableOf, noteAction } from './state.ts';
-import { repeatResponse, signResponse } from './term.ts';
+import { candidateOf, repeatResponse, signResponse } from './term.ts';
 
 /**
  * N3: a voter that holds back a Response does so for at least one whole tick, however soon the next tick comes. By then
@@ -56,7 +56,17 @@ export function noteStatement(s: State, signed: Signed<AppendEntriesStatement>):
 /** N4: counts a voter's Response of this term. */
 export function onResponse(s: State, { signed }: Verified<AppendEntriesResponse>): void {
   if (isOutOfReach(s, signed.statement)) noteAction(s, 'hint', signed.signer);
+  if (isAwaitedOfLeader(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
   s.tally.record(signed, s.chain);
+}
+
+/** S5: whether the leader names a higher accepted index than before. Voters time that, even if it does not count. */
+export function isAwaitedOfLeader(
+  s: State,
+  { signer, statement }: Signed<ResponseStatement>,
+): boolean {
+  const isHigher = statement.accepted.index > s.timing.leaderAccepted;
+  return isHigher && signer === candidateOf(s, s.term) && !isOutOfReach(s, statement);
 }
 
 /**

@@ -48,10 +48,15 @@ function needs(s: State): readonly Need[] {
   const leader = s.leader.statement;
   if (leader !== null)
     known.push({ head: leader.statement.head, peer: leader.signer, proof: 'leader' });
-  const beyond = s.starved ? s.tally.beyond(s.chain, s.self) : null;
+  const beyond = s.starved ? s.tally.beyond(s.chain, ignoredVoters(s)) : null;
   if (beyond !== null)
     known.push({ head: beyond.statement.accepted, peer: beyond.signer, proof: 'none' });
   return known.filter(({ head }) => head.index > s.chain.committed.index && !s.chain.holds(head));
+}
+
+/** The voters whose Responses are no reason to fetch. This node's own ones may name positions on another chain. */
+function ignoredVoters(s: State): readonly NodeId[] {
+  return s.timing.isRequestWaiting ? [s.self, candidateOf(s, s.term)] : [s.self];
 }
 
 /**
@@ -66,13 +71,15 @@ export function provenPositions(s: State): readonly Position[] {
 
 /**
  * N2: if this voter's accepted position stands still for a heartbeat interval while other voters name higher ones,
- * their Responses become a reason to fetch. Called once a tick.
+ * their Responses become a reason to fetch. S5: so they do while a request waits for an entry. Otherwise a leader could
+ * prolong this voter's rounds, and thereby its own limit, by leaving the voter out. Called once a tick.
  */
 export function watchStarvation(s: State): void {
   const index = Math.max(newestOf(s.acceptance.accepted).index, s.chain.committed.index);
   if (index !== s.starvedAt.index) s.starvedAt = { index, atMs: s.now.monotonicMs };
   const { heartbeatIntervalMs } = s.configuration.parameters;
-  s.starved = s.now.monotonicMs - s.starvedAt.atMs >= heartbeatIntervalMs;
+  const isStill = s.now.monotonicMs - s.starvedAt.atMs >= heartbeatIntervalMs;
+  s.starved = isStill || s.timing.isRequestWaiting;
 }
 
 /**
@@ -84,7 +91,8 @@ export function fetchMissing(s: State): void {
   if (s.chain.committed.index - s.applied > limits.applyLagMax) return;
   const f = s.fetching;
   if (f.open !== null) {
-    if (s.now.monotonicMs - f.open.atMs < fetchTimeoutMs(s)) return;
+    const isDue = s.now.monotonicMs - f.open.atMs >= fetchTimeoutMs(s);
+    if (!isDue && !isLeftOutBy(s, f.open.peer)) return;
     const start = startAfter(s, f.open.peer);
     noteAnswer(s, f.open.peer, start === 'commit index' ? start : 'own head');
     f.open = null;
@@ -103,6 +111,13 @@ export function fetchMissing(s: State): void {
   f.asked.set(peer, keyOf(need, peer));
   const body = { from: firstMissing(s, need, startAfter(s, peer)), head: need.head };
   send(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
+}
+
+/** S5: a request waits, and the leader has not served entries that other voters have. Then this voter asks those. */
+function isLeftOutBy(s: State, peer: NodeId): boolean {
+  if (!s.timing.isRequestWaiting || peer !== candidateOf(s, s.term)) return false;
+  const head = s.tally.beyond(s.chain, ignoredVoters(s))?.statement.accepted;
+  return head !== undefined && !s.chain.holds(head);
 }
 
 function fetchTimeoutMs(s: State): number {

@@ -1,6 +1,8 @@
 /** Section 4: suspicion. A voter signs that it wants another leader, and these statements are counted. */
 import { limits } from '../../base/limits.ts';
+import { REDIAL } from '../../base/redial.ts';
 import { bySigner } from '../model/certificate.ts';
+import { tickMsOf } from '../model/configuration.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { Suspect, TransferLeadership } from '../model/message.ts';
 import { blockingValue } from '../model/quorum.ts';
@@ -8,8 +10,12 @@ import type { SuspectReason } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import type { State } from './state.ts';
 import { report, send } from '../effects.ts';
+import { isLeaderSlow, quorumRoundTripMs } from './slow-leader.ts';
 import { committableIndex, scaled, waitsSinceMs } from './state.ts';
 import { candidateOf, learnTerm, prove } from './term.ts';
+
+/** The round trips that a new link takes: TCP, TLS, WebSocket and the handshake (L1). */
+const DIAL_ROUND_TRIPS = 5;
 
 /**
  * S1: signs, once, that this voter wants a term. The voter never wants a lower term than before, and never one above
@@ -76,7 +82,8 @@ export function onTransferLeadership(s: State, message: Verified<TransferLeaders
   if (wanted <= s.term || wanted >= s.term + s.order.length) return;
   const calmMs = scaled(s, s.configuration.parameters.requestTimeoutMs);
   const isCalm = s.now.monotonicMs - s.enteredAtMs >= calmMs && overdueSinceMs(s) === null;
-  if (isCalm) suspect(s, wanted, 'resigned');
+  // S5: otherwise two slow leaders could pass the term to each other before either debt is full.
+  if (isCalm && s.timing.debtMs === 0) suspect(s, wanted, 'resigned');
 }
 
 /** E6, SIGTERM: the term's candidate gives up its term, and itself wants the next one. */
@@ -95,6 +102,18 @@ function isSilent(s: State): boolean {
   if (s.role.type === 'leader') return false;
   const since = s.leader.proven ? Math.max(s.leader.freshAtMs, s.enteredAtMs) : s.enteredAtMs;
   return s.now.monotonicMs - since >= scaled(s, s.configuration.parameters.electionTimeoutMs);
+}
+
+/** S1 `silent`: the link to the candidate has closed and did not come back, while a quorum is linked. */
+function isUnlinked(s: State, passedMs: number): boolean {
+  const link = s.heard.get(candidateOf(s, s.term));
+  if (link?.connected !== false || link.lastHeardMs === null) {
+    s.unlinkedMs = null;
+    return false;
+  }
+  s.unlinkedMs = s.unlinkedMs === null ? 0 : s.unlinkedMs + passedMs;
+  const pauseMs = Math.max(s.configuration.parameters.heartbeatIntervalMs, 2 * REDIAL.minMs);
+  return s.unlinkedMs >= scaled(s, pauseMs + DIAL_ROUND_TRIPS * quorumRoundTripMs(s));
 }
 
 /**
@@ -125,11 +144,18 @@ function isStalled(s: State): boolean {
 }
 
 /** Checks the timers of section 4, once a tick. */
-export function watchLeader(s: State): void {
+export function watchLeader(s: State, hasUnreadFrames: boolean): void {
   const next = (s.term + 1) as Term;
+  // A node that was paused could neither dial nor read, so a pause counts as one tick.
+  const passedMs = Math.min(s.now.monotonicMs - s.tickedAtMs, tickMsOf(s.configuration.parameters));
+  s.tickedAtMs = s.now.monotonicMs;
   const silent = isSilent(s);
-  if (silent) suspect(s, next, 'silent');
-  if (isStalled(s)) suspect(s, next, 'stalled');
+  if (isUnlinked(s, passedMs) || silent) suspect(s, next, 'silent');
+  const stalled = isStalled(s);
+  s.wasStalled ||= stalled;
+  // S5 has no reason of its own, because nodes of earlier releases would close the link for an unknown one.
+  const slow = isLeaderSlow(s, candidateOf(s, s.term), { passedMs, hasUnreadFrames });
+  if (stalled || slow) suspect(s, next, 'stalled');
   relax(s, silent || overdueSinceMs(s) !== null);
 }
 

@@ -14,6 +14,7 @@ import type { Position, Rank } from '../model/position.ts';
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
 import type { State } from './state.ts';
 import { report, send, store } from '../effects.ts';
+import { endTiming } from './slow-leader.ts';
 import { dropUnneeded, isDue, noteAction, TermState, waitsSinceMs } from './state.ts';
 
 /** E1: the candidate of a term is fixed by rotation. */
@@ -114,6 +115,7 @@ function enterTerm(s: State, term: Term, proof: TermProof): void {
   if (!hasServed(s)) s.backoff = Math.min(s.backoff + 1, limits.backoffMax);
   s.acceptsOldEntries =
     s.backoff > Math.min(faultsTolerated(s.order.length), limits.backoffMax - 1);
+  endTiming(s);
   s.term = term;
   s.proof = proof;
   s.lock = s.best;
@@ -158,8 +160,8 @@ export function committedTerm(s: State): Term {
  */
 function hasServed(s: State): boolean {
   const own = s.suspects.get(s.self)?.signed.statement;
-  const wasStalled = own !== undefined && own.wanted > s.term && own.reason === 'stalled';
-  if (committedTerm(s) < s.term || wasStalled) return false;
+  const isSuspected = own !== undefined && own.wanted > s.term && own.reason === 'stalled';
+  if (committedTerm(s) < s.term || (isSuspected && s.wasStalled)) return false;
   const oldestMs = waitsSinceMs(s);
   const { requestTimeoutMs } = s.configuration.parameters;
   return oldestMs === null || s.now.monotonicMs - oldestMs < requestTimeoutMs;

@@ -10,6 +10,8 @@ export const CAUSES = {
   'log-ahead':
     "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
   elections: 'the leader changed while the command looked',
+  'slow-leader':
+    'the voters replaced a slow leader while the command looked; the text says what was slow',
   busy: 'the thread of the leader, or of others, has no time left',
   load: "other programs take the processors of a node's machine",
   disk: 'writes to the log take most of the time',

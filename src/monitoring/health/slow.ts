@@ -3,6 +3,8 @@ import { countedBetween, meanMs, sumOf } from '../../base/durations.ts';
 import type { DurationCounts } from '../../base/durations.ts';
 import { grouped, list } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
+import { isBlockingSet } from '../../consensus/model/quorum.ts';
+import { describeSlowness } from '../../consensus/model/slowness.ts';
 import type { Cause, CAUSES } from './cause.ts';
 import { faultsIn, isUp, leadershipIn, quorumIn } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -15,6 +17,9 @@ const BUSY_SHARE = 0.85;
 const HIGH_LOAD = 2;
 /** N4: an entry waits twice for the disks of a quorum, one after the other. */
 const SYNCS_PER_COMMIT = 2;
+
+/** For how long `why slow` mentions that a slow leader was replaced. */
+const RECENT_MS = 600_000;
 
 /** The work of a node between two views. */
 interface Pace {
@@ -30,6 +35,8 @@ export function whySlow(view: ClusterView, earlier: ClusterView): Cause | null {
   const { epoch, term, leader } = leadershipIn(view);
   const before = leadershipIn(earlier);
   if (epoch === before.epoch && term > before.term) {
+    const replaced = lastSlowLeader(view);
+    if (replaced !== null && replaced.detail.term >= before.term) return replaced;
     const text = `leaders change: term ${grouped(before.term)} became term ${grouped(term)} while this command looked`;
     return { code: 'elections', text, detail: { term } };
   }
@@ -68,6 +75,31 @@ export function whySlow(view: ClusterView, earlier: ClusterView): Cause | null {
   }
   const where = `look at the network between the nodes${spareText(view)}`;
   return because('network', `, and neither disks nor processors explain it: ${where}`);
+}
+
+/** S5: the last leader that was recently replaced for being slow, if f+1 voters report this; otherwise null. */
+export function lastSlowLeader({
+  reports,
+  configuration,
+  faults,
+}: ClusterView): (Cause & { readonly detail: { readonly term: number } }) | null {
+  const recent = [...reports].flatMap(([voter, { slowLeaders = [] }]) =>
+    slowLeaders.flatMap((last) => (last.agoMs < RECENT_MS ? [{ voter, ...last }] : [])),
+  );
+  for (const slowness of recent.toSorted((a, b) => b.term - a.term)) {
+    const { voter, leader, term, cause, tookMs, allowedMs, agoMs } = slowness;
+    const agreeing = recent.filter((other) => other.term === term && other.leader === leader);
+    if (!isBlockingSet(configuration.voters, new Set(agreeing.map((other) => other.voter)), faults))
+      continue;
+    const when = `${Math.round(agoMs / 1_000)} s ago`;
+    const text = `leader ${leader} was replaced for being slow ${when}. As ${voter} measured, ${describeSlowness(slowness)}`;
+    return {
+      code: 'slow-leader',
+      text,
+      detail: { leader, term, slow: cause, tookMs, allowedMs, agoMs },
+    };
+  }
+  return null;
 }
 
 /** The work of each node that answered both times. */

@@ -1,6 +1,7 @@
 /** The metrics for Prometheus, read from the node at each scrape. Each metric's help text is its documentation. */
 import type { Overview } from '../health/overview.ts';
 import { DURATION_BOUNDS_MS } from '../../base/durations.ts';
+import { SLOW_CAUSES } from '../../consensus/model/slowness.ts';
 import type { Counters, Report } from '../../wire/report.ts';
 import { formatMetrics, histogram, one } from './exposition.ts';
 import type { Labels, Metric, Sample } from './exposition.ts';
@@ -214,6 +215,8 @@ function metricsOfNode(scraped: Scraped | null): readonly Metric[] {
   });
   const busy =
     'How long the one thread of the node was busy: near a second for each second, it is at its limit';
+  const slow =
+    'Leaders that were replaced after this node found them slow, by cause: ping, disk or ordering';
   const bounds = DURATION_BOUNDS_MS.map((ms) => ms / 1_000);
   return [
     ...Object.entries(GAUGES).map(([name, [help, read]]) => metric(name, help, 'gauge', read)),
@@ -224,6 +227,12 @@ function metricsOfNode(scraped: Scraped | null): readonly Metric[] {
     ),
     metric('thread_busy_seconds_total', busy, 'counter', ({ report }) =>
       one((report.thread?.busyMs ?? 0) / 1_000),
+    ),
+    metric('slow_leaders_replaced_total', slow, 'counter', ({ report: { slowLeaders = [] } }) =>
+      SLOW_CAUSES.map((cause) => [
+        { cause },
+        slowLeaders.find((last) => last.cause === cause)?.count ?? 0,
+      ]),
     ),
     ...Object.entries(DURATIONS).map(([key, [name, help]]) =>
       metric(name, help, 'histogram', ({ report }) => {

@@ -6,7 +6,7 @@ import {
   meanMs,
   quantileMs,
 } from '../../../src/base/durations.ts';
-import { whySlow } from '../../../src/monitoring/health/slow.ts';
+import { lastSlowLeader, whySlow } from '../../../src/monitoring/health/slow.ts';
 import type { Said } from './reports.ts';
 import { viewOf } from './reports.ts';
 
@@ -86,6 +86,29 @@ test('a machine that other programs keep busy', () => {
 test('a leader that changes often', () => {
   const all = (term: number) => viewOf({ node1: { term }, node2: { term }, node3: { term } });
   expect(whySlow(all(9), all(7))?.text).toContain('term 7 became term 9');
+});
+
+test('S5: a slow leader that was replaced, if f+1 voters report it', () => {
+  const slow = { leader: 'node1', term: 7, cause: 'disk', tookMs: 180, allowedMs: 40, count: 1 };
+  const seenBy = (voters: readonly string[], agoMs = 2_000) => {
+    const said = (id: string) => ({
+      term: 8,
+      rest: voters.includes(id) ? { slowLeaders: [{ ...slow, agoMs }] } : {},
+    });
+    return viewOf({
+      node1: said('node1'),
+      node2: said('node2'),
+      node3: said('node3'),
+      node4: said('node4'),
+    });
+  };
+  const earlier = viewOf({ node1: { term: 7 }, node2: { term: 7 }, node3: { term: 7 } });
+  expect(whySlow(seenBy(['node2', 'node3']), earlier)).toMatchObject({
+    code: 'slow-leader',
+    text: 'leader node1 was replaced for being slow 2 s ago. As node2 measured, writes to its log took 180 ms or more, and the limit was 40 ms. Check its disk',
+  });
+  expect(whySlow(seenBy(['node2']), earlier)?.code).toBe('elections');
+  expect(lastSlowLeader(seenBy(['node2', 'node3'], 600_000))).toBeNull();
 });
 
 test('durations between two reports have a mean and quantiles', () => {

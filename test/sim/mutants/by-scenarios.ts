@@ -117,12 +117,7 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     name: 'no-stalled-timer',
     rule: 'S1',
     why: 'a leader that sends heartbeats but orders nothing is replaced',
-    edits: [
-      [
-        "if (isStalled(s)) suspect(s, next, 'stalled');",
-        "if (isStalled(s) && s.term < 0) suspect(s, next, 'stalled');",
-      ],
-    ],
+    edits: [['const stalled = isStalled(s);', 'const stalled = isStalled(s) && s.term < 0;']],
   },
   {
     name: 'rogue-tolerated',

@@ -1,0 +1,26 @@
+/** S5: why a voter found its leader slow. */
+import type { NodeId } from './ids.ts';
+
+export const SLOW_CAUSES = ['ping', 'disk', 'ordering'] as const;
+export type SlowCause = (typeof SLOW_CAUSES)[number];
+
+export interface Slowness {
+  readonly leader: NodeId;
+  readonly term: number;
+  readonly cause: SlowCause;
+  /** How long the voter had waited when it decided, and its limit. */
+  readonly tookMs: number;
+  readonly allowedMs: number;
+}
+
+const TEXTS: Readonly<Record<SlowCause, readonly [subject: string, advice: string]>> = {
+  ping: ['its answers', 'Check its processor and its network link'],
+  disk: ['writes to its log', 'Check its disk'],
+  ordering: ['ordering requests', 'It answered pings in time, so it may delay requests on purpose'],
+};
+
+/** Says what was slow, and what to do. */
+export function describeSlowness({ cause, tookMs, allowedMs }: Slowness): string {
+  const [subject, advice] = TEXTS[cause];
+  return `${subject} took ${tookMs} ms or more, and the limit was ${allowedMs} ms. ${advice}`;
+}

@@ -1,0 +1,179 @@
+/**
+ * S5: detects a slow leader. A voter compares the times for which the leader alone is responsible with two times that
+ * need no leader: the round trip to a quorum, and the round in which voters prepare and execute an entry.
+ */
+import { limits } from '../../base/limits.ts';
+import { report } from '../effects.ts';
+import { tickMsOf } from '../model/configuration.ts';
+import type { Hash, NodeId } from '../model/ids.ts';
+import { blockingValue, isBlockingSet, quorumValue } from '../model/quorum.ts';
+import type { SlowCause, Slowness } from '../model/slowness.ts';
+import { describeSlowness, SLOW_CAUSES } from '../model/slowness.ts';
+import type { State } from './state.ts';
+import { committableIndex, DebtHistory, scaled } from './state.ts';
+
+/** The median of this many rounds counts, because a faulty leader can prolong some of them. */
+export const ROUNDS_KEPT = 9;
+/**
+ * The leader may take this many times as long as a round and a round trip together. With two or more, the most central
+ * voter is never too distant for another one.
+ */
+const TOLERANCE = 3;
+/** The share of the time for which a leader may be late. */
+const LATE_SHARE = 1 / 4;
+/** A leader that sends its peers this many bytes of new requests (6 Mbit/s) is busy. Its successor would be, too. */
+const BUSY_BYTES_PER_MS = 750;
+/** A doubled limit is halved once the leader has kept the lower one for this many request timeouts. */
+const RECOVERY_TIMEOUTS = 50;
+
+/** The time within which a quorum answers this node's pings; Infinity if no quorum does. `f` nodes cannot prolong it. */
+export function quorumRoundTripMs({ self, heard, configuration }: State): number {
+  const roundTripMs = (id: NodeId): number =>
+    id === self ? 0 : (heard.get(id)?.roundTripMs ?? Infinity);
+  return -quorumValue(configuration.voters, (id) => -roundTripMs(id));
+}
+
+/**
+ * Times one entry after another: from its arrival until it is prepared, and from its commit until it is executed. The
+ * time in between does not count, because voters may hold back their Responses (N3). Called after every input.
+ */
+export function timeRound({ timing, chain, now, best, term, applied }: State): void {
+  const head = chain.path.at(-1)?.header.index ?? 0;
+  if (timing.round === null && head > timing.roundsUpTo)
+    timing.round = { index: head, ms: 0, sinceMs: null };
+  const { round } = timing;
+  if (round === null) return;
+  if (round.sinceMs !== null) round.ms += now.monotonicMs - round.sinceMs;
+  const isPrepared = best.rank.term === term && best.rank.index >= round.index;
+  round.sinceMs = isPrepared && chain.committed.index < round.index ? null : now.monotonicMs;
+  if (applied < round.index) return;
+  timing.roundsMs = [...timing.roundsMs.slice(1 - ROUNDS_KEPT), round.ms];
+  timing.roundsUpTo = chain.head.index;
+  timing.round = null;
+}
+
+/** Called once a tick. Returns whether the leader has been late for too long. */
+export function isLeaderSlow(
+  s: State,
+  leader: NodeId,
+  { passedMs, hasUnreadFrames }: { readonly passedMs: number; readonly hasUnreadFrames: boolean },
+): boolean {
+  const { timing } = s;
+  const isFollowing = s.isVoter && leader !== s.self && s.leader.proven;
+  if (!isFollowing || timing.roundsMs.length === 0) return false;
+  const { parameters } = s.configuration;
+  const longest = longestWait(s, leader, hasUnreadFrames);
+  const allowedMs = limitMs(s);
+  const isLate = longest.ms > allowedMs;
+  if (timing.debtMs === 0) timing.sinceDebt = new DebtHistory(s.now.monotonicMs);
+  const { lateMs } = timing.sinceDebt;
+  if (isLate) lateMs[longest.cause] += passedMs;
+  timing.debtMs = Math.max(0, timing.debtMs + passedMs * (Number(isLate) - LATE_SHARE));
+  recover(s, passedMs, longest.ms > allowedMs / 2);
+  // With S3's factor, this rule ends no term earlier than a waiting request would. So it cannot harm liveness.
+  const isFull = timing.debtMs >= scaled(s, parameters.requestTimeoutMs);
+  if (isLate && isFull && timing.slowness === null) {
+    const times = { tookMs: Math.round(longest.ms), allowedMs: Math.round(allowedMs) };
+    const cause = SLOW_CAUSES.reduce((a, b) => (lateMs[b] > lateMs[a] ? b : a));
+    if (isBusy(s)) timing.debtMs = 0;
+    else noteSlowness(s, { leader, term: s.term, cause, ...times });
+  }
+  return timing.slowness !== null;
+}
+
+function limitMs(s: State): number {
+  const sorted = s.timing.roundsMs.toSorted((a, b) => a - b);
+  const withoutLeaderMs = (sorted[sorted.length >> 1] ?? 0) + quorumRoundTripMs(s);
+  return (tickMsOf(s.configuration.parameters) + TOLERANCE * withoutLeaderMs) * 2 ** s.slowTerms;
+}
+
+/** The longest of the three times for which the leader is responsible. */
+function longestWait(
+  s: State,
+  leader: NodeId,
+  hasUnreadFrames: boolean,
+): { readonly cause: SlowCause; readonly ms: number } {
+  const responseMs = responseWaitMs(s);
+  // N1: the leader may let requests gather for a tick.
+  const orderingMs =
+    (hasUnreadFrames ? 0 : orderingWaitMs(s)) - tickMsOf(s.configuration.parameters);
+  s.timing.isRequestWaiting = orderingMs > 0;
+  const pingMs = s.heard.get(leader)?.roundTripMs ?? 0;
+  if (isLagging(s)) return { cause: 'ping', ms: 0 };
+  const diskMs = hasUnreadFrames ? 0 : responseMs;
+  const ms = Math.max(pingMs, diskMs, orderingMs);
+  // A slow processor or link delays the other two as well, and a slow disk delays the ordering.
+  if (2 * pingMs >= ms) return { cause: 'ping', ms };
+  return { cause: 2 * diskMs >= ms ? 'disk' : 'ordering', ms };
+}
+
+/**
+ * Whether f+1 voters have prepared entries that this one lacks. Then its own link or processor may be the slow one, and
+ * the pongs of the leader wait behind entries.
+ */
+function isLagging({ tally, chain, configuration }: State): boolean {
+  const prepared = new Map(tally.progress().map(({ node, prepared: index }) => [node, index]));
+  return blockingValue(configuration.voters, (id) => prepared.get(id) ?? 0) > chain.head.index;
+}
+
+/** For how long the oldest request of this voter's clients has been in no entry. */
+function orderingWaitMs(s: State): number {
+  // The request may be in a committed entry that this voter has yet to fetch or execute.
+  if (s.pool.oldestMs() === null || s.applied < committableIndex(s)) return 0;
+  const ordered = new Set<Hash>();
+  for (const { content } of s.chain.path)
+    if (content.kind === 'batch') for (const { digest } of content.requests) ordered.add(digest);
+  const oldestMs = s.pool.oldestMs(ordered);
+  return oldestMs === null ? 0 : s.now.monotonicMs - Math.max(oldestMs, s.leader.provenAtMs);
+}
+
+/**
+ * For how long the leader has not accepted an entry of its own, which takes a write to its disk (N1). The voter awaits
+ * one entry at a time, and for half a request timeout at most, so that a lost Response cannot fill the debt.
+ */
+function responseWaitMs({ timing, leader, now, configuration }: State): number {
+  const { index, sinceMs } = timing.awaited;
+  const waitedMs = now.monotonicMs - sinceMs;
+  const isOpen = index > timing.leaderAccepted;
+  if (isOpen && waitedMs < configuration.parameters.requestTimeoutMs / 2) return waitedMs;
+  const head = leader.statement?.statement.head.index ?? 0;
+  if (head > index) timing.awaited = { index: head, sinceMs: now.monotonicMs };
+  return 0;
+}
+
+/** Whether the leader has ordered much since its debt began. */
+function isBusy({ timing: { sinceDebt }, now, configuration }: State): boolean {
+  const sentBytes = sinceDebt.newBytes * (configuration.members.length - 1);
+  return sentBytes >= BUSY_BYTES_PER_MS * (now.monotonicMs - sinceDebt.beganMs);
+}
+
+function noteSlowness(s: State, slowness: Slowness): void {
+  s.timing.slowness = slowness;
+  const text = `leader ${slowness.leader} is slow: ${describeSlowness(slowness)}`;
+  report(s, 'warn', 'slow-leader', text, { ...slowness });
+}
+
+/** Halves a doubled limit, but only if this leader would not be slow by the lower one. */
+function recover(s: State, passedMs: number, isLateByHalf: boolean): void {
+  if (s.slowTerms === 0) return;
+  const { timing } = s;
+  const { parameters } = s.configuration;
+  timing.quickMs = Math.max(0, timing.quickMs + passedMs * (1 - Number(isLateByHalf) / LATE_SHARE));
+  if (timing.quickMs < RECOVERY_TIMEOUTS * parameters.requestTimeoutMs) return;
+  s.slowTerms--;
+  timing.quickMs = 0;
+}
+
+/**
+ * Called when the term ends. If its leader was slow, the limit doubles. So elections stop if all leaders are equally
+ * slow. Voters that only joined, and the former leader, double it too, or each would begin another election.
+ */
+export function endTiming(s: State): void {
+  const { slowness } = s.timing;
+  const stalled = [...s.suspects].flatMap(([voter, { signed }]) =>
+    signed.statement.wanted > s.term && signed.statement.reason === 'stalled' ? [voter] : [],
+  );
+  if (slowness !== null || isBlockingSet(s.configuration.voters, new Set(stalled)))
+    s.slowTerms = Math.min(s.slowTerms + 1, limits.backoffMax);
+  if (slowness !== null) s.effects.push({ type: 'slow-leader-replaced', slowness });
+}
