@@ -18,7 +18,12 @@ export const CATCH_UP_MS = 600_000;
 export const CALM_MS = 120_000;
 const POLL_MS = 50;
 /** The longest wait for the answer of a node, which may be starting. */
-const ASK_MS = 250;
+export const ASK_MS = 250;
+/**
+ * After a kill, another put begins this often. etcd loses the puts that it forwards to a dead leader, and fails them
+ * only after seven seconds, which is no part of its outage.
+ */
+const PROBE_MS = 20;
 
 /**
  * Kills the leader of a calm cluster `afterMs` into a closed loop of writes. Waits for the acknowledgement of the first
@@ -28,42 +33,63 @@ const ASK_MS = 250;
  * @param {KillTask} task
  * @returns {Promise<Killed>}
  */
-export async function killLeader(driver, { processes, inFlight, valueBytes, afterMs }) {
+export async function killLeader(driver, { processes, afterMs, ...load }) {
   await calm(driver);
-  const source = sourceOf({ operation: 'put', valueBytes });
-  const state = { killedMs: Infinity, isOver: false };
+  let killedMs = Infinity;
   /** @type {(outageMs: number) => void} */
   let acknowledged = () => undefined;
   /** @type {Promise<number>} */
   const firstAfter = new Promise((resolve) => (acknowledged = resolve));
-
-  const loops = Array.from({ length: inFlight }, async (_, at) => {
-    const client = driver.clients[at % driver.clients.length];
-    for (let call = source.next(); call !== null && client && !state.isOver; call = source.next()) {
-      const sentMs = performance.now();
-      // A write may be lost with its leader, and time out. Then the next one is tried.
-      await call(client).then(
-        () => sentMs >= state.killedMs && acknowledged(performance.now() - state.killedMs),
-        () => undefined,
-      );
-    }
+  const writes = keepWriting(driver, load, (sentMs) => {
+    if (sentMs >= killedMs) acknowledged(performance.now() - killedMs);
   });
+  /** @type {NodeJS.Timeout | undefined} */
+  let probes;
   try {
     const { name, pid } = await findLeader(driver, processes);
     await sleep(afterMs);
-    state.killedMs = performance.now();
+    killedMs = performance.now();
     process.kill(pid, 'SIGKILL');
+    probes = setInterval(() => void writes.once(0), PROBE_MS);
     const outageMs = await Promise.race([firstAfter, sleep(OUTAGE_MS, null, { ref: false })]);
     if (outageMs === null) throw new Error(`no write for ${OUTAGE_MS / 1000} s`);
     return { node: name, outageMs };
   } finally {
-    state.isOver = true;
-    await Promise.all(loops);
+    clearInterval(probes);
+    writes.stop();
   }
 }
 
+/**
+ * Keeps puts in flight until `stop`. A put may be lost with its leader. Then the next one is tried.
+ *
+ * @param {Driver} driver
+ * @param {Pick<KillTask, 'inFlight' | 'valueBytes'>} load
+ * @param {(sentMs: number) => void} onAcknowledged
+ */
+export function keepWriting({ clients }, { inFlight, valueBytes }, onAcknowledged) {
+  const source = sourceOf({ operation: 'put', valueBytes });
+  const state = { isOver: false };
+  /** @param {number} at */
+  const once = async (at) => {
+    const [call, client] = [source.next(), clients[at % clients.length]];
+    if (call === null || client === undefined) throw new Error('no client, or no put');
+    const sentMs = performance.now();
+    await call(client).then(
+      () => onAcknowledged(sentMs),
+      () => sleep(PROBE_MS),
+    );
+  };
+  /** @param {number} at */
+  const loop = async (at) => {
+    while (!state.isOver) await once(at);
+  };
+  for (let at = 0; at < inFlight; at++) void loop(at);
+  return { once, stop: () => void (state.isOver = true) };
+}
+
 /** @param {Driver} driver @param {readonly import('../contract.mjs').Proc[]} processes */
-async function findLeader(driver, processes) {
+export async function findLeader(driver, processes) {
   const untilMs = performance.now() + LEADER_MS;
   while (performance.now() < untilMs) {
     const named = Object.values(await driver.counts()).map(({ leader }) => leader);

@@ -2,11 +2,12 @@
 import { serveParent } from '../cluster/worker.mjs';
 import { caughtUp, killLeader, untilBack } from './kill.mjs';
 import { measure, prepare } from './run.mjs';
+import { throttleLeader } from './throttle.mjs';
 
 /** @typedef {import('../contract.mjs').Driver} Driver */
 
 /** The tasks of the load's process once it is connected. Each gets its arguments from the parent. */
-const TASKS = { prepare, measure, killLeader, caughtUp, untilBack };
+const TASKS = { prepare, measure, killLeader, throttleLeader, caughtUp, untilBack };
 
 /** @typedef {typeof TASKS} Tasks */
 /** @typedef {{ type: 'connect', driver: string, target: unknown, clients: number }} Connect */

@@ -1,8 +1,11 @@
-/** Measures how long writes stop when the leader is killed. */
+/** Measures how long writes stop when the leader is killed, and how many remain when it is throttled. */
+import { etcdVersion } from '../cluster/etcd.mjs';
 import { lineChart } from '../html/line-chart.mjs';
 import { percentile } from '../figures/statistics.mjs';
+import { REPLACE_MS, RUNNING_MS, STOPPED_MS } from '../load/throttle.mjs';
 import { runKills } from '../run/kills.mjs';
 import { formatNumber } from '../text/format.mjs';
+import { NEEDS_ETCD } from './peers.mjs';
 import { paceOf, subjectsFor, VALUE_BYTES } from './plan.mjs';
 
 /** @typedef {import('../run/result.mjs').Outages} Outages */
@@ -11,7 +14,7 @@ const SUBJECTS = ['raft:3', 'tangaroa:4'];
 const QUICK_SUBJECTS = ['tangaroa:4'];
 const KILLS = 30;
 const QUICK_KILLS = 6;
-const PERCENTS = [10, 50, 90, 100];
+const PERCENTS = [50, 90, 100];
 
 /** @param {Outages} outages @returns {number[]} ascending */
 function sorted({ kills }) {
@@ -26,7 +29,7 @@ function table(measured) {
       { title: 'kills' },
       { title: 'shortest ms' },
       ...PERCENTS.map((percent) => ({ title: percent === 100 ? 'longest ms' : `p${percent} ms` })),
-      { title: 'caught up after, p50 ms' },
+      { title: 'catch-up p50 ms' },
     ],
     rows: measured.map((one) => {
       const outages = sorted(one);
@@ -40,6 +43,73 @@ function table(measured) {
       ];
     }),
   };
+}
+
+/** @param {readonly number[]} values */
+function median(values) {
+  return percentile(
+    values.toSorted((a, b) => a - b),
+    50,
+  );
+}
+
+/** The medians over the rounds with a throttled leader; null if there were none. @param {Outages} outages */
+function throttledOf({ throttles = [] }) {
+  if (throttles.length === 0) return null;
+  const replaced = throttles.flatMap(({ replacedMs }) => replacedMs ?? []);
+  return {
+    before: median(throttles.map((one) => one.beforePerSecond)),
+    after: median(throttles.map((one) => one.afterPerSecond)),
+    percent: Math.round(
+      100 * median(throttles.map((one) => one.afterPerSecond / one.beforePerSecond)),
+    ),
+    replaced: `${replaced.length} of ${throttles.length}`,
+    replacedMs: replaced.length === 0 ? null : median(replaced),
+  };
+}
+
+/** @param {readonly Outages[]} measured @returns {import('./sections.mjs').Section[]} */
+function throttleSections(measured) {
+  const titles = ['puts/s before', 'puts/s after', 'kept', 'replaced', 'after ms'];
+  const rows = measured.flatMap((one) => {
+    const throttled = throttledOf(one);
+    if (throttled === null) return [];
+    const { before, after, percent, replaced, replacedMs } = throttled;
+    const when = replacedMs === null ? '' : formatNumber(replacedMs);
+    return [
+      [
+        one.subject.label,
+        formatNumber(before),
+        formatNumber(after),
+        `${percent} %`,
+        replaced,
+        when,
+      ],
+    ];
+  });
+  if (rows.length === 0) return [];
+  return [
+    {
+      title: 'A throttled leader',
+      text: `The leader is stopped for ${STOPPED_MS} ms of every ${STOPPED_MS + RUNNING_MS}. The second measurement begins when a majority names another leader, or after ${REPLACE_MS / 1_000} s. The throttled node leaves its processor time to the others, so more than 100 % may remain. Medians of the rounds.`,
+      table: { columns: [{ title: '', left: true }, ...titles.map((title) => ({ title }))], rows },
+    },
+  ];
+}
+
+/** @param {readonly Outages[]} measured */
+function conclusionOf(measured) {
+  if (measured.length === 0) return 'No outage was measured.';
+  const pauses = measured.map(
+    (one) => `${formatNumber(percentile(sorted(one), 50))} ms (${one.subject.label})`,
+  );
+  const shares = measured.flatMap((one) => {
+    const throttled = throttledOf(one);
+    return throttled === null ? [] : [`${throttled.percent} % (${one.subject.label})`];
+  });
+  const kept =
+    shares.length === 0 ? '' : ` Throughput with a throttled leader: ${shares.join(', ')}.`;
+  return `Median outage after the leader is killed: ${pauses.join(', ')}.${kept}`;
 }
 
 /** A curve that rises by one step at the length of each outage. @param {readonly Outages[]} measured */
@@ -67,34 +137,28 @@ function distributionPlot(measured) {
 /** @type {import('./plan.mjs').Report} */
 export const failover = {
   name: 'failover',
-  summary: 'from the kill of the leader to the next acknowledged put, 30 times',
-  title: 'When the leader is killed',
-  lead: ({ outages }) => {
-    const told = outages.map((one) => {
-      const values = sorted(one);
-      return `${one.subject.label}: half of ${values.length} outages were over within ${formatNumber(percentile(values, 50))} ms, the longest took ${formatNumber(percentile(values, 100))} ms`;
-    });
-    return told.length === 0 ? 'No outage was measured.' : `${told.join('. ')}.`;
-  },
+  summary: 'the outage when the leader is killed, and the throughput when it is throttled',
+  title: 'When the leader is killed or throttled',
+  lead: ({ outages }) => conclusionOf(outages),
   plan: (options) => {
     const pace = paceOf(options);
     const kills = options.kills ?? (options.quick ? QUICK_KILLS : KILLS);
     const subjects = subjectsFor(options, options.quick ? QUICK_SUBJECTS : SUBJECTS);
     const valueBytes = options.valueBytes ?? VALUE_BYTES;
-    const foreign = subjects.find(({ id }) => id.startsWith('etcd'));
-    if (foreign !== undefined)
-      throw new RangeError(`${foreign.id}: its load goes to one node and ends with it`);
+    if (subjects.some(({ id }) => id.startsWith('etcd:')) && etcdVersion() === null)
+      return { unavailable: NEEDS_ETCD };
     return {
       pace,
-      measure: (context) => runKills(subjects, { rounds: pace.rounds, kills, valueBytes }, context),
+      measure: (context) => runKills(subjects, { ...pace, kills, valueBytes }, context),
     };
   },
   sections: ({ outages }) => [
     {
       title: 'Share of outages over within a time',
-      text: 'Each time, the leader gets SIGKILL at another moment between two heartbeats, under a steady load of puts. The outage ends when the cluster acknowledges a put that was requested after the kill. Then the node restarts and catches up. The next kill waits until the timeouts, which the change of leader doubled, are back at their base. Timeouts are the defaults.',
+      text: 'Each time, the leader gets SIGKILL at another moment between two heartbeats, under a steady load of puts. The outage ends when the cluster acknowledges a put that was requested after the kill. Then the node restarts and catches up. Timeouts are the defaults.',
       plot: () => distributionPlot(outages),
     },
     { title: 'Outages', table: table(outages) },
+    ...throttleSections(outages),
   ],
 };

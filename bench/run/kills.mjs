@@ -1,17 +1,21 @@
-/** Kills leaders in several rounds. Each round has a new cluster for every subject in turn. */
+/** Throttles and kills leaders in several rounds. Each round has a new cluster for every subject in turn. */
 import { CALM_MS, CATCH_UP_MS } from '../load/kill.mjs';
+import { REPLACE_MS } from '../load/throttle.mjs';
 import { NOTHING } from './result.mjs';
 import { attempt, withCluster } from './rounds.mjs';
 
 /** @typedef {import('../contract.mjs').Subject} Subject */
 /** @typedef {import('./result.mjs').Findings} Findings */
 /** @typedef {import('./result.mjs').Kill} Kill */
-/** @typedef {{ rounds: number, kills: number, valueBytes: number }} KillPlan */
+/** @typedef {import('./result.mjs').Throttle} Throttle */
+/** @typedef {import('./rounds.mjs').Pace & { kills: number, valueBytes: number }} KillPlan */
 
 const WISH = { clients: 1, keys: null, seconds: 1 };
 /** A small steady load, with a put under way at any time. */
 const IN_FLIGHT = 8;
 const STEADY_MS = 500;
+/** A new cluster gets this many times the usual warm-up, since V8 still compiles the program. */
+const WARM_UPS = 5;
 /** Kills happen at different moments between two heartbeats. Steps of the golden ratio spread them evenly. */
 const SPREAD_MS = 200;
 const GOLDEN = 0.618_033_988_75;
@@ -44,8 +48,22 @@ async function killOnce(cluster, load, { valueBytes, at }) {
   return { node, outageMs, catchUpMs: await load.do(cluster, 'caughtUp', node, CATCH_UP_MS) };
 }
 
+/**
+ * @param {import('../contract.mjs').Cluster} cluster
+ * @param {import('../load/process.mjs').Load} load
+ * @param {KillPlan} plan
+ */
+function throttleOnce(cluster, load, { valueBytes, seconds, warmUpSeconds }) {
+  const times = { warmUpMs: 1_000 * WARM_UPS * warmUpSeconds, windowMs: 1_000 * seconds };
+  const task = { inFlight: IN_FLIGHT, valueBytes, processes: cluster.processes(), ...times };
+  return load.do(cluster, 'throttleLeader', task, times.warmUpMs + 2 * times.windowMs + REPLACE_MS);
+}
+
 /** @param {readonly Subject[]} subjects @param {KillPlan} plan @param {import('./rounds.mjs').RunContext} context @returns {Promise<Findings>} */
-export async function runKills(subjects, { rounds, kills, valueBytes }, context) {
+export async function runKills(subjects, plan, context) {
+  const { rounds, kills, valueBytes } = plan;
+  /** @type {Map<string, Throttle[]>} */
+  const throttled = new Map(subjects.map(({ id }) => [id, []]));
   /** @type {Map<string, Kill[]>} */
   const measured = new Map(subjects.map(({ id }) => [id, []]));
   /** @type {import('./rounds.mjs').Failure[]} */
@@ -59,6 +77,10 @@ export async function runKills(subjects, { rounds, kills, valueBytes }, context)
       const place = { round: index + 1, where: () => subject.label };
       await attempt(failures, place, context, () =>
         withCluster(subject, wish, context, async (cluster, load) => {
+          const throttle = await throttleOnce(cluster, load, plan);
+          throttled.get(subject.id)?.push(throttle);
+          const kept = Math.round((100 * throttle.afterPerSecond) / throttle.beforePerSecond);
+          context.say(`${subject.label}: ${throttle.node} throttled, ${kept} % of the puts remain`);
           for (let count = 0; count < share && !context.isLate(); count++) {
             const kill = await killOnce(cluster, load, { valueBytes, at: mine.length });
             mine.push(kill);
@@ -72,7 +94,8 @@ export async function runKills(subjects, { rounds, kills, valueBytes }, context)
   }
   const outages = subjects.flatMap(({ id, label, nodes }) => {
     const of = measured.get(id) ?? [];
-    return of.length === 0 ? [] : [{ subject: { id, label, nodes }, kills: of }];
+    const throttles = throttled.get(id) ?? [];
+    return of.length === 0 ? [] : [{ subject: { id, label, nodes }, kills: of, throttles }];
   });
   return { ...NOTHING, outages, failures };
 }

@@ -21,7 +21,8 @@ export const FORMAT = 'tangaroa-bench 1';
  */
 
 /** @typedef {{ node: string, outageMs: number, catchUpMs: number }} Kill */
-/** @typedef {{ subject: { id: string, label: string, nodes: number }, kills: readonly Kill[] }} Outages */
+/** @typedef {{ node: string, replacedMs: number | null, beforePerSecond: number, afterPerSecond: number }} Throttle */
+/** @typedef {{ subject: { id: string, label: string, nodes: number }, kills: readonly Kill[], throttles?: readonly Throttle[] }} Outages */
 
 /**
  * The delay of links, and the round trip of a byte.

@@ -65,11 +65,12 @@ function resultOf(report: string): Result {
     ),
   );
   const kills = [800, 900, 1_000].map((outageMs) => ({ node: 'n', outageMs, catchUpMs: 100 }));
+  const throttles = [{ node: 'n', replacedMs: 2_000, beforePerSecond: 200, afterPerSecond: 180 }];
   const subject = { id: 'tangaroa:4', label: HOSTILE, nodes: 4 };
   return makeResult(
     {
       rows: report === 'failover' ? [] : rows,
-      outages: report === 'failover' ? [{ subject, kills }] : [],
+      outages: report === 'failover' ? [{ subject, kills, throttles }] : [],
       ...(report === 'snapshots' ? { absences: [{ subject, ...ABSENCE }] } : {}),
       ...(report === 'wan' ? { links: LINKS } : {}),
       ...(report === 'backups' ? { copies: [{ subject, ...COPIES }] } : {}),
@@ -141,6 +142,20 @@ test.each(['overhead', 'ablation', 'scale', 'peers', 'etcd-api', 'wan', 'reads']
     for (const part of ['raft:3', 'tangaroa:4', '× 1.00']) expect(lead).toContain(part);
   },
 );
+
+test('the conclusion of failover names each subject, also in results without a throttled leader', () => {
+  const result = resultOf('failover');
+  const [ours] = result.outages;
+  const kills = [{ node: 'n', outageMs: 1_500, catchUpMs: 100 }];
+  const outages = [
+    { ...ours, subject: { id: 'tangaroa:4', label: 'Tangaroa, 4 nodes', nodes: 4 } },
+    { subject: { id: 'etcd:3', label: 'etcd, 3 nodes', nodes: 3 }, kills },
+  ] as Result['outages'];
+  expect(told({ ...result, outages }).lead).toBe(
+    'Median outage after the leader is killed: 900 ms (Tangaroa, 4 nodes), 1,500 ms (etcd, 3 nodes). ' +
+      'Throughput with a throttled leader: 90 % (Tangaroa, 4 nodes).',
+  );
+});
 
 test('a wide table is split, and each part names the rows', () => {
   const columns = ['', 'aaaa', 'bbbb', 'cccc'].map((title) => ({ title }));

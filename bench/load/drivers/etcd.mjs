@@ -8,7 +8,7 @@ import { openChannel } from './grpc.mjs';
 import { patiently, POLL_MS, START_MS } from './patiently.mjs';
 
 /** @typedef {import('../../contract.mjs').DriverClient} DriverClient */
-/** @typedef {import('./grpc.mjs').Channel} Channel */
+/** @typedef {Pick<import('./grpc.mjs').Channel, 'call'>} Channel */
 /** @typedef {{ name: string, url: string }} Endpoint */
 
 /**
@@ -38,6 +38,28 @@ function callOf(name) {
 const PUT = callOf('KV.put');
 const RANGE = callOf('KV.range');
 const STATUS = callOf('Maintenance.status');
+
+/**
+ * Connects to the first URL. Once that connection has ended, the next call dials the next URL, as etcd's clients do.
+ *
+ * @param {readonly string[]} urls @returns {Promise<Channel>}
+ */
+async function openRedialing(urls) {
+  let attempts = 0;
+  const dial = () => openChannel(urls[attempts++ % urls.length] ?? '');
+  let channel = await dial();
+  /** @type {Promise<unknown> | null} */
+  let dialing = null;
+  return {
+    call(path, parts) {
+      if (!channel.hasEnded) return channel.call(path, parts);
+      dialing ??= dial()
+        .then((next) => (channel = next))
+        .finally(() => (dialing = null));
+      return dialing.then(() => channel.call(path, parts));
+    },
+  };
+}
 
 /** @param {Channel} channel @returns {DriverClient} */
 function driverClient(channel) {
@@ -99,11 +121,16 @@ export async function connect({ endpoints }, count) {
   const watchers = await Promise.all(
     endpoints.map(async (endpoint) => ({
       endpoint,
-      channel: await patiently(() => openChannel(endpoint.url)),
+      channel: await patiently(() => openRedialing([endpoint.url])),
     })),
   );
-  const standings = () =>
-    Promise.all(watchers.map(({ endpoint, channel }) => statusOf(endpoint, channel)));
+  // Nodes that are down are left out.
+  const standings = async () => {
+    const asked = watchers.map(({ endpoint, channel }) =>
+      statusOf(endpoint, channel).catch(() => []),
+    );
+    return (await Promise.all(asked)).flat();
+  };
   const leaderNow = async () => leaderAmong(await standings());
 
   const untilMs = performance.now() + START_MS;
@@ -113,8 +140,8 @@ export async function connect({ endpoints }, count) {
     leader = await leaderNow();
   }
   if (leader === null) throw new Error('etcd has no leader');
-  const { url } = leader;
-  const channels = await Promise.all(Array.from({ length: count }, () => openChannel(url)));
+  const urls = [...new Set([leader, ...endpoints].map(({ url }) => url))];
+  const channels = await Promise.all(Array.from({ length: count }, () => openRedialing(urls)));
   return {
     clients: channels.map(driverClient),
     counts: async () => {

@@ -81,6 +81,10 @@ export class Channel {
     this.#write(PREFACE, encodeSettings(SETTINGS), encodeFrame(FRAME.windowUpdate, 0, 0, room));
   }
 
+  get hasEnded() {
+    return this.#ended !== null;
+  }
+
   /** @param {string} path @param {readonly Uint8Array[]} parts of the message @returns {Promise<Uint8Array>} the answer */
   call(path, parts) {
     return new Promise((resolve, reject) => {
