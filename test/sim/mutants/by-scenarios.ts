@@ -85,8 +85,8 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     edits: [
       ["const isDead = exchange.type === 'dead';", "const isDead = first !== ('' as NodeId);"],
       [
-        'if (ready === undefined || isConvicted(s, id)) continue;',
-        'if (ready === undefined) continue;',
+        'if (ready === undefined || !isRecent(s, ready) || isConvicted(s, id)) continue;',
+        'if (ready === undefined || !isRecent(s, ready)) continue;',
       ],
       [
         'return isExchange && isConvicted(s, reason.ready.signer);',
