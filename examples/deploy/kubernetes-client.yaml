@@ -31,6 +31,4 @@ spec:
         defaultMode: 0440
         items:
           - { key: genesis.json, path: genesis.json }
-          - { key: ca.pem, path: ca.pem }
           - { key: writer.key, path: clients/writer.key }
-          - { key: writer.pem, path: clients/writer.pem }

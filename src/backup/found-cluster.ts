@@ -4,9 +4,7 @@
  */
 import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { EpochProof } from '../consensus/model/certificate.ts';
 import { ZERO_HASH } from '../consensus/model/ids.ts';
-import type { BaseRecord } from '../consensus/model/record.ts';
 import { nativeDigest as digest } from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 import { PartWriter } from '../replica/snapshots/parts.ts';
@@ -16,42 +14,56 @@ import { writeEpochs } from '../storage/epochs-file.ts';
 import { openLog } from '../storage/level-log.ts';
 import { PartFiles } from '../storage/part-files.ts';
 import { contextOf } from '../wire/context.ts';
-import { foundingCheckpoints, foundingProof } from './founding.ts';
-import type { Founders } from './founding.ts';
+import { certify, consentTo, foundingEntry, foundingTime, signedReason } from './founding.ts';
+import type { Administrator, Founding } from './founding.ts';
 import type { Origin } from './origin.ts';
 import { restoredItems } from './restored-items.ts';
 
-export interface FoundOptions extends Pick<Founders, 'administrator'> {
+export interface FoundOptions {
+  readonly administrator: Administrator;
   /** Called with the size of the state that was copied so far, and an estimate of the total. */
   readonly onProgress?: ((bytes: number, total: number) => void) | undefined;
 }
 
-/** `directory` is where `writeCluster` has put the cluster's files. */
+/** Restores with the keys of all nodes. `directory` is where `writeCluster` has put the cluster's files. */
 export async function foundCluster(
   directory: string,
   { genesis, nodes }: NewCluster,
   origin: Origin,
   { administrator, onProgress }: FoundOptions,
 ): Promise<void> {
-  const voters = new Map(nodes.map(({ member, secretKey }) => [member.id, secretKey]));
-  const founders = { genesis, administrator, voters };
-  const proof = foundingProof(origin.last, Date.now(), founders);
-  const { header } = proof.entry;
-  const homes = [...voters.keys()].map((id) => join(directory, id));
+  const { last } = origin;
+  const timestamp = foundingTime(last, Date.now(), genesis);
+  const entry = foundingEntry(genesis, last, timestamp, signedReason(genesis, administrator));
+  const homes = nodes.map(({ member }) => join(directory, member.id));
   const [first = directory, ...others] = homes;
-  const writer = new PartWriter(await PartFiles.open(join(first, SNAPSHOTS)), digest);
-  const elapsedMs = Math.max(0, header.timestamp - origin.last.header.timestamp);
-  const { service } = genesis.document;
-  for await (const records of restoredItems(origin, service, elapsedMs)) {
+  const founding = await writeState(first, { genesis, entry }, origin, { onProgress });
+  for (const home of others) await shareParts(join(first, SNAPSHOTS), join(home, SNAPSHOTS));
+  const consents = nodes.map(({ member, secretKey }) => consentTo(founding, member.id, secretKey));
+  const certified = certify(founding, consents);
+  for (const home of homes) await beginLog(home, certified, origin);
+  await writeEpochs(directory, [certified.proof]);
+}
+
+/**
+ * Writes the state after the founding entry into the directory of a node. W16: `laterMs` says for how long after the time
+ * of that entry the old cluster may have run.
+ */
+export async function writeState(
+  home: string,
+  { genesis, entry }: Omit<Founding, 'snapshot'>,
+  origin: Origin,
+  { onProgress, laterMs = 0 }: Pick<FoundOptions, 'onProgress'> & { readonly laterMs?: number },
+): Promise<Founding> {
+  const { header } = entry;
+  const writer = new PartWriter(await PartFiles.open(join(home, SNAPSHOTS)), digest);
+  const elapsedMs = Math.max(0, header.timestamp - origin.last.header.timestamp) + laterMs;
+  for await (const records of restoredItems(origin, genesis.document.service, elapsedMs)) {
     await writer.add(records);
     onProgress?.(writer.bytes, origin.bytes);
   }
   const { snapshot } = await writer.end({ header, stateDigest: origin.stateDigest });
-  for (const home of others) await shareParts(join(first, SNAPSHOTS), join(home, SNAPSHOTS));
-  const checkpoints = foundingCheckpoints(proof, snapshot, founders);
-  const machine = ownMachine(genesis.document.service, origin.machine);
-  for (const home of homes) await beginLog(home, { header, checkpoints }, proof, machine);
-  await writeEpochs(directory, [proof]);
+  return { genesis, entry, snapshot };
 }
 
 /** Parts never change, so the nodes can share the files until their directories are moved to their machines. */
@@ -67,13 +79,14 @@ async function shareParts(from: string, to: string): Promise<void> {
 
 const NOTHING_APPLIED = { applied: { index: 0, hash: ZERO_HASH } };
 
-async function beginLog(
+/** `home` has the node's key, the genesis document and the state. */
+export async function beginLog(
   home: string,
-  base: BaseRecord,
-  proof: EpochProof,
-  machine: string | undefined,
+  { proof, base }: ReturnType<typeof certify>,
+  origin: Pick<Origin, 'genesis' | 'machine'>,
 ): Promise<void> {
   await writeEpochs(home, [proof]);
+  const machine = ownMachine(origin.genesis.document.service, origin.machine);
   await using data = await openDataDirectory(home, machine);
   const context = contextOf(data.genesis, digest);
   const { store } = await openLog(data, { machine: NOTHING_APPLIED, context });

@@ -4,103 +4,175 @@
  * and the next entry the same index, as in a cluster that has run all the time.
  */
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import { nameEntry, positionOf } from '../consensus/model/entry.ts';
+import type { Reason } from '../consensus/model/change.ts';
+import type { Configuration } from '../consensus/model/configuration.ts';
+import { configurationIn, nameEntry, positionOf } from '../consensus/model/entry.ts';
 import type { Entry, Linked } from '../consensus/model/entry.ts';
-import type { ClientId, Epoch, Hash, LogIndex, NodeId, Term } from '../consensus/model/ids.ts';
-import type { Signed, NodeStatement } from '../consensus/model/statement.ts';
+import type {
+  ClientId,
+  Epoch,
+  Hash,
+  LogIndex,
+  NodeId,
+  Signature,
+  Term,
+} from '../consensus/model/ids.ts';
+import type { BaseRecord } from '../consensus/model/record.ts';
+import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner, makeSigner } from '../crypto/sign.ts';
+import { Signatures } from '../crypto/signatures.ts';
 import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
-import type { Checkpoint } from '../replica/snapshots/checkpoints.ts';
 import { encodeBody } from '../wire/body.ts';
 import { configurationDigest } from '../wire/change.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { encodeContent } from '../wire/payload.ts';
 import { namingOf } from '../wire/protocol.ts';
 
-/** The secret keys that sign for a new cluster. */
-export interface Founders {
+export interface Administrator {
+  readonly id: ClientId;
+  readonly secretKey: Uint8Array;
+}
+
+/** What the voters of a new cluster sign. */
+export interface Founding {
   readonly genesis: Genesis;
-  readonly administrator: { readonly id: ClientId; readonly secretKey: Uint8Array };
-  /** The keys of all voters. */
-  readonly voters: ReadonlyMap<NodeId, Uint8Array>;
+  readonly entry: Entry;
+  /** The digest of the state after the entry. */
+  readonly snapshot: Hash;
+}
+
+/** A voter's signatures of a founding: that the entry is committed, and its Checkpoint (K2). */
+export interface Consent {
+  readonly signer: NodeId;
+  readonly response: Signature;
+  readonly checkpoint: Signature;
 }
 
 const EPOCH = 0 as Epoch;
+const NEXT_EPOCH = 1 as Epoch;
 const TERM = 1 as Term;
 
-/** `last` is the last entry of the old log. */
-export function foundingProof(last: Linked, nowMs: number, founders: Founders): EpochProof {
-  const entry = foundingEntry(last, nowMs, founders);
-  const { header, hash } = entry;
-  const position = positionOf(entry);
-  const responses = signedByAll(founders, {
-    kind: 'append-entries-response',
-    epoch: EPOCH,
-    term: TERM,
-    accepted: position,
-    prepared: position,
-  });
-  return {
-    entry,
-    headers: [],
-    certificate: { phase: 'commit', headers: [header], hash, responses },
-  };
-}
-
 /** N1: the log's time continues, unless wrong clocks have set it further ahead than the allowed drift. */
-function foundingTime({ header }: Linked, nowMs: number, { configuration }: Genesis): number {
+export function foundingTime(
+  { header }: Linked,
+  nowMs: number,
+  { configuration }: Genesis,
+): number {
   const isAhead = header.timestamp > nowMs + configuration.parameters.clockDriftMs;
   return isAhead ? nowMs : Math.max(nowMs, header.timestamp);
 }
 
-function foundingEntry(last: Linked, nowMs: number, { genesis, administrator }: Founders): Entry {
-  const { clusterId, document } = genesis;
-  const configuration = { ...genesis.configuration, epoch: (EPOCH + 1) as Epoch };
-  const wanted = configurationDigest(configuration, digest);
-  const { id, secretKey } = administrator;
+function nextConfiguration({ configuration }: Genesis): Configuration {
+  return { ...configuration, epoch: NEXT_EPOCH };
+}
+
+/** The reason of a founding entry that clients of all releases can read. */
+export function signedReason(genesis: Genesis, { id, secretKey }: Administrator): Reason {
+  const { clusterId } = genesis;
+  const wanted = configurationDigest(nextConfiguration(genesis), digest);
   const sign = makeClientSigner({ self: id, secretKey, clusterId }, { ed25519: nodeEd25519() });
   const signature = sign({ kind: 'change', configurationDigest: wanted });
-  const reason = {
-    type: 'signed',
-    digest: wanted,
-    signatures: [{ client: id, signature }],
+  return { type: 'signed', digest: wanted, signatures: [{ client: id, signature }] };
+}
+
+/** `last` is the last entry of the old log. */
+export function foundingEntry(
+  genesis: Genesis,
+  last: Linked,
+  timestamp: number,
+  reason: Reason,
+): Entry {
+  const content = {
+    kind: 'configuration',
+    configuration: nextConfiguration(genesis),
+    reason,
   } as const;
-  const content = { kind: 'configuration', configuration, reason } as const;
+  const index = (last.header.index + 1) as LogIndex;
   const fields = {
-    index: (last.header.index + 1) as LogIndex,
+    index,
     epoch: EPOCH,
     term: TERM,
     parent: last.hash,
     kind: 'configuration',
-    timestamp: foundingTime(last, nowMs, genesis),
+    timestamp,
   } as const;
-  return nameEntry(fields, encodeContent(content), content, namingOf(document.protocol, digest));
+  const naming = namingOf(genesis.document.protocol, digest);
+  return nameEntry(fields, encodeContent(content), content, naming);
 }
 
-/** K2: Checkpoints that all voters sign in epoch 1, so that nodes accept the state after the founding entry. */
-export function foundingCheckpoints(
-  { entry }: Pick<EpochProof, 'entry'>,
-  snapshot: Hash,
-  founders: Founders,
-): readonly Checkpoint[] {
+function statementsOf({ entry, snapshot }: Founding) {
   const position = positionOf(entry);
   const keepsFrom = (position.index + 1) as LogIndex;
-  return signedByAll(founders, {
-    kind: 'checkpoint',
-    epoch: (EPOCH + 1) as Epoch,
-    ...position,
-    snapshot,
-    keepsFrom,
-  });
+  return {
+    response: {
+      kind: 'append-entries-response',
+      epoch: EPOCH,
+      term: TERM,
+      accepted: position,
+      prepared: position,
+    },
+    checkpoint: { kind: 'checkpoint', epoch: NEXT_EPOCH, ...position, snapshot, keepsFrom },
+  } as const;
 }
 
-function signedByAll<S extends NodeStatement>(
-  { genesis: { clusterId, configuration }, voters }: Founders,
-  statement: S,
-): readonly Signed<S>[] {
-  const deps = { ed25519: nodeEd25519(), encodeBody };
-  return configuration.voters.map((self) => {
-    const secretKey = voters.get(self) as Uint8Array;
-    return makeSigner({ self, secretKey, clusterId, digest }, deps).sign(statement);
-  });
+export function consentTo(founding: Founding, self: NodeId, secretKey: Uint8Array): Consent {
+  const { clusterId } = founding.genesis;
+  const signer = makeSigner(
+    { self, secretKey, clusterId, digest },
+    { ed25519: nodeEd25519(), encodeBody },
+  );
+  const { response, checkpoint } = statementsOf(founding);
+  return {
+    signer: self,
+    response: signer.sign(response).signature,
+    checkpoint: signer.sign(checkpoint).signature,
+  };
+}
+
+/** Whether a voter of the new cluster has signed exactly this founding. */
+export function isConsentTo(founding: Founding, consent: Consent): boolean {
+  const { genesis, entry } = founding;
+  const since = (beginning: Entry): Signatures => {
+    const keyring = new Keyring({ configuration: configurationIn(beginning), genesis: beginning });
+    return new Signatures(
+      { keyring, clusterId: genesis.clusterId, digest },
+      { ed25519: nodeEd25519() },
+    );
+  };
+  const { signer } = consent;
+  const { response, checkpoint } = statementsOf(founding);
+  return (
+    since(genesis.entry).voter({ signer, statement: response, signature: consent.response }) ===
+      null &&
+    since(entry).voter({ signer, statement: checkpoint, signature: consent.checkpoint }) === null
+  );
+}
+
+/** The proof of epoch 1, and the base of the new logs. `consents`: those of a quorum, each voter once. */
+export function certify(
+  founding: Founding,
+  consents: readonly Consent[],
+): { readonly proof: EpochProof; readonly base: BaseRecord } {
+  const { entry } = founding;
+  const { header, hash } = entry;
+  const { response, checkpoint } = statementsOf(founding);
+  const sorted = consents.toSorted((a, b) => (a.signer < b.signer ? -1 : 1));
+  const responses = sorted.map(({ signer, response: signature }) => ({
+    signer,
+    statement: response,
+    signature,
+  }));
+  const checkpoints = sorted.map(({ signer, checkpoint: signature }) => ({
+    signer,
+    statement: checkpoint,
+    signature,
+  }));
+  return {
+    proof: {
+      entry,
+      headers: [],
+      certificate: { phase: 'commit', headers: [header], hash, responses },
+    },
+    base: { header, checkpoints },
+  };
 }

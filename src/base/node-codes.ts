@@ -9,6 +9,8 @@ export const NODE_CODES = {
   state: 0x11,
   /** C5: several queries to the machine, answered from one state. */
   all: 0x12,
+  /** G4: makes the node's next key. */
+  nextKey: 0xf8,
   /** C9: which answers have changed. */
   watch: 0xf9,
   /** C8: a query that waits for an entry. */

@@ -1,7 +1,7 @@
 /**
  * P1: the rights of a client. A role is `admin`, or a list such as `reader,writer:acme/`. Each part permits the client
  * to read or to write all keys, or those that begin with a prefix. The right to write keys includes the right to read
- * them.
+ * them. A list may begin with one duty, which gives no access to keys: `signer`, or `compactor,writer:acme/`.
  */
 import { compareBytes, prefixRange, utf8 } from './bytes.ts';
 import { limits } from './limits.ts';
@@ -10,7 +10,11 @@ import { quoted } from './text.ts';
 /** The roles that name no keys. Their index is their code, so the order never changes. */
 export const PLAIN_ROLES = ['reader', 'writer', 'admin'] as const;
 export type PlainRole = (typeof PLAIN_ROLES)[number];
-export type Role = PlainRole | `${string}:${string}`;
+
+/** `signer` signs changes (G3), `backup` makes backups (B1), and `compactor` compacts the history of etcd (P4). */
+export const DUTIES = ['signer', 'backup', 'compactor'] as const;
+export type Duty = (typeof DUTIES)[number];
+export type Role = PlainRole | Duty | `${Duty},${string}` | `${string}:${string}`;
 
 export type Access = 'read' | 'write';
 
@@ -32,7 +36,8 @@ interface Grant {
 }
 
 const PART = /^(reader|writer)(?::([^\s,\p{Cc}]+))?$/u;
-export const ROLE_FORM = 'reader, writer or admin, or a role with prefixes such as writer:acme/';
+export const ROLE_FORM =
+  'reader, writer or admin, or a role with prefixes such as writer:acme/, or signer, backup or compactor';
 
 function grantsIn(role: string): readonly (Grant | null)[] {
   return role.split(',').map((part) => {
@@ -45,14 +50,27 @@ export function isPlainRole(role: string): role is PlainRole {
   return role === 'writer' || role === 'admin' || role === 'reader';
 }
 
+/** The duty with which a role begins. */
+export function dutyIn(role: string): Duty | undefined {
+  return DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
+}
+
+/** Whether a role includes a duty. `admin` includes all of them. */
+export function hasDuty(role: string, duty: Duty): boolean {
+  return role === 'admin' || dutyIn(role) === duty;
+}
+
 /** Returns null for a valid role, otherwise the reason why the text is none. */
 export function roleProblem(text: string): string | null {
   if (isPlainRole(text)) return null;
   if (utf8(text).length > limits.roleBytesMax)
     return `a role of more than ${limits.roleBytesMax} bytes`;
-  const at = grantsIn(text).indexOf(null);
-  if (at < 0) return text.includes(':') ? null : `${quoted(text)} is not ${ROLE_FORM}`;
+  const hasFirst = dutyIn(text) !== undefined;
+  const at = grantsIn(text).indexOf(null, hasFirst ? 1 : 0);
+  if (at < 0) return hasFirst || text.includes(':') ? null : `${quoted(text)} is not ${ROLE_FORM}`;
   const part = text.split(',')[at] ?? '';
+  if (dutyIn(part) !== undefined)
+    return `${quoted(part)} must begin the role, and a role has only one of ${DUTIES.join(', ')}`;
   const isBare = part === 'reader:' || part === 'writer:';
   return isBare
     ? `${quoted(part)} names no prefix: leave out the colon, for all keys`

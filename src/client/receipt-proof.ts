@@ -2,6 +2,7 @@
 import { equalBytes } from '../base/bytes.ts';
 import { age } from '../base/text.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
+import { memberOf } from '../consensus/model/configuration.ts';
 import type { ClusterId, Epoch, NodeId } from '../consensus/model/ids.ts';
 import { isQuorum, quorumSize } from '../consensus/model/quorum.ts';
 import { Epochs, verifyEpochs } from '../crypto/epochs.ts';
@@ -48,6 +49,11 @@ export type ProvenReceipt = ReceiptContent & {
   /** The epoch in which its signers voted. */
   readonly epoch: number;
   readonly signers: readonly NodeId[];
+  /**
+   * The signers whose keys the newest known epoch no longer lists. Whoever has kept the keys of all signers can have made
+   * the receipt at any later time.
+   */
+  readonly replaced: readonly NodeId[];
   /** The number of voters in this epoch. */
   readonly voters: number;
 };
@@ -192,13 +198,22 @@ function describe(
   clusterId: ClusterId,
   epochs: Epochs,
 ): Omit<ProvenReceipt, keyof ReceiptContent> {
+  const signers = signatures.map(({ signer }) => signer);
+  const isListed = (id: NodeId): boolean => {
+    const [then, now] = [
+      memberOf(epochs.configurationOf(epoch), id),
+      memberOf(epochs.configuration, id),
+    ];
+    return then !== null && now !== null && equalBytes(then.publicKey, now.publicKey);
+  };
   return {
     clusterId,
     client: epochs.nameOf(request.client) ?? request.client,
     index: BigInt(header.index),
     timeMs: header.timestamp,
     epoch,
-    signers: signatures.map(({ signer }) => signer),
+    signers,
+    replaced: signers.filter((id) => !isListed(id)),
     voters: epochs.configurationOf(epoch).voters.length,
   };
 }

@@ -3,14 +3,15 @@
  * its programs.
  */
 import {
+  type Access,
+  hasDuty,
   isPlainRole,
   isRole,
   keysUnder,
   mayAccess,
   onlyKey,
-  writes,
-  type Access,
   type Touched,
+  writes,
 } from '../base/role.ts';
 import { plainIn, type Written } from '../base/sealed-prefixes.ts';
 import { Rejected } from '../machine/api.ts';
@@ -62,6 +63,11 @@ export function mayTouch(role: string, touched: readonly Touched[]): boolean {
   return touched.every((keys) => mayAccess(role, keys.access, keys));
 }
 
+/** P4: compaction removes the old values of all keys, and changes no present one. */
+export function mayCompact(role: string): boolean {
+  return hasDuty(role, 'compactor') || mayTouch(role, [touchesAll('write')]);
+}
+
 /** Whether a role permits a command. The rights to leases are checked where the leases are looked up. */
 export function mayOrder(role: string, command: Command): boolean {
   if (role === 'writer' || role === 'admin') return true;
@@ -74,7 +80,7 @@ export function mayOrder(role: string, command: Command): boolean {
       return mayTouch(role, [touches('write', command.keys)]);
     case 'compact':
     case 'sweep':
-      return mayTouch(role, [touchesAll('write')]);
+      return mayCompact(role);
     // The rights to the transaction are checked once it is assembled.
     case 'piece':
     case 'assemble':

@@ -50,7 +50,7 @@ export type HostResult = SessionResult | StateResult | AllResult;
 
 /**
  * B1: the command that asks for a snapshot. It is not passed to the machine, and all nodes answer it with
- * `invalid-command`. If an administrator sent it, they make a snapshot after its entry.
+ * `invalid-command`. If its client may make backups, they make a snapshot after its entry.
  */
 export const SNAPSHOT_COMMAND: Uint8Array = Uint8Array.of(NODE_CODES.snapshot);
 

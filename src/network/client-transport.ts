@@ -17,7 +17,7 @@ import type {
 import { NO_CONNECTION } from '../client/ports.ts';
 import { freshBytes, nativeDigest, nodeEd25519 } from '../platform/native-crypto.ts';
 import { systemClock } from '../platform/clock.ts';
-import { channelOf, secureContext } from './tls/channel.ts';
+import { channelOf, keyed, secureContext } from './tls/channel.ts';
 import type { DialedOverTls } from './tls/channel.ts';
 import type { PemOptions } from './tls/credentials.ts';
 import { familyOf } from './tls/owner.ts';
@@ -61,7 +61,8 @@ export function movingClientDeps(tls?: ClientTls): ClientDeps {
 /** Dials without TLS or with it, as the last attempt did, or the other way if that was refused. */
 function eitherWay(overTls: Transport): Transport {
   const attempts = new Map<string, { readonly isPlain: boolean; frames: number }>();
-  return (address, events, node) => {
+  return (address, events, node, isEncrypted) => {
+    if (isEncrypted === true) return overTls(address, events, node, isEncrypted);
     const last = attempts.get(address) ?? { isPlain: false, frames: 0 };
     // A node that refuses the way in which it was dialed sends one frame at most.
     const attempt = { isPlain: last.frames > 1 ? last.isPlain : !last.isPlain, frames: 0 };
@@ -105,13 +106,18 @@ export const nodeTransport: Transport = transportFrom();
  */
 export function transportFrom(localAddress?: string, tls?: ClientTls): Transport {
   const credentials = tls && credentialsOf(tls);
-  return function transport(address, events, node = '') {
+  return function transport(address, events, node = '', isEncrypted = false) {
     checkArguments('transport', arguments);
     const host = parseAddress(address)?.host ?? null;
     const over = credentials && { node: { kind: 'node', name: node, host } as const, credentials };
     let isWaiting = true;
     const begun = (): void => void (isWaiting = false);
-    const ws = dialWebSocket(address, { localAddress }, over ?? null, begun);
+    const ws = dialWebSocket(
+      address,
+      { localAddress },
+      isEncrypted ? keyed(credentials) : (over ?? null),
+      begun,
+    );
     return dial(ws, events, () => isWaiting);
   };
 }

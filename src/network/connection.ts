@@ -4,6 +4,7 @@
  * handlers ask (L2).
  */
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
 import { messageOf } from '../base/text.ts';
 import { originOf } from './address.ts';
@@ -110,6 +111,10 @@ export class Connection {
         resolve();
       });
     });
+  }
+
+  get isPlain(): boolean {
+    return !(this.#socket instanceof TLSSocket);
   }
 
   /** About how many bytes of an incomplete frame have arrived. */

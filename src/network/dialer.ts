@@ -17,6 +17,7 @@ import { handshakeHandlers, sendAll } from './handshakes.ts';
 import type { Handshakes } from './handshakes.ts';
 import { channelOf, tlsFault } from './tls/channel.ts';
 import type { NodeTls } from './tls/door.ts';
+import { tlsToPeer } from './tls/door.ts';
 import { dialWebSocket } from './web-socket.ts';
 
 export interface DialerOptions {
@@ -34,6 +35,8 @@ export interface DialerDeps extends Pick<Handshakes, 'initiate' | 'context'> {
   readonly chance: () => number;
   /** This node's TLS settings; null without TLS. */
   readonly tls: () => NodeTls | null;
+  /** Whether the newest known configuration demands encrypted links. */
+  readonly isEncrypted: () => boolean;
   /** Called when the link is up. `key` proved the peer's name. From now on the connection belongs to the callee. */
   readonly authenticated: (connection: Connection, peer: NodeId, key: PublicKey) => void;
 }
@@ -77,10 +80,8 @@ export class Dialer {
     }
     const place = this.#options.address();
     const address = formatAddress(place);
-    const tls = this.#deps.tls();
     const node = { kind: 'node', name: this.#options.peer, host: place.host } as const;
-    const overTls =
-      tls === null || tls.plain ? null : { node, credentials: tls.credentials.current };
+    const overTls = tlsToPeer(node, this.#deps.tls(), this.#deps.isEncrypted());
     const ws = dialWebSocket(address, { autoPong: false }, overTls);
     if (ws === null) return this.#ended(`${address} cannot be dialed`);
     this.#ws = ws;

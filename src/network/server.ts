@@ -8,6 +8,8 @@ import type { IncomingMessage } from 'node:http';
 import { Server as NetServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
+import type { Server as TlsServer } from 'node:tls';
 import './no-addons.ts';
 import { WebSocketServer } from 'ws';
 import type { WebSocket } from 'ws';
@@ -25,10 +27,11 @@ import type { Address } from './address.ts';
 import { CLOSE, Connection } from './connection.ts';
 import { handshakeHandlers, sendAll } from './handshakes.ts';
 import type { Handshakes } from './handshakes.ts';
-import { channelOf } from './tls/channel.ts';
-import { beginsTls, Door } from './tls/door.ts';
+import { channelOf, isKeyed, KEYED_PROTOCOL } from './tls/channel.ts';
+import { beginsTls, Door, peekRecord } from './tls/door.ts';
 import type { DoorDeps, NodeTls } from './tls/door.ts';
-import { LOG_TIME_HEADER, WEB_SOCKET_OPTIONS } from './web-socket.ts';
+import { keyedServer } from './tls/keyed-server.ts';
+import { ENCRYPTION_HEADER, LOG_TIME_HEADER, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
 export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
   readonly log: Log;
@@ -36,6 +39,10 @@ export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
   /** Null while this node has no certificate. */
   readonly tls: () => NodeTls | null;
   readonly ownerOf: DoorDeps['ownerOf'];
+  /** Whether the newest known configuration demands encrypted links. */
+  readonly isEncrypted: () => boolean;
+  /** G5: the public files of the cluster that have this fingerprint; null for any other text. */
+  readonly filesFor?: ((fingerprint: string) => Uint8Array | null) | undefined;
   /** Whether a missing peer last connected from this address (see `originOf`). */
   readonly isPeerMissing: (origin: string) => boolean;
   /** N1: the log's time if it is ahead of this node's clock; otherwise null. */
@@ -61,10 +68,19 @@ interface Stranger {
   connection: Connection | null;
   /** The name that the other end claims. */
   hello: Hello | null;
+  /** Whether it has sent `ENCRYPTION_HEADER`. */
+  knowsEncryption: boolean;
 }
 
 /** RFC 9112, 2.1. */
 const HEAD_END = Buffer.from('\r\n\r\n');
+
+const ENCRYPTED = reject('version', 'the links of this cluster are encrypted');
+const UPGRADE = reject(
+  'version',
+  'the links of this cluster are encrypted: upgrade to release 0.4.0 or later. A browser needs wss, and a node with a certificate',
+);
+const NOT_ENCRYPTED = reject('certificate', 'this node accepts only links with certificates');
 
 export class LinkServer {
   readonly #deps: ServerDeps;
@@ -80,6 +96,8 @@ export class LinkServer {
   readonly #admission = new Admission();
   /** The value of `#doorNow` once there is one. */
   #door: Door | null = null;
+  /** Made when it is first needed, and only while there is no door. */
+  #keyed: TlsServer | null = null;
   readonly #strangers = new Map<Socket, Stranger>();
 
   constructor(deps: ServerDeps) {
@@ -88,8 +106,10 @@ export class LinkServer {
     const options = { pauseOnConnect: true };
     this.#listener = new NetServer(options, (socket) => this.#arrive(socket));
     this.#http = new HttpServer({ maxHeaderSize: limits.handshakeBytesMax });
-    this.#http.on('request', (_, response) => {
-      response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
+    this.#http.on('request', ({ socket, url = '' }, response) => {
+      const files = isKeyed(socket) ? deps.filesFor?.(url.slice(1)) : null;
+      if (files) response.writeHead(200, { connection: 'close' }).end(files);
+      else response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
     });
     // Lets other nodes compare clocks before they have a link.
     this.#upgrader.on('headers', (headers) => {
@@ -160,7 +180,14 @@ export class LinkServer {
       return;
     }
     const sinceMs = this.#deps.nowMs();
-    const stranger: Stranger = { sinceMs, socket, authenticated, connection: null, hello: null };
+    const stranger: Stranger = {
+      sinceMs,
+      socket,
+      authenticated,
+      connection: null,
+      hello: null,
+      knowsEncryption: false,
+    };
     this.#strangers.set(socket, stranger);
     socket.on('error', () => socket.destroy());
     socket.once('close', () => this.#strangers.delete(stranger.socket));
@@ -172,10 +199,16 @@ export class LinkServer {
           socket.allowHalfOpen = true;
           socket.unshift(first);
           this.#readHead(socket);
-        } else if (this.#doorNow === null) socket.destroy();
-        else this.#doorNow.enter(socket, first);
+        } else peekRecord(socket, first, (record) => this.#beginTls(socket, record));
       })
       .resume();
+  }
+
+  #beginTls(socket: Socket, record: Buffer): void {
+    if (this.#doorNow !== null) return this.#doorNow.enter(socket, record);
+    if (!record.includes(KEYED_PROTOCOL)) return void socket.destroy();
+    this.#keyed ??= keyedServer((secure) => this.#secured(secure));
+    this.#keyed.emit('connection', socket);
   }
 
   /** Called when the TLS handshake on an admitted socket is complete. */
@@ -217,6 +250,7 @@ export class LinkServer {
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const stranger = this.#strangers.get(request.socket);
     if (stranger === undefined) return void socket.destroy();
+    stranger.knowsEncryption = ENCRYPTION_HEADER in request.headers;
     this.#upgrader.handleUpgrade(request, socket, head, (ws) => this.#greet(ws, stranger));
   }
 
@@ -238,8 +272,16 @@ export class LinkServer {
   #answer(stranger: Stranger, connection: Connection, step: AcceptorStep): void {
     if (step.type === 'rejected')
       return this.#refuse(stranger, connection, step.reject, step.frames);
-    const fault = stranger.hello && this.#doorNow?.refusal(stranger.socket, stranger.hello);
-    if (fault) return this.#refuse(stranger, connection, fault);
+    const outdated = this.#outdatedWay(stranger);
+    const fault =
+      outdated ?? (stranger.hello && this.#doorNow?.refusal(stranger.socket, stranger.hello));
+    // An end that may have missed the change of the configuration first gets the proofs, and then dials the right way.
+    if (fault && (outdated === null || outdated === UPGRADE))
+      return this.#refuse(stranger, connection, fault);
+    if (fault && step.type === 'accepted') {
+      const proofs = step.frames.filter(({ kind }) => kind === 'epoch');
+      return this.#refuse(stranger, connection, fault, [...proofs, fault]);
+    }
     const refusal = step.type === 'accepted' ? this.#deps.whyNot(step.role, step.id) : null;
     if (refusal !== null) return this.#refuse(stranger, connection, refusal);
     sendAll(connection, step.frames);
@@ -247,6 +289,17 @@ export class LinkServer {
     this.#strangers.delete(stranger.socket);
     stranger.authenticated();
     this.#deps.authenticated(connection, step.role, step.id, step.key);
+  }
+
+  /** L1: explains why this kind of connection does not fit the newest configuration; null if it does. */
+  #outdatedWay({ socket, knowsEncryption }: Stranger): Reject | null {
+    if (this.#deps.isEncrypted()) {
+      if (!(socket instanceof TLSSocket)) return knowsEncryption ? ENCRYPTED : UPGRADE;
+      // An earlier release could not read the proofs. Browsers send no header either, but sign no channel.
+      return knowsEncryption || channelOf(socket) === null ? null : UPGRADE;
+    }
+    // An operator who relies on certificates must not lose them by an upgrade.
+    return isKeyed(socket) && this.#deps.tls()?.plain === false ? NOT_ENCRYPTED : null;
   }
 
   #late(stranger: Stranger): void {

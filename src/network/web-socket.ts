@@ -21,6 +21,9 @@ export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number
 /** A reachable host answers within this time. After that, a new attempt is more likely to succeed than the old one. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
+/** L1: the header by which an end says that it can learn of an encrypted cluster, and dial again. */
+export const ENCRYPTION_HEADER = 'tangaroa-encryption';
+
 /** Shared by all connections of this process. */
 const turns = new Turns();
 
@@ -49,6 +52,7 @@ export function dialWebSocket(
     const ws = new WebSocket(`ws://${address}/`, {
       ...WEB_SOCKET_OPTIONS,
       followRedirects: false,
+      headers: { [ENCRYPTION_HEADER]: '1' },
       // Masks prevent a page in a browser from choosing the bytes that a proxy sees (RFC 6455, 10.3). This program is
       // no browser.
       generateMask: (mask) => mask.fill(0),

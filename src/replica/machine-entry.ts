@@ -7,6 +7,7 @@ import type { Entry } from '../consensus/model/entry.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import { limits } from '../base/limits.ts';
+import { hasDuty } from '../base/role.ts';
 import { isSnapshotCommand } from '../machine/host-query.ts';
 import type { ReplicatedMachine, MachineEntry, Outcome } from '../machine/machine.ts';
 import type { Epochs } from '../crypto/epochs.ts';
@@ -68,7 +69,7 @@ export function machineEntry(
 }
 
 /**
- * B1: whether an administrator ordered a snapshot in this entry. Repeated requests do not count, or a faulty leader
+ * B1: whether a client that may make backups ordered a snapshot in this entry. Repeated requests do not count, or a faulty leader
  * could have snapshots made over and over.
  */
 export function ordersSnapshot(
@@ -77,7 +78,7 @@ export function ordersSnapshot(
 ): boolean {
   return requests.some(
     ({ role, commands }, i) =>
-      role === 'admin' && outcomes[i]?.index === index && commands.some(isSnapshotCommand),
+      hasDuty(role, 'backup') && outcomes[i]?.index === index && commands.some(isSnapshotCommand),
   );
 }
 

@@ -3,13 +3,14 @@
  * the authority for TLS.
  */
 import { existsSync } from 'node:fs';
-import { copyFile, readdir } from 'node:fs/promises';
+import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import type { Origin } from '../backup/origin.ts';
 import { equalBytes, toHex } from '../base/bytes.ts';
 import type { Role } from '../base/role.ts';
 import type { ClientRecord } from '../consensus/model/configuration.ts';
 import { clientCertificateFile, ROOT, ROOT_KEY } from '../network/certificates/files.ts';
+import { etcdCertificateFile } from '../network/certificates/self-signed.ts';
 import { pairOf } from '../platform/native-crypto.ts';
 import { GENESIS, readGenesis } from '../storage/data-directory.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY, KEY_SUFFIX, readKeyFile } from '../storage/key-files.ts';
@@ -60,6 +61,19 @@ export async function isOf({ genesis }: OldCluster, directory: string): Promise<
 
 /** Copies the existing keys and certificates of these clients, the authority, and the sealing keys. */
 export async function copySecrets(from: string, to: string, clients: KnownClients): Promise<void> {
+  await copyClientSecrets(from, to, clients);
+  for (const name of [ROOT, ROOT_KEY])
+    if (existsSync(path.join(from, name)))
+      await copyFile(path.join(from, name), path.join(to, name));
+}
+
+/** The same without the authority. */
+export async function copyClientSecrets(
+  from: string,
+  to: string,
+  clients: KnownClients,
+): Promise<void> {
+  await mkdir(path.join(to, CLIENTS_DIRECTORY), { recursive: true, mode: 0o700 });
   const files = await readdir(path.join(from, CLIENTS_DIRECTORY)).catch(
     (): readonly string[] => [],
   );
@@ -69,12 +83,9 @@ export async function copySecrets(from: string, to: string, clients: KnownClient
     const { secretKey } = await readKeyFile(file, 'client');
     if (toHex(pairOf(secretKey).publicKey) !== publicKey) continue;
     await copyFile(file, clientKeyFile(to, name));
-    const certificate = clientCertificateFile(from, name);
-    if (existsSync(certificate)) await copyFile(certificate, clientCertificateFile(to, name));
+    for (const fileOf of [clientCertificateFile, etcdCertificateFile])
+      if (existsSync(fileOf(from, name))) await copyFile(fileOf(from, name), fileOf(to, name));
   }
-  for (const name of [ROOT, ROOT_KEY])
-    if (existsSync(path.join(from, name)))
-      await copyFile(path.join(from, name), path.join(to, name));
   await copySealingFiles(from, to);
 }
 

@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import { foundCluster } from '../backup/found-cluster.ts';
 import type { FoundOptions } from '../backup/found-cluster.ts';
 import { refuseOtherCluster } from '../backup/proven-snapshot.ts';
+import { hasDuty } from '../base/role.ts';
 import { refusedHere } from '../client/errors.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
@@ -46,12 +47,14 @@ export async function restoreCluster(
       `restore: addresses names ${stranger}, which is no voter`,
     );
   const voters = nodes.map((node) => ({ ...node, address: addresses[node.id] ?? node.address }));
-  const { administrators, limits, sealed } = configuration;
+  const { administrators, limits, sealed, encrypted, parameters } = configuration;
   const plan = {
     ...genesis.document,
     administrators,
     limits,
     sealed,
+    encrypted,
+    parameters,
     voters,
     clients: [],
     known,
@@ -76,7 +79,7 @@ async function administratorIn(
   { configuration: { clients } }: Genesis,
   old: string,
 ): Promise<FoundOptions['administrator']> {
-  const admins = clients.filter(({ role }) => role === 'admin');
+  const admins = clients.filter(({ role }) => hasDuty(role, 'signer'));
   const found = admins.find(({ name }) => existsSync(clientKeyFile(workshop, name)));
   if (found === undefined) {
     const names = admins.map(({ name }) => name).join(', ') || 'none is listed';

@@ -1,12 +1,14 @@
 /**
- * A node's keys (G4): the key that its configuration lists, and the next one, which is created in advance. A key that
- * is no longer listed is erased (G8), so that nobody who gets the disk later can sign with it.
+ * A node's keys (G4): the key that its configuration lists, and those that may follow it. The node makes one of these
+ * when an administrator asks, so that no earlier copy of its directory has it. Another one exists in advance, because
+ * administrators of releases before 0.4.0 do not ask. A key that is no longer listed is erased (G8), so that nobody who
+ * gets the disk later can sign with it.
  */
 import { existsSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { equalBytes } from '../base/bytes.ts';
-import type { PublicKey } from '../consensus/model/ids.ts';
+import type { ClientId, PublicKey } from '../consensus/model/ids.ts';
 import { KEY_BYTES } from '../consensus/model/layout.ts';
 import { isUnfinishedKey, readKeyFile, writeKeyFile } from './key-files.ts';
 import { freshBytes, pairOf } from '../platform/native-crypto.ts';
@@ -19,12 +21,19 @@ const NEXT = 'node.next.key';
 const OLD = 'node.old.key';
 export const KEY_FILES: readonly string[] = [NODE_KEY, NEXT, OLD];
 
+/** The keys that were asked for. Each administrator has a file, so that none can void the change that another prepares. */
+const REQUESTED = /^node\.next-[0-9a-f]{16}\.key$/u;
+
 export class NodeKeys {
   /** The data directory; null if the keys are in memory only. */
   readonly #path: string | null;
   readonly name: string;
   #present: KeyPair;
   #next: KeyPair;
+  /** The keys that were asked for, by the names of their files. */
+  readonly #requested = new Map<string, KeyPair>();
+  /** Files change one after another. */
+  #changing: Promise<unknown> = Promise.resolve();
 
   private constructor(path: string | null, name: string, present: KeyPair, next: KeyPair) {
     this.#path = path;
@@ -41,7 +50,9 @@ export class NodeKeys {
     await syncDirectory(path);
     await erase(join(path, OLD));
     const { name, secretKey } = await readKeyFile(join(path, NODE_KEY), 'node');
-    return new NodeKeys(path, name, pairOf(secretKey), await openNext(path, name));
+    return new NodeKeys(path, name, pairOf(secretKey), await openNext(path, name)).#withRequested(
+      path,
+    );
   }
 
   /** Reads the keys like `open`, but changes nothing. @throws KeyFileError */
@@ -52,7 +63,13 @@ export class NodeKeys {
     const keys = NodeKeys.inMemory(name, pairOf(secretKey));
     if (isRenamed && existsSync(at(NEXT)) && !(await isUnfinishedKey(at(NEXT))))
       keys.#next = pairOf((await readKeyFile(at(NEXT), 'node')).secretKey);
-    return keys;
+    return keys.#withRequested(path);
+  }
+
+  async #withRequested(path: string): Promise<this> {
+    for (const name of await requestedIn(path))
+      this.#requested.set(name, pairOf((await readKeyFile(join(path, name), 'node')).secretKey));
+    return this;
   }
 
   static inMemory(name: string, present: KeyPair): NodeKeys {
@@ -68,33 +85,73 @@ export class NodeKeys {
     return this.#next;
   }
 
-  /** The key pair of a public key that a configuration lists for this node; null if it is not here. */
-  pairOf(publicKey: PublicKey | null | undefined): KeyPair | null {
-    const pairs = [this.#present, this.#next];
-    if (!publicKey) return null;
-    return pairs.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;
+  get all(): readonly KeyPair[] {
+    return [this.#present, this.#next, ...this.#requested.values()];
   }
 
-  /** The configuration lists the next key now. It replaces the present key, which is erased. */
-  async settle(): Promise<void> {
-    const path = this.#path;
-    if (path === null) {
-      this.#present = this.#next;
-      this.#next = pairOf(freshBytes(KEY_BYTES));
-      return;
-    }
-    await rename(join(path, NODE_KEY), join(path, OLD));
-    await rename(join(path, NEXT), join(path, NODE_KEY));
-    await syncDirectory(path);
-    await erase(join(path, OLD));
-    this.#present = this.#next;
-    this.#next = await openNext(path, this.name);
+  /** The key pair of a public key that a configuration lists for this node; null if it is not here. */
+  pairOf(publicKey: PublicKey | null | undefined): KeyPair | null {
+    if (!publicKey) return null;
+    return this.all.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;
   }
+
+  /**
+   * Makes a key for an administrator to list, and stores it. It replaces the last one that was made for this
+   * administrator, unless a configuration lists that one. @throws KeyFileError, DiskError
+   */
+  request(administrator: ClientId, isListed: (key: PublicKey) => boolean): Promise<KeyPair> {
+    return this.#inTurn(async () => {
+      const name = `node.next-${administrator.slice(0, 16)}.key`;
+      const last = this.#requested.get(name);
+      if (last !== undefined && isListed(last.publicKey)) return last;
+      // From here on the node cannot say that it is ready with the last key, even if a change lists it.
+      this.#requested.delete(name);
+      const pair = pairOf(freshBytes(KEY_BYTES));
+      if (this.#path !== null) {
+        const file = join(this.#path, name);
+        // The key has signed nothing that counts. A file of zeros, after a crash in `erase`, would stop the next start.
+        await rm(file, { force: true });
+        await writeKeyFile(file, { kind: 'node', name: this.name, secretKey: pair.secretKey });
+      }
+      this.#requested.set(name, pair);
+      return pair;
+    });
+  }
+
+  /** The configuration lists this key now. If it is one of the next keys, it replaces the present key, which is erased. */
+  settle(listed: PublicKey): Promise<void> {
+    return this.#inTurn(async () => {
+      const [path, pair] = [this.#path, this.pairOf(listed)];
+      if (pair === null || pair === this.#present) return;
+      const [name] = [...this.#requested].find(([, each]) => each === pair) ?? [];
+      if (path !== null) {
+        if (name !== undefined) await rename(join(path, name), join(path, NEXT));
+        await rename(join(path, NODE_KEY), join(path, OLD));
+        await rename(join(path, NEXT), join(path, NODE_KEY));
+        await syncDirectory(path);
+        await erase(join(path, OLD));
+      }
+      this.#present = pair;
+      if (name !== undefined) this.#requested.delete(name);
+      this.#next = path === null ? pairOf(freshBytes(KEY_BYTES)) : await openNext(path, this.name);
+    });
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    // Without files, a change is complete when this returns.
+    const done = this.#path === null ? change() : this.#changing.then(change);
+    this.#changing = done.catch(() => undefined);
+    return done;
+  }
+}
+
+async function requestedIn(path: string): Promise<readonly string[]> {
+  return (await readdir(path)).filter((name) => REQUESTED.test(name));
 }
 
 /** Erases all keys in a data directory. */
 export async function eraseKeys(path: string): Promise<void> {
-  for (const name of KEY_FILES) await erase(join(path, name));
+  for (const name of [...KEY_FILES, ...(await requestedIn(path))]) await erase(join(path, name));
   await syncDirectory(path);
 }
 

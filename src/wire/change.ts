@@ -7,7 +7,7 @@ import { limits } from '../base/limits.ts';
 import type { Change, Reason } from '../consensus/model/change.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { Digest, Hash } from '../consensus/model/ids.ts';
-import { clientId, signature } from '../consensus/model/layout.ts';
+import { clientId, clusterId, signature } from '../consensus/model/layout.ts';
 import { signatures } from './certificate.ts';
 import { configuration } from './configuration.ts';
 import type { ClientContext } from './context.ts';
@@ -63,7 +63,7 @@ type Layout = Successor['reason'] & Pick<Successor, 'configuration'>;
 
 const layout = union<Layout, 'type', ClientContext>(
   'type',
-  { signed: 1, ready: 2, dead: 3, convicted: 4 },
+  { signed: 1, ready: 2, dead: 3, convicted: 4, restored: 5 },
   {
     signed: converted(
       change,
@@ -83,6 +83,7 @@ const layout = union<Layout, 'type', ClientContext>(
       evidence,
       ready: signed('ready'),
     }),
+    restored: struct({ type: constant('restored'), configuration, from: clusterId }),
   },
   'no reason of a change',
 );

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, utf8 } from '../../src/base/bytes.ts';
 import {
+  hasDuty,
   isRole,
   mayAccess,
   onlyKey,
@@ -61,4 +62,16 @@ test('P2: a range is allowed exactly if each of its keys lies in one prefix', ()
   expect(mayAccess('reader:a/', 'read', range('a/', 'a0'))).toBe(true);
   expect(mayAccess('reader:a/', 'read', range('a/', 'a1'))).toBe(false);
   expect(mayAccess('reader:a/,reader:a0', 'read', range('a/', 'a1'))).toBe(false);
+});
+
+test('P1: a duty gives no access to keys, and no other duty', () => {
+  for (const duty of ['signer', 'backup', 'compactor'] as const) {
+    expect([isRole(duty), hasDuty(duty, duty), hasDuty('admin', duty)]).toEqual([true, true, true]);
+    expect([hasDuty('writer', duty), hasDuty(`writer:${duty}`, duty)]).toEqual([false, false]);
+    expect(mayAccess(duty, 'read', onlyKey(utf8('a')))).toBe(false);
+  }
+  expect(hasDuty('backup', 'signer')).toBe(false);
+  expect(prefixesIn('compactor,writer:acme/', 'write')).toEqual(['acme/']);
+  for (const role of ['writer:acme/,compactor', 'signer,backup'])
+    expect(roleProblem(role)).toContain('must begin the role');
 });

@@ -194,7 +194,7 @@ describe('member', () => {
     expect(out).toMatch(/^epoch 1, since \S+Z: n5 is to vote; n1 is to leave \(by \S+\)\n/u);
     expect(out).toContain('n5: it does not answer');
     // n2 is down, and has all its files.
-    expect(err).toMatch(/^n5 may start: copy .*\n$/u);
+    expect(err).toMatch(/^n5 may start: copy .*\nothers fetch .* --from \S+\n$/u);
     expect(await stage.out('change', 'cancel')).toBe(`epoch 2: the voters stay: ${FOUR}\n`);
     expect((await stage.run('change', 'cancel')).err).toContain('no change of voters is under way');
   });
@@ -231,8 +231,16 @@ describe('member', () => {
     expect(out).toBe('epoch 1: n4 is to leave\nepoch 2: n1, n2 and n3 vote; f is 0\n');
   });
 
-  test('rotate-key gives a node the key that it has prepared', async () => {
-    const { out } = await stage.run('member', 'rotate-key', 'n2');
+  test('G4: rotate-key lists no key without a proof that the node holds it', async () => {
+    const { publicKey } = stage.cluster.present.members[0]!;
+    stage.cluster.node(2).nextKeyAnswer = Uint8Array.of(...publicKey, ...new Uint8Array(64));
+    const { err } = await stage.run('member', 'rotate-key', 'n2');
+    expect(err).toContain('n2 names a next key, and does not prove that it holds it');
+  });
+
+  test('rotate-key gives a node of an earlier release the key that it has prepared', async () => {
+    const { out, err } = await stage.run('member', 'rotate-key', 'n2');
+    expect(err).toContain('rotate its key once more');
     const [, key] = /^epoch 1: n2 is to have the key ([0-9a-f]{16})\n/u.exec(out) ?? [];
     expect(out).toContain(`epoch 2: n2 has the key ${key}\n`);
     stage.cluster.node(3).stop();
@@ -317,7 +325,7 @@ describe('join', () => {
     expect(await add(text.replace('7005', '7006'))).toContain('its signature does not hold');
     expect(await add(text.slice(0, 90))).toContain('it ends before it is whole');
     expect(await add('')).toContain('n5.json is not a request of a node: not JSON: it is empty');
-    expect(await add('x'.repeat(5_000))).toContain('more than 4096 bytes');
+    expect(await add('x'.repeat(20_000))).toContain('more than 16384 bytes');
     expect(await add(text, 'client', 'add')).toContain('use tangaroa member add');
     // The file as some editors and shells save it.
     const accepted = /^members\.n5\.publicKey +- +[0-9a-f]{32}$/mu;

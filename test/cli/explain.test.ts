@@ -60,7 +60,7 @@ test("explain knows every code in nodes' logs, and every one that a page names",
     'test/scenario/files',
     'src/client/admin',
   );
-  const others = ['tls-exporter', 'make-mirror', 'not-equal', 'not-applied'];
+  const others = ['tls-exporter', 'tangaroa-encryption', 'make-mirror', 'not-equal', 'not-applied'];
   const left = named
     .map(([, word = '']) => word)
     .filter((word) => !others.includes(word) && !names.includes(`'${word}'`));

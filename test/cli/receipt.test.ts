@@ -44,6 +44,7 @@ test('says what a receipt proves', async () => {
     time: '2026-12-20T18:09:29.000Z',
     epoch: '1',
     signers: ['n1', 'n2', 'n3'],
+    replaced: [],
     voters: 4,
   });
 });

@@ -145,6 +145,7 @@ const RIGHT: Readonly<Record<string, readonly unknown[]>> = {
     { type: 'replace-member', id: 'n1', by },
     { ...options, allowFaults: 0 },
   ],
+  'client.nextKey': ['n1', options],
   'client.followChange': [options],
   'client.prepareChange': [{ type: 'add-standby', ...by, deadAfterMs: 5_000 }, options],
   'client.readChange': ['{}', options],

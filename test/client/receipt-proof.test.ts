@@ -65,6 +65,7 @@ describe('a receipt', () => {
         timeMs: 1_797_790_169_000,
         epoch: 0,
         signers: ['n1', 'n2', 'n3'],
+        replaced: [],
         voters: 4,
       },
     });
@@ -255,5 +256,22 @@ describe('test vectors', () => {
       const { index, timeMs } = verdict.receipt;
       expect(readByHand(text, epochs)).toMatchObject({ index: Number(index), timeMs });
     }
+  });
+});
+
+test('R3: a receipt names the signers whose keys have been replaced since', () => {
+  const real = new FakeCluster(4, 'tangaroa', { ed25519: portableEd25519 });
+  const publicKey = portableEd25519.publicKey(testSecretKey(77));
+  const { members } = real.genesis.configuration;
+  real.enter({
+    members: members.map((each) => (each.id === 'n2' ? { ...each, publicKey } : each)),
+  });
+  const proofs = real.node(1).epochs.proofsAfter(0 as Epoch);
+  const receipt = makeReceipt(real.genesis, portableEd25519, { index: 1, timeMs: 0 });
+  const text = textOf(receipt, real.genesis.clusterId);
+  expect(
+    verifyReceipt(text, real.genesis, { ...DEPS, ed25519: portableEd25519 }, proofs),
+  ).toMatchObject({
+    receipt: { replaced: ['n2'] },
   });
 });

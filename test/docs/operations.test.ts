@@ -1,10 +1,10 @@
 /**
- * Runs the commands of docs/operations.md one after another on a real cluster. Addresses, directories and copies to
- * other machines are replaced by those of this one.
+ * Runs the commands of docs/operations.md one after another on a real cluster. Addresses and
+ * directories are replaced by those of this one.
  *
  * @module-tag long
  */
-import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePorts } from '../../src/network/free-ports.ts';
@@ -19,7 +19,7 @@ let addresses: ReadonlyMap<string, string>;
 
 beforeAll(async () => {
   // Some steps need a cluster with the etcd service, and all others work with it, too.
-  cluster = await RealCluster.make(4, ['--service', 'etcd']);
+  cluster = await RealCluster.make(4, ['--service', 'etcd', '--encrypted']);
   await cluster.start();
   const listed = cluster.genesis.configuration.members.map(({ address }) => address);
   const fresh = (await freePorts('127.0.0.1', 3)).map((port) => `127.0.0.1:${port}`);
@@ -57,25 +57,23 @@ async function prepare(command: string): Promise<void> {
 }
 
 async function type(line: string): Promise<void> {
-  const [program = '', ...words] = translated(line).split(/ +/u);
-  if (program === 'scp') {
-    const directory = words.pop()?.replace(/^[^:]+:/u, '') ?? '';
-    for (const file of words)
-      copyFileSync(
-        path.join(cluster.cwd, file),
-        path.join(cluster.cwd, directory, path.basename(file)),
-      );
-    return;
-  }
+  const shown = line.includes('FINGERPRINT')
+    ? await cluster.run(['change', 'show', '--json'])
+    : null;
+  const { from = '' } = JSON.parse(shown?.out ?? '{}') as { readonly from?: string };
+  const [program = '', ...words] = translated(line)
+    .replace(/\S+FINGERPRINT/u, from)
+    .split(/ +/u);
   expect([program, words.shift()]).toEqual(['npx', 'tangaroa']);
-  const [output] = words.includes('>') ? words.splice(words.indexOf('>')).slice(1) : [];
+  const [arrow, output] = words.at(-2)?.startsWith('>') ? words.splice(-2) : [];
   await prepare(words.join(' '));
   const [name, directory = ''] = words;
   if (name === 'start')
     return cluster.spawn(path.basename(directory), path.join(cluster.cwd, directory)).ready;
   const { code, out, err } = await cluster.run(words, { env: { TANGAROA_TIMEOUT: '1m' } });
   expect(code, `${line}: ${err}`).toBe(0);
-  if (output !== undefined) writeFileSync(path.join(cluster.cwd, output), out);
+  if (output !== undefined)
+    writeFileSync(path.join(cluster.cwd, output), out, { flag: arrow === '>>' ? 'a' : 'w' });
 }
 
 async function nodesListed(): Promise<readonly string[]> {

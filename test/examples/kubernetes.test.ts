@@ -82,7 +82,7 @@ test('the commands make a cluster, a client, and a new node in place of a lost o
   rmSync(folder.of('rollout'));
   await made;
   expect(existsSync(folder.of('cluster/tangaroa-3'))).toBe(false);
-  expect(existsSync(folder.of('cluster/ca.key'))).toBe(true);
+  expect(existsSync(folder.of('cluster/clients/admin.key'))).toBe(true);
 
   await shell(folder, program);
   expect(await shell(folder, 'kubectl exec office -- tangaroa get greeting')).toBe('kia ora\n');

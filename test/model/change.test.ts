@@ -44,9 +44,24 @@ describe('G3: changes that administrators may make', () => {
     ['other voters', { voters: [n00, n01, n02] }, /change by a target/u],
     ['a new key of a voter', { members: withMember(n02, { publicKey: otherKey }) }, /n02 votes/u],
     [
-      'other parameters',
-      { parameters: { ...present.parameters, electionTimeoutMs: 900 } },
-      /parameters .* never change/u,
+      'a timeout that falls by more than a factor of four',
+      {
+        parameters: {
+          ...present.parameters,
+          electionTimeoutMs: present.parameters.electionTimeoutMs / 4 - 1,
+        },
+      },
+      /electionTimeoutMs is \d+, and one change may/u,
+    ],
+    [
+      'a timeout that grows by more than that',
+      {
+        parameters: {
+          ...present.parameters,
+          requestTimeoutMs: present.parameters.requestTimeoutMs * 4 + 1,
+        },
+      },
+      /take several steps/u,
     ],
     [
       'no administrator',
@@ -65,6 +80,15 @@ describe('G3: changes that administrators may make', () => {
     ],
   ])('not %s', (_, fields, reason) => {
     expect(faultOf(fields)).toMatch(reason);
+  });
+
+  test('a drift of a second, and not less', () => {
+    const driftOf = (clockDriftMs: number) => ({
+      parameters: { ...present.parameters, clockDriftMs },
+    });
+    const before = { ...present, ...driftOf(2_000) };
+    expect(changeFault(before, nextOf(cluster, driftOf(1_000)))).toBeNull();
+    expect(changeFault(before, nextOf(cluster, driftOf(999)))).toContain('below 1000');
   });
 
   test('G10: every suspended node returns only with another key, also if one change releases several', () => {

@@ -71,6 +71,11 @@ describe('requests', () => {
     prefixes: { limits: [{ prefix: 'acme/', bytes: 1 }] },
     exchanges: { replacesConvicted: true },
     sealing: { sealed: ['acme/'] },
+    encryption: { encrypted: true },
+    duties: {
+      clients: cluster.configuration.clients.map((each) => ({ ...each, role: 'signer' as const })),
+    },
+    parameters: { parameters: { ...cluster.configuration.parameters, clockDriftMs: 5_001 } },
   } as const;
 
   test.each([
@@ -81,6 +86,12 @@ describe('requests', () => {
     ['exchanges', 'a peer is of an earlier release', [true, true, false], 'stopping'],
     ['sealing', 'all peers know them', [true, true, true], 'invalid-request'],
     ['sealing', 'a peer is of an earlier release', [true, true, false], 'stopping'],
+    ['encryption', 'all peers know them', [true, true, true], 'invalid-request'],
+    ['encryption', 'a peer is of an earlier release', [true, true, false], 'stopping'],
+    ['duties', 'all peers know them', [true, true, true], 'invalid-request'],
+    ['duties', 'a peer is of an earlier release', [true, true, false], 'stopping'],
+    ['parameters', 'all peers know them', [true, true, true], 'invalid-request'],
+    ['parameters', 'a peer is of an earlier release', [true, true, false], 'stopping'],
   ] as const)('P1, Q4, G10: the first change with %s: %s', async (novelty, _, knowing, code) => {
     const rig = new Rig();
     rig.links.peers = () => peersOf(novelty, knowing);

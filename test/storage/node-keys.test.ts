@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { link, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
+import type { ClientId } from '../../src/consensus/model/ids.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { eraseKeys, NodeKeys } from '../../src/storage/node-keys.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
@@ -30,7 +31,7 @@ test('G8, execution 5: the disk of a removed node, or of one with a new key, has
   const keys = await open();
   const { present, next } = keys;
   const isRotatedErased = await keepBlocksOf('node.key');
-  await keys.settle();
+  await keys.settle(next.publicKey);
   expect(keys.present).toEqual(next);
   expect(keys.pairOf(present.publicKey)).toBeNull();
   expect(await isRotatedErased()).toBe(true);
@@ -82,4 +83,24 @@ test('a damaged next key that was complete once is not replaced, because a confi
     text.replace(/^[0-9a-f]/mu, (digit) => (digit === '0' ? '1' : '0')),
   );
   await expect(open()).rejects.toMatchObject({ code: 'key-corrupted' });
+});
+
+test('G4: each administrator gets a new key, which stays while it is listed, and survives a restart', async () => {
+  const [anna, ben] = ['aa', 'bb'].map((byte) => byte.repeat(32)) as [ClientId, ClientId];
+  const keys = await open();
+  const first = await keys.request(anna, () => false);
+  const second = await keys.request(anna, () => false);
+  const other = await keys.request(ben, () => false);
+  expect(await keys.request(anna, () => true)).toEqual(second);
+  const again = await open();
+  expect([first, second, other].map(({ publicKey }) => again.pairOf(publicKey))).toEqual([
+    null,
+    second,
+    other,
+  ]);
+  await again.settle(second.publicKey);
+  expect((await open()).present).toEqual(second);
+  expect((await open()).pairOf(keys.next.publicKey)).toBeNull();
+  await eraseKeys(path);
+  expect(await readdir(path)).toEqual([]);
 });

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { utf8 } from '../../base/bytes.ts';
 import { mayAccess, onlyKey, prefixesIn } from '../../base/role.ts';
 import { forShell } from '../../base/text.ts';
+import { certifyEtcdClient } from '../../network/certificates/self-signed.ts';
 import { isLoopback, readAddress } from '../../network/typed-address.ts';
 import { FilledError, makeDirectory } from '../../platform/make-directory.ts';
 import { planCluster, writeCluster } from '../../storage/cluster-files.ts';
@@ -18,6 +19,9 @@ import { lines } from '../output/text.ts';
 import type { World } from '../world.ts';
 import { GENESIS_FILE, shownPath } from './files.ts';
 import type { ClusterPlan } from './plan.ts';
+
+export const KNOWS_ALL_KEYS =
+  'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/operations.md';
 
 /**
  * Makes the cluster in `directory`, which must not exist or be empty.
@@ -48,6 +52,9 @@ export async function makeCluster(
         const { clients } = cluster.genesis.document;
         await makeCertificates(workshop, plan.trustDomain, plan.voters, clients);
       }
+      if (plan.encrypted === true && plan.service === 'etcd')
+        for (const { member, secretKey } of cluster.clients)
+          await certifyEtcdClient(workshop, member.name, secretKey);
       await finish?.();
     });
   } catch (error) {

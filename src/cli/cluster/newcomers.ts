@@ -21,6 +21,7 @@ import {
   ROOT_KEY,
   writePem,
 } from '../../network/certificates/files.ts';
+import { fingerprintOf } from '../../network/public-files.ts';
 import { makeCertificates, orderOf } from './certificates.ts';
 import type { NextSteps } from './changes.ts';
 import { GENESIS_FILE, shownPath } from './files.ts';
@@ -30,12 +31,26 @@ import type { Session } from './session.ts';
 
 type Newcomer = Pick<JoinRequest, 'join' | 'name'>;
 
+/** G5: the argument of `join --from` for the newest known epoch, with a voter that answers if there is one. */
+export function sourceOf({ client, cluster }: Session): string {
+  const { members, voters } = client.known;
+  const voting = members.filter(({ id }) => voters.includes(id));
+  const up = voting.find(({ id }) => client.missing.every(({ node }) => node !== id));
+  return `${(up ?? voting[0])?.address}/${fingerprintOf(cluster.genesis, client.epochs)}`;
+}
+
 /** The step that copies these files. `answer`: the file with the newcomer's certificate, if it needs one. */
 export function copyStep(
   { join, name }: Newcomer,
-  { cluster, cwd }: Session,
+  session: Session,
   answer?: string,
+  isInForce = true,
 ): string {
+  const { cluster, cwd, client } = session;
+  if (client.known.encrypted && answer === undefined)
+    return isInForce
+      ? `${name} may ${join === 'node' ? 'start' : 'begin'}, after it has run: tangaroa join DIRECTORY --from ${forShell(sourceOf(session))}`
+      : `${name} fetches the cluster's files with the line that this prints: tangaroa change show`;
   const known = [GENESIS_FILE, EPOCHS_FILE].map((file) => path.join(cluster.directory, file));
   const files = answer === undefined ? known : [...known, answer];
   const shown = list(files.map((file) => forShell(shownPath(file, cwd))));
@@ -55,11 +70,12 @@ export async function requestSteps(
 ): Promise<NextSteps> {
   const { directory } = session.cluster;
   const isAsked = request.certificateRequest !== undefined;
-  const without = (): readonly string[] => stepsWithout(request, isAsked ? file : null, session);
+  const without = (isInForce: boolean): readonly string[] =>
+    stepsWithout(request, isAsked ? file : null, session, isInForce);
   if (!isAsked || !existsSync(path.join(directory, ROOT_KEY))) return without;
   const order = await orderOf(directory, request, file);
   return async (isInForce) => {
-    if (!isInForce) return without();
+    if (!isInForce) return without(false);
     const target = answerFile(directory, request.name);
     // The client of a node has the same name as the node, and both answers must remain in the file.
     await writePem(target, await answerOrder(order), await earlierAnswer(target));
@@ -142,10 +158,12 @@ function stepsWithout(
   newcomer: Newcomer,
   file: string | null,
   session: Session,
+  isInForce = true,
 ): readonly string[] {
   const { cwd } = session;
   const { directory } = session.cluster;
-  if (!existsSync(path.join(directory, ROOT))) return [copyStep(newcomer, session)];
+  if (!existsSync(path.join(directory, ROOT)))
+    return [copyStep(newcomer, session, undefined, isInForce)];
   const { name } = newcomer;
   const isNamed = file !== null && file !== '-';
   const request = isNamed ? forShell(file) : 'REQUEST';

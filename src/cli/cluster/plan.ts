@@ -23,7 +23,7 @@ import { LOGS_DIRECTORY } from './files.ts';
 
 const COUNT = integerBetween(1, limits.votersMax);
 const CAPACITY_MAX = 1024 * 1024 * 1024;
-const HOST_DEFAULT = '127.0.0.1';
+export const HOST_DEFAULT = '127.0.0.1';
 
 export const PORT_DEFAULT = 7101;
 
@@ -179,9 +179,25 @@ export function parseClients(texts: readonly string[]): readonly PlannedClient[]
   return clients;
 }
 
+export function parameterFlags(): readonly Option[] {
+  const { heartbeatIntervalMs, electionTimeoutMs, requestTimeoutMs, clockDriftMs, capacityBytes } =
+    DEFAULT_PARAMETERS;
+  return [
+    durationFlag('--heartbeat', 'interval of heartbeats', heartbeatIntervalMs),
+    durationFlag('--election-timeout', 'a silent leader is suspected after', electionTimeoutMs),
+    durationFlag('--request-timeout', 'a stalling leader is suspected after', requestTimeoutMs),
+    durationFlag('--clock-drift', "how far a leader's clock may be ahead", clockDriftMs),
+    new Option(
+      '--capacity <bytes>',
+      'least amount that a leader must order in half a request timeout',
+    )
+      .argParser(integerBetween(1, CAPACITY_MAX))
+      .default(capacityBytes),
+  ];
+}
+
 /** The flags that describe a cluster. `known`: an existing cluster provides the values of missing flags. */
 export function planFlags(known = false): readonly Option[] {
-  const parameters = DEFAULT_PARAMETERS;
   const flags = [
     new Option('--name <name>', "the cluster's name").default('tangaroa'),
     known ? new Option('-n, --nodes <count>', 'how many nodes').argParser(COUNT) : NODES_FLAG,
@@ -194,30 +210,14 @@ export function planFlags(known = false): readonly Option[] {
     ),
     new Option(
       '--client <name:role>',
-      'a client: reader, writer, admin, writer:acme/ …; repeat it',
+      'a client: reader, admin, signer, writer:acme/ …; repeat it',
     ).argParser(collect),
     new LimitFlag(),
     new Option('--administrators <count>', 'how many administrators must sign a change')
       .argParser(integerBetween(1, 255))
       .default(1),
-    durationFlag('--heartbeat', 'interval of heartbeats', parameters.heartbeatIntervalMs),
-    durationFlag(
-      '--election-timeout',
-      'a silent leader is suspected after',
-      parameters.electionTimeoutMs,
-    ),
-    durationFlag(
-      '--request-timeout',
-      'a stalling leader is suspected after',
-      parameters.requestTimeoutMs,
-    ),
-    durationFlag('--clock-drift', "how far a leader's clock may be ahead", parameters.clockDriftMs),
-    new Option(
-      '--capacity <bytes>',
-      'least amount that a leader must order in half a request timeout',
-    )
-      .argParser(integerBetween(1, CAPACITY_MAX))
-      .default(parameters.capacityBytes),
+    ...parameterFlags(),
+    new Option('--encrypted', 'encrypt all links, without certificates').conflicts('tls'),
     new Option('--tls', 'also make certificates, so that nodes only accept TLS'),
     TRUST_DOMAIN_FLAG,
   ];

@@ -80,5 +80,5 @@ export function addCommands(program: CliCommand): void {
     .argument('<dir>', 'a new directory, or that of an earlier backup')
     .flags(...clientFlags())
     .addHelpText('after', EXAMPLES)
-    .run(inSession('admin', backup));
+    .run(inSession('backup', backup, true));
 }

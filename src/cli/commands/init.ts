@@ -1,12 +1,22 @@
 /** `tangaroa init`. */
 import path from 'node:path';
 import { keptLimits } from '../../base/space-limit.ts';
+import { forShell } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { faultsOf } from '../../wire/protocol.ts';
 import { CliError } from '../cli-error.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
-import { shownPath } from '../cluster/files.ts';
-import { makeCluster, startSteps } from '../cluster/make.ts';
+import { GENESIS_FILE, readGenesis, shownPath } from '../cluster/files.ts';
+import {
+  checkOwnRequests,
+  describeCluster,
+  keepPublicFiles,
+  openHome,
+  unlistedKeys,
+} from '../cluster/home.ts';
+import { KNOWS_ALL_KEYS, makeCluster, startSteps } from '../cluster/make.ts';
+import { genesisDifferences, genesisOf, readParties, warningsOf } from '../cluster/parties.ts';
+import type { Terms } from '../cluster/parties.ts';
 import {
   defaultClients,
   doubtsAbout,
@@ -29,6 +39,9 @@ Writes these files:
 
 Clients are readers, writers or admins. Without --client there is one of each.
 
+With requests, no key is made here. Each party runs join, sends its file to all others, and runs
+the same init in the directory of its keys. Until its node starts, it may repeat that.
+
 A Tangaroa cluster of n nodes tolerates (n-1)/3 nodes that crash or lie. A plain Raft cluster
 tolerates (n-1)/2 nodes that crash, and no node that lies.
 
@@ -40,11 +53,13 @@ Examples:
       --address c=10.0.0.3:7101 --address d=10.0.0.4:7101 \\
       --client app:writer --client dashboard:reader --client ops:admin
   $ tangaroa start cluster/a                                 # on each machine
+  $ tangaroa init kv acme.json beta.json gamma.json delta.json --administrators 2 \\
+      --client acme-admin:signer --client beta-admin:signer --client gamma-admin:signer
   $ tangaroa init plain --protocol raft --nodes 3            # crash faults only
   $ tangaroa init registry --service etcd                    # for etcd clients
 `;
 
-async function init(cli: Cli, directory: string): Promise<void> {
+async function init(cli: Cli, directory: string, files: readonly string[] = []): Promise<void> {
   const { flags, cwd } = cli;
   const { protocol = 'tangaroa', name = '', administrators = 1, service, tls } = flags;
   if (protocol === 'raft' && administrators > 1)
@@ -55,11 +70,21 @@ async function init(cli: Cli, directory: string): Promise<void> {
   if (flags.trustDomain !== undefined && tls !== true)
     throw new CliError('usage', '--trust-domain names the domain of certificates: add --tls');
   const trustDomain = tls === true ? (flags.trustDomain ?? trustDomainOf(name)) : undefined;
+  const limits = keptLimits(flags.limits ?? []);
+  const terms = {
+    protocol,
+    service,
+    name,
+    administrators,
+    limits,
+    parameters: parametersOf(flags),
+  };
+  if (files.length > 0) return initFromRequests(cli, directory, files, terms);
+  if (flags.compare !== undefined)
+    throw new CliError('usage', '--compare needs the files with the requests');
   const voters = nodesOf(flags);
   const clients = flags.client ? parseClients(flags.client) : defaultClients(administrators);
-  const limits = keptLimits(flags.limits ?? []);
-  const parts = { voters, clients, parameters: parametersOf(flags), limits };
-  const plan = { protocol, service, name, administrators, trustDomain, ...parts };
+  const plan = { ...terms, voters, clients, trustDomain, encrypted: flags.encrypted === true };
   const target = path.resolve(cwd, directory);
   const shown = shownPath(target, cwd);
   const { clusterId, document } = await makeCluster(cli, target, plan);
@@ -71,7 +96,55 @@ async function init(cli: Cli, directory: string): Promise<void> {
   await print(cli, fields, `${clusterId}\n`, [
     `made a cluster of ${voters.length} nodes in ${shown}: ${quorum} of them are a quorum`,
     ...protocolNotes(protocol, voters.length),
+    KNOWS_ALL_KEYS,
     ...startSteps(target, cwd, document),
+  ]);
+}
+
+async function initFromRequests(
+  cli: Cli,
+  directory: string,
+  files: readonly string[],
+  terms: Terms,
+): Promise<void> {
+  const { flags, cwd } = cli;
+  const parties = await readParties(cli, files);
+  const genesis = genesisOf(flags, parties, terms);
+  const home = await openHome(path.resolve(cwd, directory), shownPath(directory, cwd));
+  checkOwnRequests(home, genesis);
+  if (flags.compare !== undefined) {
+    const other = await readGenesis(path.resolve(cwd, flags.compare), flags.compare);
+    const found = genesisDifferences(genesis, other).join('; ') || 'it was not made from requests';
+    if (other.clusterId !== genesis.clusterId)
+      throw new CliError('input', `${flags.compare} is of another cluster: ${found}`, {
+        code: 'other-cluster',
+        hint: 'agree on the files and flags, and run init again. Nothing was changed',
+      });
+  }
+  const hasNode = home.keys.some(({ kind }) => kind === 'node');
+  // Only a party of the new cluster replaces the genesis of its earlier attempt.
+  const isForeign = unlistedKeys(home, genesis.configuration).length === home.keys.length;
+  const former = await readGenesis(path.join(home.directory, GENESIS_FILE), '').catch(
+    () => genesis,
+  );
+  if (isForeign && former.clusterId !== genesis.clusterId)
+    throw new CliError(
+      'environment',
+      `${home.shown} holds a cluster already; nothing is overwritten`,
+      {
+        code: 'directory-exists',
+        hint: 'name the directory in which tangaroa join has made your keys',
+      },
+    );
+  await keepPublicFiles(home, genesis, []);
+  const { fields, text } = describeCluster(home, genesis, [], cli.out.style);
+  await print(cli, { directory: home.shown, ...fields }, text, [
+    ...warningsOf(parties, genesis),
+    ...protocolNotes(terms.protocol, genesis.document.voters.length),
+    'compare the fingerprint with every other party. If one differs, add --compare with its genesis.json to see why',
+    hasNode
+      ? `once all have the same: tangaroa start ${forShell(home.shown)}`
+      : `there is no key of a node in ${home.shown}, so it serves only clients`,
   ]);
 }
 
@@ -80,9 +153,11 @@ export function addCommands(program: CliCommand): void {
     .command('init')
     .summary('make the files of a new cluster')
     .description(
-      'Makes the genesis document, node keys and client keys of a new cluster, and prints its id. Overwrites nothing.',
+      'Makes the genesis document, node keys and client keys of a new cluster, and prints its id. Overwrites nothing. With requests, it makes only the genesis document.',
     )
     .argument('[dir]', 'a directory that does not exist or is empty', DEFAULT_DIRECTORY)
+    .argument('[request...]', 'the file of each party, from tangaroa join; then dir has your keys')
+    .option('--compare <file>', "with requests: say how another party's genesis.json differs")
     .flags(
       protocolFlag().default('tangaroa'),
       serviceFlag().default('key-value'),

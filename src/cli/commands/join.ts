@@ -1,19 +1,31 @@
 /** `tangaroa join`. */
-import { existsSync } from 'node:fs';
+import { Option } from 'commander';
 import path from 'node:path';
+import { clusterName } from '../../backup/proven-snapshot.ts';
 import { forShell } from '../../base/text.ts';
+import { configurationIn } from '../../consensus/model/entry.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { readAddress } from '../../network/typed-address.ts';
 import { clientCertificateFile, nodeTlsFiles } from '../../network/certificates/files.ts';
 import { requestCertificate } from '../../network/certificates/requests.ts';
+import { certifyEtcdClient } from '../../network/certificates/self-signed.ts';
+import { fetchPublicFiles } from '../../network/public-files.ts';
+import { dialFault } from '../../network/web-socket.ts';
 import { NODE_KEY } from '../../storage/node-keys.ts';
 import type { KeyFile } from '../../wire/key-file.ts';
-import { CliError } from '../cli-error.ts';
+import { CliError, stoppedBy } from '../cli-error.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
 import { shownPath } from '../cluster/files.ts';
-import { keyIn, makeRequest } from '../cluster/join-request.ts';
+import {
+  describeCluster,
+  hasRun,
+  keepPublicFiles,
+  openHome,
+  unlistedKeys,
+} from '../cluster/home.ts';
+import { keyIn, keyTimeLine, makeRequest } from '../cluster/join-request.ts';
 import { fingerprint } from '../cluster/members.ts';
-import { parseAddress, parseClients } from '../cluster/plan.ts';
+import { parseAddress, parseClients, parsePlace } from '../cluster/plan.ts';
 import { DEFAULT_DIRECTORY } from '../flags.ts';
 import type { Cli, CliCommand } from '../command.ts';
 import { toJson } from '../output/encode.ts';
@@ -26,21 +38,24 @@ interface JoinFlags {
   readonly address?: string;
   readonly name?: string;
   readonly client?: string;
+  readonly from?: string;
 }
 
 const EXAMPLES = `
-Makes keys and prints a request, which contains no secret. An administrator adds it with member
-add, member replace or client add. That command names the files to copy back: genesis.json,
-epochs.json, and NAME.answer with a certificate if links use TLS. They contain no secret either.
-Running this command again prints a request with the same keys.
+Makes keys and prints a request, which contains no secret. Running this again prints a request with
+the same keys. Parties found a cluster from their requests with init. In a running cluster, an
+administrator lists a request with member add, member replace or client add.
+
+Then --from fetches genesis.json and epochs.json from any node. change show prints its argument.
+You trust whoever gives you the fingerprint in it, so confirm it with a second party.
 
 Examples:
   $ tangaroa join /var/lib/tangaroa --name node5 --address 10.0.0.5:7101 > node5.json
   $ tangaroa join --client shop > shop.json
+  $ tangaroa join /var/lib/tangaroa --from 10.0.0.1:7101/FINGERPRINT
 `;
 
-/** Files that show that the node has run. Its log belongs to its key, so the key cannot be replaced. */
-const TRACES = ['promised', 'log', 'removed'];
+const FETCH_MS = 60_000;
 
 async function joinNode(cli: Cli<JoinFlags>, directory: string): Promise<void> {
   const { flags, cwd } = cli;
@@ -51,7 +66,7 @@ async function joinNode(cli: Cli<JoinFlags>, directory: string): Promise<void> {
       hint: 'a client needs --client NAME',
     });
   const address = parseAddress(flags.address);
-  if (TRACES.some((trace) => existsSync(path.join(target, trace))))
+  if (hasRun(target))
     throw new CliError('environment', `a node has already run in ${shown}`, {
       code: 'directory-exists',
       hint: 'name a new directory: a key that has signed messages must stay with its log',
@@ -62,11 +77,11 @@ async function joinNode(cli: Cli<JoinFlags>, directory: string): Promise<void> {
   const key = await keyIn(path.join(target, NODE_KEY), 'node', name);
   const { issuer } = nodeTlsFiles(target);
   const wish = await requestCertificate(issuer, name, [readAddress(address).host]);
-  await tell(cli, key, address, wish, [
+  await tell(cli, key, address, (await keyTimeLine(path.join(target, NODE_KEY))) + wish, [
     '  tangaroa member add FILE',
     'or, if it takes the place of another node or of one that lost its disk:',
     '  tangaroa member replace NODE FILE',
-    `copy the files that this command names into ${shown}, and run here:`,
+    `do what that command says for ${shown}, and run here:`,
     `  tangaroa start ${forShell(shown)}`,
   ]);
 }
@@ -76,14 +91,55 @@ async function joinClient(world: World, directory: string, client: string): Prom
   const target = path.resolve(world.cwd, directory);
   const key = await keyIn(clientKeyFile(target, name), 'client', name);
   const wish = await requestCertificate(clientCertificateFile(target, name), name, []);
+  await certifyEtcdClient(target, name, key.secretKey);
   await tell(world, key, '', wish, [
     '  tangaroa client add FILE',
     'or, if the cluster lists this client with another key:',
     `  tangaroa client replace ${name} FILE`,
     'or, if it lists this key, and only the certificate is missing:',
     '  tangaroa cert issue FILE',
-    `copy the files that this command names into ${shownPath(target, world.cwd)}`,
+    `do what that command says for ${shownPath(target, world.cwd)}`,
   ]);
+}
+
+/** G5: fetches the public files of a cluster. `from`: `host:port/fingerprint`. */
+async function joinFrom(world: World, directory: string, from: string): Promise<void> {
+  const [, address, wanted] = /^(.+)\/([0-9a-f]{64})$/u.exec(from.trim().toLowerCase()) ?? [];
+  if (address === undefined || wanted === undefined)
+    throw new CliError('usage', '--from is not host:port/fingerprint, with 64 hexadecimal digits', {
+      hint: 'a member gets it from tangaroa change show',
+    });
+  const place = parsePlace(address);
+  const home = await openHome(path.resolve(world.cwd, directory), shownPath(directory, world.cwd));
+  const signal = AbortSignal.any([world.stop, AbortSignal.timeout(FETCH_MS)]);
+  const hint = 'try the address of another node, of release 0.4.0 or later';
+  const files = await fetchPublicFiles(place, wanted, signal).catch((error: Error) => {
+    if (world.stop.aborted) throw stoppedBy(world.stop);
+    const reason = signal.aborted ? 'no answer in time' : dialFault(error);
+    throw new CliError('unavailable', `cannot fetch from ${address}: ${reason}`, {
+      hint,
+      cause: error,
+    });
+  });
+  if (typeof files === 'string') throw new CliError('refused', `${address} ${files}`, { hint });
+  const { genesis, epochs } = files;
+  const former = await keepPublicFiles(home, genesis, epochs);
+  await world.out.write(describeCluster(home, genesis, epochs, world.out.style).text);
+  const unlisted = unlistedKeys(home, configurationIn((epochs.at(-1) ?? genesis).entry));
+  const notes = [
+    ...(former === null ? [] : [`these files replace those of the cluster ${clusterName(former)}`]),
+    ...unlisted.map(
+      ({ kind, name }) =>
+        `warning: they do not list the key of the ${kind} ${name} in ${home.shown}. Once it is added, run this again with the new fingerprint`,
+    ),
+  ];
+  await world.err.write(lines(notes));
+}
+
+function join(cli: Cli<JoinFlags>, directory: string): Promise<void> {
+  const { client, from } = cli.flags;
+  if (from !== undefined) return joinFrom(cli, directory, from);
+  return client === undefined ? joinNode(cli, directory) : joinClient(cli, directory, client);
 }
 
 async function tell(
@@ -97,7 +153,8 @@ async function tell(
   await out.write(`${toJson(request)}\n`);
   const text = lines([
     `the key of ${name} is ${fingerprint(request.publicKey)}…`,
-    'give the line on standard output to an administrator, who runs, with it in a file:',
+    'to found or restore a cluster, send the line on standard output to all other parties',
+    'to join one that runs, give the line to an administrator, who runs, with it in a file:',
     ...next,
   ]);
   await err.write(withProgram(text, program));
@@ -106,7 +163,7 @@ async function tell(
 export function addCommands(program: CliCommand): void {
   program
     .command('join')
-    .summary('ask to become a node or a client of a running cluster')
+    .summary('make the keys of a node or client, to found or join a cluster')
     .description('Makes the keys of a new node or client, and prints its request to be added.')
     .argument(
       '[dir]',
@@ -116,10 +173,12 @@ export function addCommands(program: CliCommand): void {
     .option('-a, --address <host:port>', 'where the others reach the node')
     .option('--name <name>', "the node's name (default: the directory's)")
     .option('--client <name>', 'a client with this name, and no node')
+    .flags(
+      new Option(
+        '--from <host:port/fingerprint>',
+        "fetch the cluster's public files from this node",
+      ).conflicts(['address', 'name', 'client']),
+    )
     .addHelpText('after', EXAMPLES)
-    .run((cli: Cli<JoinFlags>, directory: string) =>
-      cli.flags.client === undefined
-        ? joinNode(cli, directory)
-        : joinClient(cli, directory, cli.flags.client),
-    );
+    .run(join);
 }

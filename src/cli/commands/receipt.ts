@@ -126,13 +126,19 @@ async function verify(cli: Cli, file: string): Promise<void> {
     const { exit, text: said } = FAULTS[verdict.fault];
     throw new CliError(exit, `${source.name} ${said}: ${verdict.reason}`, { code: verdict.fault });
   }
-  const { client, index, timeMs, epoch, signers, voters } = verdict.receipt;
+  const { client, index, timeMs, epoch, signers, replaced, voters } = verdict.receipt;
   const [content, did, parts] = describeContent(verdict.receipt, keyAs);
   const time = new Date(timeMs).toISOString();
-  const fields = { client, ...content, index, time, epoch, signers, voters };
+  const fields = { client, ...content, index, time, epoch, signers, replaced, voters };
   const holds = `${cli.out.style('green', 'holds')}: ${client} ${did}, in entry ${index} at ${time}`;
   const signed = `signed by ${list(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
-  await print(cli, fields, lines([`${holds}; ${signed}`, ...parts]));
+  const doubt = `warning: the keys with which ${list(replaced)} signed have been replaced since. Whoever has kept the keys of all signers can have made this receipt later. To be sure, ask for a new one: tangaroa get KEY --receipt FILE`;
+  await print(
+    cli,
+    fields,
+    lines([`${holds}; ${signed}`, ...parts]),
+    replaced.length === 0 ? [] : [doubt],
+  );
 }
 
 export function addCommands(program: CliCommand): void {

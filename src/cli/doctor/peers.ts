@@ -18,6 +18,7 @@ import { probe } from '../../network/probe.ts';
 import type { Probe } from '../../network/probe.ts';
 import { LinkServer } from '../../network/server.ts';
 import type { NodeTls } from '../../network/tls/door.ts';
+import { tlsToPeer } from '../../network/tls/door.ts';
 import { isDistrust } from '../../network/trial.ts';
 import { ownerOf } from '../../network/tls/owner.ts';
 import { freshBytes, nodeEd25519 } from '../../platform/native-crypto.ts';
@@ -65,7 +66,7 @@ export async function checkPeers(
   /** Peers that dialed this node and authenticated. */
   const heard = new Set<NodeId>();
   const server = new LinkServer({
-    ...{ accept, context, tls: () => tls },
+    ...{ accept, context, tls: () => tls, isEncrypted: () => known.configuration.encrypted },
     log: () => undefined,
     nowMs: () => performance.now(),
     ownerOf: (claim) => ownerOf(known, claim),
@@ -81,8 +82,10 @@ export async function checkPeers(
       () => null,
       (error: unknown) => judgeListening(error, runs),
     );
-    const { members, parameters } = known.configuration;
-    const dialed = await Promise.all(members.map((member) => dial(member, { initiate }, tls)));
+    const { members, parameters, encrypted } = known.configuration;
+    const dialed = await Promise.all(
+      members.map((member) => dial(member, { initiate }, tls, encrypted)),
+    );
     const peers = dialed.filter(({ id }) => id !== self);
     // A peer first waits for an election timeout, and then for its next attempt.
     const waitMs = parameters.electionTimeoutMs + 4 * REDIAL.maxMs;
@@ -106,11 +109,11 @@ async function dial(
   { id, address }: Member,
   handshakes: Pick<Handshakes, 'initiate'>,
   tls: NodeTls | null,
+  isEncrypted: boolean,
 ): Promise<Dialed> {
   const place = parseAddress(address) ?? { host: '', port: 0 };
   const node = { kind: 'node', name: id, host: place.host } as const;
-  const over = tls === null || tls.plain ? null : { node, credentials: tls.credentials.current };
-  const found = await probe(id, place, handshakes, over);
+  const found = await probe(id, place, handshakes, tlsToPeer(node, tls, isEncrypted));
   const isWelcome = found.answer === 'challenge' || found.answer === 'direction';
   return { id, address, isWelcome, ...found };
 }

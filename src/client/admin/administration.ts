@@ -1,4 +1,5 @@
 /** The calls of a client that change the configuration. */
+import type { NodeId } from '../../consensus/model/ids.ts';
 import { checkArguments, forCaller } from '../errors.ts';
 import type { CallOptions } from '../ports.ts';
 import type { Changes, ChangeOptions, ChangeStep, SubmitOptions } from './changes.ts';
@@ -23,6 +24,18 @@ export class Administration {
   change(edit: Edit, options: ChangeOptions = {}): AsyncIterableIterator<ChangeStep> {
     checkArguments('change', arguments);
     return this.#changes.change(edit, options);
+  }
+
+  /**
+   * Has a node make a new key, and returns the public key for the edit `rotate-key`. The node forgets the key that this
+   * client asked for before, unless it is listed. Requires the key of an administrator.
+   *
+   * @example
+   * const edit = { type: 'rotate-key', id: 'n4', publicKey: await client.nextKey('n4') };
+   */
+  async nextKey(node: string, options?: CallOptions): Promise<string> {
+    checkArguments('nextKey', arguments);
+    return await forCaller(this.#changes.nextKey(node as NodeId, options), 'nextKey');
   }
 
   /**

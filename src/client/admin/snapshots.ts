@@ -1,4 +1,5 @@
-/** B1, B2: has the nodes make a snapshot, and downloads it in pieces. For administrators. */
+/** B1, B2: has the nodes make a snapshot, and downloads it in pieces. For the roles `admin` and `backup`. */
+import { hasDuty } from '../../base/role.ts';
 import type { Hash, LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { SNAPSHOT_COMMAND } from '../../machine/host-query.ts';
 import { aboutSnapshot, snapshotQuery } from '../../wire/snapshot-query.ts';
@@ -22,8 +23,11 @@ export class SnapshotReader {
   /** Returns the entry after which the snapshot is made. */
   async order(options?: CallOptions): Promise<LogIndex> {
     const { role } = this.#engine.identity.client;
-    if (role !== 'admin')
-      throw failed('forbidden', `only an administrator may order a snapshot, and not a ${role}`);
+    if (!hasDuty(role, 'backup'))
+      throw failed(
+        'forbidden',
+        `only the roles admin and backup may order a snapshot, and not a ${role}`,
+      );
     const { index } = await this.#engine.pipeline.send('snapshot', SNAPSHOT_COMMAND, options);
     return Number(index) as LogIndex;
   }

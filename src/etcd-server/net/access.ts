@@ -7,7 +7,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Access as AccessTo, Role } from '../../base/role.ts';
-import { mayTouch, touchesAll } from '../../etcd/permission.ts';
+import { mayCompact, mayTouch, touchesAll } from '../../etcd/permission.ts';
 import { etcdError } from '../errors.ts';
 import { namedBy } from './named.ts';
 
@@ -51,11 +51,14 @@ export class Access {
     return shown === null ? null : (roleOf?.(shown) ?? null);
   }
 
-  enter(socket: Socket): void {
+  /** Returns the role of the program; null if it has none. */
+  enter(socket: Socket): Role | null {
     const isSecure = socket instanceof TLSSocket;
     const shown = isSecure ? (socket.getPeerX509Certificate() ?? null) : undefined;
-    this.#entered.set(socket, { shown, role: this.#present(shown) });
+    const role = this.#present(shown);
+    this.#entered.set(socket, { shown, role });
     socket.once('close', () => this.#entered.delete(socket));
+    return role;
   }
 
   /** Ends the connections of clients that were removed or have another role, and with them their watches. */
@@ -76,6 +79,7 @@ export class Access {
   async check(socket: Socket, method: string, request: object): Promise<void> {
     const role = this.roleOf(socket);
     if (role === 'writer' || role === 'admin') return;
+    if (method === 'etcdserverpb.KV.Compact' && mayCompact(role)) return;
     const { keys, leases } = namedBy(method, request);
     if (!mayTouch(role, keys)) throw etcdError('forbidden');
     if (leases === undefined || mayTouch(role, [touchesAll(leases.access)])) return;

@@ -15,6 +15,8 @@ const VERSIONS = ['/v3', '/v3beta', '/v3alpha'];
 
 export interface GatewayDeps extends JsonCallDeps {
   readonly pages: ReadonlyMap<string, Page>;
+  /** False if TLS lets programs with any certificate in. */
+  readonly hasAuthority?: boolean;
   readonly log: Log;
 }
 
@@ -102,6 +104,8 @@ export class Gateway {
       refusePages(request);
       if (request.method === 'OPTIONS') reply(request, 200, '');
       else if (page !== undefined) {
+        // W14: without an authority, strangers get as far as this.
+        if (this.#deps.hasAuthority === false) this.#deps.access.roleOf(request.socket);
         const { status, body } = await page(new URLSearchParams(query));
         reply(request, status, body);
       } else if (method === undefined) {

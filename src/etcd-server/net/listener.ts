@@ -17,7 +17,6 @@ const OVER_TLS: TlsOptions = {
   // Only HTTP/2 has gRPC, so it is chosen for clients that offer both.
   ALPNProtocols: ['h2', 'http/1.1'],
   requestCert: true,
-  rejectUnauthorized: true,
 };
 
 export interface Protocol {
@@ -43,6 +42,8 @@ export interface ListenOptions {
   readonly places: readonly Place[];
   /** Sets a server's certificates, now and whenever they change. Only needed for secure places. */
   readonly secure: ((server: TlsServer) => void) | null;
+  /** Whether TLS refuses certificates that no trusted authority has signed; default: true. */
+  readonly hasAuthority?: boolean;
 }
 
 export interface Listener {
@@ -63,7 +64,7 @@ export function placeOf(socket: Socket): Place {
 
 /** @throws the error of the operating system; its `place` is the address that could not be opened */
 export async function listen(
-  { places, secure }: ListenOptions,
+  { places, secure, hasAuthority = true }: ListenOptions,
   deps: ListenerDeps,
 ): Promise<Listener> {
   /** All connections, also those without TLS yet. */
@@ -99,7 +100,9 @@ export async function listen(
     });
   };
   const makeServer = (isSecure: boolean): Server => {
-    const server = isSecure ? new TlsServer(OVER_TLS, accept) : createServer(accept);
+    const server = isSecure
+      ? new TlsServer({ ...OVER_TLS, rejectUnauthorized: hasAuthority }, accept)
+      : createServer(accept);
     server.prependListener('connection', enter);
     if (server instanceof TlsServer) {
       secure?.(server);

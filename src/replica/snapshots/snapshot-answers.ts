@@ -1,5 +1,6 @@
-/** B2: sends administrators the parts of a backup. */
+/** B2: sends the parts of a backup to clients that may make one. */
 import { limits } from '../../base/limits.ts';
+import { hasDuty } from '../../base/role.ts';
 import type { LogIndex } from '../../consensus/model/ids.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import type { Asker } from '../../machine/raw.ts';
@@ -27,7 +28,7 @@ export async function answerSnapshotQuery(
 ): Promise<AnswerFromDisk> {
   const query = snapshotQuery.decode(encoded);
   if (!query.ok) return { result: encodeError('invalid-query') };
-  if (role !== 'admin') return { result: encodeError('forbidden') };
+  if (!hasDuty(role, 'backup')) return { result: encodeError('forbidden') };
   if (query.value.type === 'about')
     return { result: aboutSnapshot.encode({ machine, ...about(query.value.index) }) };
   const { digest, from } = query.value;

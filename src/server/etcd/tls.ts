@@ -1,9 +1,11 @@
 /**
  * TLS for the etcd API on addresses other than loopback (W14). The API uses the node's certificate. Each program shows
- * the certificate of a client of the cluster, and has the rights of this client's role.
+ * the certificate of a client of the cluster, and has the rights of this client's role. In an encrypted cluster no
+ * authority decides whose a certificate is, but the client's listed key.
  */
 import { constants } from 'node:crypto';
 import type { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { KeyChange } from '../../crypto/epochs.ts';
@@ -11,6 +13,7 @@ import type { ServerTls } from '../../etcd-server/open.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { parseAddress } from '../../network/address.ts';
 import { nodeTlsFiles } from '../../network/certificates/files.ts';
+import { certifyEtcdNode, signerOf } from '../../network/certificates/self-signed.ts';
 import { secureContext, setContext } from '../../network/tls/channel.ts';
 import type { Credentials } from '../../network/tls/credentials.ts';
 import { LiveCredentials } from '../../network/tls/live-credentials.ts';
@@ -39,6 +42,20 @@ interface Listing {
   readonly keyChanges?: ReadonlyMap<string, KeyChange>;
 }
 
+function byListedKeys(listing: Listing): Omit<ServerTls, 'secure'> {
+  // Each call asks for the role of its connection, and finding the signer verifies a signature.
+  const signers = new WeakMap<X509Certificate, string | undefined>();
+  return {
+    hasAuthority: false,
+    roleOf: (certificate) => {
+      const { clients } = listing.known;
+      if (!signers.has(certificate)) signers.set(certificate, signerOf(certificate, clients)?.id);
+      const signer = signers.get(certificate);
+      return clients.find(({ id }) => id === signer)?.role ?? null;
+    },
+  };
+}
+
 /** @throws TlsError */
 export async function openApiTls(
   { directory, name, tls }: Pick<ApiOptions, 'directory' | 'name' | 'tls'>,
@@ -49,6 +66,12 @@ export async function openApiTls(
     const { address = '' } = listing.known.members.find(({ id }) => id === name) ?? {};
     return { kind: 'node', name, host: parseAddress(address)?.host ?? null };
   };
+  const { encrypted } = listing.known;
+  if (encrypted && tls.files === undefined && !existsSync(node)) {
+    const { certificate: cert, key } = await certifyEtcdNode(directory, name, owner().host ?? '');
+    const context = secureContext({ cert, key, ca: [], ...FOR_PROGRAMS });
+    return { secure: (server) => setContext(server, context), ...byListedKeys(listing) };
+  }
   const credentials = await LiveCredentials.open(
     tls.files ?? { ca, own: { cert: node, key: node } },
     owner,
@@ -62,7 +85,10 @@ export async function openApiTls(
   return {
     secure: (server) => {
       const set = ({ pem }: Credentials): void =>
-        setContext(server, secureContext({ ...pem, ...FOR_PROGRAMS }));
+        setContext(
+          server,
+          secureContext({ ...pem, ...(encrypted && { ca: [] }), ...FOR_PROGRAMS }),
+        );
       set(credentials.current);
       credentials.onChange(set);
     },
@@ -76,5 +102,6 @@ export async function openApiTls(
       const change = listing.keyChanges?.get(client.name);
       return isOfPresentKey(certificate, client, change) ? client.role : null;
     },
+    ...(encrypted && byListedKeys(listing)),
   };
 }

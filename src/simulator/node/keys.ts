@@ -50,6 +50,10 @@ export class SimKeys {
     return (this.#next ??= this.#make());
   }
 
+  get all(): readonly KeyPair[] {
+    return [this.#present, this.next];
+  }
+
   pairOf(publicKey: PublicKey | null | undefined): KeyPair | null {
     if (!publicKey) return null;
     if (equalBytes(this.#present.publicKey, publicKey)) return this.#present;
@@ -61,8 +65,9 @@ export class SimKeys {
     return this.#known.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;
   }
 
-  /** G8: the next key is listed now. */
-  settle(): Promise<void> {
+  /** G8: this key is listed now. If it is the next one, it replaces the present one. */
+  settle(listed: PublicKey): Promise<void> {
+    if (this.pairOf(listed) !== this.next) return Promise.resolve();
     this.#present = this.next;
     this.#next = null;
     return Promise.resolve();

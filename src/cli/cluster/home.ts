@@ -1,0 +1,195 @@
+/** The directory in which a party has made its keys with `join`, and which then gets the public files of the cluster. */
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import { equalBytes } from '../../base/bytes.ts';
+import { keyIn } from '../../consensus/model/change.ts';
+import type { EpochProof } from '../../consensus/model/certificate.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
+import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
+import { configurationIn } from '../../consensus/model/entry.ts';
+import type { PublicKey } from '../../consensus/model/ids.ts';
+import { fingerprintOf } from '../../network/public-files.ts';
+import { makePath } from '../../platform/make-directory.ts';
+import { pairOf } from '../../platform/native-crypto.ts';
+import { replaceFile } from '../../platform/replace-file.ts';
+import { MARK, REMOVED } from '../../storage/data-directory.ts';
+import { EPOCHS_FILE, readKnownEpochs, writeEpochs } from '../../storage/epochs-file.ts';
+import { clientKeyFile, clientKeysIn, readKeyFile } from '../../storage/key-files.ts';
+import { NODE_KEY } from '../../storage/node-keys.ts';
+import { formatGenesis } from '../../wire/genesis.ts';
+import type { Genesis } from '../../wire/genesis.ts';
+import type { KeyKind } from '../../wire/key-file.ts';
+import { CliError, tried } from '../cli-error.ts';
+import { changedFields } from '../output/changed-fields.ts';
+import { configurationJson, differences } from '../output/configuration.ts';
+import type { Json } from '../output/encode.ts';
+import type { Style } from '../output/style.ts';
+import { left, tableOf } from '../output/table.ts';
+import type { ColumnOf } from '../output/table.ts';
+import { counted, lines } from '../output/text.ts';
+import { GENESIS_FILE, readGenesis } from './files.ts';
+import { fingerprint } from './members.ts';
+
+interface Holder {
+  readonly kind: KeyKind;
+  readonly name: string;
+  readonly publicKey: PublicKey;
+}
+
+export interface Home {
+  readonly directory: string;
+  /** The directory as the user would write it. */
+  readonly shown: string;
+  /** The owners of the secret keys in it. */
+  readonly keys: readonly Holder[];
+}
+
+/** @throws KeyFileError, CliError */
+export async function openHome(directory: string, shown: string): Promise<Home> {
+  const clients = await tried(`read ${shown}`, clientKeysIn(directory));
+  const files = [
+    ['node', path.join(directory, NODE_KEY)] as const,
+    ...clients.map((name) => ['client', clientKeyFile(directory, name)] as const),
+  ];
+  const keys: Holder[] = [];
+  for (const [kind, file] of files.filter(([, each]) => existsSync(each))) {
+    const { name, secretKey } = await readKeyFile(file, kind);
+    keys.push({ kind, name, publicKey: pairOf(secretKey).publicKey });
+  }
+  return { directory, shown, keys };
+}
+
+/** Whether a node has run there. Its log then belongs to its key and its cluster. */
+export function hasRun(directory: string): boolean {
+  return [MARK, 'log', REMOVED].some((trace) => existsSync(path.join(directory, trace)));
+}
+
+function listedIn({
+  members,
+  clients,
+}: Configuration): readonly (Holder & { readonly what: string })[] {
+  return [
+    ...members.map((member) => ({
+      kind: 'node' as const,
+      name: member.id,
+      publicKey: keyIn(member),
+      what: member.address,
+    })),
+    ...clients.map(({ name, publicKey, role }) => ({
+      kind: 'client' as const,
+      name,
+      publicKey,
+      what: role,
+    })),
+  ];
+}
+
+function isSame(one: Holder, other: Holder): boolean {
+  return (
+    one.kind === other.kind && one.name === other.name && equalBytes(one.publicKey, other.publicKey)
+  );
+}
+
+/** The keys in the directory that a configuration does not list under their names. */
+export function unlistedKeys({ keys }: Home, configuration: Configuration): readonly Holder[] {
+  const listed = listedIn(configuration);
+  return keys.filter((key) => !listed.some((each) => isSame(each, key)));
+}
+
+/** Refuses a genesis in which somebody has left out or replaced a request of this party. @throws CliError */
+export function checkOwnRequests(home: Home, { configuration }: Genesis): void {
+  for (const { kind, name } of unlistedKeys(home, configuration)) {
+    const isTaken = listedIn(configuration).some(
+      (each) => each.kind === kind && each.name === name,
+    );
+    // The party may keep the key of a client for later.
+    if (kind === 'client' && !isTaken) continue;
+    const what = isTaken ? 'has another key than the one' : 'is missing, although its key is';
+    throw new CliError('input', `the request of the ${kind} ${name} ${what} in ${home.shown}`, {
+      code: 'bad-request',
+      hint: 'name your own file, too. If you have, somebody has changed it: print it again with tangaroa join',
+    });
+  }
+}
+
+/**
+ * Writes the public files. Those of another cluster are replaced, unless a node has run with them. Returns the genesis
+ * that was replaced, or null.
+ *
+ * @throws CliError, DiskError
+ */
+export async function keepPublicFiles(
+  { directory, shown }: Home,
+  genesis: Genesis,
+  epochs: readonly EpochProof[],
+): Promise<Genesis | null> {
+  const file = path.join(directory, GENESIS_FILE);
+  const former = existsSync(file) ? await readGenesis(file, path.join(shown, GENESIS_FILE)) : null;
+  if (former?.clusterId === genesis.clusterId) {
+    const { proofs } = await readKnownEpochs(directory, genesis);
+    const fork = proofs.findIndex(
+      ({ entry }, at) => entry.hash !== (epochs[at]?.entry ?? entry).hash,
+    );
+    if (fork >= 0)
+      throw new CliError(
+        'damaged',
+        `${shown} has another epoch ${fork + 1} of this cluster, so one of the two is forged`,
+        {
+          code: 'other-cluster',
+          hint: 'compare the fingerprint with that of other parties. Nothing was changed',
+        },
+      );
+    // L4: a client never returns to an older epoch.
+    if (epochs.length > proofs.length) await writeEpochs(directory, epochs);
+    return null;
+  }
+  if (former !== null && hasRun(directory))
+    throw new CliError('environment', `a node of another cluster has run in ${shown}`, {
+      code: 'directory-exists',
+      hint: 'begin in a new directory, with tangaroa join',
+    });
+  await tried(`make ${shown}`, makePath(directory, 0o700));
+  await tried(`write to ${shown}`, rm(path.join(directory, EPOCHS_FILE), { force: true }));
+  await tried(`write to ${shown}`, replaceFile(file, formatGenesis(genesis.document)));
+  if (epochs.length > 0) await writeEpochs(directory, epochs);
+  return former;
+}
+
+/** What the owner of a directory is about to trust, as JSON and as a text. */
+export function describeCluster(
+  { keys }: Home,
+  genesis: Genesis,
+  epochs: readonly EpochProof[],
+  style: Style,
+): { readonly fields: Json; readonly text: string } {
+  const { clusterId, document } = genesis;
+  const configuration = configurationIn((epochs.at(-1) ?? genesis).entry);
+  const columns: readonly ColumnOf<ReturnType<typeof listedIn>[number]>[] = [
+    [left('kind'), ({ kind }) => kind],
+    [left('name'), ({ name }) => name],
+    [left('address or role'), ({ what }) => what],
+    [left('key'), ({ publicKey }) => fingerprint(publicKey)],
+    [left('secret'), (row) => (keys.some((key) => isSame(key, row)) ? 'here' : '-')],
+  ];
+  const { name, protocol, service = 'key-value' } = document;
+  const { administrators, epoch } = configuration;
+  const usual = {
+    ...configuration,
+    limits: [],
+    sealed: [],
+    encrypted: false,
+    parameters: DEFAULT_PARAMETERS,
+  };
+  const settings =
+    changedFields(usual, configuration).length === 0 ? [] : differences(usual, configuration);
+  const whole = fingerprintOf(genesis, epochs);
+  const summary = [
+    `cluster ${name}, protocol ${protocol}, service ${service}, epoch ${epoch}`,
+    [`a change takes ${counted(administrators, 'administrator')}`, ...settings].join('; '),
+  ];
+  return {
+    fields: { clusterId, fingerprint: whole, configuration: configurationJson(configuration) },
+    text: `${lines(summary)}${tableOf(columns, listedIn(configuration), style)}fingerprint ${whole}\n`,
+  };
+}

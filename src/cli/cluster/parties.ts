@@ -1,0 +1,186 @@
+/**
+ * A cluster without a founder. Each party makes its keys with `join`, and sends the others a file with its requests.
+ * The genesis follows from these files and the flags alone, so all parties that agree get the same one.
+ */
+import { fromHex } from '../../base/bytes.ts';
+import { limits } from '../../base/limits.ts';
+import { hasDuty } from '../../base/role.ts';
+import { age, list } from '../../base/text.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { configurationKeyFault } from '../../crypto/key.ts';
+import { nativeDigest } from '../../platform/native-crypto.ts';
+import { checkGenesis, makeNonce } from '../../wire/genesis.ts';
+import type { Genesis, GenesisClient, GenesisDocument } from '../../wire/genesis.ts';
+import { NEWEST_EDITION } from '../../wire/service.ts';
+import { CliError } from '../cli-error.ts';
+import type { Cli, Flags } from '../command.ts';
+import { openSource } from '../input/source.ts';
+import { changedFields } from '../output/changed-fields.ts';
+import { prefixWarnings } from '../output/configuration.ts';
+import { keyTimeOf, parseRequest, readTexts } from './join-request.ts';
+import type { JoinRequest } from './join-request.ts';
+import { doubtsAbout, HOST_DEFAULT, parseClients, PORT_DEFAULT } from './plan.ts';
+
+/** A party's file has a line for each of its requests, and one with a genesis document for each attempt to restore. */
+const BYTES_MAX: number = 16 * limits.genesisBytesMax;
+
+/** What the files of all parties contain. */
+export interface Parties {
+  /** Each request once, with the name of its file. */
+  readonly requests: readonly (JoinRequest & { readonly file: string })[];
+  /** The lines that `restore` has added, with their places. */
+  readonly consents: readonly (readonly [place: string, text: string])[];
+}
+
+/** @throws CliError */
+export async function readParties(cli: Cli, files: readonly string[]): Promise<Parties> {
+  const requests = new Map<string, Parties['requests'][number]>();
+  const consents: Parties['consents'][number][] = [];
+  const fail = (message: string): CliError =>
+    new CliError('input', message, {
+      code: 'bad-request',
+      hint: 'have its party print it again with tangaroa join, and send it to all others',
+    });
+  for (const file of files) {
+    const texts = await readTexts(await openSource(file, cli), BYTES_MAX);
+    if (texts.length === 0) throw fail(`${file} is empty`);
+    for (const [line, text] of texts) {
+      const place = `${file}, line ${line}`;
+      if (/^\{\s*"restore"/u.test(text)) {
+        consents.push([place, text]);
+        continue;
+      }
+      const request = parseRequest(text);
+      if (typeof request === 'string') throw fail(`${place} is not a request: ${request}`);
+      const { join, name, address, publicKey } = request;
+      if (join === 'node' && Number.isNaN(keyTimeOf(request)))
+        throw fail(`${place} is of an earlier release, whose nodes cannot run in this cluster`);
+      const other = requests.get(`${join} ${name}`);
+      if (other !== undefined && (other.publicKey !== publicKey || other.address !== address))
+        throw fail(`${other.file} and ${place} have different requests of the ${join} ${name}`);
+      if (other === undefined || keyTimeOf(request) < keyTimeOf(other))
+        requests.set(`${join} ${name}`, { ...request, file });
+    }
+  }
+  return { requests: [...requests.values()], consents };
+}
+
+export interface Terms extends Omit<GenesisDocument, 'nonce' | 'createdMs' | 'voters' | 'clients'> {
+  /** The clients of a cluster that is restored. They stay unless a request has their name. */
+  readonly known?: readonly GenesisClient[];
+  /** What else makes this cluster differ from all others with the same keys. */
+  readonly seed?: string;
+}
+
+/** @throws CliError */
+export function genesisOf(
+  flags: Flags,
+  { requests }: Parties,
+  { known = [], seed = '', ...terms }: Terms,
+): Genesis {
+  refuseOwnNodes(flags);
+  const nodes = requests.filter(({ join }) => join === 'node');
+  if (nodes.length === 0) throw new CliError('usage', 'no file has the request of a node');
+  const voters = nodes.map(({ name, publicKey, address }) => ({
+    id: name as NodeId,
+    publicKey,
+    address,
+  }));
+  const keys = nodes.map(({ publicKey }) => publicKey).sort();
+  const random = fromHex(nativeDigest(Buffer.from([seed, ...keys].join()))) as Uint8Array;
+  // The median, so that a single party with a wrong clock does not set the time of the log.
+  const createdMs = nodes.map(keyTimeOf).sort((a, b) => a - b)[(nodes.length - 1) >> 1] as number;
+  const document = {
+    ...{ ...terms, voters, clients: clientsOf(flags, requests, known), createdMs, encrypted: true },
+    nonce: makeNonce(random.subarray(0, 24)),
+    edition: NEWEST_EDITION[terms.service ?? 'key-value'],
+  };
+  const result = checkGenesis(document, nativeDigest);
+  const fault = result.ok ? configurationKeyFault(result.genesis.configuration) : result.reason;
+  if (!result.ok || fault !== null)
+    throw new CliError('usage', `these requests and options do not make a valid cluster: ${fault}`);
+  const aheadMs = createdMs - Date.now();
+  if (aheadMs > terms.parameters.clockDriftMs)
+    throw new CliError(
+      'input',
+      `most keys of the nodes are dated ${age(aheadMs)} ahead of this clock`,
+      {
+        code: 'bad-request',
+        hint: 'correct the clocks that are wrong. If they were ahead, run tangaroa join again there, in a new directory',
+      },
+    );
+  return result.genesis;
+}
+
+function refuseOwnNodes({ address, nodes, host, port, tls }: Flags): void {
+  const isPlaced =
+    (host ?? HOST_DEFAULT) !== HOST_DEFAULT || (port ?? PORT_DEFAULT) !== PORT_DEFAULT;
+  if (address !== undefined || nodes !== undefined || isPlaced)
+    throw new CliError(
+      'usage',
+      'the requests name the nodes: leave --address, --nodes, --host and --port out',
+    );
+  if (tls === true)
+    throw new CliError(
+      'usage',
+      'a cluster from requests is encrypted without certificates: leave --tls out',
+    );
+}
+
+/** A request chooses its name, so the name gives it no role: only the flags do, or a key that had the role before. */
+function clientsOf(
+  flags: Flags,
+  requests: Parties['requests'],
+  known: readonly GenesisClient[],
+): readonly GenesisClient[] {
+  const roles = parseClients(flags.client ?? []);
+  const asking = requests.filter(({ join }) => join === 'client');
+  const all = [
+    ...asking,
+    ...known.filter(({ name }) => asking.every((each) => each.name !== name)),
+  ];
+  const keyless = roles.find(({ name }) => all.every((each) => each.name !== name));
+  if (keyless !== undefined)
+    throw new CliError('usage', `no file has a request of the client ${keyless.name}`, {
+      hint: `its party adds one: tangaroa join DIRECTORY --client ${keyless.name} >> FILE`,
+    });
+  return all.map(({ name, publicKey }) => {
+    const before = known.find((each) => each.name === name && each.publicKey === publicKey);
+    const role = (roles.find((each) => each.name === name) ?? before)?.role;
+    if (role !== undefined) return { name, publicKey, role };
+    throw new CliError('usage', `${name} asks to be a client, and has no role`, {
+      code: 'role-needed',
+      hint: `agree on one, and say --client ${name}:ROLE; or remove its line from the file`,
+    });
+  });
+}
+
+/** What a party should know before it accepts this genesis. */
+export function warningsOf(
+  { requests }: Parties,
+  { document, configuration }: Genesis,
+): readonly string[] {
+  const nodes = requests.filter(({ join }) => join === 'node');
+  const shared = [...new Set(nodes.map(({ file }) => file))].flatMap((file) => {
+    const names = nodes.filter((each) => each.file === file).map(({ name }) => name);
+    return names.length > 1
+      ? [`${file} has several nodes, ${list(names)}: one party may hold all their keys`]
+      : [];
+  });
+  const hasSigner = configuration.clients.some(({ role }) => hasDuty(role, 'signer'));
+  const fixed = hasSigner ? [] : ['no client is a signer or admin, so nothing can ever be changed'];
+  const doubts = [...shared, ...fixed, ...doubtsAbout(document.voters)];
+  return [...doubts.map((doubt) => `warning: ${doubt}`), ...prefixWarnings(null, configuration)];
+}
+
+/** The fields in which the genesis of another party differs, each as a phrase. */
+export function genesisDifferences(own: Genesis, other: Genesis): readonly string[] {
+  const viewOf = ({ configuration, document }: Genesis) => {
+    const { name, protocol, service = 'key-value', edition = 1, createdMs } = document;
+    return { ...configuration, name, protocol, service, edition, createdMs };
+  };
+  return changedFields(viewOf(own), viewOf(other)).map(
+    ({ field, before, after }) =>
+      `${field} is ${before ?? 'missing'} here, and ${after ?? 'missing'} there`,
+  );
+}

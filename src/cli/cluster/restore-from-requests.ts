@@ -1,0 +1,183 @@
+/**
+ * B3 without a party that has all keys. Each party makes the founding entry and the state from its own copy of the
+ * source, and signs them with the key of its new node. Its directory is complete once a quorum has signed the same.
+ */
+import path from 'node:path';
+import { beginLog, writeState } from '../../backup/found-cluster.ts';
+import { certify, consentTo, foundingEntry, isConsentTo } from '../../backup/founding.ts';
+import type { Consent } from '../../backup/founding.ts';
+import type { Origin } from '../../backup/origin.ts';
+import { fromHex, toHex } from '../../base/bytes.ts';
+import { fieldsOf, JsonError, parseJson } from '../../base/json.ts';
+import { keptLimits } from '../../base/space-limit.ts';
+import { forShell, list, reported } from '../../base/text.ts';
+import { isNodeId } from '../../consensus/model/ids.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { quorumSize } from '../../consensus/model/quorum.ts';
+import { DAY_MS } from '../../network/tls/ending.ts';
+import { nativeDigest } from '../../platform/native-crypto.ts';
+import { clientsOf, copyClientSecrets, isOf } from '../../server/old-cluster.ts';
+import type { RestoreSource } from '../../server/restore-source.ts';
+import { readKeyFile } from '../../storage/key-files.ts';
+import { NODE_KEY } from '../../storage/node-keys.ts';
+import { checkGenesis } from '../../wire/genesis.ts';
+import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
+import { CliError } from '../cli-error.ts';
+import type { Cli } from '../command.ts';
+import { TerminalLine } from '../output/progress.ts';
+import { inBytes, lines } from '../output/text.ts';
+import { withProgram } from '../printed-commands.ts';
+import { shownPath } from './files.ts';
+import { checkOwnRequests, describeCluster, hasRun, keepPublicFiles, openHome } from './home.ts';
+import type { Home } from './home.ts';
+import { fingerprint } from './members.ts';
+import { genesisDifferences, genesisOf, readParties, warningsOf } from './parties.ts';
+import type { Parties } from './parties.ts';
+import { parametersOf } from './plan.ts';
+
+/**
+ * W16: the parties share no clock but the time of their requests, and the old cluster may have run after that. The bound
+ * on revisions is so generous that this covers more than a year.
+ */
+const LATER_MS: number = 30 * DAY_MS;
+
+/** A line that a party has added to its file. Only the consent is signed; the rest explains why two parties differ. */
+interface Signed extends Consent {
+  /** The source, in words. */
+  readonly after: string;
+  readonly genesis: Genesis;
+}
+
+/** `old`: the directory of the old cluster, whose keys of clients are copied. */
+export async function restoreFromRequests(
+  cli: Cli,
+  source: RestoreSource,
+  { target, old }: { readonly target: string; readonly old: string },
+): Promise<void> {
+  const { flags, err } = cli;
+  const parties = await readParties(cli, flags.request ?? []);
+  const theirs = parties.consents.map(([place, text]) => parseSigned(place, text));
+  const home = await openHome(target, shownPath(target, cli.cwd));
+  refuseWithoutNode(home);
+  await using line = new TerminalLine(err);
+  const origin = await source.origin(
+    (entry, last) => void line.draw(() => `executed ${entry} of ${last} entries`),
+  );
+  const genesis = genesisFor(cli, parties, origin);
+  checkOwnRequests(home, genesis);
+  const start = withProgram(
+    `Start the node: tangaroa start ${forShell(home.shown)}\n`,
+    cli.program,
+  );
+  if (hasRun(target)) {
+    // The others had signed first, so the first run has completed the directory.
+    if (await isOf({ ...source, genesis }, target))
+      return err.write(`${home.shown} is complete already. ${start}`);
+    throw new CliError('environment', `${home.shown} belongs to another cluster`, {
+      code: 'directory-exists',
+      hint: 'begin in a new directory, with tangaroa join',
+    });
+  }
+  const reason = { type: 'restored', from: origin.genesis.clusterId } as const;
+  const entry = foundingEntry(genesis, origin.last, genesis.document.createdMs, reason);
+  const founding = await writeState(target, { genesis, entry }, origin, {
+    laterMs: LATER_MS,
+    onProgress: (bytes) => void line.draw(() => `${inBytes(bytes)} of the state`),
+  });
+  await line.clear();
+
+  const { name, secretKey } = await readKeyFile(path.join(target, NODE_KEY), 'node');
+  const own = { ...consentTo(founding, name as NodeId, secretKey), after: endOf(origin), genesis };
+  const equal = theirs.filter((each) => isConsentTo(founding, each));
+  if (equal.every(({ signer }) => signer !== own.signer)) await cli.out.write(formatSigned(own));
+  const consents = new Map([...equal, own].map((each) => [each.signer, each]));
+  // A party that has repeated the command has several lines, of which the last one counts.
+  const others = new Map(
+    theirs.filter(({ signer }) => !consents.has(signer)).map((each) => [each.signer, each]),
+  );
+  const certified = certify(founding, [...consents.values()]);
+  const missing = quorumSize(genesis.document.voters.length) - consents.size;
+  await err.write(describeCluster(home, genesis, [certified.proof], err.style).text);
+  await err.write(
+    lines([
+      ...warningsOf(parties, genesis),
+      ...[...others.values()].map((each) => disagreement(own, each)),
+      `${list([...consents.keys()].sort())} signed the state after ${own.after}`,
+    ]),
+  );
+  if (missing > 0)
+    return err.write(
+      `${missing} more must sign it. Add the line on standard output to your file, send that to all others, and run this again with their new files\n`,
+    );
+
+  await source.recovery?.retire();
+  if (await isOf(source, old)) await copyClientSecrets(old, target, genesis.document.clients);
+  await keepPublicFiles(home, genesis, []);
+  await beginLog(target, certified, origin);
+  await err.write(`that is a quorum. ${start}`);
+}
+
+function refuseWithoutNode({ shown, keys }: Home): void {
+  if (keys.every(({ kind }) => kind !== 'node'))
+    throw new CliError('environment', `there is no key of a node in ${shown}`, {
+      code: 'no-key',
+      hint: `make it, and send the file to all others: tangaroa join ${forShell(shown)} --name NAME --address HOST:PORT > NAME.json`,
+    });
+}
+
+function genesisFor({ flags }: Cli, parties: Parties, origin: Origin): Genesis {
+  const { configuration, genesis, last } = origin;
+  const { protocol, service, name } = genesis.document;
+  return genesisOf(flags, parties, {
+    ...{ protocol, service, name: flags.name ?? name, sealed: configuration.sealed },
+    administrators: flags.administrators ?? configuration.administrators,
+    limits: flags.limits === undefined ? configuration.limits : keptLimits(flags.limits),
+    parameters: parametersOf(flags, configuration.parameters),
+    known: clientsOf(origin, []),
+    // V1: a party that repeats the command with another source signs for another cluster, and contradicts nothing.
+    seed: `${genesis.clusterId} ${last.hash} ${origin.machine}`,
+  });
+}
+
+function endOf({ last: { header, hash }, genesis }: Origin): string {
+  const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
+  return `entry ${header.index} (${fingerprint(hash)}) of the cluster ${fingerprint(genesis.clusterId)}, of ${time}`;
+}
+
+function disagreement(own: Signed, other: Signed): string {
+  const sources =
+    own.after === other.after ? [] : [`its source ends with ${reported(other.after)}`];
+  const found = [...sources, ...genesisDifferences(own.genesis, other.genesis)];
+  const why = found.join('; ') || 'its line was changed, or its source has another file machine';
+  return `warning: ${other.signer} has signed something else: ${why}`;
+}
+
+function formatSigned({ signer, response, checkpoint, after, genesis }: Signed): string {
+  const signatures = [response, checkpoint].map(toHex);
+  return `${JSON.stringify({ restore: signer, signatures, after, genesis: genesis.document })}\n`;
+}
+
+/** @throws CliError */
+function parseSigned(place: string, text: string): Signed {
+  try {
+    const { restore: signer, signatures, after, genesis } = fieldsOf(parseJson(text));
+    const texts: readonly unknown[] = Array.isArray(signatures) ? signatures : [];
+    const [response, checkpoint] = texts.map((hex) =>
+      typeof hex === 'string' && hex.length === 128 ? fromHex(hex) : null,
+    );
+    const checked = checkGenesis(genesis as GenesisDocument, nativeDigest);
+    const isNamed = typeof signer === 'string' && isNodeId(signer) && typeof after === 'string';
+    if (isNamed && response && checkpoint && checked.ok)
+      return { signer, response, checkpoint, after, genesis: checked.genesis };
+  } catch (error) {
+    if (!(error instanceof JsonError)) throw error;
+  }
+  throw new CliError(
+    'input',
+    `${place} is not what tangaroa restore prints: it was changed or cut off`,
+    {
+      code: 'bad-request',
+      hint: 'remove that line, and have its party send its file again',
+    },
+  );
+}

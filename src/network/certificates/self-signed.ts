@@ -1,0 +1,107 @@
+/**
+ * W14: certificates for the etcd API of an encrypted cluster, which has no authority. Programs pin the certificate of a
+ * node. That of a client carries a signature of the client's key, and counts while that key is listed.
+ *
+ *     <node>/tls/etcd.pem                 the node's certificate and secret key
+ *     <node>/tls/etcd.crt                 the certificate alone, which programs take as their authority
+ *     <cluster>/clients/<name>.etcd.pem   a client's certificate and secret key
+ */
+import { createPublicKey, X509Certificate } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
+import { isIP } from 'node:net';
+import { dirname, join } from 'node:path';
+import { fromHex, toHex, utf8 } from '../../base/bytes.ts';
+import type { ClientRecord } from '../../consensus/model/configuration.ts';
+import { makePath } from '../../platform/make-directory.ts';
+import { nodeEd25519, pairOf } from '../../platform/native-crypto.ts';
+import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
+import { namesIn, withoutDot } from '../tls/owner.ts';
+import { readParts, writePem } from './files.ts';
+import type { Holder } from './x509.ts';
+
+const DAYS = 20 * 365;
+const CLIENT_URI = /^tangaroa:client:([0-9a-f]{128})$/u;
+
+/** The bytes begin with a letter, so they differ from all other signed messages (`model/signing.ts`). */
+function signedBytes(name: string, key: KeyObject): Uint8Array {
+  const spki = toHex(key.export({ type: 'spki', format: 'der' }));
+  return utf8(`tangaroa etcd certificate\n${name}\n${spki}`);
+}
+
+/** The client whose key has signed this certificate; undefined if none of these has. */
+export function signerOf<C extends Pick<ClientRecord, 'name' | 'publicKey'>>(
+  certificate: X509Certificate,
+  clients: readonly C[],
+): C | undefined {
+  const client = clients.find(({ name }) => certificate.subject === `CN=${name}`);
+  const [, hex] = CLIENT_URI.exec(namesIn(certificate).uris[0] ?? '') ?? [];
+  const signature = hex === undefined ? null : fromHex(hex);
+  if (client === undefined || signature === null) return undefined;
+  const signed = signedBytes(client.name, certificate.publicKey);
+  return nodeEd25519().verify(signature, signed, client.publicKey) ? client : undefined;
+}
+
+export function etcdCertificateFile(cluster: string, name: string): string {
+  return join(cluster, CLIENTS_DIRECTORY, `${name}.etcd.pem`);
+}
+
+/** Makes the certificate of a client, unless this key has signed the present one. Returns its file. @throws TlsError */
+export async function certifyEtcdClient(
+  cluster: string,
+  name: string,
+  secretKey: Uint8Array,
+): Promise<string> {
+  const file = etcdCertificateFile(cluster, name);
+  const present = parsed(await readParts(file));
+  const { publicKey } = pairOf(secretKey);
+  if (present !== null && signerOf(present, [{ name, publicKey }]) !== undefined) return file;
+  const sign = (key: KeyObject): Uint8Array =>
+    nodeEd25519().sign(signedBytes(name, key), secretKey);
+  const { certificate, key } = await selfSigned(
+    name,
+    [],
+    (own) => `tangaroa:client:${toHex(sign(own))}`,
+  );
+  await writePem(file, certificate, key);
+  return file;
+}
+
+/** Reads the certificate of a node, and makes it first if there is none for this host. @throws TlsError */
+export async function certifyEtcdNode(
+  directory: string,
+  name: string,
+  host: string,
+): Promise<Holder> {
+  const file = join(directory, 'tls', 'etcd.pem');
+  let holder = await readParts(file);
+  const present = parsed(holder);
+  const named = isIP(host) === 0 ? present?.checkHost(withoutDot(host)) : present?.checkIP(host);
+  if (named === undefined) {
+    holder = await selfSigned(`Node ${name}`, [host], () => `tangaroa:node:${name}`);
+    await makePath(dirname(file), 0o700);
+    await writePem(file, holder.certificate, holder.key);
+  }
+  await writePem(join(directory, 'tls', 'etcd.crt'), holder.certificate);
+  return holder;
+}
+
+/** Null if the file is missing or damaged. */
+function parsed({ certificate, key }: Holder): X509Certificate | null {
+  try {
+    return key === '' ? null : new X509Certificate(certificate);
+  } catch {
+    return null;
+  }
+}
+
+async function selfSigned(
+  subject: string,
+  hosts: readonly string[],
+  uriOf: (publicKey: KeyObject) => string,
+): Promise<Holder> {
+  // Loaded on demand, because most starts make no certificate.
+  const { issue, newKey } = await import('./x509.ts');
+  const { key, publicKey } = newKey();
+  const order = { subject, hosts, publicKey, uri: uriOf(createPublicKey(publicKey)), days: DAYS };
+  return { certificate: await issue({ type: 'end', ...order }, { key }), key };
+}

@@ -1,0 +1,101 @@
+/**
+ * G5: `genesis.json` and `epochs.json` from any node, for whoever knows their fingerprint. It covers the genesis and
+ * every epoch. The cluster's id would not do: former voters can make other epochs for the same genesis.
+ */
+import { get } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { utf8 } from '../base/bytes.ts';
+import { fieldsOf, JsonError, parseJson } from '../base/json.ts';
+import { formatEpochs, parseEpochs } from '../client/epochs.ts';
+import type { EpochProof } from '../consensus/model/certificate.ts';
+import type { Epoch } from '../consensus/model/ids.ts';
+import type { Epochs, VerifiedEpochs } from '../crypto/epochs.ts';
+import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { formatGenesis, parseGenesis } from '../wire/genesis.ts';
+import type { Genesis } from '../wire/genesis.ts';
+import type { Address } from './address.ts';
+import { connectTo, keyed } from './tls/channel.ts';
+
+const BYTES_MAX = 256 * 1024 * 1024;
+
+export interface PublicFiles {
+  readonly genesis: Genesis;
+  readonly epochs: VerifiedEpochs;
+}
+
+/** One fingerprint for each epoch, the newest last. */
+function fingerprintsOf(genesis: Genesis, proofs: readonly EpochProof[]): readonly string[] {
+  // A handshake shows the cluster's id to strangers, and the nonce to nobody. So the id does not give the files away.
+  let last = genesis.document.nonce;
+  const hashes = [genesis.clusterId, ...proofs.map(({ entry }) => entry.hash)];
+  return hashes.map((hash) => (last = digest(utf8(`tangaroa fingerprint\n${last}\n${hash}`))));
+}
+
+export function fingerprintOf(genesis: Genesis, proofs: readonly EpochProof[]): string {
+  return fingerprintsOf(genesis, proofs).at(-1) as string;
+}
+
+/** A node's side. It serves the epochs that the fingerprint covers; the handshake proves later ones (L1). */
+export function servePublicFiles(
+  genesis: Genesis,
+  epochs: Epochs,
+): (fingerprint: string) => Uint8Array | null {
+  let known: readonly string[] = [];
+  let served: { readonly fingerprint: string; readonly bytes: Uint8Array } | null = null;
+  return (fingerprint) => {
+    if (served?.fingerprint === fingerprint) return served.bytes;
+    const proofs = epochs.proofsAfter(0 as Epoch);
+    if (known.length <= proofs.length) known = fingerprintsOf(genesis, proofs);
+    const epoch = known.indexOf(fingerprint);
+    if (epoch < 0) return null;
+    const files = {
+      genesis: formatGenesis(genesis.document),
+      epochs: formatEpochs(proofs.slice(0, epoch)),
+    };
+    served = { fingerprint, bytes: utf8(JSON.stringify(files)) };
+    return served.bytes;
+  };
+}
+
+/** A newcomer's side, which trusts only the fingerprint. Returns the files, or what is wrong. @throws errors of the network */
+export async function fetchPublicFiles(
+  address: Address,
+  fingerprint: string,
+  signal: AbortSignal,
+): Promise<PublicFiles | string> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const createConnection = () => connectTo(keyed(), address);
+    get({ ...address, path: `/${fingerprint}`, createConnection, signal }, resolve).on(
+      'error',
+      reject,
+    );
+  });
+  if (response.statusCode !== 200) {
+    response.destroy();
+    return 'knows no such fingerprint: it is mistyped, or of another cluster, or this node is behind';
+  }
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > BYTES_MAX) return `sends more than ${BYTES_MAX} bytes`;
+    chunks.push(chunk);
+  }
+  const files = filesIn(Buffer.concat(chunks).toString());
+  const isWanted = files !== null && fingerprintOf(files.genesis, files.epochs) === fingerprint;
+  return isWanted ? files : 'sends other files than those of this fingerprint';
+}
+
+function filesIn(text: string): PublicFiles | null {
+  try {
+    const { genesis: document, epochs: proofs } = fieldsOf(parseJson(text));
+    if (typeof document !== 'string' || typeof proofs !== 'string') return null;
+    const parsed = parseGenesis(document, digest);
+    if (!parsed.ok) return null;
+    const verified = parseEpochs(proofs, parsed.genesis, { digest, ed25519: nodeEd25519() });
+    return verified.ok ? { genesis: parsed.genesis, epochs: verified.epochs } : null;
+  } catch (error) {
+    if (error instanceof JsonError) return null;
+    throw error;
+  }
+}
