@@ -57,7 +57,7 @@ export class RealEndpoint implements Served {
 
   async #send({ path, request, response }: Method, message: Message): Promise<Message | Status> {
     const answer = await this.#grpc.call(path, request.encode(message).finish());
-    return Buffer.isBuffer(answer) ? (response.decode(answer) as unknown as Message) : answer;
+    return Buffer.isBuffer(answer) ? response.decode(answer) : answer;
   }
 
   async #post({ http, request, response }: Method, message: Message): Promise<Message | Status> {

@@ -6,7 +6,7 @@ import { constants, type SecureClientSessionOptions } from 'node:http2';
 import { assert } from '../../src/base/assert.ts';
 import { fromJson } from '../../src/etcd-server/messages/from-json.ts';
 import { toJson } from '../../src/etcd-server/messages/json.ts';
-import { loadMethods, type Message, type Method } from '../../src/etcd-server/messages/schema.ts';
+import { loadMethods, type Method } from '../../src/etcd-server/messages/schema.ts';
 import { GrpcClient, frame, type Status } from './grpc-client.ts';
 
 /** The name of a method: `Range`, or `Health.Watch` for services that are not etcd's own. */
@@ -101,8 +101,6 @@ export function methodOf(name: string) {
     encode: (json: object) =>
       request.encode(fromJson(request, JSON.stringify(toWire(json)))).finish(),
     decode: (answer: Buffer | Status) =>
-      Buffer.isBuffer(answer)
-        ? fromWire(toJson(response, response.decode(answer) as unknown as Message))
-        : answer,
+      Buffer.isBuffer(answer) ? fromWire(toJson(response, response.decode(answer))) : answer,
   };
 }

@@ -37,7 +37,7 @@ function messageOf(type: protobuf.Type, json: Json): Message {
     if (field.partOf !== null) name(field.partOf);
     fields[field.name] = field.repeated ? listOf(field, value) : valueOf(field, value);
   }
-  return type.create(fields) as unknown as Message;
+  return type.create(fields);
 }
 
 /** Also finds fields by their names in camel case: `rangeEnd` is `range_end`. */

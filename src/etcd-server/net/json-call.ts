@@ -169,7 +169,7 @@ class JsonCall implements Caller, LiveCall {
     const { access, services } = this.#deps;
     const { name, request, response } = this.#method;
     const { value } = await this.#read().next();
-    const asked = value ?? (request.create() as unknown as Message);
+    const asked = value ?? request.create();
     if (value === undefined) await access.check(this.#peer.socket, name, asked);
     await answerWhole(this, async () => {
       const answered = await callOf(this.#method, services)(asked as never, this);

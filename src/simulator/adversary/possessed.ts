@@ -169,22 +169,20 @@ export abstract class Possessed<M extends { readonly kind: string }, T> implemen
             input.request.statement.client,
           ];
     // A traitor lies to its own core, too, so nothing is verified again.
-    return attack
-      .onReceive(incoming, from, this.me)
-      .map((message): Input<M> =>
-        isRequest(message)
-          ? {
-              type: 'requested',
-              now: input.now,
-              request: message.request as Verified<ClientRequest>,
-            }
-          : {
-              type: 'received',
-              now: input.now,
-              from: from as NodeId,
-              message: message as Verified<M>,
-            },
-      );
+    return attack.onReceive(incoming, from, this.me).map((message): Input<M> =>
+      isRequest(message)
+        ? {
+            type: 'requested',
+            now: input.now,
+            request: message.request as Verified<ClientRequest>,
+          }
+        : {
+            type: 'received',
+            now: input.now,
+            from: from as NodeId,
+            message: message as Verified<M>,
+          },
+    );
   }
 
   /** The active attacks that have one of these hooks. Each is the present one while it is used. */

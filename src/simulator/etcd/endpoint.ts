@@ -182,11 +182,11 @@ export class Endpoint implements Told {
 
 /** A message as the other end gets it, with all fields. */
 function arrived(type: Method['request'], message: Message): Message {
-  return type.decode(type.encode(message).finish()) as unknown as Message;
+  return type.decode(type.encode(message).finish());
 }
 
 function decoded({ response }: Method, buffers: readonly Uint8Array[]): Message {
-  return response.decode(concatBytes(...buffers).subarray(PREFIX_BYTES)) as unknown as Message;
+  return response.decode(concatBytes(...buffers).subarray(PREFIX_BYTES));
 }
 
 /** The error that the program gets. Errors of the server itself are thrown as they are. */
