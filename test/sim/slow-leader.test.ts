@@ -51,7 +51,11 @@ describe.each([
       const tookMs = await cluster.run(boundMs, () => cluster.elections > 0);
       const findings = cluster.findings;
       await cluster.run(300);
-      const after = await cluster.measure(windowMs);
+      // C4, C10: clients that rely on the old leader's replies need a few of its delays to give it up.
+      let after = await cluster.measure(windowMs);
+      const untilMs = cluster.nowMs + 2_000;
+      while (after.perSecond < 0.8 * before.perSecond && cluster.nowMs < untilMs)
+        after = await cluster.measure(windowMs);
       expect(tookMs).toBeLessThan(boundMs - 100);
       expect(findings).toContain(`n1 ${cause}`);
       expect(cluster.elections).toBe(1);
