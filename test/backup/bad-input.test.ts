@@ -178,9 +178,9 @@ test('export can read a range of a backup', async () => {
   );
 });
 
-test('only an administrator makes backups, and plain Raft makes none', async () => {
+test('a writer makes no backups, and plain Raft makes none', async () => {
   const answer = await stage.fail(7, 'backup', kv(), '--key', 'writer');
-  expect(answer).toContain('only an administrator');
+  expect(answer).toContain('only the roles admin and backup');
   mkdirSync(stage.path('raft'));
   await stage.do('init', stage.path('raft'), '--protocol', 'raft', '--port', '7602');
   const args = ['backup', stage.path('r'), '--key', 'admin', '--cluster', stage.path('raft')];

@@ -46,12 +46,12 @@ describe('list', () => {
       '8f3a90c2b41d5e66  n4           0     7  1,412  AppendEntries  n1, n2',
       '',
       'SUSPICION: by one word alone, never proof; a slow network looks the same',
-      'about  what is said                                      by',
-      'n2     wants term 5: a request was not executed in time  n2',
-      'n3     wants term 4: the leader was silent               n1, n2',
-      'n4     is not heard: 12 s ago for the last time          n1, n3',
-      'n3     lags 1 log entry behind                           n3',
-      'n4     cannot be reached: connection refused             this command',
+      'about  what is said                                                              by',
+      'n2     wants term 5: a request was not executed in time, or the leader was slow  n2',
+      'n3     wants term 4: the leader was silent                                       n1, n2',
+      'n4     is not heard: 12 s ago for the last time                                  n1, n3',
+      'n3     lags 1 log entry behind                                                   n3',
+      'n4     cannot be reached: connection refused                                     this command',
       '',
     ]);
   });
