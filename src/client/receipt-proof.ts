@@ -50,7 +50,7 @@ export type ProvenReceipt = ReceiptContent & {
   readonly epoch: number;
   readonly signers: readonly NodeId[];
   /**
-   * The signers whose keys the newest known epoch no longer lists. Whoever has kept the keys of all signers can have made
+   * The signers whose keys the newest known epoch no longer lists. Anyone who has kept the keys of all signers can have made
    * the receipt at any later time.
    */
   readonly replaced: readonly NodeId[];

@@ -47,7 +47,7 @@ the same keys. Parties found a cluster from their requests with init. In a runni
 administrator lists a request with member add, member replace or client add.
 
 Then --from fetches genesis.json and epochs.json from any node. change show prints its argument.
-You trust whoever gives you the fingerprint in it, so confirm it with a second party.
+You trust the party that gives you the fingerprint in it, so confirm it with a second party.
 
 Examples:
   $ tangaroa join /var/lib/tangaroa --name node5 --address 10.0.0.5:7101 > node5.json

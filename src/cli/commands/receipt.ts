@@ -132,7 +132,7 @@ async function verify(cli: Cli, file: string): Promise<void> {
   const fields = { client, ...content, index, time, epoch, signers, replaced, voters };
   const holds = `${cli.out.style('green', 'holds')}: ${client} ${did}, in entry ${index} at ${time}`;
   const signed = `signed by ${list(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
-  const doubt = `warning: the keys with which ${list(replaced)} signed have been replaced since. Whoever has kept the keys of all signers can have made this receipt later. To be sure, ask for a new one: tangaroa get KEY --receipt FILE`;
+  const doubt = `warning: the keys with which ${list(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers can have made this receipt later. To be sure, ask for a new one: tangaroa get KEY --receipt FILE`;
   await print(
     cli,
     fields,

@@ -1,7 +1,7 @@
 /**
  * The answer to a certificate request: the new certificate, and those of all trusted roots, in PEM. It contains no
  * secret. A node or client finds the answer beside its genesis document, and moves the certificates to their places.
- * Whoever carries the answer could add a root, so the root that answers signs each of the others.
+ * The carrier of the answer could add a root, so the root that answers signs each of the others.
  */
 import { createPrivateKey, sign, verify, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
