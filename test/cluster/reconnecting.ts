@@ -30,6 +30,8 @@ export class GrpcProgram {
   readonly #addresses: readonly string[];
   #at = 0;
   #session: ClientHttp2Session | null = null;
+  /** Calls that connect at the same time each open a session, and a watch may stay on any of them. */
+  readonly #sessions: ClientHttp2Session[] = [];
 
   constructor(addresses: readonly string[]) {
     this.#addresses = addresses;
@@ -38,6 +40,7 @@ export class GrpcProgram {
   async #connected(): Promise<ClientHttp2Session> {
     while (this.#session === null) {
       const session = connect(`http://${this.#addresses[this.#at++ % this.#addresses.length]}`);
+      this.#sessions.push(session);
       const leave = (): void => {
         if (this.#session === session) this.#session = null;
       };
@@ -121,7 +124,7 @@ export class GrpcProgram {
   }
 
   close(): void {
-    this.#session?.destroy();
+    for (const session of this.#sessions) session.destroy();
   }
 }
 
