@@ -2,7 +2,8 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { WebSocket } from 'ws';
@@ -85,6 +86,7 @@ export class Browser implements AsyncDisposable {
     const ended = once(this.#process, 'exit');
     this.#process.kill();
     await ended;
-    rmSync(this.#profile, { recursive: true, force: true, maxRetries: 10 });
+    // Chromium's child processes may still write. Unlike `rmSync`, `rm` lists the directory again at each retry.
+    await rm(this.#profile, { recursive: true, force: true, maxRetries: 10 });
   }
 }
