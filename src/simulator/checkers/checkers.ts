@@ -25,6 +25,7 @@ export class Checkers<M, S> {
   readonly localReads: LocalReads = new LocalReads();
   readonly countedReads: CountedReads = new CountedReads();
   readonly #all: Checker<M, S>[];
+  #caught: { readonly error: unknown } | null = null;
 
   constructor(own: readonly Checker<M, S>[]) {
     this.#all = [
@@ -57,6 +58,16 @@ export class Checkers<M, S> {
     }
   }
 
+  /** Like `tell`, where a node catches errors and goes on. `finished` then reports the violation. */
+  tellAndKeep<E extends keyof Events>(event: E, ...details: Parameters<Events[E]>): void {
+    try {
+      this.tell(event, ...details);
+    } catch (error) {
+      this.#caught ??= { error };
+      throw error;
+    }
+  }
+
   decided(node: NodeId, effects: readonly Effect<M>[], status: () => CoreStatus): void {
     for (const checker of this.#all) checker.decided?.(node, effects, status);
   }
@@ -70,6 +81,7 @@ export class Checkers<M, S> {
   }
 
   finished(): void {
+    if (this.#caught !== null) throw this.#caught.error;
     this.tell('finished');
   }
 }
