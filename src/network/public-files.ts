@@ -1,5 +1,5 @@
 /**
- * G5: `genesis.json` and `epochs.json` from any node, for whoever knows their fingerprint. It covers the genesis and
+ * G5: `genesis.json` and `epochs.json` from any node, for anyone who has their fingerprint. It covers the genesis and
  * every epoch. The cluster's id would not do: former voters can make other epochs for the same genesis.
  */
 import { get } from 'node:http';

@@ -234,7 +234,7 @@ test.each([
   expect(issued.err).toContain(reason);
 });
 
-test('whoever carries an answer can add no authority', async () => {
+test('the carrier of an answer can add no authority', async () => {
   const [home, answer] = [stage.path('c/n1'), stage.path('n1.answer')];
   await stage.out('join', home, '--name', 'n1', '--address', '127.0.0.1:7001');
   const request = await stage.out('cert', 'request', home, '--host', '127.0.0.1');

@@ -184,7 +184,7 @@ describe('S5: honest leaders stay', () => {
     },
   );
 
-  /** Whoever leads needs a millisecond for each request, and turns of its event loop take `turnMs`. Followers idle. */
+  /** Each leader needs a millisecond for each request, and turns of its event loop take `turnMs`. Followers idle. */
   function saturated(cluster: TimedCluster, turnMs: number): Delay {
     const turns = throttled(() => cluster.leader, turnMs, 1);
     const requests = queued(
