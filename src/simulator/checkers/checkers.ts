@@ -25,7 +25,7 @@ export class Checkers<M, S> {
   readonly localReads: LocalReads = new LocalReads();
   readonly countedReads: CountedReads = new CountedReads();
   readonly #all: Checker<M, S>[];
-  #caught: { readonly error: unknown } | null = null;
+  #firstViolation: { readonly error: unknown } | null = null;
 
   constructor(own: readonly Checker<M, S>[]) {
     this.#all = [
@@ -51,37 +51,37 @@ export class Checkers<M, S> {
     >;
   }
 
-  tell<E extends keyof Events>(event: E, ...details: Parameters<Events[E]>): void {
-    for (const checker of this.#all) {
-      const hear = checker[event] as ((...all: readonly unknown[]) => void) | undefined;
-      hear?.apply(checker, details);
-    }
-  }
-
-  /** Like `tell`, where a node catches errors and goes on. `finished` then reports the violation. */
-  tellAndKeep<E extends keyof Events>(event: E, ...details: Parameters<Events[E]>): void {
-    try {
-      this.tell(event, ...details);
-    } catch (error) {
-      this.#caught ??= { error };
-      throw error;
-    }
+  notify<E extends keyof Events>(event: E, ...details: Parameters<Events[E]>): void {
+    this.#each((checker) => {
+      const handler = checker[event] as ((...all: readonly unknown[]) => void) | undefined;
+      handler?.apply(checker, details);
+    });
   }
 
   decided(node: NodeId, effects: readonly Effect<M>[], status: () => CoreStatus): void {
-    for (const checker of this.#all) checker.decided?.(node, effects, status);
+    this.#each((checker) => checker.decided?.(node, effects, status));
   }
 
   received(node: NodeId, from: NodeId, message: M, status: CoreStatus): void {
-    for (const checker of this.#all) checker.received?.(node, from, message, status);
+    this.#each((checker) => checker.received?.(node, from, message, status));
   }
 
   looked(node: NodeId, status: HostStatus, state: S): void {
-    for (const checker of this.#all) checker.looked?.(node, status, state);
+    this.#each((checker) => checker.looked?.(node, status, state));
   }
 
   finished(): void {
-    if (this.#caught !== null) throw this.#caught.error;
-    this.tell('finished');
+    if (this.#firstViolation !== null) throw this.#firstViolation.error;
+    this.notify('finished');
+  }
+
+  /** Keeps the first violation for `finished`, because the node that caused it may catch the error and go on. */
+  #each(check: (checker: Checker<M, S>) => void): void {
+    try {
+      for (const checker of this.#all) check(checker);
+    } catch (error) {
+      this.#firstViolation ??= { error };
+      throw error;
+    }
   }
 }
