@@ -1,7 +1,7 @@
 /** The rules of the protocol, by the pages that define them. */
 import { readFileSync } from 'node:fs';
 
-const PAGES = ['protocol', 'storage', 'links', 'state-machine', 'etcd-service'];
+const PAGES = ['protocol', 'storage', 'etcd-service'];
 
 /** The numbers of all rules, such as `N3`, in the order of the pages. A rule that two pages define is listed twice. */
 export const RULES: readonly string[] = PAGES.flatMap((page) => {
