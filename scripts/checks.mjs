@@ -18,7 +18,15 @@ const TIME_OVER = 124;
  * @property {string} command what a user types to run it alone
  */
 
-/** @typedef {import('../test/checks/results-file.ts').Results} Results */
+/**
+ * The results of the tests so far, which a reporter of vitest writes to a file.
+ *
+ * @typedef {object} Results
+ * @property {number} passed
+ * @property {number} failed
+ * @property {number} skipped
+ * @property {string[]} notRun test files that have not ended
+ */
 
 export class Checks {
   /** The numbers of tests and checks together. */

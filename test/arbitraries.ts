@@ -23,7 +23,7 @@ import type { Configuration, Parameters } from '../src/consensus/model/configura
 import { hashChain, headerKindOf } from '../src/consensus/model/entry.ts';
 import type { EvidenceBody, Testimony } from '../src/consensus/model/testimony.ts';
 import { ENTRY_KINDS, hashHeader } from '../src/consensus/model/header.ts';
-import { makeEntry } from '../src/simulator/make-entry.ts';
+import { makeEntry } from '../src/tools/simulator/make-entry.ts';
 import type {
   ClientId,
   ClusterId,

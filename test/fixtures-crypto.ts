@@ -19,7 +19,7 @@ import {
   headerKindOf,
   positionOf,
 } from '../src/consensus/model/entry.ts';
-import { makeEntry } from '../src/simulator/make-entry.ts';
+import { makeEntry } from '../src/tools/simulator/make-entry.ts';
 import type {
   ClusterId,
   Epoch,
@@ -51,8 +51,8 @@ import { encodeBody } from '../src/wire/body.ts';
 import { deriveClientId } from '../src/wire/configuration.ts';
 import { encodeContent } from '../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../src/wire/request.ts';
-import { fakeEd25519, testSecretKey } from '../src/simulator/fake-ed25519.ts';
-import { ProofVerifier } from '../src/simulator/proof-verifier.ts';
+import { fakeEd25519, testSecretKey } from '../src/tools/simulator/fake-ed25519.ts';
+import { ProofVerifier } from '../src/tools/simulator/proof-verifier.ts';
 
 export { fakeEd25519, testSecretKey };
 

@@ -1,7 +1,7 @@
 // A follower that passes on what it learns, and loses what it should pass on.
 const text = new TextDecoder();
 
-/** @type {import('../../src/simulator/adversary/script-api.ts').AttackScript} */
+/** @type {import('../../src/tools/simulator/adversary/script-api.ts').AttackScript} */
 export default {
   name: 'leaky',
   role: 'follower',

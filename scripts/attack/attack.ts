@@ -6,9 +6,9 @@ import { quorumSize } from '../../src/consensus/model/quorum.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import { faultsOf } from '../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import type { RealCluster } from '../../test/cluster/real-cluster.ts';
-import type { AttackKind } from '../../src/simulator/adversary/attack.ts';
-import type { RaftAttackKind } from '../../src/simulator/raft/adversary/traitor.ts';
+import type { RealCluster } from '../cluster/real-cluster.ts';
+import type { AttackKind } from '../../src/tools/simulator/adversary/attack.ts';
+import type { RaftAttackKind } from '../../src/tools/simulator/raft/adversary/traitor.ts';
 import type { AttackedNode } from './lab/attacked-node.ts';
 import type { CompiledScript } from './script-file.ts';
 

@@ -9,8 +9,8 @@ import { compileFunction } from 'node:vm';
 import { messageOf } from '../../src/base/text.ts';
 import { errorCode } from '../../src/platform/error-code.ts';
 import { decodeText } from '../../src/platform/text-file.ts';
-import type { AttackScript, ScriptHooks } from '../../src/simulator/adversary/script-api.ts';
-import { kindsOfScript, type ScriptKinds } from '../../src/simulator/adversary/script.ts';
+import type { AttackScript, ScriptHooks } from '../../src/tools/simulator/adversary/script-api.ts';
+import { kindsOfScript, type ScriptKinds } from '../../src/tools/simulator/adversary/script.ts';
 
 /** A script and its imports as one CommonJS module. It is plain data, so threads and processes can pass it on. */
 export interface CompiledScript {

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { accept } from '../../dist/http2/accept.js';
-import { encodeHeaders } from '../../dist/http2/hpack.js';
+import { accept } from '../../dist/etcd/http2/accept.js';
+import { encodeHeaders } from '../../dist/etcd/http2/hpack.js';
 import { run } from '../run.mjs';
 import { must } from './suite.mjs';
 
@@ -20,7 +20,9 @@ export const h2spec = {
     await must('go', ['install', PROGRAM], { cwd: folder, env: { GOBIN: folder } });
     const server = createServer((socket) => {
       socket.on('error', () => undefined);
-      const answer = (/** @type {import('../../dist/http2/stream.js').ServerStream} */ stream) => {
+      const answer = (
+        /** @type {import('../../dist/etcd/http2/stream.js').ServerStream} */ stream,
+      ) => {
         const onEnd = () => {
           stream.respond(OK);
           stream.end(null, [BODY]);

@@ -1,7 +1,7 @@
 /** B3: the records with which a new cluster begins. */
 import { equalBytes } from '../base/bytes.ts';
-import { STATE_KEY } from '../etcd/records.ts';
-import { restoredState } from '../etcd/restored.ts';
+import { STATE_KEY } from '../etcd/machine/records.ts';
+import { restoredState } from '../etcd/machine/restored.ts';
 import { isData, itemKey } from '../machine/layout.ts';
 import type { StateRecord } from '../replica/snapshots/parts.ts';
 import type { ServiceName } from '../wire/service.ts';

@@ -1,7 +1,7 @@
 /** The dependencies that the parts of a client share. */
 import type { Random } from '../base/random.ts';
 import type { Identity } from './identity.ts';
-import type { Links } from './links.ts';
+import type { Links } from './connection/links.ts';
 import type { Deadlines } from './deadlines.ts';
 import type { ClientDeps } from './ports.ts';
 

@@ -10,7 +10,7 @@ import { incompatible } from './explain.ts';
 import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
 import { printable } from './readable.ts';
-import type { Asking, Reads, Round } from './reads.ts';
+import type { Asking, Reads, Round } from './reads/local-reads.ts';
 
 /** Nodes answer questions about themselves at once, so a short timeout suffices. */
 export const STATUS_TIMEOUT_MS = 2_000;

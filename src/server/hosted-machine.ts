@@ -1,8 +1,8 @@
 /** Prepares a program's machine for the host. */
 import { inspect } from 'node:util';
 import { isError } from '../base/text.ts';
-import type { Edition } from '../etcd/transaction-layout.ts';
-import { etcdMachine } from '../etcd/machine.ts';
+import type { Edition } from '../etcd/machine/transaction-layout.ts';
+import { etcdMachine } from '../etcd/machine/machine.ts';
 import type { Log } from '../replica/ports.ts';
 import { keyValueMachine } from '../key-value/machine.ts';
 import type { Edition as KeyValueEdition } from '../key-value/value.ts';

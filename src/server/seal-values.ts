@@ -11,9 +11,9 @@ import { TangaroaError } from '../client/errors.ts';
 import type { CallOptions } from '../client/ports.ts';
 import { SealError } from '../client/sealing/seal-error.ts';
 import type { Sealer } from '../client/sealing/sealer.ts';
-import { decodeDone, encodeCommand } from '../etcd/command.ts';
-import { decodeAnswer, encodeQuery } from '../etcd/query.ts';
-import type { Write } from '../etcd/write.ts';
+import { decodeDone, encodeCommand } from '../etcd/machine/command.ts';
+import { decodeAnswer, encodeQuery } from '../etcd/machine/query.ts';
+import type { Write } from '../etcd/machine/write.ts';
 import type { ServiceName } from '../wire/service.ts';
 
 /** Items in a page, which is also the number of writes in flight. */

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { attackOf } from '../../src/simulator/adversary/catalogue.ts';
-import { raftAttackOf } from '../../src/simulator/raft/adversary/catalogue.ts';
+import { attackOf } from '../../src/tools/simulator/adversary/catalogue.ts';
+import { raftAttackOf } from '../../src/tools/simulator/raft/adversary/catalogue.ts';
 import { limits } from '../../src/base/limits.ts';
 import { GROUPS, protocolsOf } from '../../scripts/attack/attack.ts';
 import { ATTACKS, attackNamed, attacksFor } from '../../scripts/attack/catalogue.ts';

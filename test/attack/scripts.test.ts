@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { compileScript } from '../../scripts/attack/script-file.ts';
-import { NOTHING_FIXED } from '../../src/simulator/plan.ts';
-import { FEATURES } from '../../src/simulator/features.ts';
+import { NOTHING_FIXED } from '../../src/tools/simulator/plan.ts';
+import { FEATURES } from '../../src/tools/simulator/features.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
-import { runScripted } from '../sim/run-scripted.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { runScripted } from '../tools/simulator/run-scripted.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa scripts '));
 afterAll(() => rmSync(directory, { recursive: true }));

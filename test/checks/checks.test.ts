@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { Checks } from '../../scripts/checks.mjs';
-import type { Results } from './results-file.ts';
+import type { Results } from '../../scripts/checks.mjs';
 
 const command = 'npm run it';
 

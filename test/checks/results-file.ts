@@ -3,18 +3,10 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import process from 'node:process';
 import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/node';
+import type { Results } from '../../scripts/checks.mjs';
 
 /** Longer than any test may take. A test that blocks its process cannot notice its own limit. */
 const SILENCE_MS = 10 * 60_000;
-
-/** The contents of the file, which scripts/checks.mjs reads. */
-export interface Results {
-  passed: number;
-  failed: number;
-  skipped: number;
-  /** Test files that have not ended. */
-  notRun: string[];
-}
 
 export class ResultsFile implements Reporter {
   readonly #path: string;

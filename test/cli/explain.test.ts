@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
 import { run } from './fake-world.ts';
 
@@ -55,7 +55,7 @@ test("explain knows every code in nodes' logs, and every one that a page names",
   const named = [...sourceOf('docs').matchAll(/`([a-z]+(?:-[a-z]+)+)`/gu)];
   // These are names of attacks and changes. The others are words of RFC 9266, etcdctl, transactions and outcomes.
   const names = sourceOf(
-    'src/simulator',
+    'src/tools/simulator',
     'scripts/attack',
     'test/scenario/files',
     'src/client/admin',

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { MAIN } from '../cluster/real-cluster.ts';
+import { MAIN } from '../../scripts/cluster/real-cluster.ts';
 
 let cwd = '';
 beforeAll(() => {

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { MAIN } from '../cluster/real-cluster.ts';
+import { MAIN } from '../../scripts/cluster/real-cluster.ts';
 
 const PREPARE = fileURLToPath(new URL('../../scripts/prepare.mjs', import.meta.url));
 

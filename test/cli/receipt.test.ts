@@ -10,7 +10,7 @@ import type { Result } from '../../src/key-value/result.ts';
 import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatReceipt } from '../../src/wire/receipt-file.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { makeReceipt } from '../true-receipt.ts';
 import { run } from './fake-world.ts';
 import type { Ran } from './fake-world.ts';

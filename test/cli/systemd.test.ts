@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { serviceManager } from '../../src/cli/systemd.ts';
 import type { Log } from '../../src/replica/ports.ts';
 

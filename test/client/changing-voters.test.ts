@@ -5,13 +5,13 @@
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
-import type { Poll } from '../../src/client/polls.ts';
+import type { Poll } from '../../src/client/reads/polls.ts';
 import type { Member } from '../../src/consensus/model/configuration.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { Read } from '../../src/consensus/model/message.ts';
 import { encodeFramedResult } from '../../src/machine/frame.ts';
-import { encodeQueryResult } from '../../src/simulator/queries.ts';
+import { encodeQueryResult } from '../../src/tools/simulator/queries.ts';
 import { proofAfter } from '../epochs.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
 import { ADMIN_KEY, opened, type FakeCluster } from './fake-cluster.ts';

@@ -1,6 +1,6 @@
 /** A clock that stands still until a test moves it. Between two events, all pending promises run. */
 import type { ClientClock } from '../../src/client/ports.ts';
-import { Scheduler } from '../../src/simulator/scheduler.ts';
+import { Scheduler } from '../../src/tools/simulator/scheduler.ts';
 
 /** Resolves when all promises that do not need time have run. */
 function settled(): Promise<void> {

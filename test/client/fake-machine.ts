@@ -7,8 +7,8 @@ import { encodeResult } from '../../src/key-value/result.ts';
 import type { Result } from '../../src/key-value/result.ts';
 import type { Value } from '../../src/key-value/value.ts';
 import { errorResult } from '../../src/machine/error-result.ts';
-import { Model } from '../../src/simulator/checkers/model.ts';
-import type { ModelOutcome } from '../../src/simulator/checkers/model.ts';
+import { Model } from '../../src/tools/simulator/checkers/model.ts';
+import type { ModelOutcome } from '../../src/tools/simulator/checkers/model.ts';
 
 export interface Executed {
   readonly index: number;

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isFree } from '../../src/network/free-ports.ts';
-import { MAIN, cli } from './real-cluster.ts';
+import { MAIN, cli } from '../../scripts/cluster/real-cluster.ts';
 
 const RECORDS = 300;
 const run = promisify(execFile);

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePorts } from '../../src/network/free-ports.ts';
 import { Certificates } from '../network/certificates.ts';
-import { RealCluster } from './real-cluster.ts';
+import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 let cluster: RealCluster;
 let url: string;

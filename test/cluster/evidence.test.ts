@@ -17,7 +17,7 @@ import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { Protocol } from '../../src/replica/protocol.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
 import { composeTangaroa } from '../../src/server/protocols.ts';
-import { cli, MAIN, RealCluster } from './real-cluster.ts';
+import { cli, MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const ID = /^[0-9a-f]{64}$/u;
 

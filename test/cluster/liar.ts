@@ -7,7 +7,7 @@ import { Writer } from '../../src/base/writer.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage, ReadReply } from '../../src/consensus/model/message.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
-import { decodeAnswer, writtenAnswer, type Answer } from '../../src/etcd/query.ts';
+import { decodeAnswer, writtenAnswer, type Answer } from '../../src/etcd/machine/query.ts';
 import { decodeFramedResult, encodeFramedResult } from '../../src/machine/frame.ts';
 import { decodeHostResult, encodeHostResult } from '../../src/machine/host-query.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';

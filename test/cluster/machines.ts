@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { MAIN } from './real-cluster.ts';
+import { MAIN } from '../../scripts/cluster/real-cluster.ts';
 
 const run = promisify(execFile);
 const COMMAND_MS_MAX = 180_000;

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { freePorts } from '../../src/network/free-ports.ts';
 import { until } from '../network/harness.ts';
-import { NODES, RealCluster } from './real-cluster.ts';
+import { NODES, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const LIMIT_MS = 600_000;
 

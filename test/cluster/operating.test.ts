@@ -13,7 +13,7 @@ import { freePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/server/cluster-folder.ts';
 import { findBrowser } from '../docs/browser.ts';
 import { Browser } from '../examples/browser.ts';
-import { MAIN, RealCluster } from './real-cluster.ts';
+import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const PATIENCE = { timeout: 60_000 };
 const browser = findBrowser();

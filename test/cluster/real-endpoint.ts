@@ -1,14 +1,14 @@
 /** A real server of etcd, at which the programs of the simulator call over gRPC and in JSON. */
-import type { Message, Method } from '../../src/etcd-server/messages/schema.ts';
-import { loadMethods } from '../../src/etcd-server/messages/schema.ts';
-import { EtcdError } from '../../src/etcd-server/errors.ts';
-import { fromJson } from '../../src/etcd-server/messages/from-json.ts';
-import { toJson } from '../../src/etcd-server/messages/json.ts';
-import { STATUS } from '../../src/etcd-server/status.ts';
-import type { EtcdHistory } from '../../src/simulator/checkers/etcd-history.ts';
-import type { Item } from '../../src/simulator/checkers/etcd-model.ts';
-import type { Endpoint, Stream } from '../../src/simulator/etcd/endpoint.ts';
-import { frame, GrpcClient, type Status } from '../etcd-server/grpc-client.ts';
+import type { Message, Method } from '../../src/etcd/api/messages/schema.ts';
+import { loadMethods } from '../../src/etcd/api/messages/schema.ts';
+import { EtcdError } from '../../src/etcd/api/errors.ts';
+import { fromJson } from '../../src/etcd/api/messages/from-json.ts';
+import { toJson } from '../../src/etcd/api/messages/json.ts';
+import { STATUS } from '../../src/etcd/api/status.ts';
+import type { EtcdHistory } from '../../src/tools/simulator/checkers/etcd-history.ts';
+import type { Item } from '../../src/tools/simulator/checkers/etcd-model.ts';
+import type { Endpoint, Stream } from '../../src/tools/simulator/etcd/endpoint.ts';
+import { frame, GrpcClient, type Status } from '../etcd/api/grpc-client.ts';
 
 type Served = Pick<Endpoint, 'name' | 'told' | 'mayReplaceState' | 'call' | 'stream'>;
 

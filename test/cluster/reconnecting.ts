@@ -7,8 +7,8 @@ import { Agent, request } from 'node:http';
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { frame } from '../etcd-server/grpc-client.ts';
-import { fromWire, methodOf, toWire } from '../etcd-server/etcd-client.ts';
+import { frame } from '../etcd/api/grpc-client.ts';
+import { fromWire, methodOf, toWire } from '../etcd/api/etcd-client.ts';
 
 const PAUSE_MS = 50;
 const UNAVAILABLE = 14;

@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/network/free-ports.ts';
 import { GrpcProgram, JsonProgram } from './reconnecting.ts';
-import { RealCluster } from './real-cluster.ts';
-import { RealGateway } from './real-gateway.ts';
+import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealGateway } from '../../scripts/cluster/real-gateway.ts';
 
 interface Found {
   readonly kvs?: readonly { readonly value: string; readonly version: string }[];

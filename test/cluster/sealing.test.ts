@@ -8,7 +8,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { run } from '../cli/fake-world.ts';
-import { RealCluster, ROOT } from './real-cluster.ts';
+import { RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 async function started() {
   const cluster = await RealCluster.make(1);

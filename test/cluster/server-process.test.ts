@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { MAIN, RealCluster } from './real-cluster.ts';
+import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 let cluster: RealCluster;
 let client: TangaroaClient;

@@ -15,7 +15,7 @@ import type { TangaroaClient } from '../../src/client/client.ts';
 import { entryRange } from '../../src/storage/log-records.ts';
 import { markGuarded } from '../../src/storage/outdated-state.ts';
 import { classic } from '../storage/fixtures.ts';
-import { RealCluster } from './real-cluster.ts';
+import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const LIMIT_MS = 600_000;
 const KEYS = 100;

@@ -20,8 +20,8 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { MAIN, RealCluster } from './real-cluster.ts';
-import type { Ran } from './real-cluster.ts';
+import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import type { Ran } from '../../scripts/cluster/real-cluster.ts';
 
 const ONE_LINE = /^tangaroa: [^\n]+\n$/u;
 let cluster: RealCluster;

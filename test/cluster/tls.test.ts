@@ -7,7 +7,7 @@ import type { TangaroaClient } from '../../src/client/client.ts';
 import { openClient } from '../../src/network/client-transport.ts';
 import type { ClientTls } from '../../src/network/client-transport.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
-import { RealCluster } from './real-cluster.ts';
+import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const LIMIT_MS = 900_000;
 /** Enough for a busy machine, because these tests do not measure time. */

@@ -4,7 +4,7 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { baseOf } from '../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
-import { makeEntry } from '../../src/simulator/make-entry.ts';
+import { makeEntry } from '../../src/tools/simulator/make-entry.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../src/consensus/model/message.ts';
 import type { Position } from '../../src/consensus/model/position.ts';

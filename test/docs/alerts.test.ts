@@ -6,7 +6,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import { FakeNode } from '../monitoring/port/watched.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { CONTRADICTION, NODES } from '../monitoring/health/reports.ts';
 import { findProgram } from './installed.ts';
 import { scrape } from './scraped.ts';

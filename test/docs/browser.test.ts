@@ -9,7 +9,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { limits } from '../../src/base/limits.ts';
-import { RealCluster, ROOT } from '../cluster/real-cluster.ts';
+import { RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { BLOCKS, isForPage } from './blocks.ts';
 import { findBrowser, visit } from './browser.ts';
 

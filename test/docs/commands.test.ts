@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { buildProgram } from '../../src/cli/program.ts';
 import { fakeWorld } from '../cli/fake-world.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 const pages = readdirSync(path.join(ROOT, 'docs'), { encoding: 'utf8' })
   .filter((file) => file.endsWith('.md'))

@@ -12,7 +12,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { MAIN, RealCluster, ROOT } from '../cluster/real-cluster.ts';
+import { MAIN, RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { BLOCKS, isForPage } from './blocks.ts';
 import type { Block } from './blocks.ts';
 

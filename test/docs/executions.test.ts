@@ -32,7 +32,7 @@ test('no rule is defined twice', () => {
 test('a page defines every rule that the source cites', () => {
   const sources = readdirSync(`${root}/src`, { recursive: true, encoding: 'utf8' })
     // The drawings of the playground have coordinates such as M12.
-    .filter((file) => file.endsWith('.ts') && !file.startsWith('playground'))
+    .filter((file) => file.endsWith('.ts') && !file.startsWith('tools/playground'))
     .map((file) => readFileSync(`${root}/src/${file}`, 'utf8'));
   // V8 may also mean the engine of Node.
   const cited = new Set(sources.join('\n').match(/\b(?!V8\b)[ACDEFGKLMNRSVW]\d{1,2}\b/gu));

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { ATTACKS } from '../../scripts/attack/catalogue.ts';
 import { TARGETS } from '../../scripts/attack/lab/targets.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { RULES } from './rules.ts';
 
 const read = (file: string): string => readFileSync(path.join(ROOT, file), 'utf8');

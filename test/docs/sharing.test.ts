@@ -15,7 +15,7 @@ import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
 import { freePorts } from '../../src/network/free-ports.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
-import { MAIN, RealCluster } from '../cluster/real-cluster.ts';
+import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 import { BLOCKS } from './blocks.ts';
 
 const COMPANIES = ['acme', 'beta', 'gamma', 'delta', 'omega'];

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { MAIN, ROOT } from '../cluster/real-cluster.ts';
+import { MAIN, ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 const exec = promisify(execFile);
 

@@ -11,7 +11,7 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/network/free-ports.ts';
-import { MAIN, ROOT } from '../cluster/real-cluster.ts';
+import { MAIN, ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { Folder } from './folder.ts';
 
 const page = readFileSync(path.join(ROOT, 'examples/deploy/README.md'), 'utf8');

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { groupOf } from '../../examples/links/links.js';
 import { freePorts } from '../../src/network/free-ports.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { Folder } from './folder.ts';
 
 const PATIENCE = { timeout: 60_000 };

@@ -6,7 +6,7 @@
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/network/free-ports.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { findBrowser } from '../docs/browser.ts';
 import { Browser } from './browser.ts';
 import type { Tab } from './browser.ts';

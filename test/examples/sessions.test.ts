@@ -6,7 +6,7 @@ import { sessions, TIMES } from '../../examples/sessions/machine.js';
 import { open, seal } from '../../examples/sessions/tokens.js';
 import { freePorts } from '../../src/network/free-ports.ts';
 import type { Context, Row } from '../../src/server/index.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { Folder } from './folder.ts';
 
 const bytes = (text: unknown): Uint8Array => new TextEncoder().encode(String(text));

@@ -4,16 +4,16 @@ import type { Arbitrary } from 'fast-check';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import type { WireContext } from '../../src/wire/context.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { clientKey } from '../../src/simulator/clients/clients.ts';
-import { World } from '../../src/simulator/world.ts';
+import { clientKey } from '../../src/tools/simulator/clients/clients.ts';
+import { World } from '../../src/tools/simulator/world.ts';
 import { fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
 import { Random } from '../../src/base/random.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import { toHex } from '../../src/base/bytes.ts';
 import type { Keys } from './reseal.ts';
-import type { Plan } from '../../src/simulator/plan.ts';
+import type { Plan } from '../../src/tools/simulator/plan.ts';
 import { planOf } from './traffic.ts';
-import { NODE_RUNTIME } from '../sim/node-runtime.ts';
+import { NODE_RUNTIME } from '../tools/simulator/node-runtime.ts';
 
 export interface Ground {
   readonly genesis: Genesis;

@@ -6,13 +6,13 @@
 import { Random } from '../../src/base/random.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { PROFILES } from '../../src/simulator/protocol-profiles.ts';
-import { Storm } from '../../src/simulator/faults.ts';
-import { nodeAt } from '../../src/simulator/network.ts';
-import { drawPlan, NOTHING_FIXED } from '../../src/simulator/plan.ts';
-import type { Plan } from '../../src/simulator/plan.ts';
-import { World } from '../../src/simulator/world.ts';
-import { NODE_RUNTIME } from '../sim/node-runtime.ts';
+import { PROFILES } from '../../src/tools/simulator/protocol-profiles.ts';
+import { Storm } from '../../src/tools/simulator/faults.ts';
+import { nodeAt } from '../../src/tools/simulator/network.ts';
+import { drawPlan, NOTHING_FIXED } from '../../src/tools/simulator/plan.ts';
+import type { Plan } from '../../src/tools/simulator/plan.ts';
+import { World } from '../../src/tools/simulator/world.ts';
+import { NODE_RUNTIME } from '../tools/simulator/node-runtime.ts';
 
 export interface PeerFrame {
   readonly atMs: number;

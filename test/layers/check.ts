@@ -1,7 +1,7 @@
-/** Checks the sources as text, and reports where they break the rules for the rooms in `house.ts`. */
+/** Checks the sources as text, and reports where they break the rules for the modules in `modules.ts`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix, sep } from 'node:path';
-import { MINT, NODE_ROOMS, ROOMS, TRAITORS, WORLD } from './house.ts';
+import { VERIFIER, ON_NODE, MODULES, SIMULATOR, COMMAND_LINE } from './modules.ts';
 
 /** Removes comments and strings. In a template, the code in braces stays. */
 const NO_CODE =
@@ -13,7 +13,7 @@ const VERIFIED_CAST =
   /\bas\s+(?:unknown\s+as\s+)?[^;(){}=]*?\bVerified\s*<|<\s*Verified\s*<[^;]*>\s*[\w(]/u;
 
 /** Returns one line for each error, sorted by file: `file: the error`. */
-export function checkHouse(root: string): string[] {
+export function checkModules(root: string): string[] {
   const source = join(root, 'src');
   return readdirSync(source, { recursive: true, encoding: 'utf8' })
     .map((path) => path.split(sep).join('/'))
@@ -27,20 +27,20 @@ export function checkHouse(root: string): string[] {
 }
 
 /** Setting a variable is allowed, reading one is not. */
-const READS_WORLD = /\bprocess\.(?:argv\b|env\b(?!\[[^\]]*\] = ))/u;
+const READS_ENVIRONMENT = /\bprocess\.(?:argv\b|env\b(?!\[[^\]]*\] = ))/u;
 
 function checkFile(path: string, text: string): string[] {
-  const room = roomOf(path);
-  if (room === null) return ['stands in no room of the house'];
+  const module = moduleOf(path);
+  if (module === null) return ['belongs to no module'];
   const code = text.replace(NO_CODE, (part) => (part.startsWith('`') ? bracesOf(part) : ' '));
   return [
-    ...importsOf(text).flatMap((specifier) => checkImport(path, room, specifier)),
-    ...(room !== MINT && room !== TRAITORS && VERIFIED_CAST.test(code)
-      ? [`casts to Verified, only ${MINT}/ may`]
+    ...importsOf(text).flatMap((specifier) => checkImport(path, module, specifier)),
+    ...(module !== VERIFIER && module !== SIMULATOR && VERIFIED_CAST.test(code)
+      ? [`casts to Verified, only ${VERIFIER}/ may`]
       : []),
-    ...(NODE_ROOMS.includes(room) ? [] : checkPure(code)),
-    ...(room !== WORLD && READS_WORLD.test(code)
-      ? [`reads arguments or environment, only ${WORLD}/ may`]
+    ...(ON_NODE.includes(module) ? [] : checkPure(code)),
+    ...(module !== COMMAND_LINE && READS_ENVIRONMENT.test(code)
+      ? [`reads arguments or environment, only ${COMMAND_LINE}/ may`]
       : []),
   ];
 }
@@ -52,15 +52,17 @@ function bracesOf(template: string): string {
 function checkPure(code: string): string[] {
   return [
     ...(/(?<![.\w])Date\b(?!\s*:)/u.test(code) ? ['reads the clock (Date)'] : []),
-    ...(/\bMath\s*\.\s*random\b/u.test(code) ? ['draws chance (Math.random)'] : []),
+    ...(/\bMath\s*\.\s*random\b/u.test(code) ? ['draws random numbers (Math.random)'] : []),
   ];
 }
 
-/** The room of a path below src/ (without its suffix), or null. */
-function roomOf(path: string): string | null {
+/** The module of a path below src/ (without its suffix), or null. */
+function moduleOf(path: string): string | null {
   const name = path.replace(/\.ts$/u, '');
-  const rooms = Object.keys(ROOMS).filter((room) => name === room || name.startsWith(`${room}/`));
-  return rooms.sort((a, b) => b.length - a.length)[0] ?? null;
+  const modules = Object.keys(MODULES).filter(
+    (module) => name === module || name.startsWith(`${module}/`),
+  );
+  return modules.sort((a, b) => b.length - a.length)[0] ?? null;
 }
 
 function importsOf(text: string): string[] {
@@ -68,17 +70,19 @@ function importsOf(text: string): string[] {
   return [...matches].map((match) => match[2] ?? match[4] ?? '');
 }
 
-function checkImport(path: string, room: string, specifier: string): string[] {
-  const own = ROOMS[room];
+function checkImport(path: string, module: string, specifier: string): string[] {
+  const own = MODULES[module];
   if (own === undefined) return [];
   if (specifier.startsWith('.')) {
     const target = posix.normalize(posix.join(posix.dirname(path), specifier));
-    const other = target.startsWith('..') ? null : roomOf(target);
-    if (other === null) return [`imports ${specifier}, which is outside the house`];
-    return other === room || own.imports.includes(other) ? [] : [`imports ${other} (${specifier})`];
+    const other = target.startsWith('..') ? null : moduleOf(target);
+    if (other === null) return [`imports ${specifier}, which is outside src/`];
+    return other === module || own.imports.includes(other)
+      ? []
+      : [`imports ${other} (${specifier})`];
   }
   if (specifier.startsWith('node:')) {
-    return NODE_ROOMS.includes(room) ? [] : [`imports ${specifier}, which only rooms on Node may`];
+    return ON_NODE.includes(module) ? [] : [`imports ${specifier}, which only modules on Node may`];
   }
   const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
   return own.packages.includes(name) ? [] : [`imports the package ${name}`];

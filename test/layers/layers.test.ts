@@ -1,25 +1,25 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { checkHouse } from './check.ts';
+import { checkModules } from './check.ts';
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-test('the sources follow the rules for rooms', () => {
-  expect(checkHouse(here('../..'))).toEqual([]);
+test('the sources follow the rules for modules', () => {
+  expect(checkModules(here('../..'))).toEqual([]);
 });
 
 test('the check finds each error in a test folder', () => {
-  expect(checkHouse(here('../fixtures/house'))).toEqual([
-    'src/attic/lost.ts: stands in no room of the house',
-    'src/base/chance.ts: draws chance (Math.random)',
+  expect(checkModules(here('../fixtures/modules'))).toEqual([
+    'src/attic/lost.ts: belongs to no module',
+    'src/base/chance.ts: draws random numbers (Math.random)',
     'src/base/clock.ts: reads the clock (Date)',
-    'src/base/outside.ts: imports ../../../../layers/check.ts, which is outside the house',
+    'src/base/outside.ts: imports ../../../../layers/check.ts, which is outside src/',
     'src/base/upwards.ts: imports consensus/model (../consensus/model/ids.ts)',
     'src/client/late.ts: imports machine (../machine/session.ts)',
     'src/machine/package.ts: imports the package classic-level',
     'src/replica/forger.ts: casts to Verified, only crypto/ may',
     'src/replica/sideways.ts: imports server (../server/open.ts)',
     'src/server/open.ts: reads arguments or environment, only cli/ may',
-    'src/wire/builtin.ts: imports node:crypto, which only rooms on Node may',
+    'src/wire/builtin.ts: imports node:crypto, which only modules on Node may',
   ]);
 });

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base/random.ts';
 import type { MachineEntry, Outcome } from '../../src/machine/machine.ts';
-import { encodeQuery } from '../../src/simulator/queries.ts';
+import { encodeQuery } from '../../src/tools/simulator/queries.ts';
 import { digestOfHistory, type Step } from './history.ts';
 import {
   ALICE,

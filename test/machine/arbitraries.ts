@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import type { Command, Compare, Operation, Relation } from '../../src/key-value/command.ts';
 import { type OperationResult, type Result } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
-import type { Query, QueryResult } from '../../src/simulator/queries.ts';
+import type { Query, QueryResult } from '../../src/tools/simulator/queries.ts';
 import {
   COUNTER_MAX,
   COUNTER_MIN,

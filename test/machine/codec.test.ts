@@ -4,7 +4,7 @@ import { Writer } from '../../src/base/writer.ts';
 import { limits } from '../../src/base/limits.ts';
 import { decodeCommand, encodeCommand, type Command } from '../../src/key-value/command.ts';
 import { commandProblem } from '../../src/key-value/command-problem.ts';
-import { decodeQuery } from '../../src/simulator/queries.ts';
+import { decodeQuery } from '../../src/tools/simulator/queries.ts';
 import { encodeResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
 import { compareBytes, prefixRange } from '../../src/base/bytes.ts';

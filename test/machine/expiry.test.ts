@@ -10,7 +10,7 @@ import { openMachine } from '../../src/machine/executor.ts';
 import { EXPIRIES } from '../../src/machine/layout.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import { decodeHostResult, encodeHostQuery } from '../../src/machine/host-query.ts';
-import { encodeQuery } from '../../src/simulator/queries.ts';
+import { encodeQuery } from '../../src/tools/simulator/queries.ts';
 import {
   ALICE,
   entryAt,

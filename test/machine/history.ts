@@ -10,7 +10,7 @@ import type {
   Outcome,
   ReplicatedMachine,
 } from '../../src/machine/machine.ts';
-import { encodeQuery, type Query } from '../../src/simulator/queries.ts';
+import { encodeQuery, type Query } from '../../src/tools/simulator/queries.ts';
 import { COUNTER_MAX, COUNTER_MIN, type Value } from '../../src/key-value/value.ts';
 import { entryAt, memory, open, request, sha256 } from './support.ts';
 

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Command } from '../../src/key-value/command.ts';
 import type { ReplicatedMachine, MachineRequest } from '../../src/machine/machine.ts';
-import { Model, type ModelRequest } from '../../src/simulator/checkers/model.ts';
+import { Model, type ModelRequest } from '../../src/tools/simulator/checkers/model.ts';
 import { commands, fewKeys, fewValues } from './arbitraries.ts';
 import {
   ALICE,

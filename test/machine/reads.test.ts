@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
-import { decodeQueryResult, encodeQuery } from '../../src/simulator/queries.ts';
+import { decodeQueryResult, encodeQuery } from '../../src/tools/simulator/queries.ts';
 import { ALICE, applyNext, ask, get, memory, open, put, request, scan } from './support.ts';
 
 describe('C5: a local read', () => {

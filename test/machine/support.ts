@@ -20,7 +20,7 @@ import {
   encodeQuery,
   type Query,
   type QueryResult,
-} from '../../src/simulator/queries.ts';
+} from '../../src/tools/simulator/queries.ts';
 
 export function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');

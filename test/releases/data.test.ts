@@ -12,9 +12,9 @@ import { expect, test } from 'vitest';
 import { openClient } from '../../src/network/client-transport.ts';
 import { freePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/server/cluster-folder.ts';
-import { testSecretKey } from '../../src/simulator/fake-ed25519.ts';
+import { testSecretKey } from '../../src/tools/simulator/fake-ed25519.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
-import { RealCluster, ROOT } from '../cluster/real-cluster.ts';
+import { RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 /** Unpacks the stopped cluster of a release. */
 async function left(release: string): Promise<RealCluster> {

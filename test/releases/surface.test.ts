@@ -13,7 +13,7 @@ import { ATTACKS } from '../../scripts/attack/catalogue.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { buildProgram } from '../../src/cli/program.ts';
 import { fakeWorld } from '../cli/fake-world.ts';
-import { ROOT } from '../cluster/real-cluster.ts';
+import { ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { Stage } from '../monitoring/port/watched.ts';
 
 /** Lists are texts with spaces between their items. */

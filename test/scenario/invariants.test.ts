@@ -1,7 +1,7 @@
 /** Tests that the invariants of scenarios can fail. The checkers have their own tests. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { Violation } from '../../src/simulator/checkers/checker.ts';
+import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
 import { makeTestCluster } from '../fixtures-crypto.ts';
 import { Invariants } from './invariants.ts';
 

@@ -5,16 +5,16 @@ import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import type { Epochs } from '../../src/crypto/epochs.ts';
-import type { ProofVerifier } from '../../src/simulator/proof-verifier.ts';
+import type { ProofVerifier } from '../../src/tools/simulator/proof-verifier.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { Recovered, StoreRecord } from '../../src/consensus/model/record.ts';
-import { Agreement } from '../../src/simulator/checkers/agreement.ts';
-import { Certificates } from '../../src/simulator/checkers/certificates.ts';
-import { Violation } from '../../src/simulator/checkers/checker.ts';
-import { Convictions } from '../../src/simulator/checkers/convictions.ts';
-import { Specification } from '../../src/simulator/checkers/specification.ts';
+import { Agreement } from '../../src/tools/simulator/checkers/agreement.ts';
+import { Certificates } from '../../src/tools/simulator/checkers/certificates.ts';
+import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
+import { Convictions } from '../../src/tools/simulator/checkers/convictions.ts';
+import { Specification } from '../../src/tools/simulator/checkers/specification.ts';
 import type { TestCluster } from '../fixtures-crypto.ts';
-import type { TestNode } from '../tangaroa/node.ts';
+import type { TestNode } from '../consensus/tangaroa/node.ts';
 
 export class Invariants {
   readonly agreement = new Agreement();

@@ -1,8 +1,8 @@
 /** The end of every scenario: the network is whole, and all clients' requests must be executed. */
 import { limits } from '../../src/base/limits.ts';
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
-import { Violation } from '../../src/simulator/checkers/checker.ts';
-import { TICK_MS } from '../tangaroa/cores.ts';
+import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
+import { TICK_MS } from '../consensus/tangaroa/cores.ts';
 import type { World } from './world.ts';
 
 /**

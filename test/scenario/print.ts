@@ -8,7 +8,7 @@ import type {
   PeerMessage,
   TermProof,
 } from '../../src/consensus/model/message.ts';
-import type { TestNode } from '../tangaroa/node.ts';
+import type { TestNode } from '../consensus/tangaroa/node.ts';
 import type { Book } from './book.ts';
 import type { Event } from './world.ts';
 

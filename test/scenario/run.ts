@@ -1,6 +1,6 @@
 /** Runs a scenario. The same text always has the same result. */
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { Violation } from '../../src/simulator/checkers/checker.ts';
+import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
 import type { Line } from './language.ts';
 import { OUTCOME, parseScenario } from './language.ts';
 import { describeNode, grouped } from './print.ts';

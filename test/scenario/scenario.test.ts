@@ -6,7 +6,7 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { Violation } from '../../src/simulator/checkers/checker.ts';
+import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
 import { parseScenario } from './language.ts';
 import { runScenario } from './run.ts';
 

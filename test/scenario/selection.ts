@@ -1,6 +1,6 @@
 /** Selects messages by kind, sender and receiver: `append vote from n1 to n2 n3`. A missing part matches anything. */
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { Filter } from '../tangaroa/cores.ts';
+import type { Filter } from '../consensus/tangaroa/cores.ts';
 import type { Words } from './words.ts';
 
 /** Short words for the kinds of messages. */

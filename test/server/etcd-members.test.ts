@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
-import type { Place } from '../../src/etcd-server/ports.ts';
+import type { Place } from '../../src/etcd/api/ports.ts';
 import { clientUrlsOf, Members } from '../../src/server/etcd/members.ts';
 
 const plain: Place = { host: '127.0.0.1', port: 2379, isSecure: false };

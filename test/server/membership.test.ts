@@ -7,7 +7,7 @@ import { Epochs } from '../../src/crypto/epochs.ts';
 import { authorsOf, settleKey, whyRemoved } from '../../src/server/membership.ts';
 import { changeOf, epochProofOf, nextOf, signedContent } from '../changes.ts';
 import { entryOn, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
-import { SimKeys } from '../../src/simulator/node/keys.ts';
+import { SimKeys } from '../../src/tools/simulator/node/keys.ts';
 
 const cluster = makeTestCluster(4, { administrators: 2 });
 const [self] = cluster.nodes;

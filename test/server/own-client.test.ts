@@ -1,7 +1,7 @@
 /** W1: tests what a node learns about the client with which it writes for programs. */
 import { expect, test, vi } from 'vitest';
 import { watchOwnClient } from '../../src/server/etcd/own-client.ts';
-import { renewingTls } from '../../src/server/renewing-tls.ts';
+import { renewingTls } from '../../src/network/tls/renewal.ts';
 import type { ClientDeps } from '../../src/client/ports.ts';
 import type { OwnClient } from '../../src/wire/report.ts';
 import { Certificates } from '../network/certificates.ts';

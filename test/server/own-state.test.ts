@@ -1,12 +1,12 @@
 /** K6: tests what programs read from their own node while the state of its peers replaces its own. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { encodeCommand } from '../../src/etcd/command.ts';
-import { etcdMachine } from '../../src/etcd/machine.ts';
-import { decodeAnswer, encodeQuery } from '../../src/etcd/query.ts';
+import { encodeCommand } from '../../src/etcd/machine/command.ts';
+import { etcdMachine } from '../../src/etcd/machine/machine.ts';
+import { decodeAnswer, encodeQuery } from '../../src/etcd/machine/query.ts';
 import { decodeFramedResult, encodeFramed } from '../../src/machine/frame.ts';
 import { askOwnState } from '../../src/server/own-state.ts';
-import { put, range, txn } from '../etcd/support.ts';
+import { put, range, txn } from '../etcd/machine/support.ts';
 import { applyNext, memory, open, request } from '../machine/support.ts';
 
 type Parts = Parameters<typeof askOwnState>[0];

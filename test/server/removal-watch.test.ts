@@ -19,7 +19,7 @@ import {
   testSecretKey,
 } from '../fixtures-crypto.ts';
 import { HandClock } from '../network/harness.ts';
-import { SimKeys } from '../../src/simulator/node/keys.ts';
+import { SimKeys } from '../../src/tools/simulator/node/keys.ts';
 
 const cluster = makeTestCluster(4, { administrators: 1 });
 const { configuration, context, ed25519 } = cluster;

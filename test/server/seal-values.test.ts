@@ -5,11 +5,11 @@ import { formatSealed } from '../../src/base/sealed-value.ts';
 import { Writer } from '../../src/base/writer.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { encrypt } from '../../src/crypto/box.ts';
-import { decodeQuery, writtenAnswer, type Question } from '../../src/etcd/query.ts';
-import { encodeCommand } from '../../src/etcd/command.ts';
+import { decodeQuery, writtenAnswer, type Question } from '../../src/etcd/machine/query.ts';
+import { encodeCommand } from '../../src/etcd/machine/command.ts';
 import { sealValues } from '../../src/server/seal-values.ts';
 import { FakeCluster, opened } from '../client/fake-cluster.ts';
-import { MemoryNode } from '../etcd-server/memory-node.ts';
+import { MemoryNode } from '../etcd/api/memory-node.ts';
 import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
 
 const sealer = sealerOf(sealingKeys('a', 'one'));

@@ -9,7 +9,7 @@ import { itemRange } from '../../src/machine/layout.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import type { StateTables } from '../../src/storage/restore-state.ts';
 import { compactingDatabase } from '../../src/storage/state-database.ts';
-import { decodeQueryResult, encodeQuery } from '../../src/simulator/queries.ts';
+import { decodeQueryResult, encodeQuery } from '../../src/tools/simulator/queries.ts';
 import { ALICE, applyNext, key, open, put, request } from '../machine/support.ts';
 
 const ALL = itemRange(new Uint8Array(), null);

@@ -15,7 +15,7 @@ import {
   decodeQueryResult,
   encodeQuery,
   encodeQueryResult,
-} from '../../src/simulator/queries.ts';
+} from '../../src/tools/simulator/queries.ts';
 import { BODIES, encodeBody } from '../../src/wire/body.ts';
 import {
   decodeClientMessage,
@@ -77,7 +77,7 @@ import {
   results,
   values as plainValues,
 } from '../machine/arbitraries.ts';
-import { raftContext, raftMessages } from '../raft/arbitrary.ts';
+import { raftContext, raftMessages } from '../consensus/raft/arbitrary.ts';
 import { headerKindOf } from '../../src/consensus/model/entry.ts';
 import type { Content } from '../../src/consensus/model/entry.ts';
 

@@ -3,7 +3,7 @@
  * is the shortest path. It needs no Node library that would slow etcd down.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { loadMethods } from '../../../dist/etcd-server/messages/schema.js';
+import { loadMethods } from '../../../dist/etcd/api/messages/schema.js';
 import { openChannel } from './grpc.mjs';
 import { patiently, POLL_MS, START_MS } from './patiently.mjs';
 

@@ -1,24 +1,24 @@
 /** Attacks by a leader. Against plain Raft, each attacker leads whenever it wants to. */
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
-import { claiming } from '../../../src/simulator/adversary/attacks/leader-claims.ts';
-import { equivocationIn } from '../../../src/simulator/adversary/attacks/leader-equivocation.ts';
-import type { Style } from '../../../src/simulator/adversary/attacks/leader-equivocation.ts';
-import { mangling } from '../../../src/simulator/adversary/attacks/leader-mangle.ts';
+import { claiming } from '../../../src/tools/simulator/adversary/attacks/leader-claims.ts';
+import { equivocationIn } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
+import type { Style } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
+import { mangling } from '../../../src/tools/simulator/adversary/attacks/leader-mangle.ts';
 import {
   censoring,
   leaveFaultsOut,
   stalling,
   starving,
-} from '../../../src/simulator/adversary/attacks/leader-neglect.ts';
-import { quitAtOnce } from '../../../src/simulator/adversary/attacks/leader-resign.ts';
+} from '../../../src/tools/simulator/adversary/attacks/leader-neglect.ts';
+import { quitAtOnce } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
 import {
   misread,
   misreport,
   pretend,
-} from '../../../src/simulator/adversary/attacks/voter-lies.ts';
-import * as dictators from '../../../src/simulator/raft/adversary/attacks/dictators.ts';
-import * as rulers from '../../../src/simulator/raft/adversary/attacks/rulers.ts';
+} from '../../../src/tools/simulator/adversary/attacks/voter-lies.ts';
+import * as dictators from '../../../src/tools/simulator/raft/adversary/attacks/dictators.ts';
+import * as rulers from '../../../src/tools/simulator/raft/adversary/attacks/rulers.ts';
 import type { MemberAttack } from '../attack.ts';
 import { VICTIM } from '../lab/cluster.ts';
 import { keyOf } from '../load/ledger.ts';

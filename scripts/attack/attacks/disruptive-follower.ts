@@ -1,7 +1,7 @@
 /** Attacks by a follower that wants endless elections, or false accusations against honest nodes. */
-import { inflateOnly } from '../../../src/simulator/adversary/attacks/leader-resign.ts';
-import { takeBack } from '../../../src/simulator/raft/adversary/attacks/dictators.ts';
-import { abdicate } from '../../../src/simulator/raft/adversary/attacks/rulers.ts';
+import { inflateOnly } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
+import { takeBack } from '../../../src/tools/simulator/raft/adversary/attacks/dictators.ts';
+import { abdicate } from '../../../src/tools/simulator/raft/adversary/attacks/rulers.ts';
 import type { MemberAttack } from '../attack.ts';
 
 export const DISRUPTIVE_FOLLOWER: readonly MemberAttack[] = [

@@ -2,9 +2,9 @@
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { Command, Operation } from '../../../src/key-value/command.ts';
-import type { AttackKind } from '../../../src/simulator/adversary/attack.ts';
-import { belowItsBase } from '../../../src/simulator/adversary/attacks/certificates-assembled.ts';
-import { Pace } from '../../../src/simulator/adversary/pace.ts';
+import type { AttackKind } from '../../../src/tools/simulator/adversary/attack.ts';
+import { belowItsBase } from '../../../src/tools/simulator/adversary/attacks/certificates-assembled.ts';
+import { Pace } from '../../../src/tools/simulator/adversary/pace.ts';
 import type { Described, Outside } from '../attack.ts';
 import { keyOf } from '../load/ledger.ts';
 import { RogueClient } from '../rogue/client.ts';

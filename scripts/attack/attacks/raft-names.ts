@@ -3,9 +3,12 @@
  * members.
  */
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
-import { Pace } from '../../../src/simulator/adversary/pace.ts';
-import { dictate } from '../../../src/simulator/raft/adversary/attacks/coup.ts';
-import type { RaftAttackKind, RaftTraitor } from '../../../src/simulator/raft/adversary/traitor.ts';
+import { Pace } from '../../../src/tools/simulator/adversary/pace.ts';
+import { dictate } from '../../../src/tools/simulator/raft/adversary/attacks/coup.ts';
+import type {
+  RaftAttackKind,
+  RaftTraitor,
+} from '../../../src/tools/simulator/raft/adversary/traitor.ts';
 import { forgedRequest } from '../rogue/lies.ts';
 
 const PER_SECOND = 2.5;

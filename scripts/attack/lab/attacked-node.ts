@@ -3,7 +3,7 @@ import { copyFileSync, cpSync, existsSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT_CODES } from '../../../src/cli/exit-codes.ts';
-import type { NodeProcess } from '../../../test/cluster/real-cluster.ts';
+import type { NodeProcess } from '../../cluster/real-cluster.ts';
 import type { Inside } from '../attack.ts';
 
 /** A part of a data directory (`src/storage/data-directory.ts`). */

@@ -1,7 +1,7 @@
 /** Checks the data after the attack: every acknowledged write is there, unchanged, and nothing else. */
 import { equalBytes, fromUtf8 } from '../../../src/base/bytes.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { RealCluster } from '../../../test/cluster/real-cluster.ts';
+import type { RealCluster } from '../../cluster/real-cluster.ts';
 import type { Ledger } from '../load/ledger.ts';
 import { ownerOf, PREFIX, valueOf } from '../load/ledger.ts';
 

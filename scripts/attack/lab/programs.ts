@@ -3,8 +3,8 @@
  * a gateway.
  */
 import type { Worker } from '../../../bench/cluster/worker.mjs';
-import { RealCluster } from '../../../test/cluster/real-cluster.ts';
-import { RealGateway } from '../../../test/cluster/real-gateway.ts';
+import { RealCluster } from '../../cluster/real-cluster.ts';
+import { RealGateway } from '../../cluster/real-gateway.ts';
 import type { RogueReport } from '../attack.ts';
 import type { RogueQuestion, Setting } from '../rogue/main.ts';
 import { Notes } from '../rogue/witness.ts';

@@ -2,7 +2,7 @@
 import { copyFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { freePorts } from '../../../src/network/free-ports.ts';
-import type { RealCluster } from '../../../test/cluster/real-cluster.ts';
+import type { RealCluster } from '../../cluster/real-cluster.ts';
 
 /** What became of the standbys by the end. */
 export interface Exchanges {

@@ -3,7 +3,7 @@
  * library busy.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RealCluster } from '../../../test/cluster/real-cluster.ts';
+import { RealCluster } from '../../cluster/real-cluster.ts';
 import { clientKeyOf, NEWCOMER } from '../lab/cluster.ts';
 import { serveParent } from '../../../bench/cluster/worker.mjs';
 import { LoadClient } from './client.ts';

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { readKeyFile } from '../../../src/storage/key-files.ts';
-import { RealCluster } from '../../../test/cluster/real-cluster.ts';
+import { RealCluster } from '../../cluster/real-cluster.ts';
 import { clientKeyOf, STOLEN, STOLEN_READER } from '../lab/cluster.ts';
 import type { LabAttack, Outside, OutsiderAttack, RogueReport } from '../attack.ts';
 import { attackNamed } from '../catalogue.ts';

@@ -7,7 +7,7 @@ import { prefixDoubt } from '../../base/prefix.ts';
 import { isPrefix, PREFIX_FORM } from '../../base/space-limit.ts';
 import { forShell } from '../../base/text.ts';
 import { TangaroaError } from '../../client/errors.ts';
-import { NO_ANSWER_YET } from '../../client/link.ts';
+import { NO_ANSWER_YET } from '../../client/connection/link.ts';
 import { jsonField } from '../../client/readable.ts';
 import { COPY_ADVICE } from '../../client/sealing/seal-error.ts';
 import type { Obstacle, SealSummary, SealValuesOptions } from '../../server/seal-values.ts';

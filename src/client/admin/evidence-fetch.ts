@@ -7,7 +7,7 @@ import { decodeEvidenceAnswer, encodeEvidenceQuery } from '../../wire/evidence.t
 import { TangaroaError } from '../errors.ts';
 import type { EvidenceChecker, ProvenEvidence } from './evidence-proof.ts';
 import type { CallOptions } from '../ports.ts';
-import type { Reads } from '../reads.ts';
+import type { Reads } from '../reads/local-reads.ts';
 
 /** How many pieces the client requests at once: a quarter of the requests that a node accepts from a client. */
 const ASKED_MAX: number = limits.readsPerClientMax / 4;

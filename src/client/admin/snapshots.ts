@@ -8,7 +8,7 @@ import { readResult } from '../answers.ts';
 import type { Engine } from '../engine.ts';
 import { failed, incompatible, notDone } from '../explain.ts';
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
-import type { Asking, LocalAnswer } from '../reads.ts';
+import type { Asking, LocalAnswer } from '../reads/local-reads.ts';
 
 /** A node answers an error with this many bytes. Parts and manifests are always longer. */
 const ERROR_BYTES = 3;

@@ -2,7 +2,7 @@
 import { isIPv6 } from 'node:net';
 import type { TangaroaClient } from '../../client/client.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import type { ClusterMember, Place } from '../../etcd-server/ports.ts';
+import type { ClusterMember, Place } from '../../etcd/api/ports.ts';
 import { formatAddress, parseAddress } from '../../network/address.ts';
 import { isLoopback } from '../../network/typed-address.ts';
 import { readReport } from '../../wire/report.ts';

@@ -1,6 +1,6 @@
 /** The status of the node that the etcd API shows, besides the state: the leader, and how much is stored. */
 import { isPrefixFull } from '../../base/space-limit.ts';
-import type { NodeStatus } from '../../etcd-server/ports.ts';
+import type { NodeStatus } from '../../etcd/api/ports.ts';
 import { isUp, leadershipIn, ownView, reserveOf } from '../../monitoring/health/cluster-view.ts';
 import { reportOf } from '../../replica/status.ts';
 import { faultsOf } from '../../wire/protocol.ts';

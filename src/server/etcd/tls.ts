@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { KeyChange } from '../../crypto/epochs.ts';
-import type { ServerTls } from '../../etcd-server/open.ts';
+import type { ServerTls } from '../../etcd/api/open.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { parseAddress } from '../../network/address.ts';
 import { nodeTlsFiles } from '../../network/certificates/files.ts';

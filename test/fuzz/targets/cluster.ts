@@ -4,10 +4,10 @@
  * honest ends, and an answer for every honest client.
  */
 import { Random } from '../../../src/base/random.ts';
-import { demandProgress, isDone } from '../../../src/simulator/liveness.ts';
-import { CALM } from '../../../src/simulator/network.ts';
-import { World } from '../../../src/simulator/world.ts';
-import { NODE_RUNTIME } from '../../sim/node-runtime.ts';
+import { demandProgress, isDone } from '../../../src/tools/simulator/liveness.ts';
+import { CALM } from '../../../src/tools/simulator/network.ts';
+import { World } from '../../../src/tools/simulator/world.ts';
+import { NODE_RUNTIME } from '../../tools/simulator/node-runtime.ts';
 import { otherGround, otherPlan } from '../ground.ts';
 import { BYTE_MUTATIONS } from '../mutate.ts';
 import { resealFrame } from '../reseal.ts';

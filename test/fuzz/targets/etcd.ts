@@ -8,12 +8,17 @@ import {
   encodeCommand,
   type Command,
   type Compare,
-} from '../../../src/etcd/command.ts';
-import { etcdMachine } from '../../../src/etcd/machine.ts';
-import { decodeAnswer, decodeQuery, encodeQuery, type Query } from '../../../src/etcd/query.ts';
+} from '../../../src/etcd/machine/command.ts';
+import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
+import {
+  decodeAnswer,
+  decodeQuery,
+  encodeQuery,
+  type Query,
+} from '../../../src/etcd/machine/query.ts';
 import { decodeFramedResult, encodeFramed } from '../../../src/machine/frame.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
-import { one, put, range, txn } from '../../etcd/support.ts';
+import { one, put, range, txn } from '../../etcd/machine/support.ts';
 import { ALICE, applyNext, memory, open, request } from '../../machine/support.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
 import type { Step } from '../steps.ts';

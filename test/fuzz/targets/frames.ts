@@ -15,7 +15,7 @@ import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '../../../src/wire/raft.ts';
 import { clientMessages, nodeToClientMessages, peerMessages } from '../../arbitrary-messages.ts';
 import { fakeEd25519 } from '../../fixtures-crypto.ts';
-import { raftMessages } from '../../raft/arbitrary.ts';
+import { raftMessages } from '../../consensus/raft/arbitrary.ts';
 import { groundOf, samples } from '../ground.ts';
 import { resealFrame } from '../reseal.ts';
 import { decoderBytes } from '../target.ts';

@@ -1,17 +1,17 @@
 /** The port for programs that use the etcd API: frames of HTTP/2 (RFC 9113) in any order, with gRPC calls and JSON in them. */
 import { duplexPair } from 'node:stream';
 import type { Socket } from 'node:net';
-import { GrpcCalls } from '../../../src/etcd-server/grpc/calls.ts';
-import { LiveCalls } from '../../../src/etcd-server/live-calls.ts';
-import { loadMethods } from '../../../src/etcd-server/messages/schema.ts';
-import { Access } from '../../../src/etcd-server/net/access.ts';
-import { Gateway } from '../../../src/etcd-server/net/gateway.ts';
-import { Http2 } from '../../../src/etcd-server/net/http2.ts';
-import { LeaderGuard } from '../../../src/etcd-server/net/leader-guard.ts';
-import type { Protocol } from '../../../src/etcd-server/net/listener.ts';
-import { Pools } from '../../../src/etcd-server/pool.ts';
-import { Committed } from '../../../src/etcd-server/state/committed.ts';
-import { MemoryNode } from '../../etcd-server/memory-node.ts';
+import { GrpcCalls } from '../../../src/etcd/api/grpc/calls.ts';
+import { LiveCalls } from '../../../src/etcd/api/live-calls.ts';
+import { loadMethods } from '../../../src/etcd/api/messages/schema.ts';
+import { Access } from '../../../src/etcd/api/net/access.ts';
+import { Gateway } from '../../../src/etcd/api/net/gateway.ts';
+import { Http2 } from '../../../src/etcd/api/net/http2.ts';
+import { LeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
+import type { Protocol } from '../../../src/etcd/api/net/listener.ts';
+import { Pools } from '../../../src/etcd/api/pool.ts';
+import { Committed } from '../../../src/etcd/api/state/committed.ts';
+import { MemoryNode } from '../../etcd/api/memory-node.ts';
 import { Uncaught } from '../oracles.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
 import type { Step } from '../steps.ts';

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { page } from '../../../src/monitoring/port/page.ts';
 import type { Page } from '../../../src/monitoring/port/page.ts';
-import { ROOT } from '../../cluster/real-cluster.ts';
+import { ROOT } from '../../../scripts/cluster/real-cluster.ts';
 import { findBrowser } from '../../docs/browser.ts';
 import { CONFIGURATION, CONTRADICTION } from '../health/reports.ts';
 import { Stage } from '../port/watched.ts';

@@ -1,0 +1,194 @@
+/**
+ * Guesses the leader, to which requests go first (C4). A wrong guess costs a round trip but does no harm: followers
+ * forward requests, and if the node stays silent, the request goes to all. The client asks the nodes for their status,
+ * and picks the leader that f+1 of them name in the highest (epoch, term). So no single faulty node can attract the
+ * traffic. While answers name the term of this leader, the client asks nobody: the questions of many clients would keep
+ * a busy cluster busy.
+ */
+import { compareEpochTerm } from '../../consensus/model/ids.ts';
+import type { NodeId, Term } from '../../consensus/model/ids.ts';
+import { quorumValue } from '../../consensus/model/quorum.ts';
+import { leadershipIn } from '../../monitoring/health/cluster-view.ts';
+import type { Leadership } from '../../monitoring/health/cluster-view.ts';
+import { readReport } from '../../wire/report.ts';
+import type { Report } from '../../wire/report.ts';
+import { TangaroaError } from '../errors.ts';
+import type { Link } from './link.ts';
+import type { SharedDeps } from '../shared-deps.ts';
+import type { Reads } from '../reads/local-reads.ts';
+import { askStatus } from '../status.ts';
+
+/**
+ * How often the client asks all nodes: the first interval while it knows no leader, the second while it knows one, has
+ * work, and gets no answer that names the term.
+ */
+const SEARCH_INTERVAL_MS = 200;
+const CHECK_INTERVAL_MS = 3_000;
+/** How long the client avoids a leader that was silent, unless the node is elected anew. */
+const DISTRUST_MS = 2_000;
+
+/** C2: a node that is not linked to a quorum cannot tell yet whether its peers know sessions of processes. */
+type OnSessions = 'yes' | 'no' | 'not-yet';
+
+export class LeaderTracker {
+  readonly #deps: SharedDeps;
+  readonly #reads: Reads;
+  /** The newest report of each node. */
+  readonly #reports = new Map<NodeId, Report>();
+  readonly #polled = new Set<NodeId>();
+  /** The time of each node's quickest answer. */
+  readonly #roundTripsMs = new Map<NodeId, number>();
+  /** C2: whether each node accepts sessions of single processes, according to its last answer. */
+  readonly #takesSessions = new Map<NodeId, OnSessions>();
+  #distrusted: { readonly led: Leadership; readonly untilMs: number } | null = null;
+  #askedMs = -Infinity;
+  /** Whether a request has waited too long for its answer. Until an answer comes, requests go to all nodes. */
+  #isLate = false;
+  /** How many times in a row this happened. */
+  #delays = 0;
+
+  constructor(deps: SharedDeps, reads: Reads) {
+    this.#deps = deps;
+    this.#reads = reads;
+  }
+
+  /** The link to the node that is believed to lead. If it is null, requests go to all nodes. */
+  get current(): Link | null {
+    if (this.#isLate) return null;
+    return this.#deps.links.get(this.#believed()?.leader ?? null);
+  }
+
+  /** C11: the time within which a quorum can answer; Infinity until one has. */
+  get quorumRoundTripMs(): number {
+    const { voters } = this.#deps.identity.configuration;
+    return -quorumValue(voters, (id) => -(this.#roundTripsMs.get(id) ?? Infinity));
+  }
+
+  /** C2: whether the cluster accepts a session of this process. f+1 nodes say so, hence an honest one. */
+  get takesSessions(): boolean {
+    return this.#isSaid('yes');
+  }
+
+  /** C2: whether nodes cannot tell that yet, and no other answer is proven. */
+  get isUndecided(): boolean {
+    const isAwaited = [...this.#takesSessions.values()].includes('not-yet');
+    return isAwaited && !this.#isSaid('yes') && !this.#isSaid('no');
+  }
+
+  #isSaid(answer: OnSessions): boolean {
+    const saying = [...this.#takesSessions].filter(([, said]) => said === answer);
+    return this.#deps.identity.isBlockingSet(saying.map(([id]) => id));
+  }
+
+  /** Whether the node has ever said if it accepts such sessions. */
+  hasHeard(node: NodeId): boolean {
+    return this.#takesSessions.has(node);
+  }
+
+  /** The leader has not served a request in time. The answer will show whether it still leads. */
+  late(): void {
+    if (!this.#isLate) this.#delays++;
+    this.#isLate = true;
+  }
+
+  /**
+   * A request was answered. `sentTo`: the leader, if the request went to it alone. `term`: the term in which voters have
+   * prepared the request, if they name one. If it is the term of the known leader, this leader has ordered the request,
+   * even if a busy cluster answers late.
+   */
+  served(sentTo: Link | null, term: Term | undefined): void {
+    const wasLate = this.#isLate;
+    this.#isLate = false;
+    if (sentTo !== null) this.#delays = 0;
+    // A leader that lets two requests in a row wait may ignore this client.
+    if (this.#delays > 1) return this.distrust();
+    const led = this.#believed();
+    if (led === null) return;
+    if (term !== undefined && term <= led.term) this.#askedMs = this.#deps.clock.monotonicMs();
+    else if (wasLate || term !== undefined) this.#forget();
+  }
+
+  /** The leader does not serve this client. */
+  distrust(): void {
+    // Answers to requests that went to all nodes must not make the client avoid the next leader, too.
+    this.#delays = 0;
+    const led = this.#believed();
+    if (led === null) return;
+    this.#distrusted = { led, untilMs: this.#deps.clock.monotonicMs() + DISTRUST_MS };
+    this.#forget();
+  }
+
+  /** Another node may lead by now, so the client asks all nodes. */
+  #forget(): void {
+    this.#reports.clear();
+    this.#askAll(this.#deps.clock.monotonicMs());
+  }
+
+  /** The next epoch may have nodes of an earlier release. */
+  enter(): void {
+    this.#takesSessions.clear();
+  }
+
+  linkDown(node: NodeId): void {
+    this.#reports.delete(node);
+    this.#askedMs = -Infinity;
+  }
+
+  tick(nowMs: number, isBusy: boolean): void {
+    if (!isBusy) return;
+    const isSearching = this.#believed() === null || this.isUndecided;
+    const intervalMs = isSearching ? SEARCH_INTERVAL_MS : CHECK_INTERVAL_MS;
+    if (nowMs - this.#askedMs >= intervalMs) this.#askAll(nowMs);
+  }
+
+  #askAll(nowMs: number): void {
+    this.#askedMs = nowMs;
+    for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id);
+  }
+
+  /** Asks a node for its status, to learn which leader it names. If the node stays silent, its link notices. */
+  async poll(node: NodeId): Promise<void> {
+    if (this.#polled.has(node)) return;
+    this.#polled.add(node);
+    try {
+      const askedMs = this.#deps.clock.monotonicMs();
+      const status = await askStatus(this.#reads, node, undefined, { isOwn: true });
+      const tookMs = this.#deps.clock.monotonicMs() - askedMs;
+      this.#roundTripsMs.set(node, Math.min(tookMs, this.#roundTripsMs.get(node) ?? Infinity));
+      const report = readReport(status.report);
+      this.#takesSessions.set(node, this.#onSessions(node, report));
+      if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);
+    } catch (error) {
+      if (!(error instanceof TangaroaError)) throw error;
+    } finally {
+      this.#polled.delete(node);
+    }
+  }
+
+  #onSessions(node: NodeId, { takesSessions, links }: Report): OnSessions {
+    if (takesSessions !== false) return takesSessions === true ? 'yes' : 'no';
+    const linked = links.flatMap(({ peer, connected }) => (connected ? [peer] : []));
+    return this.#deps.identity.isQuorum(new Set([node, ...linked])) ? 'no' : 'not-yet';
+  }
+
+  #isDistrusted(led: Leadership): boolean {
+    const distrusted = this.#distrusted;
+    return (
+      distrusted !== null &&
+      this.#deps.clock.monotonicMs() < distrusted.untilMs &&
+      compareEpochTerm(led, distrusted.led) <= 0
+    );
+  }
+
+  #believed(): Leadership | null {
+    const { identity, links } = this.#deps;
+    const { configuration, faults, keySince, replacementOf } = identity;
+    const reports = [...this.#reports].filter(
+      ([node, { core }]) =>
+        configuration.voters.includes(node) && links.get(core.leader)?.isUp === true,
+    );
+    if (!identity.isBlockingSet(reports.map(([node]) => node))) return null;
+    const said = { reports: new Map(reports), unanswered: new Map() };
+    return leadershipIn({ configuration, faults, keySince, replacementOf, ...said });
+  }
+}

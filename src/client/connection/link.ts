@@ -1,0 +1,260 @@
+/** The link to one node: dials, authenticates (L1), transfers frames, and dials again after a random, growing delay. */
+import { reported } from '../../base/text.ts';
+import { handshakeTimeoutMs, REDIAL, redialDelayMs } from '../../base/redial.ts';
+import { toHex } from '../../base/bytes.ts';
+import { limits } from '../../base/limits.ts';
+import type { Random } from '../../base/random.ts';
+import type { Member } from '../../consensus/model/configuration.ts';
+import { NONCE_BYTES } from '../../consensus/model/handshake.ts';
+import type { RejectCode } from '../../consensus/model/handshake.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import type { Initiator } from '../../crypto/initiator.ts';
+import { decodeHandshake, encodeHandshake } from '../../wire/handshake.ts';
+import type { Identity } from '../identity.ts';
+import type { ClientDeps, Connection, ConnectionEvents } from '../ports.ts';
+
+/** A connected node that does not answer for this long counts as missing. */
+const SILENT_MS = 1_500;
+/** If not even a part of an answer arrives for this long, the client dials the node again. */
+const DEAD_MS = 15_000;
+/** The same limit while a large frame may be on its way: the time that a slow line needs for the largest frame. */
+const UNSEEN_MS = 60_000;
+/** Smaller frames do not need the longer limit, even on a slow line. */
+const LARGE_BYTES = 65_536;
+
+/** Why a node is missing until the first attempt to connect has ended. */
+export const NO_ANSWER_YET = 'no answer yet';
+const ENCRYPTED = 'links are encrypted from now on';
+
+type State =
+  | { readonly type: 'idle'; readonly retryAtMs: number }
+  | { readonly type: 'dialing'; readonly connection: Connection; readonly sinceMs: number }
+  | {
+      readonly type: 'proving';
+      readonly connection: Connection;
+      readonly sinceMs: number;
+      readonly initiator: Initiator;
+    }
+  | { readonly type: 'up'; readonly connection: Connection; readonly sinceMs: number }
+  | { readonly type: 'closed' };
+
+/** An answer that a connected node has not sent yet. */
+interface Debt {
+  readonly sinceMs: number;
+  /** Since when no byte has arrived, and how many bytes had arrived by then. */
+  stillSinceMs: number;
+  receivedBytes: number | null;
+  /** Whether a large frame was sent in the meantime, which may delay the question. */
+  isBehind: boolean;
+}
+
+export interface LinkEvents {
+  up(link: Link): void;
+  down(link: Link): void;
+  received(link: Link, frame: Uint8Array): void;
+}
+
+export interface LinkDeps extends ClientDeps {
+  readonly identity: Identity;
+  readonly random: Random;
+  readonly events: LinkEvents;
+}
+
+export class Link {
+  readonly member: Member;
+  readonly #deps: LinkDeps;
+  #state: State = { type: 'idle', retryAtMs: 0 };
+  #failures = 0;
+  #ended = 0;
+  /** Why the last connection ended, with the code if the handshake failed; null while the link is up. */
+  #fault: { readonly reason: string; readonly code: RejectCode | null } | null = null;
+  #debt: Debt | null = null;
+  /** Whether the cluster was encrypted when the connection was dialed. */
+  #wasEncrypted = false;
+
+  constructor(member: Member, deps: LinkDeps) {
+    this.member = member;
+    this.#deps = deps;
+  }
+
+  get id(): NodeId {
+    return this.member.id;
+  }
+
+  get isUp(): boolean {
+    return this.#state.type === 'up';
+  }
+
+  /** The code of the last failed handshake. A Reject is not signed, so it may be false. */
+  get rejectCode(): RejectCode | null {
+    return this.#fault?.code ?? null;
+  }
+
+  /** How many connections have ended, including those that never came up. */
+  get ended(): number {
+    return this.#ended;
+  }
+
+  /** Why the node does not serve this client, in words; null if the node does. */
+  get whyMissing(): string | null {
+    if (!this.isUp) return this.#fault?.reason ?? NO_ANSWER_YET;
+    const silentMs = this.#debt === null ? 0 : this.#nowMs() - this.#debt.sinceMs;
+    return silentMs >= SILENT_MS ? `silent for ${Math.round(silentMs / 100) / 10} s` : null;
+  }
+
+  /**
+   * Sends a frame. Returns false if the link is down or its buffer is full (L2). Then the frame is lost, as on any
+   * network.
+   */
+  send(frame: Uint8Array): boolean {
+    if (this.#state.type !== 'up') return false;
+    const { connection } = this.#state;
+    if (connection.bufferedBytes + frame.length > limits.clientQueueBytesMax) return false;
+    connection.send(frame);
+    return true;
+  }
+
+  /** Called after sending a frame that an honest node answers at once. */
+  expectAnswer(): void {
+    const nowMs = this.#nowMs();
+    this.#debt ??= { sinceMs: nowMs, stillSinceMs: nowMs, receivedBytes: null, isBehind: false };
+  }
+
+  /** Another epoch has begun, in which the node may accept this client. */
+  enter(): void {
+    if (this.#fault !== null) this.#fault = { ...this.#fault, code: null };
+    if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
+  }
+
+  /** L1: a faulty node could keep a link without TLS open, so this end checks it, too. */
+  get #mayBePlain(): boolean {
+    return this.#deps.identity.configuration.encrypted && !this.#wasEncrypted;
+  }
+
+  /** Dials when it is time, and ends attempts that take too long. */
+  tick(nowMs: number): void {
+    const state = this.#state;
+    if (state.type === 'idle' && nowMs >= state.retryAtMs) this.#dial(nowMs);
+    else if (state.type === 'dialing' && state.connection.isWaiting === true)
+      this.#state = { ...state, sinceMs: nowMs };
+    else if (state.type === 'dialing' && this.#isLate(state, nowMs)) this.drop('does not answer');
+    else if (state.type === 'proving' && this.#isLate(state, nowMs))
+      this.drop('the handshake took too long', 'timeout');
+    else if (state.type === 'up' && this.#debt !== null && isDead(state, this.#debt, nowMs))
+      this.drop(`was silent for ${Math.round((nowMs - this.#debt.sinceMs) / 1_000)} s`);
+  }
+
+  /** Ends this connection, for example after an invalid signature (L2). The next one is dialed after a pause. */
+  drop(reason: string, code: RejectCode | null = null): void {
+    const state = this.#state;
+    if (state.type === 'closed' || state.type === 'idle') return;
+    this.#fault = { reason, code };
+    this.#debt = null;
+    this.#ended++;
+    const nowMs = this.#nowMs();
+    // Only a stable link resets the delay. A link to a faulty node may break again and again.
+    if (state.type === 'up' && nowMs - state.sinceMs >= REDIAL.stableMs) this.#failures = 0;
+    const pauseMs = redialDelayMs(this.#failures++);
+    const retryAtMs = nowMs + pauseMs / 2 + this.#deps.random.below(pauseMs / 2 + 1);
+    this.#state = { type: 'idle', retryAtMs };
+    state.connection.close();
+    if (state.type === 'up') this.#deps.events.down(this);
+  }
+
+  close(): void {
+    const state = this.#state;
+    this.#state = { type: 'closed' };
+    if ('connection' in state) state.connection.close();
+  }
+
+  #isLate({ sinceMs }: { readonly sinceMs: number }, nowMs: number): boolean {
+    return nowMs - sinceMs >= handshakeTimeoutMs(this.#failures);
+  }
+
+  #nowMs(): number {
+    return this.#deps.clock.monotonicMs();
+  }
+
+  #dial(sinceMs: number): void {
+    // Events of an abandoned connection are ignored.
+    const isCurrent = (): boolean =>
+      'connection' in this.#state && this.#state.connection === connection;
+    const events: ConnectionEvents = {
+      opened: () => {
+        if (isCurrent()) this.#prove(connection);
+      },
+      received: (frame) => {
+        if (isCurrent()) this.#receive(frame);
+      },
+      closed: (reason) => {
+        if (isCurrent()) this.drop(reported(reason));
+      },
+    };
+    const { address } = this.member;
+    this.#wasEncrypted = this.#deps.identity.configuration.encrypted;
+    const connection: Connection = this.#deps.transport(
+      address,
+      events,
+      this.id,
+      this.#wasEncrypted,
+    );
+    this.#state = { type: 'dialing', connection, sinceMs };
+  }
+
+  #prove(connection: Connection): void {
+    const nonce = toHex(this.#deps.randomBytes(NONCE_BYTES));
+    const initiator = this.#deps.identity.handshake(this.id, nonce, connection.channel ?? null);
+    this.#state = { type: 'proving', connection, sinceMs: this.#nowMs(), initiator };
+    connection.send(encodeHandshake(initiator.hello));
+  }
+
+  #receive(bytes: Uint8Array): void {
+    const state = this.#state;
+    if (state.type === 'up') {
+      this.#debt = null;
+      this.#deps.events.received(this, bytes);
+    }
+    if (state.type !== 'proving') return;
+    const { connection, initiator } = state;
+    const frame = decodeHandshake(
+      bytes,
+      initiator.takesEpochs ? this.#deps.identity.context : null,
+    );
+    if (!frame.ok) return this.drop(`sent no handshake frame: ${frame.reason}`, 'malformed');
+    const step = initiator.receive(frame.value);
+    switch (step.type) {
+      case 'answer':
+        for (const next of step.frames) connection.send(encodeHandshake(next));
+        return;
+      case 'connected':
+        if (this.#mayBePlain) return this.drop(ENCRYPTED);
+        if (!this.#deps.identity.isLatestKey(this.id, step.key))
+          return this.drop('it proves its name with a key that is not listed any more');
+        this.#state = { type: 'up', connection, sinceMs: this.#nowMs() };
+        this.#fault = null;
+        return this.#deps.events.up(this);
+      case 'failed': {
+        const isRejected = step.by === 'acceptor';
+        return this.drop(
+          isRejected ? `rejects this client: ${reported(step.reason)}` : step.reason,
+          step.code,
+        );
+      }
+    }
+  }
+}
+
+function isDead(
+  { connection }: { readonly connection: Connection },
+  debt: Debt,
+  nowMs: number,
+): boolean {
+  const { bufferedBytes, receivedBytes } = connection;
+  if (bufferedBytes >= LARGE_BYTES) debt.isBehind = true;
+  if (receivedBytes !== debt.receivedBytes) {
+    debt.receivedBytes = receivedBytes;
+    debt.stillSinceMs = nowMs;
+  }
+  const isUnseen = debt.isBehind || receivedBytes === null;
+  return nowMs - debt.stillSinceMs >= (isUnseen ? UNSEEN_MS : DEAD_MS);
+}

@@ -1,0 +1,154 @@
+/** The links to all members of the configuration, and the reasons why some do not serve. */
+import type { Member } from '../../consensus/model/configuration.ts';
+import type { RejectCode } from '../../consensus/model/handshake.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { describeMissing } from '../errors.ts';
+import type { ErrorOutcome, MissingNode, TangaroaError } from '../errors.ts';
+import type { GiveUp } from '../deadlines.ts';
+import { diverged, failed } from '../explain.ts';
+import { Link } from './link.ts';
+import type { LinkDeps } from './link.ts';
+
+/** The state of an operation when its caller gave up. */
+interface Situation {
+  /** `unknown` for a write that was sent. A read is always `not-applied`. */
+  readonly outcome: 'not-applied' | 'unknown';
+  readonly isOverloaded: boolean;
+  /** Nodes that executed the request and answered differently. */
+  readonly disagreeing: readonly NodeId[];
+}
+
+const UNSENT: Situation = {
+  outcome: 'not-applied',
+  isOverloaded: false,
+  disagreeing: [],
+};
+
+const AWAY = 'Start them, or wait for them with a longer timeout';
+const REFUSED = 'They are running but refuse this client: fix the reasons above';
+
+export class Links {
+  readonly #deps: LinkDeps;
+  #all: readonly Link[] = [];
+
+  constructor(deps: LinkDeps) {
+    this.#deps = deps;
+    this.enter();
+  }
+
+  get all(): readonly Link[] {
+    return this.#all;
+  }
+
+  /** C4: connects to the members of the newest configuration. */
+  enter(): void {
+    const { members } = this.#deps.identity.configuration;
+    const kept = (member: Member): Link | undefined =>
+      this.#all.find(({ member: of }) => of.id === member.id && of.address === member.address);
+    const all = members.map((member) => kept(member) ?? new Link(member, this.#deps));
+    for (const link of this.#all)
+      if (all.includes(link)) link.enter();
+      else link.close();
+    this.#all = all;
+  }
+
+  /** The link to a node; null if the node is not a member. */
+  get(node: NodeId | null): Link | null {
+    return this.all.find(({ id }) => id === node) ?? null;
+  }
+
+  sendToAll(frame: Uint8Array): void {
+    for (const link of this.all) link.send(frame);
+  }
+
+  tick(nowMs: number): void {
+    for (const link of this.all) link.tick(nowMs);
+  }
+
+  close(): void {
+    for (const link of this.all) link.close();
+  }
+
+  /** The members that do not serve this client now. */
+  missing(): readonly MissingNode[] {
+    return this.all.flatMap(({ id, member, whyMissing }) =>
+      whyMissing === null ? [] : [{ node: id, address: member.address, reason: whyMissing }],
+    );
+  }
+
+  /** Whether all missing nodes are running, and refuse this client for reasons that do not go away by waiting. */
+  #isTurnedAway(): boolean {
+    return this.all.every(
+      ({ whyMissing, rejectCode }) =>
+        whyMissing === null || rejectCode === 'version' || rejectCode === 'certificate',
+    );
+  }
+
+  /** The links to connected nodes that answer. */
+  serving(): readonly Link[] {
+    return this.all.filter(({ whyMissing }) => whyMissing === null);
+  }
+
+  /** Whether the serving nodes form a quorum (section 1). */
+  #hasQuorum(): boolean {
+    return this.#deps.identity.isQuorum(this.serving().map(({ id }) => id));
+  }
+
+  /**
+   * The error to report if waiting cannot help. This is the case when so many nodes refuse this client for the same
+   * reason that the remaining nodes are no quorum. At least one of the refusing nodes is honest, because faulty nodes
+   * alone would leave a quorum. If fewer refuse, the client keeps trying, because a Reject is not signed.
+   */
+  permanentFault(outcome: ErrorOutcome): TangaroaError | null {
+    const isTurnedAway = (code: RejectCode): boolean =>
+      !this.#deps.identity.isQuorum(
+        this.all.filter(({ rejectCode }) => rejectCode !== code).map(({ id }) => id),
+      );
+    const code = (['cluster', 'unknown-id'] as const).find(isTurnedAway);
+    if (code === undefined) return null;
+    const missing = this.missing();
+    const detail = { outcome, missing };
+    if (code === 'unknown-id') {
+      const { name } = this.#deps.identity.client;
+      const message = `the nodes do not list the client ${name}: ${describeMissing(missing)}`;
+      return failed('unknown-client', message, detail);
+    }
+    return failed(
+      'wrong-cluster',
+      'the nodes at these addresses belong to another cluster than the genesis document given here, as after a restore: ' +
+        `use the genesis document of their data directories. ${describeMissing(missing)}`,
+      detail,
+    );
+  }
+
+  explainNoAnswer(why: GiveUp, situation: Situation = UNSENT): TangaroaError {
+    const { outcome, isOverloaded, disagreeing } = situation;
+    if (why.type === 'aborted')
+      return failed('aborted', 'aborted', { outcome, retryable: true, cause: why.reason });
+    const fault = this.permanentFault(outcome);
+    if (fault !== null) return fault;
+    const missing = this.missing();
+    const within = `within ${why.afterMs} ms`;
+    if (!this.#hasQuorum())
+      return failed(
+        'no-quorum',
+        `no quorum ${within}: ${missing.length} of ${this.all.length} nodes do not serve: ` +
+          `${describeMissing(missing)}. ${this.#isTurnedAway() ? REFUSED : AWAY}`,
+        { outcome, retryable: true, missing },
+      );
+    if (isOverloaded)
+      return failed(
+        'overloaded',
+        `the nodes had no room ${within}: send less at once, or wait longer`,
+        { outcome, retryable: true },
+      );
+    if (disagreeing.length > 0)
+      return diverged(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
+    return failed(
+      'timeout',
+      `too few nodes answered ${within}, though a quorum is linked: \`tangaroa status\` shows whether they ` +
+        'agree on a leader',
+      { outcome, retryable: true, missing },
+    );
+  }
+}

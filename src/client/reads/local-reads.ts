@@ -1,0 +1,246 @@
+/**
+ * Local reads (C5): a signed question to one node, and its signed answer. Local reads are not ordered, so the client
+ * may ask another node instead, and may send the same bytes again (M3).
+ */
+import { toHex } from '../../base/bytes.ts';
+import { limits } from '../../base/limits.ts';
+import type { Hash, NodeId } from '../../consensus/model/ids.ts';
+import type { ReadReply, RefusalBody } from '../../consensus/model/message.ts';
+import { TangaroaError } from '../errors.ts';
+import { closed, failed, queueFull, refusedForGood } from '../explain.ts';
+import type { Link } from '../connection/link.ts';
+import type { SharedDeps } from '../shared-deps.ts';
+import type { Caller, GiveUp } from '../deadlines.ts';
+import type { CallOptions } from '../ports.ts';
+
+/** The most questions that may wait in this client. */
+const QUEUE_MAX = 4_096;
+/** The most questions in flight to a node: half of what the node accepts from a client (L2). */
+const READS_PER_NODE_MAX: number = limits.readsPerClientMax / 2;
+const RESEND_FIRST_MS = 400;
+const RESEND_MAX_MS = 3_000;
+
+/**
+ * A set of questions to several nodes. Once the reachable nodes have answered, the client stops waiting for the others,
+ * because operators often ask while a node is down.
+ */
+export interface Round {
+  readonly waiting: Set<PendingRead>;
+  hasAnswer: boolean;
+}
+
+export interface Asking {
+  /** See `ask`. */
+  readonly isOwn?: boolean;
+  readonly round?: Round | null;
+}
+
+interface PendingRead {
+  readonly nonce: string;
+  readonly query: Uint8Array;
+  /** The node to ask; null for any node. */
+  readonly target: Link | null;
+  readonly isOwn: boolean;
+  frame: Uint8Array | null;
+  /** The node that has the question now. */
+  asked: Link | null;
+  readonly refusedBy: Set<NodeId>;
+  readonly round: Round | null;
+  /** How many connections to the target had ended when it was asked. */
+  readonly linksEnded: number;
+  attempts: number;
+  resendAtMs: number;
+  readonly caller: Caller<LocalAnswer>;
+}
+
+/** The answer of a single node. */
+export interface LocalAnswer {
+  readonly node: NodeId;
+  /** The log index that the node had applied. */
+  readonly index: number;
+  readonly result: Uint8Array;
+  /** The digest of the result. */
+  readonly digest: Hash;
+}
+
+export class Reads {
+  readonly #deps: SharedDeps;
+  /** The unanswered questions, in the order in which they were asked. */
+  readonly #pending = new Map<string, PendingRead>();
+  /** How many questions are in flight to each node. */
+  readonly #asked = new Map<Link, number>();
+  #turn: number;
+  isClosed = false;
+
+  constructor(deps: SharedDeps) {
+    this.#deps = deps;
+    // Random, so that clients which start together do not all ask the first node.
+    this.#turn = deps.random.below(deps.links.all.length);
+  }
+
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /**
+   * Asks `node`, or any connected node if it is null, and repeats the question until the deadline. `isOwn`: the client
+   * needs the answer for its own operations, so the question does not wait for others.
+   */
+  ask(
+    node: NodeId | null,
+    query: Uint8Array,
+    options: CallOptions | undefined,
+    { isOwn = false, round = null }: Asking = {},
+  ): Promise<LocalAnswer> {
+    return new Promise((resolve, reject) => {
+      if (this.isClosed) throw closed('not-applied');
+      if (!isOwn && this.#pending.size >= QUEUE_MAX) throw queueFull(this.#pending.size);
+      // A Refusal has room for half a nonce, so both halves are the same 64 random bits.
+      const nonce = toHex(this.#deps.randomBytes(8)).repeat(2);
+      const target = this.#deps.links.get(node);
+      const read: PendingRead = {
+        nonce,
+        query,
+        target,
+        isOwn,
+        round,
+        linksEnded: target?.ended ?? 0,
+        frame: null,
+        asked: null,
+        refusedBy: new Set(),
+        attempts: 0,
+        resendAtMs: 0,
+        caller: this.#deps.deadlines.begin(options, {
+          resolve,
+          reject,
+          leave: (why) => this.#leave(read, why),
+        }),
+      };
+      this.#pending.set(nonce, read);
+      round?.waiting.add(read);
+      this.#send(read);
+    });
+  }
+
+  received(link: Link, reply: ReadReply): void {
+    const { nonce, applied, resultDigest: digest } = reply.signed.statement;
+    const read = this.#pending.get(nonce);
+    if (read === undefined || (read.target !== null && read.target !== link)) return;
+    const { trust } = this.#deps.identity;
+    const result = (trust.checkWord ?? trust.check)(reply);
+    if (typeof result === 'object') return link.drop(result.invalid);
+    if (result === 'uncheckable') return;
+    this.#end(read);
+    if (read.round !== null) read.round.hasAnswer = true;
+    read.caller.resolve({ node: link.id, index: applied, result: reply.result, digest });
+    // The node has room for another question, so the client sends the one that has waited longest. Those to other nodes
+    // would only be in its way.
+    for (const next of this.#pending.values())
+      if (next.asked === null && next.attempts === 0 && (next.target ?? link) === link)
+        return this.#send(next);
+  }
+
+  /** A question to a certain node ends if that node refuses for good. A question to any node ends if f+1 nodes do. */
+  refused(link: Link, { first, code, detail }: RefusalBody): void {
+    const read = this.#pending.get(first.toString(16).padStart(16, '0').repeat(2));
+    if (read === undefined || read.asked !== link) return;
+    if (code === 'overloaded' || code === 'stopping') return this.#release(read);
+    read.refusedBy.add(link.id);
+    if (read.target === link || this.#deps.identity.isBlockingSet(read.refusedBy))
+      this.#fail(read, refusedForGood(code, detail));
+    else this.#send(read);
+  }
+
+  /** Refusals of the last epoch say nothing about this one. */
+  enter(): void {
+    for (const read of this.#pending.values()) read.refusedBy.clear();
+  }
+
+  linkUp(link: Link): void {
+    for (const read of this.#pending.values())
+      if (read.asked === null && (read.target ?? link) === link) this.#send(read);
+  }
+
+  linkDown(link: Link): void {
+    for (const read of this.#pending.values()) if (read.asked === link) this.#send(read);
+  }
+
+  tick(nowMs: number): void {
+    for (const read of this.#pending.values())
+      if (read.round !== null && isOver(read.round))
+        read.caller.giveUp({ type: 'timeout', afterMs: 0 });
+      else if (nowMs >= read.resendAtMs) this.#send(read);
+  }
+
+  failAll(error: TangaroaError): void {
+    for (const read of this.#pending.values()) this.#fail(read, errorOf(read, error));
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.failAll(closed('not-applied'));
+  }
+
+  #send(read: PendingRead): void {
+    const { clock, identity, links, random } = this.#deps;
+    // The client prefers voters, because a joining node may be far behind.
+    const serving = links.serving().filter(({ id }) => identity.configuration.voters.includes(id));
+    const link = read.target ?? serving[this.#turn++ % serving.length];
+    const backoffMs = Math.min(RESEND_MAX_MS, RESEND_FIRST_MS * 2 ** Math.min(read.attempts, 6));
+    read.resendAtMs = clock.monotonicMs() + backoffMs + random.below(backoffMs >> 2);
+    this.#release(read);
+    if (link?.isUp !== true) return;
+    const asked = this.#asked.get(link) ?? 0;
+    if (!read.isOwn && asked >= READS_PER_NODE_MAX) return;
+    read.frame ??= identity.read(read.nonce, read.query);
+    if (!link.send(read.frame)) return;
+    read.attempts++;
+    read.asked = link;
+    this.#asked.set(link, asked + 1);
+    link.expectAnswer();
+  }
+
+  #release(read: PendingRead): void {
+    if (read.asked === null) return;
+    this.#asked.set(read.asked, (this.#asked.get(read.asked) ?? 0) - 1);
+    read.asked = null;
+  }
+
+  #leave(read: PendingRead, why: GiveUp): TangaroaError {
+    const { links } = this.#deps;
+    const { target } = read;
+    this.#end(read);
+    if (why.type === 'aborted' || target === null) return links.explainNoAnswer(why);
+    const reason = target.whyMissing ?? `no answer within ${why.afterMs} ms`;
+    const missing = [{ node: target.id, address: target.member.address, reason }];
+    return failed('unreachable', `${target.id} does not serve: ${reason}`, {
+      retryable: true,
+      missing,
+    });
+  }
+
+  #fail(read: PendingRead, error: TangaroaError): void {
+    this.#end(read);
+    read.caller.reject(error);
+  }
+
+  #end(read: PendingRead): void {
+    this.#pending.delete(read.nonce);
+    read.round?.waiting.delete(read);
+    this.#release(read);
+  }
+}
+
+/** A query to one node fails with the fault of that node's link, and not with those of the other nodes. */
+function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
+  if (target === null || error.missing.length === 0) return error;
+  const { code, message, outcome, retryable } = error;
+  const missing = error.missing.filter(({ node }) => node === target.id);
+  return new TangaroaError(code, message, { outcome, retryable, missing });
+}
+
+function isOver({ waiting, hasAnswer }: Round): boolean {
+  const isOut = ({ target, linksEnded }: PendingRead): boolean =>
+    target !== null && !target.isUp && target.ended > linksEnded;
+  return hasAnswer && [...waiting].every(isOut);
+}

@@ -1,0 +1,133 @@
+/** C5, C8: a question to the voters of one epoch. Several polls share it, and each judges the answers by itself. */
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { errorCodeIn } from '../../machine/error-result.ts';
+import { encodeHostQuery } from '../../machine/host-query.ts';
+import { encodeAwaitedQuery } from '../../wire/awaited-query.ts';
+import type { CommandType } from '../answers.ts';
+import type { Identity } from '../identity.ts';
+import type { CountedAnswers } from '../ports.ts';
+import type { VoterAnswer, VoterAnswers } from './voter-answers.ts';
+
+/** The pause before the client asks voters again that answered too early. It doubles each time. */
+const PAUSE_MS = { min: 10, max: 100 } as const;
+
+/** The result of a query as a voter encoded it. */
+export interface Heard {
+  /** The index of the last entry in the state that the answer describes. */
+  readonly applied: number;
+  readonly bytes: Uint8Array;
+}
+
+/** A query, and who decides what the answers prove. */
+export interface Inquiry<T> {
+  readonly type: CommandType;
+  /** The same bytes as those of the command that goes through the log. */
+  readonly bytes: Uint8Array;
+  /**
+   * Answers count if their state contains this entry. If it is null, they count if their state contains everything that
+   * was committed before the question.
+   */
+  readonly since: number | null;
+  /** Returns what answers of different voters prove together, or null. `faults`: how many of them may be lies. */
+  readonly judge: (heard: readonly Heard[], faults: number) => T | null;
+}
+
+/** An inquiry that waits for its answer. */
+export interface Waiting extends Inquiry<unknown> {
+  readonly resolve: (found: unknown) => void;
+}
+
+export interface QuestionOptions {
+  /** Only answers with this nonce count. */
+  readonly nonce: string;
+  readonly polls: readonly Waiting[];
+  readonly answers: VoterAnswers;
+  /** How often the voters have been asked, including this time. */
+  readonly round: number;
+  /** Whether the log may not have reached the entry yet. */
+  readonly isPatient: boolean;
+  readonly endMs: number;
+  /** See `ClientDeps`. */
+  readonly onCounted: ((counted: CountedAnswers) => void) | undefined;
+}
+
+export class Question {
+  readonly options: QuestionOptions;
+  /** The polls without an answer. */
+  readonly open: Set<Waiting>;
+  /** Voters should answer once they have applied this entry; 0 if they should not wait. */
+  readonly since: number;
+  /** The signed question, once for voters that wait and once for those that cannot. */
+  readonly #frames = new Map<boolean, Uint8Array>();
+  readonly asked: Set<NodeId> = new Set();
+  /** When the client asks the voters again. */
+  againMs: number = Infinity;
+
+  constructor(options: QuestionOptions) {
+    const { polls, answers } = options;
+    this.options = options;
+    this.open = new Set(polls);
+    this.since = Math.max(...polls.map(({ since }) => since ?? answers.awaited));
+  }
+
+  /** `waits`: whether the voter may wait for the entry. Nodes of earlier releases cannot. */
+  frame(waits: boolean, identity: Pick<Identity, 'read'>): Uint8Array {
+    const known = this.#frames.get(waits);
+    if (known !== undefined) return known;
+    const { nonce, polls } = this.options;
+    const query = encodeHostQuery({ type: 'all', queries: polls.map(({ bytes }) => bytes) });
+    const { since } = this;
+    const frame = identity.read(nonce, waits ? encodeAwaitedQuery({ since, query }) : query);
+    this.#frames.set(waits, frame);
+    return frame;
+  }
+
+  /** Ends each poll to which the answers prove something. Returns those that found no room in the answers. */
+  settle(): readonly Waiting[] {
+    const { polls, answers, onCounted } = this.options;
+    const { faults } = answers;
+    const latest = answers.since(null);
+    const crowded: Waiting[] = [];
+    for (const [at, poll] of polls.entries()) {
+      const counted = poll.since === null ? latest : answers.since(poll.since);
+      // Fewer answers may all be lies.
+      if (!this.open.has(poll) || counted.length <= faults) continue;
+      const heard = counted.map((answer) => heardIn(answer, at));
+      const isCrowded = at > 0 && heard.filter(hasNoRoom).length > faults;
+      const found = isCrowded ? null : poll.judge(heard, faults);
+      if (isCrowded) crowded.push(poll);
+      else if (found === null) continue;
+      else {
+        onCounted?.({ since: poll.since, counted, lowest: answers.lowest });
+        poll.resolve(found);
+      }
+      this.open.delete(poll);
+    }
+    return crowded;
+  }
+
+  /** Decides when to ask again, after an answer that leaves polls open. */
+  planAgain(nowMs: number): void {
+    const { answers, round } = this.options;
+    if (!answers.isQuorum) return;
+    // Nodes of earlier releases do not wait for the entry.
+    const isEarly = answers.since(this.since).length < answers.size;
+    // No voter has applied the bound yet, and all will wait for it if they are asked again.
+    const isVain =
+      answers.awaited === answers.bound &&
+      [...this.open].every(({ since }) => answers.since(since).length === 0);
+    const isDue = !isEarly && (isVain || answers.size === this.asked.size);
+    const pauseMs = Math.min(PAUSE_MS.max, PAUSE_MS.min * 2 ** Math.min(round - 1, 9));
+    this.againMs = Math.min(this.againMs, isDue ? nowMs : nowMs + pauseMs);
+  }
+}
+
+function heardIn({ signed, results }: VoterAnswer, at: number): Heard {
+  return { applied: signed.statement.applied, bytes: results[at] as Uint8Array };
+}
+
+/** The polls of a question share the room in its answer. The first one has all of it. */
+function hasNoRoom({ bytes }: Heard): boolean {
+  const code = errorCodeIn(bytes);
+  return code === 'result-too-large' || code === 'busy';
+}

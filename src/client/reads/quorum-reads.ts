@@ -1,0 +1,62 @@
+/**
+ * C5: linearizable reads without the log. The client asks all voters until f+1 of them agree. If they do not in time,
+ * the read goes through the log like a write.
+ */
+import { equalBytes } from '../../base/bytes.ts';
+import type { CommandType } from '../answers.ts';
+import type { Polls } from './polls.ts';
+import type { AbortSignalLike, ClientClock } from '../ports.ts';
+import type { Heard } from './poll-round.ts';
+
+/** After a failure, reads go through the log for this time, which doubles with each further failure. */
+const PAUSE_MS = { min: 100, max: 30_000 } as const;
+
+/** What f+1 voters say about the state at one index. */
+export interface Agreed {
+  readonly index: number;
+  readonly result: Uint8Array;
+}
+
+export class QuorumReads {
+  readonly #clock: ClientClock;
+  readonly #polls: Polls;
+  #failures = 0;
+  #notBeforeMs = 0;
+
+  constructor(clock: ClientClock, polls: Polls) {
+    this.#clock = clock;
+    this.#polls = polls;
+  }
+
+  /** Returns null if the read has to go through the log, or if `signal` fires. */
+  async ask(
+    type: CommandType,
+    bytes: Uint8Array,
+    signal?: AbortSignalLike,
+  ): Promise<Agreed | null> {
+    if (this.#clock.monotonicMs() < this.#notBeforeMs) return null;
+    const agreed = await this.#polls.inquire(
+      { type, bytes, since: null, judge: alike },
+      { signal },
+    );
+    if (agreed !== null) this.#failures = 0;
+    else if (signal?.aborted !== true) this.#failed(this.#clock.monotonicMs());
+    return agreed;
+  }
+
+  /** Reads that fail together are one failure. */
+  #failed(nowMs: number): void {
+    if (nowMs < this.#notBeforeMs) return;
+    this.#notBeforeMs = nowMs + Math.min(PAUSE_MS.max, PAUSE_MS.min * 2 ** this.#failures++);
+  }
+}
+
+/** The answer that more voters gave than may lie. */
+function alike(heard: readonly Heard[], faults: number): Agreed | null {
+  for (const { bytes } of heard) {
+    const same = heard.filter((other) => equalBytes(other.bytes, bytes));
+    if (same.length > faults)
+      return { index: Math.min(...same.map(({ applied }) => applied)), result: bytes };
+  }
+  return null;
+}

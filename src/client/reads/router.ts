@@ -1,0 +1,69 @@
+/** Reads by their consistency (C5): from a quorum, or else through the log; or `local`, from one node. */
+import { quoted } from '../../base/text.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { answerOf, readResult, wordOf } from '../answers.ts';
+import type { Answers, CommandType } from '../answers.ts';
+import type { ReadOptions } from '../api.ts';
+import type { Engine } from '../engine.ts';
+import { refusedHere } from '../errors.ts';
+import { PATIENCE_MS } from './polls.ts';
+
+export class Questions {
+  readonly #engine: Engine;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** Reads linearizably. `query`: the same question as a command that goes through the log, with the same bytes. */
+  async ask<K extends CommandType>(
+    type: K,
+    query: Uint8Array,
+    options: ReadOptions | undefined,
+  ): Promise<Answers[K]> {
+    const isLocal = options?.consistency === 'local';
+    if (options?.receipt === true) {
+      if (!isLocal) return this.#engine.pipeline.send(type, query, options);
+      const problem = "a receipt needs a quorum, but consistency 'local' asks one node";
+      throw refusedHere('invalid-argument', problem);
+    }
+    if (!isLocal) return this.#byQuorum(type, query, options);
+    const asked = options.node ?? null;
+    const { node, index, result } = await this.#engine.reads.ask(
+      asked === null ? null : this.nodeOf(asked),
+      query,
+      options,
+    );
+    const reply = { result: readResult(result), provenance: wordOf(node, index) };
+    return answerOf(type, reply, { bytes: query, client: this.#engine.identity.client });
+  }
+
+  async #byQuorum<K extends CommandType>(
+    type: K,
+    query: Uint8Array,
+    options: ReadOptions | undefined,
+  ): Promise<Answers[K]> {
+    const { pipeline, quorumReads } = this.#engine;
+    const isAborted = (): boolean => options?.signal?.aborted === true;
+    const isWorthIt = pipeline.isSettled && (options?.timeoutMs ?? Infinity) > PATIENCE_MS;
+    const agreed =
+      isWorthIt && !isAborted() ? await quorumReads.ask(type, query, options?.signal) : null;
+    const result = agreed === null ? null : readResult(agreed.result);
+    // Other reads that shared the question may have caused the error, so this one goes through the log. For an aborted
+    // read, `send` only throws.
+    if (agreed === null || result === null || result.type === 'error' || isAborted())
+      return pipeline.send(type, query, options);
+    const provenance = { index: BigInt(agreed.index), verified: true, node: null };
+    const { client } = this.#engine.identity;
+    return answerOf(type, { result, provenance }, { bytes: query, client });
+  }
+
+  /** An unknown name is an error, because the client would wait for ever for such a node. */
+  nodeOf(name: string): NodeId {
+    const nodes = this.#engine.links.all.map(({ id }) => id);
+    const node = nodes.find((id) => id === name);
+    if (node !== undefined) return node;
+    const problem = `${quoted(name)} is not one of the nodes ${nodes.join(', ')}`;
+    throw refusedHere('invalid-argument', problem);
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * C9: tells when the answer to a read has changed. All watches of a client share one question to the voters. A voter can
+ * only cause another read, which carries all proof.
+ */
+import { toHex } from '../../base/bytes.ts';
+import { limits } from '../../base/limits.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import type { ReadReply } from '../../consensus/model/message.ts';
+import { decodeChanged, encodeWatchQuery } from '../../wire/watch-query.ts';
+import type { Watched } from '../../wire/watch-query.ts';
+import type { TangaroaError } from '../errors.ts';
+import { closed, failed } from '../explain.ts';
+import type { Link } from '../connection/link.ts';
+import type { AbortSignalLike } from '../ports.ts';
+import type { SharedDeps } from '../shared-deps.ts';
+import { isOfVoter } from './voter-answers.ts';
+
+/** The pause between two reads of a watch. */
+const PAUSE_MS = 100;
+/** A voter that cannot tell counts as one that says every second that something may have changed. */
+const GUESS_MS = 1_000;
+/** Questions are renewed before the voters forget them. */
+const RENEW_MS: number = 0.8 * limits.watchedMs;
+/** A question has at most as many queries as voters accept, and is short enough to be sent again and again. */
+const QUESTION_BYTES_MAX = 262_144;
+
+interface Watch {
+  readonly watched: Watched;
+  /** The index of the answer that the caller has. */
+  readonly since: number;
+  readonly notBeforeMs: number;
+  /** The voters of this epoch that say that the answer has changed. */
+  readonly told: Set<NodeId>;
+  /** Whether the caller would show the same answer differently now. */
+  readonly isStale: () => boolean;
+  readonly resolve: () => void;
+  readonly reject: (error: TangaroaError) => void;
+}
+
+interface Question {
+  readonly watches: readonly Watch[];
+  readonly frame: Uint8Array;
+}
+
+export interface WatchesDeps extends SharedDeps {
+  /** Requests frequent calls of `tick`. */
+  readonly hurry: () => void;
+}
+
+export class Watches {
+  readonly #deps: WatchesDeps;
+  readonly #open = new Set<Watch>();
+  /** The watches that no question contains yet. */
+  readonly #fresh = new Set<Watch>();
+  /** By nonce. */
+  readonly #questions = new Map<string, Question>();
+  /** The voters that cannot tell, and when they count as having told. */
+  readonly #guessing = new Map<NodeId, number>();
+  #renewMs = Infinity;
+  #isClosed = false;
+
+  constructor(deps: WatchesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether a watch waits only for the end of its pause. */
+  get isUrgent(): boolean {
+    return [...this.#open].some((watch) => this.#isTold(watch));
+  }
+
+  /**
+   * Waits until f+1 voters say that the answer has changed, or until it is stale, and for a short pause.
+   *
+   * @throws TangaroaError `aborted`, `closed`
+   */
+  changed(
+    watched: Watched,
+    since: number,
+    signal?: AbortSignalLike,
+    isStale: () => boolean = () => false,
+  ): Promise<void> {
+    if (this.#isClosed) return Promise.reject(closed('not-applied'));
+    if (signal?.aborted === true) return Promise.reject(aborted(signal));
+    return new Promise((resolve, reject) => {
+      const { clock, deadlines } = this.#deps;
+      const stopListening = signal
+        ? deadlines.signals.onAbort(signal, () => this.#end(watch, aborted(signal)))
+        : null;
+      const watch: Watch = {
+        watched,
+        since,
+        notBeforeMs: clock.monotonicMs() + PAUSE_MS,
+        told: new Set(),
+        isStale,
+        resolve: () => {
+          stopListening?.();
+          resolve();
+        },
+        reject: (error) => {
+          stopListening?.();
+          reject(error);
+        },
+      };
+      this.#open.add(watch);
+      this.#fresh.add(watch);
+      // Watches that begin in the same turn share a question.
+      if (this.#fresh.size === 1) clock.defer(() => this.#askFresh());
+    });
+  }
+
+  /** Ends the wait of a call of `changed`, because its caller has left. */
+  leave(watched: Watched): void {
+    for (const watch of this.#open) if (watch.watched === watched) this.#end(watch);
+  }
+
+  #end(watch: Watch, error: TangaroaError | null = null): void {
+    this.#open.delete(watch);
+    this.#fresh.delete(watch);
+    if (error === null) watch.resolve();
+    else watch.reject(error);
+  }
+
+  #isTold({ told }: Watch): boolean {
+    // Every tick asks this of every watch, and most have heard nothing.
+    return told.size > 0 && this.#deps.identity.isBlockingSet(told);
+  }
+
+  #askFresh(): void {
+    const watches = [...this.#fresh];
+    this.#fresh.clear();
+    if (this.#questions.size === 0) this.#renewMs = this.#deps.clock.monotonicMs() + RENEW_MS;
+    while (watches.length > 0) this.#send(watches.splice(0, countOf(watches)));
+  }
+
+  #send(watches: readonly Watch[]): void {
+    const { identity, links, randomBytes } = this.#deps;
+    const nonce = toHex(randomBytes(16));
+    const since = Math.max(...watches.map((watch) => watch.since));
+    const query = encodeWatchQuery({ since, watched: watches.map(({ watched }) => watched) });
+    const question = { watches, frame: identity.read(nonce, query) };
+    this.#questions.set(nonce, question);
+    for (const link of links.all) this.#sendTo(link, question);
+  }
+
+  #sendTo(link: Link, { frame }: Question): void {
+    if (link.isUp && this.#deps.identity.configuration.voters.includes(link.id)) link.send(frame);
+  }
+
+  /** The node has lost its questions, because it connects or enters the epoch after others. */
+  repeat(link: Link): void {
+    this.#guessing.delete(link.id);
+    for (const question of this.#questions.values())
+      if (question.watches.some((watch) => this.#open.has(watch))) this.#sendTo(link, question);
+  }
+
+  /** Another epoch has begun, with other voters. */
+  enter(): void {
+    for (const { told } of this.#open) told.clear();
+    this.#renew();
+  }
+
+  /** Asks everything anew in one question. Voters that had no room for the last one may have room now. */
+  #renew(): void {
+    this.#questions.clear();
+    this.#guessing.clear();
+    for (const watch of this.#open) this.#fresh.add(watch);
+    this.#renewMs = Infinity;
+    if (this.#open.size > 0) this.#askFresh();
+  }
+
+  received(link: Link, reply: ReadReply): void {
+    const { clock, identity } = this.#deps;
+    const question = this.#questions.get(reply.signed.statement.nonce);
+    if (question === undefined || !isOfVoter(identity, link, reply)) return;
+    const changed = decodeChanged(reply.result);
+    if (!changed.ok || changed.value.length === 0) {
+      if (!this.#guessing.has(link.id)) this.#guessing.set(link.id, clock.monotonicMs() + GUESS_MS);
+      return;
+    }
+    for (const place of changed.value) this.#tell(question.watches[place], link.id);
+  }
+
+  #tell(watch: Watch | undefined, voter: NodeId): void {
+    if (watch === undefined || !this.#open.has(watch)) return;
+    watch.told.add(voter);
+    if (!this.#isTold(watch)) return;
+    if (this.#deps.clock.monotonicMs() >= watch.notBeforeMs) this.#end(watch);
+    else this.#deps.hurry();
+  }
+
+  tick(nowMs: number): void {
+    for (const [voter, atMs] of this.#guessing)
+      if (atMs <= nowMs) {
+        for (const watch of this.#open) this.#tell(watch, voter);
+        this.#guessing.set(voter, nowMs + GUESS_MS);
+      }
+    for (const watch of this.#open)
+      if (watch.notBeforeMs <= nowMs && (this.#isTold(watch) || watch.isStale())) this.#end(watch);
+    if (nowMs >= this.#renewMs) this.#renew();
+  }
+
+  failAll(error: TangaroaError): void {
+    for (const watch of this.#open) this.#end(watch, error);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.failAll(closed('not-applied'));
+  }
+}
+
+function aborted({ reason }: AbortSignalLike): TangaroaError {
+  return failed('aborted', 'aborted', { retryable: true, cause: reason });
+}
+
+/** How many of the watches fit into one question: at least one. */
+function countOf(watches: readonly Watch[]): number {
+  let bytes = 0;
+  const end = watches.findIndex(({ watched: { query, start, end: last } }, at) => {
+    bytes += query.length + start.length + (last?.length ?? 0);
+    return at > 0 && (at >= limits.watchedPerQuestionMax || bytes > QUESTION_BYTES_MAX);
+  });
+  return end < 0 ? watches.length : end;
+}

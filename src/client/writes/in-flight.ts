@@ -1,0 +1,246 @@
+/**
+ * Sends requests and repeats them (C4). A request first goes to the node that is believed to lead. If that node is
+ * silent, disconnected or refuses, the request goes to all nodes. Its bytes are always the same (M3).
+ */
+import type { Hash, NodeId, Term } from '../../consensus/model/ids.ts';
+import type { RefusalCode } from '../../consensus/model/message.ts';
+import { encodeReceiptQuery } from '../../wire/receipt.ts';
+import type { SignedRequest } from '../identity.ts';
+import type { LeaderTracker } from '../connection/leader-tracker.ts';
+import type { Link } from '../connection/link.ts';
+import type { SharedDeps } from '../shared-deps.ts';
+import type { Command } from './queue.ts';
+import { RoundTrip } from './round-trip.ts';
+import type { Numbers } from './session.ts';
+import type { CountedReply, Tally } from './tally.ts';
+import { Witnesses } from './witnesses.ts';
+
+/** A request: several commands under one signature (C2). Its bytes stay the same whenever it is sent (M3). */
+export interface Outstanding extends SignedRequest {
+  /** The commands in the order of their numbers; null for a command whose caller gave up. */
+  readonly commands: (Command | null)[];
+  /** R1: the digest of the question about this request's result, if the request may have a receipt. */
+  readonly question: Hash | null;
+  readonly tally: Tally;
+  readonly firstSentMs: number;
+  /** C11: whether all voters got the request at once. */
+  readonly isShown: boolean;
+  isRepeated: boolean;
+  patienceMs: number;
+  resendAtMs: number;
+  /** When the last reply of a voter came. */
+  repliedAtMs: number;
+  /** The leader, while the client relies on it. Null if all nodes have the request, or get it once they are linked. */
+  sentTo: Link | null;
+  /** The newest refusal of each node that does not take the request. */
+  readonly refusals: Map<NodeId, RefusalCode>;
+}
+
+/** Over a long line, the client sends the next request this long after the last one, without waiting for an answer. */
+const PACE_MS = 25;
+
+export class Flight {
+  readonly #deps: SharedDeps;
+  readonly #leader: LeaderTracker;
+  readonly #roundTrip = new RoundTrip();
+  readonly #witnesses: Witnesses;
+  /** A few requests, in the order of their numbers. */
+  readonly requests: Set<Outstanding> = new Set();
+  #answeredMs = -Infinity;
+
+  constructor(deps: SharedDeps, leader: LeaderTracker) {
+    this.#deps = deps;
+    this.#leader = leader;
+    this.#witnesses = new Witnesses({
+      parameters: () => deps.identity.configuration.parameters,
+      quorumRoundTripMs: () => leader.quorumRoundTripMs,
+      random: deps.random,
+    });
+  }
+
+  get callersWaiting(): number {
+    let waiting = 0;
+    for (const { commands } of this.requests)
+      waiting += commands.filter((command) => command !== null).length;
+    return waiting;
+  }
+
+  get bytes(): number {
+    let bytes = 0;
+    for (const { frame } of this.requests) bytes += frame.length;
+    return bytes;
+  }
+
+  /**
+   * Whether the next request may go out before the last one is answered. This is so if the line is long and the last
+   * request was sent a while ago.
+   */
+  get isNextDue(): boolean {
+    const newestMs = [...this.requests].at(-1)?.firstSentMs ?? -Infinity;
+    const isLong = this.#roundTrip.leastMs >= 4 * PACE_MS;
+    return isLong && this.#deps.clock.monotonicMs() - newestMs >= PACE_MS;
+  }
+
+  /** Whether answers take less than twice as long as the quickest one. Otherwise requests queue at the nodes. */
+  get isQuick(): boolean {
+    return this.#roundTrip.smoothedMs < 2 * this.#roundTrip.leastMs;
+  }
+
+  /** The oldest request, or null. */
+  get oldest(): Outstanding | null {
+    const [oldest = null] = this.requests;
+    return oldest;
+  }
+
+  find(fits: (request: Outstanding) => boolean): Outstanding | null {
+    return [...this.requests].find(fits) ?? null;
+  }
+
+  /** Signs and sends a request. `isProvable`: nodes may answer it with signatures that make a receipt. */
+  launch(commands: readonly Command[], numbers: Numbers, isProvable: boolean): void {
+    const { clock, digest, identity, links, random } = this.#deps;
+    const bytes = commands.map((command) => command.bytes);
+    const request = identity.request(numbers, bytes);
+    const nowMs = clock.monotonicMs();
+    const patienceMs = this.#roundTrip.patienceMs(random);
+    const leader = this.#leader.current;
+    const sentTo = leader?.send(request.frame) === true ? leader : null;
+    if (sentTo === null) links.sendToAll(request.frame);
+    const isShown = sentTo === null || this.#show(request.frame, sentTo, nowMs);
+    this.requests.add({
+      ...request,
+      commands: [...commands],
+      question:
+        isProvable && commands.length === 1 ? digest(encodeReceiptQuery(request.statement)) : null,
+      tally: new Map(),
+      firstSentMs: nowMs,
+      isShown,
+      isRepeated: false,
+      patienceMs,
+      resendAtMs: nowMs + patienceMs,
+      repliedAtMs: nowMs,
+      sentTo,
+      refusals: new Map(),
+    });
+  }
+
+  /** C11: sends a request to the other voters, too, if they should time it. Returns whether it did. */
+  #show(frame: Uint8Array, leader: Link, nowMs: number): boolean {
+    const { identity, links } = this.#deps;
+    // Nodes of plain Raft time nothing.
+    if (!identity.trust.verifies) return false;
+    const isAnyShown = this.find(({ isShown }) => isShown) !== null;
+    if (!this.#witnesses.shows(frame.length, isAnyShown, nowMs)) return false;
+    const { voters } = identity.configuration;
+    for (const link of links.all) if (link !== leader && voters.includes(link.id)) link.send(frame);
+    return true;
+  }
+
+  /**
+   * The client accepted an answer to the request. If it was sent only once, the time shows how long a round trip takes.
+   * `term`: the term in which voters have prepared the request, if they name one.
+   */
+  answered(request: Outstanding, term?: Term): void {
+    this.requests.delete(request);
+    this.#leader.served(request.sentTo, term);
+    this.#answeredMs = this.#deps.clock.monotonicMs();
+    const tookMs = this.#answeredMs - request.firstSentMs;
+    this.#witnesses.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
+    if (!request.isRepeated) this.#roundTrip.measured(tookMs, request.sentTo?.id ?? null);
+  }
+
+  /** `node` refuses the request, so all other nodes get it, unless they have it already. */
+  turnedAway(request: Outstanding, node: NodeId): void {
+    if (this.#leader.current?.id === node) this.#leader.distrust();
+    if (request.sentTo !== null) this.#resend(request);
+  }
+
+  linkUp(link: Link): void {
+    for (const { sentTo, frame } of this.requests) if (sentTo === null) link.send(frame);
+  }
+
+  linkDown(link: Link): void {
+    for (const request of this.requests) if (request.sentTo === link) this.#resend(request);
+  }
+
+  /**
+   * A voter has replied, but others still have to. C10: if it has executed the request, their replies are due. If they do
+   * not come within the usual time of an answer, the client asks the voters that have not replied.
+   */
+  replied(request: Outstanding, reply: CountedReply): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    // The first request of a process shows the usual time by itself.
+    const usualMs = this.#roundTrip.smoothedMs || nowMs - request.firstSentMs;
+    request.repliedAtMs = nowMs;
+    // If the request was sent again, all voters have it already.
+    if (isFinal(reply) && !request.isRepeated)
+      request.resendAtMs = Math.min(request.resendAtMs, nowMs + usualMs);
+  }
+
+  /**
+   * Whether later requests were answered before this one. Then its delay says nothing about the leader or about the
+   * replies that the client wants.
+   */
+  isOvertaken({ firstSentMs }: Outstanding): boolean {
+    return this.#answeredMs > firstSentMs;
+  }
+
+  /**
+   * C7: whether voters replied early to a request, and then no other one did for half of the time that the client waits.
+   * On a busy cluster, replies are late, too, but they keep coming.
+   */
+  lacksEarlyReplies(nowMs: number): boolean {
+    return [...this.requests].some(
+      (request) =>
+        nowMs >= request.resendAtMs &&
+        !this.isOvertaken(request) &&
+        nowMs - request.repliedAtMs >= request.patienceMs / 2 &&
+        [...request.tally.values()].some(({ reply }) => !isFinal(reply)),
+    );
+  }
+
+  tick(nowMs: number): void {
+    for (const request of this.requests)
+      if (nowMs >= request.resendAtMs) {
+        if (!isExecuted(request)) {
+          if (request.isRepeated) this.#leader.distrust();
+          else if (!this.isOvertaken(request)) this.#leader.late();
+          this.#roundTrip.expired(request.patienceMs);
+        }
+        this.#resend(request);
+      }
+  }
+
+  sendAgain(): void {
+    for (const request of this.requests) {
+      request.tally.clear();
+      request.refusals.clear();
+      this.#resend(request);
+    }
+  }
+
+  #resend(request: Outstanding): void {
+    const { clock, identity, links, random } = this.#deps;
+    const { epoch } = identity.configuration;
+    request.isRepeated = true;
+    request.sentTo = null;
+    request.patienceMs = this.#roundTrip.patienceMs(random);
+    request.resendAtMs = clock.monotonicMs() + request.patienceMs;
+    for (const link of links.all) {
+      const reply = request.tally.get(link.id)?.reply;
+      // C3: a reply of an earlier epoch does not count in this one.
+      const hasReplied = isFinal(reply) && reply?.signed.statement.epoch === epoch;
+      if (!hasReplied) link.send(request.frame);
+    }
+  }
+}
+
+/** Whether a voter says that the request is committed and executed. */
+function isExecuted({ tally }: Outstanding): boolean {
+  return [...tally.values()].some(({ reply }) => isFinal(reply));
+}
+
+/** C7: an early reply is not final. */
+function isFinal(reply: CountedReply | undefined): boolean {
+  return reply !== undefined && reply.preparedIn === undefined;
+}

@@ -1,0 +1,399 @@
+/**
+ * Sends commands through the log. Commands wait in a queue, and are bundled into requests with one signature each. A
+ * request stays outstanding until f+1 voters agree on its result (C3; in a Raft cluster a single node suffices), or
+ * until its last caller gives up.
+ * A request costs every voter the same, however many commands it has. So while the cluster is busy, commands wait for
+ * the answer to the last request, and the bundles grow with the load and need no timer. Further requests follow at once
+ * only if answers come quickly, if requests are full, or over a long line.
+ * Each request acknowledges all numbers below the oldest outstanding one, including those of commands whose callers
+ * gave up. Once a later request is executed, the session voids the abandoned commands, so none takes effect late. For
+ * the same reason, a new process voids the outstanding requests of older processes with the same key, which then send
+ * them again under new numbers.
+ */
+import { limits } from '../../base/limits.ts';
+import { writes } from '../../base/role.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import type {
+  ClientReply,
+  ReadReply,
+  RefusalBody,
+  SharedReply,
+} from '../../consensus/model/message.ts';
+import { lastNumber } from '../../consensus/model/request.ts';
+import { encodeCommand } from '../../key-value/command.ts';
+import type { Command as Ordered } from '../../key-value/command.ts';
+import { answerOf, hasEffect, isRead, isWorthAnother, readResult, wordOf } from '../answers.ts';
+import type { Answers, CommandType, Reply } from '../answers.ts';
+import type { ReceiptOptions } from '../api.ts';
+import type { ClientOptions } from '../ports.ts';
+import { checkCommand } from '../commands.ts';
+import { refusedHere } from '../errors.ts';
+import type { TangaroaError } from '../errors.ts';
+import { closed, diverged, forgotten, incompatible, refusedForGood } from '../explain.ts';
+import { Flight } from './in-flight.ts';
+import type { Outstanding } from './in-flight.ts';
+import type { LeaderTracker } from '../connection/leader-tracker.ts';
+import type { Link } from '../connection/link.ts';
+import type { SharedDeps } from '../shared-deps.ts';
+import type { GiveUp } from '../deadlines.ts';
+import { Queue, refuseUnsealed } from './queue.ts';
+import type { Command } from './queue.ts';
+import { executionIn, isAbout, Receipts } from './receipts.ts';
+import type { Reads } from '../reads/local-reads.ts';
+import { checkSealed } from '../refusals.ts';
+import { ProcessSession } from './session.ts';
+import { countedReply, countReply, disagreeing, type CountedReply } from './tally.ts';
+import { WantedReplies } from './reply-modes.ts';
+
+/** The requests that may be in flight while answers come quickly. */
+const QUICK_REQUESTS_MAX = 4;
+/** The requests that may be in flight if each is as large as allowed, or if the line is long. */
+const REQUESTS_MAX = 8;
+/**
+ * With this many bytes in flight, the next request waits. Nodes queue twice as many bytes of a client and drop the rest.
+ */
+const BYTES_MAX: number = limits.clientQueueBytesMax / 2;
+/**
+ * R2: each command with a receipt has a request of its own. To share entries, these requests go out together: up to
+ * this many, once at most half of them are still unanswered. Nodes remember a few more requests of a process, which
+ * leaves room for requests without receipts.
+ */
+const RECEIPT_REQUESTS_MAX: number = limits.processRequestsMax - REQUESTS_MAX;
+
+export class Pipeline {
+  readonly #deps: SharedDeps;
+  readonly #sealer: ClientOptions['sealer'];
+  readonly #waiting: Queue;
+  readonly #flight: Flight;
+  readonly #session: ProcessSession;
+  readonly #wanted: WantedReplies;
+  readonly receipts: Receipts;
+  /** The highest number of a write whose caller gave up after it was sent. */
+  #abandoned = 0n;
+  /**
+   * Whether a request of this process was executed. That voids all outstanding requests of earlier processes with the
+   * same key.
+   */
+  #hasBegun = false;
+  #isFlushDue = false;
+  #isClosed = false;
+
+  constructor(options: ClientOptions, deps: SharedDeps, leader: LeaderTracker, reads: Reads) {
+    this.#deps = deps;
+    this.#sealer = options.sealer;
+    this.#waiting = new Queue(options);
+    this.#flight = new Flight(deps, leader);
+    this.#session = new ProcessSession(deps, reads, leader);
+    this.#wanted = new WantedReplies(deps, leader);
+    this.receipts = new Receipts(deps);
+  }
+
+  get isBusy(): boolean {
+    return this.#waiting.size > 0 || this.#flight.oldest !== null;
+  }
+
+  /** C6: whether no abandoned write can take effect any more, not even a write of an earlier process with this key. */
+  get isSettled(): boolean {
+    if (!writes(this.#deps.identity.client.role)) return true;
+    return this.#hasBegun && this.#abandoned === 0n;
+  }
+
+  /** The number of commands whose callers wait. */
+  get size(): number {
+    return this.#waiting.size + this.#flight.callersWaiting + this.receipts.size;
+  }
+
+  /**
+   * The lowest number that later requests must not acknowledge, because its request or its receipt (R2) is outstanding.
+   */
+  get #oldest(): bigint | undefined {
+    const inFlight = this.#flight.oldest?.statement.first;
+    const { oldest } = this.receipts;
+    return inFlight === undefined || (oldest !== undefined && oldest < inFlight)
+      ? oldest
+      : inFlight;
+  }
+
+  /** Checks and encodes a command of the key-value service. While it waits, only its bytes are kept. */
+  encode(ordered: Ordered): Uint8Array {
+    checkCommand(ordered, this.#deps.identity.edition);
+    checkSealed(ordered, this.#deps.identity.configuration.sealed, this.#sealer);
+    return encodeCommand(ordered);
+  }
+
+  /** Orders a command. Resolves with the result that f+1 voters agree on (C3). */
+  send<K extends CommandType>(
+    type: K,
+    bytes: Uint8Array,
+    options?: ReceiptOptions,
+  ): Promise<Answers[K]> {
+    return new Promise((answer, reject) => {
+      if (this.#isClosed) throw closed('not-applied');
+      const wantsReceipt = options?.receipt === true;
+      if (wantsReceipt && !this.#deps.identity.trust.verifies)
+        throw refusedHere('no-receipt', 'the nodes are of plain Raft, and sign nothing');
+      this.#waiting.checkRoom(bytes.length);
+      const resolve = (reply: Reply): void =>
+        answer(answerOf(type, reply, { bytes, client: this.#deps.identity.client }));
+      const leave = (why: GiveUp): TangaroaError => this.#leave(command, why);
+      const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
+      const command: Command = { type, bytes, caller, wantsReceipt };
+      this.#waiting.add(command);
+      this.#flushSoon();
+    });
+  }
+
+  received(reply: ClientReply): void {
+    const { first, requestDigest } = reply.signed.statement;
+    const request = this.#flight.find(
+      (each) => each.digest === requestDigest && each.statement.first === first,
+    );
+    if (request === null) return this.receipts.executed(reply);
+    this.#count(request, reply);
+  }
+
+  /**
+   * A voter reports the result of a request without being asked: it has prepared the request (C7), or executed it (R2).
+   */
+  answered(link: Link, answer: ReadReply): void {
+    const early = this.#wanted.readEarly(link, answer);
+    const request = this.#flight.find((each) =>
+      early === null ? isAbout(answer, each) : each.digest === early.requestDigest,
+    );
+    if (request === null) return this.receipts.received(link, answer);
+    const told = early ?? executionIn(answer);
+    if (told !== null) this.#count(request, countedReply(request, told, answer, this.#deps.digest));
+  }
+
+  /** C10: a voter reports the result of a request under a signature that covers the results of others, too. */
+  shared(reply: SharedReply): void {
+    const request = this.#flight.find(({ digest }) => digest === reply.requestDigest);
+    if (request === null) return;
+    const told = { index: reply.signed.statement.index, results: reply.results };
+    this.#count(request, countedReply(request, told, reply, this.#deps.digest));
+  }
+
+  #count(request: Outstanding, reply: CountedReply): void {
+    const { configuration, trust } = this.#deps.identity;
+    const { tally } = request;
+    const { believed, term, invalid } = countReply(tally, configuration.voters, reply, trust);
+    for (const liar of invalid) this.#deps.links.get(liar.node)?.drop(liar.reason);
+    if (believed === null) {
+      this.#flight.replied(request, reply);
+      return this.#endIfDiverged(request);
+    }
+    if (believed.answer?.kind === 'shared-reply') this.#wanted.answered(believed, request);
+    this.#flight.answered(request, term);
+    this.#finish(request, believed);
+    this.#flushSoon();
+  }
+
+  /** No remaining voter could still agree with another one. */
+  #endIfDiverged(request: Outstanding): void {
+    const { length } = this.#deps.identity.configuration.voters;
+    if (request.tally.size < length) return;
+    const nodes = this.#disagreeing(request);
+    if (nodes.length < length) return;
+    this.#flight.answered(request);
+    rejectAll(request, ({ type }) => diverged(nodes, isRead(type) ? 'not-applied' : 'applied'));
+    this.#flushSoon();
+  }
+
+  #disagreeing({ tally }: Outstanding): readonly NodeId[] {
+    const { configuration, trust } = this.#deps.identity;
+    return disagreeing(tally, configuration.voters, trust);
+  }
+
+  /**
+   * Handles the refusal of one node (C4), which decides where the request goes next. If f+1 nodes refuse for good, the
+   * request ends.
+   */
+  refused(node: NodeId, { first, code, detail }: RefusalBody): void {
+    const request = this.#flight.find(({ statement }) => statement.first === first);
+    if (request === null) return;
+    request.refusals.set(node, code);
+    if (code === 'overloaded') return;
+    const agreeing = [...request.refusals].filter(([, other]) => other === code);
+    if (code === 'stopping' || !this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id)))
+      return this.#flight.turnedAway(request, node);
+    this.#flight.requests.delete(request);
+    rejectAll(request, () => refusedForGood(code, detail));
+  }
+
+  linkUp(link: Link): void {
+    this.#wanted.linkUp(link);
+    this.#flight.linkUp(link);
+    this.#flushSoon();
+  }
+
+  linkDown(link: Link): void {
+    this.#flight.linkDown(link);
+  }
+
+  tick(nowMs: number): void {
+    if (this.#flight.lacksEarlyReplies(nowMs)) this.#wanted.pause();
+    this.#wanted.tick(nowMs);
+    this.#flight.tick(nowMs);
+    this.receipts.tick(nowMs);
+    if (this.#waiting.size > 0) this.#flushSoon();
+  }
+
+  /** Another epoch has begun, so all requests go to all nodes, and their replies are counted anew. */
+  sendAgain(): void {
+    this.#flight.sendAgain();
+    this.receipts.enter();
+    refuseUnsealed(this.#waiting, this.#deps.identity.configuration.sealed, this.#sealer);
+  }
+
+  /** Ends the commands that were never sent. They are certainly not applied. */
+  failWaiting(error: TangaroaError): void {
+    for (const command of this.#waiting.takeAll()) command.caller.reject(error);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.failWaiting(closed('not-applied'));
+    for (const request of this.#flight.requests)
+      rejectAll(request, ({ type }) => closed(isRead(type) ? 'not-applied' : 'unknown'));
+    this.#flight.requests.clear();
+    this.receipts.close();
+  }
+
+  /**
+   * The caller of a command gave up. If a request has no callers left, the client gives it up and later acknowledges
+   * its numbers. The cluster may still execute a write until it has executed a request that acknowledges the write's
+   * number.
+   */
+  #leave(command: Command, why: GiveUp): TangaroaError {
+    const executed = this.receipts.leave(command, why);
+    if (executed !== null) {
+      this.#flushSoon();
+      return executed;
+    }
+    const request = this.#flight.find(({ commands }) => commands.includes(command));
+    const isAbandoned = request !== null && !isRead(command.type);
+    const asked = request === null ? [...this.#flight.requests] : [request];
+    const error = this.#deps.links.explainNoAnswer(why, {
+      outcome: isAbandoned ? 'unknown' : 'not-applied',
+      isOverloaded: asked.some(({ refusals }) => [...refusals.values()].includes('overloaded')),
+      disagreeing: request === null ? [] : this.#disagreeing(request),
+    });
+    this.#waiting.delete(command);
+    if (request === null) return error;
+    const last = lastNumber(request.statement);
+    if (isAbandoned && last > this.#abandoned) this.#abandoned = last;
+    request.commands[request.commands.indexOf(command)] = null;
+    if (request.commands.every((each) => each === null)) {
+      this.#flight.requests.delete(request);
+      this.#flushSoon();
+    }
+    return error;
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.#deps.clock.defer(() => {
+      this.#isFlushDue = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    if (this.#waiting.size === 0) return;
+    if (this.#session.isOutdated) {
+      // Outstanding requests end first.
+      if (this.#oldest !== undefined) return;
+      this.#session.close({ isForgotten: false });
+    }
+    if (!this.#session.isOpen) {
+      // A new session begins only when the last one has no outstanding request.
+      if (this.#flight.oldest === null || this.#session.isNamed) void this.#open();
+      return;
+    }
+    const areReceiptsDue = this.#session.unacknowledged(this.#oldest) <= RECEIPT_REQUESTS_MAX / 2;
+    while (this.#waiting.size > 0 && this.#mayLaunch(areReceiptsDue)) {
+      const oldest = this.#oldest;
+      const room = this.#session.room(oldest);
+      if (room === 0) return;
+      if (this.#waiting.next?.wantsReceipt === true) this.#wanted.wantReceipts();
+      const commands = this.#waiting.take(Math.min(room, limits.commandsPerRequestMax));
+      const numbers = this.#session.take(commands.length, oldest);
+      this.#flight.launch(commands, numbers, this.#wanted.areReceipts);
+    }
+  }
+
+  /** `areReceiptsDue`: enough requests with receipts were answered before the first request of this turn went out. */
+  #mayLaunch(areReceiptsDue: boolean): boolean {
+    const { requests } = this.#flight;
+    const oldest = this.#oldest;
+    // C2: a caller that gave up a write and then reads its effect must get a final answer. So each further request has
+    // to acknowledge the abandoned number, which voids the write if it was not executed.
+    if (oldest !== undefined && oldest <= this.#abandoned) return false;
+    if (this.#flight.bytes > BYTES_MAX) return false;
+    if (this.#waiting.next?.wantsReceipt === true)
+      return areReceiptsDue && this.#session.unacknowledged(oldest) < RECEIPT_REQUESTS_MAX;
+    let usual = 0;
+    for (const { commands } of requests) if (commands[0]?.wantsReceipt !== true) usual++;
+    if (usual === 0) return true;
+    if (this.#session.isNamed && (this.#waiting.isFull || this.#flight.isNextDue))
+      return requests.size < REQUESTS_MAX;
+    return usual < QUICK_REQUESTS_MAX && this.#flight.isQuick;
+  }
+
+  async #open(): Promise<void> {
+    // A new session acknowledges all numbers before it.
+    if (!this.#session.isNamed) this.receipts.forgotten();
+    try {
+      if (!(await this.#session.open())) return;
+      this.#wanted.begin(this.#session.id);
+      this.#flushSoon();
+    } catch (error) {
+      this.failWaiting(error as TangaroaError);
+    }
+  }
+
+  /**
+   * C2: the session voided the request, which was not executed. If it never can be, its commands are signed again. The
+   * session may have forgotten that it was executed, which only matters for writes.
+   */
+  #voided({ commands }: Outstanding, reason: Uint8Array | undefined): void {
+    const result = readResult(reason);
+    const code = result?.type === 'error' ? result.code : null;
+    this.#session.close({ isForgotten: code !== 'superseded' });
+    const isNew = code === 'superseded' || code === 'sequence-reused';
+    for (const command of commands) {
+      if (command === null) continue;
+      const changesNothing = isRead(command.type);
+      if (isNew || (code === 'too-old' && changesNothing)) this.#waiting.add(command);
+      else if (code === 'too-old') command.caller.reject(forgotten());
+      else command.caller.reject(incompatible(changesNothing ? 'not-applied' : 'unknown'));
+    }
+  }
+
+  #finish(request: Outstanding, believed: ClientReply): void {
+    const { signed, results } = believed;
+    const { commands } = request;
+    const { index } = signed.statement;
+    // This request acknowledged the abandoned writes, and thereby voided them (`#mayLaunch`).
+    if (index > 0 && request.statement.first > this.#abandoned) this.#abandoned = 0n;
+    if (index === 0) return this.#voided(request, results[0]);
+    this.#hasBegun = true;
+    const provenance = this.#deps.identity.trust.verifies
+      ? { index: BigInt(index), verified: true, node: null }
+      : wordOf(signed.signer, index);
+    for (const [i, command] of commands.entries()) {
+      if (command === null) continue;
+      const result = readResult(results[i]);
+      const isAgain = result?.type === 'error' && isWorthAnother(result.code, commands.length);
+      if (isAgain) this.#waiting.add(command, true);
+      else if (command.wantsReceipt === true && hasEffect(result))
+        this.receipts.gather(request, command, { result, provenance }, believed);
+      else command.caller.resolve({ result, provenance });
+    }
+  }
+}
+
+function rejectAll({ commands }: Outstanding, errorOf: (command: Command) => TangaroaError): void {
+  for (const command of commands) command?.caller.reject(errorOf(command));
+}

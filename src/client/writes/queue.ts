@@ -1,0 +1,138 @@
+/** Commands that wait to be sent in a request. */
+import { limits } from '../../base/limits.ts';
+import { decodeCommand } from '../../key-value/command.ts';
+import type { CommandType, Reply } from '../answers.ts';
+import type { ClientOptions } from '../ports.ts';
+import { refusedHere, type TangaroaError } from '../errors.ts';
+import { queueFull } from '../explain.ts';
+import type { Caller } from '../deadlines.ts';
+import { checkSealed } from '../refusals.ts';
+import type { Sealer } from '../sealing/sealer.ts';
+
+/** A command and its caller. */
+export interface Command {
+  readonly type: CommandType;
+  readonly bytes: Uint8Array;
+  readonly caller: Pick<Caller<Reply>, 'resolve' | 'reject'>;
+  /** R2: whether the command needs a request of its own, so that its receipt shows nothing else. */
+  readonly wantsReceipt?: boolean;
+}
+
+const COMMANDS_MAX = 65_536;
+const BYTES_MAX = 67_108_864;
+
+/** The overhead in bytes of a command in a request, and of the request itself. */
+const COMMAND_OVERHEAD_BYTES = 8;
+const REQUEST_OVERHEAD_BYTES = 1_024;
+const BUNDLE_BYTES_MAX: number = limits.requestBytesMax - REQUEST_OVERHEAD_BYTES;
+
+/** Commands with answers that may be long. All commands of a request share the limit of its answer. */
+const ASKING: ReadonlySet<CommandType> = new Set<CommandType>([
+  'get',
+  'scan',
+  'transaction',
+  'query',
+]);
+/** This many values of 16 KiB fit into an answer. */
+const ASKING_MAX = 64;
+
+export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = Command> {
+  readonly #commandsMax: number;
+  readonly #bytesMax: number;
+  #commands = new Set<C>();
+  /** Commands that are sent first, each in its own request, because their answers did not fit into a shared one. */
+  readonly #alone = new Set<C>();
+  #bytes = 0;
+
+  constructor({ queueCommandsMax, queueBytesMax }: ClientOptions) {
+    this.#commandsMax = queueCommandsMax ?? COMMANDS_MAX;
+    this.#bytesMax = queueBytesMax ?? BYTES_MAX;
+  }
+
+  get size(): number {
+    return this.#commands.size + this.#alone.size;
+  }
+
+  /** Whether the waiting commands fill a request. */
+  get isFull(): boolean {
+    return this.size >= limits.commandsPerRequestMax || this.#bytes >= BUNDLE_BYTES_MAX;
+  }
+
+  /** The first command of the next request. */
+  get next(): C | undefined {
+    const [next] = this.#alone.size > 0 ? this.#alone : this.#commands;
+    return next;
+  }
+
+  /** @throws TangaroaError if there is no room for a command of this size */
+  checkRoom(bytes: number): void {
+    if (bytes > this.#bytesMax)
+      throw refusedHere(
+        'value-too-large',
+        `a command has ${bytes} bytes, but the queue of this client holds at most ${this.#bytesMax} (queueBytesMax)`,
+      );
+    if (this.size >= this.#commandsMax || this.#bytes + bytes > this.#bytesMax)
+      throw queueFull(this.size);
+  }
+
+  add(command: C, isAlone = false): void {
+    (isAlone ? this.#alone : this.#commands).add(command);
+    this.#bytes += command.bytes.length;
+  }
+
+  delete(command: C): void {
+    if (this.#commands.delete(command) || this.#alone.delete(command))
+      this.#bytes -= command.bytes.length;
+  }
+
+  /** Takes the commands of the next request: at most `countMax`, of which `askingMax` may have long answers. */
+  take(countMax: number, askingMax: number = ASKING_MAX): readonly C[] {
+    const [alone] = this.#alone;
+    const bundle = alone === undefined ? this.#bundle(countMax, askingMax) : [alone];
+    for (const command of bundle) this.delete(command);
+    // V8's sets keep removed items until the next full collection. Without this copy, that took a quarter of a write's
+    // time.
+    if (this.#commands.size < 1_024) this.#commands = new Set(this.#commands);
+    return bundle;
+  }
+
+  /** The waiting commands. */
+  get all(): readonly C[] {
+    return [...this.#alone, ...this.#commands];
+  }
+
+  takeAll(): readonly C[] {
+    const { all } = this;
+    for (const command of all) this.delete(command);
+    return all;
+  }
+
+  #bundle(countMax: number, askingMax: number): C[] {
+    const bundle: C[] = [];
+    let bytes = 0;
+    let asking = 0;
+    for (const command of this.#commands) {
+      bytes += command.bytes.length + COMMAND_OVERHEAD_BYTES;
+      if (ASKING.has(command.type)) asking++;
+      const isFull = bytes > BUNDLE_BYTES_MAX || asking > askingMax || bundle.length >= countMax;
+      const isApart = command.wantsReceipt === true || bundle[0]?.wantsReceipt === true;
+      if ((isFull || isApart) && bundle.length > 0) break;
+      bundle.push(command);
+    }
+    return bundle;
+  }
+}
+
+/** Q4: a client with outdated epochs learns of a sealed prefix only when it connects, while its first writes wait. */
+export function refuseUnsealed(waiting: Queue, prefixes: readonly string[], sealer?: Sealer): void {
+  if (prefixes.length === 0) return;
+  for (const command of waiting.all) {
+    const decoded = command.type === 'command' ? null : decodeCommand(command.bytes);
+    try {
+      if (decoded?.ok === true) checkSealed(decoded.value, prefixes, sealer);
+    } catch (error) {
+      waiting.delete(command);
+      command.caller.reject(error as TangaroaError);
+    }
+  }
+}

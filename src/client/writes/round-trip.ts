@@ -1,0 +1,56 @@
+/** Decides when to send a request again (C4), by TCP's estimator of the round trip (RFC 6298), with bounds. */
+import type { Random } from '../../base/random.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+
+const FIRST_MS = 400;
+const MIN_MS = 250;
+const MAX_MS = 4_000;
+
+export class RoundTrip {
+  /**
+   * The shortest round trip with the present leader. It shows the delay of the line without any queueing. 0 before the
+   * first measurement.
+   */
+  leastMs = 0;
+  /** The moving average of the round trips. */
+  smoothedMs = 0;
+  #deviationMs = 0;
+  #leader: NodeId | null = null;
+  /** Twice the last timeout that was too short. It returns to 0 when a request that was sent only once is answered. */
+  #neededMs = 0;
+
+  /**
+   * Takes only times of requests that were sent once. For others it is unknown which attempt was answered (Karn's
+   * algorithm). `leader`: the node that ordered the request; null if it is unknown.
+   */
+  measured(roundTripMs: number, leader: NodeId | null): void {
+    this.#neededMs = 0;
+    const isSame = leader === this.#leader && this.leastMs > 0;
+    this.leastMs = isSame ? Math.min(this.leastMs, roundTripMs) : roundTripMs;
+    this.#leader = leader;
+    if (this.smoothedMs === 0) {
+      this.smoothedMs = roundTripMs;
+      this.#deviationMs = roundTripMs / 2;
+      return;
+    }
+    const error = roundTripMs - this.smoothedMs;
+    this.smoothedMs += error / 8;
+    this.#deviationMs += (Math.abs(error) - this.#deviationMs) / 4;
+  }
+
+  /**
+   * No answer came within `patienceMs`. New requests wait longer, too, because a slow cluster would otherwise get every
+   * request twice.
+   */
+  expired(patienceMs: number): void {
+    this.#neededMs = Math.max(this.#neededMs, 2 * patienceMs);
+  }
+
+  /** Milliseconds to wait for an answer, with jitter. */
+  patienceMs(random: Random): number {
+    const expectedMs = this.smoothedMs + 4 * this.#deviationMs;
+    const base = this.smoothedMs === 0 ? FIRST_MS : Math.max(MIN_MS, expectedMs);
+    const ms = Math.min(MAX_MS, Math.max(base, this.#neededMs));
+    return ms + random.below(Math.ceil(ms / 4) + 1);
+  }
+}

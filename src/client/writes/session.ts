@@ -1,0 +1,159 @@
+/**
+ * C2: the session of this process under its client key. Its request numbers are times in microseconds, above every
+ * number that was used with the key. A cluster that still has a node of an earlier release knows only one session for
+ * each key. All processes with the key share it then, and may use up each other's numbers.
+ */
+import { toHex } from '../../base/bytes.ts';
+import { limits } from '../../base/limits.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import type { RequestStatement } from '../../consensus/model/statement.ts';
+import { SESSION_BYTES } from '../../consensus/model/signing.ts';
+import { decodeHostResult, encodeHostQuery } from '../../machine/host-query.ts';
+import { closed } from '../explain.ts';
+import type { LeaderTracker } from '../connection/leader-tracker.ts';
+import type { SharedDeps } from '../shared-deps.ts';
+import type { Reads } from '../reads/local-reads.ts';
+
+const SESSION_QUERY: Uint8Array = encodeHostQuery({ type: 'session' });
+/** How long the first round of questions waits for a quorum. Each later one waits twice as long, up to a limit. */
+const ROUND_MS = { first: 1_000, max: 8_000 } as const;
+
+export type Numbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
+
+export class ProcessSession {
+  readonly #deps: SharedDeps;
+  readonly #reads: Reads;
+  readonly #leader: LeaderTracker;
+  #state: 'closed' | 'opening' | 'open' = 'closed';
+  #id: string | undefined;
+  /** The next free number, above all used ones. */
+  #next = 1n;
+  /** The first number of each request that nodes still remember: the oldest unacknowledged one and all later ones. */
+  #unacknowledged: readonly bigint[] = [];
+
+  constructor(deps: SharedDeps, reads: Reads, leader: LeaderTracker) {
+    this.#deps = deps;
+    this.#reads = reads;
+    this.#leader = leader;
+  }
+
+  get isOpen(): boolean {
+    return this.#state === 'open';
+  }
+
+  /** The id of the session; undefined for the session of the key, which all processes share. */
+  get id(): string | undefined {
+    return this.#id;
+  }
+
+  /** Whether the session belongs to this process alone. */
+  get isNamed(): boolean {
+    return this.#id !== undefined;
+  }
+
+  /**
+   * Whether the session is shared because the cluster was not ready for sessions of processes, although it is ready
+   * now.
+   */
+  get isOutdated(): boolean {
+    return this.isOpen && !this.isNamed && this.#leader.takesSessions;
+  }
+
+  /**
+   * Learns which numbers are free. Returns false if the session is open, or another call is opening it. It also does so
+   * while the nodes of a new cluster are not linked yet: processes that start with them would all use the shared session.
+   */
+  async open(): Promise<boolean> {
+    if (this.#state !== 'closed' || this.#leader.isUndecided) return false;
+    this.#state = 'opening';
+    try {
+      const used = await this.#highestUsed();
+      if (this.#leader.isUndecided) return false;
+      if (this.#leader.takesSessions) this.#id ??= toHex(this.#deps.randomBytes(SESSION_BYTES));
+      // Another process may have outstanding requests. Their numbers lie within a window above the used ones.
+      this.#passOver(used + BigInt(limits.sessionWindow));
+      this.#state = 'open';
+      return true;
+    } finally {
+      if (!this.isOpen) this.#state = 'closed';
+    }
+  }
+
+  /**
+   * Closes the session, because another process has used some of its numbers. `isForgotten`: the nodes have forgotten
+   * the session, so the next one needs another id.
+   */
+  close({ isForgotten }: { readonly isForgotten: boolean }): void {
+    if (this.isOpen) this.#state = 'closed';
+    if (isForgotten) this.#id = undefined;
+  }
+
+  #passOver(number: bigint): void {
+    const micros = BigInt(Math.max(0, Math.floor(this.#deps.clock.wallMs() * 1_000)));
+    this.#next = [number + 1n, micros].reduce((a, b) => (a > b ? a : b), this.#next);
+  }
+
+  /**
+   * How many commands the next request may have. Nodes remember a limited number of requests of a process. Beyond it,
+   * they would mistake the oldest request for one that was executed long ago.
+   * `oldest`: the lowest number that the request must not acknowledge.
+   */
+  room(oldest: bigint | undefined): number {
+    if (oldest === undefined) return limits.commandsPerRequestMax;
+    if (this.#id === undefined) return Number(oldest + BigInt(limits.sessionWindow) - this.#next);
+    const isFull = this.unacknowledged(oldest) >= limits.processRequestsMax;
+    return isFull ? 0 : limits.commandsPerRequestMax;
+  }
+
+  /** The number of requests that nodes have to remember. `oldest`: the lowest number that must not be acknowledged. */
+  unacknowledged(oldest: bigint | undefined): number {
+    if (oldest === undefined) return 0;
+    return this.#unacknowledged.filter((first) => first >= oldest).length;
+  }
+
+  /** Takes the numbers for a request with this many commands. */
+  take(commands: number, oldest: bigint = this.#next): Numbers {
+    if (this.#id !== undefined) this.#passOver(0n);
+    const first = this.#next;
+    this.#next += BigInt(commands);
+    this.#unacknowledged = [...this.#unacknowledged.filter((each) => each >= oldest), first];
+    const numbers = { first, acknowledged: oldest - 1n };
+    return this.#id === undefined ? numbers : { session: this.#id, ...numbers };
+  }
+
+  /**
+   * The highest used number that f+1 nodes report, so that a faulty node cannot raise it. If honest nodes lag, the
+   * number may be too low. Then the cluster voids the request, and this process asks again.
+   */
+  async #highestUsed(): Promise<bigint> {
+    const reports = new Map<NodeId, bigint>();
+    for (let waitMs: number = ROUND_MS.first; !this.#reads.isClosed; waitMs *= 2) {
+      await this.#askAll(reports, Math.min(waitMs, ROUND_MS.max));
+      const descending = [...reports].sort(([, a], [, b]) => (a < b ? 1 : a > b ? -1 : 0));
+      const reaching = new Set<NodeId>();
+      for (const [node, number] of descending)
+        if (this.#deps.identity.isBlockingSet(reaching.add(node))) return number;
+    }
+    throw closed('not-applied');
+  }
+
+  /** Waits until a quorum has answered, or until every node has answered or timed out. */
+  #askAll(reports: Map<NodeId, bigint>, timeoutMs: number): Promise<void> {
+    const { identity, links } = this.#deps;
+    return new Promise((resolve) => {
+      const answers = links.all.map(async ({ id }) => {
+        const asked = this.#reads.ask(id, SESSION_QUERY, { timeoutMs }, { isOwn: true });
+        // The client also needs to know whether the node accepts sessions of processes. Otherwise it would fall back to
+        // the shared session.
+        const [{ result }] = await Promise.all([asked, this.#leader.poll(id)]);
+        if (!this.#leader.hasHeard(id)) return;
+        const decoded = decodeHostResult(result);
+        if (!decoded.ok || decoded.value.type !== 'session') return;
+        const { acknowledged, executed } = decoded.value;
+        reports.set(id, acknowledged > executed ? acknowledged : executed);
+        if (identity.isQuorum(reports.keys())) resolve();
+      });
+      void Promise.allSettled(answers).then(() => resolve());
+    });
+  }
+}

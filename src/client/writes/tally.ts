@@ -1,0 +1,172 @@
+/**
+ * C3: the client accepts a result when f+1 voters of one epoch replied with the same request digest, index and results.
+ * It counts signers, not messages, and checks signatures only once there are enough equal replies (M6). Without faulty
+ * nodes (f = 0) the first reply suffices.
+ * C7: a voter that has only prepared an entry does not know whether it is committed. But an entry that a quorum has
+ * prepared in one term is committed. Voters that know the entry to be committed count towards this quorum, too.
+ */
+import type { Digest, LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
+import type { ClientReply, ReadReply, SharedReply } from '../../consensus/model/message.ts';
+import { isBlockingSet, isQuorum } from '../../consensus/model/quorum.ts';
+import type { ClientRequest } from '../../consensus/model/request.ts';
+import type { ReplyStatement } from '../../consensus/model/statement.ts';
+import { encodeResults } from '../../wire/client.ts';
+import type { Check, Trust } from '../trust.ts';
+
+export interface CountedReply extends ClientReply {
+  /** The message that the voter signed instead of a usual reply. */
+  readonly answer?: ReadReply | SharedReply;
+  /** C7: the term in which the voter has prepared the entry, which may not be committed yet. */
+  readonly preparedIn?: Term | undefined;
+}
+
+/** The result of a request as a voter tells it: early (C7), under a shared signature (C10), or in a receipt (R1). */
+export interface Told {
+  readonly term?: Term;
+  readonly index: LogIndex;
+  readonly results: readonly Uint8Array[];
+}
+
+/** Converts the answer in which a voter told the result to a reply, so that `countReply` can compare it with others. */
+export function countedReply(
+  request: Pick<ClientRequest, 'statement' | 'digest'>,
+  { term, index, results }: Told,
+  answer: ReadReply | SharedReply,
+  digest: Digest,
+): CountedReply {
+  const { signer, signature, statement } = answer.signed;
+  const { client, first } = request.statement;
+  const reply: ReplyStatement = {
+    kind: 'client-reply',
+    ...{ epoch: statement.epoch, client, first, requestDigest: request.digest, index },
+    resultsDigest: digest(encodeResults(results)),
+  };
+  const signed = { signer, signature, statement: reply };
+  return { kind: 'client-reply', signed, results, answer, preparedIn: term };
+}
+
+/** The replies to a request, at most one from each voter. */
+export type Tally = Map<NodeId, { readonly reply: CountedReply; verified: boolean }>;
+
+export interface Counted {
+  /** A verified reply that f other voters of its epoch confirm; null until there are enough. */
+  readonly believed: CountedReply | null;
+  /** C4: the highest term that f+1 of the equal replies name or exceed, if so many name one. */
+  readonly term?: Term | undefined;
+  /** Voters that signed something invalid. */
+  readonly invalid: readonly { readonly node: NodeId; readonly reason: string }[];
+}
+
+/** The part of a client's `Trust` that counting needs. */
+interface Judge {
+  readonly check: (message: ClientReply | ReadReply | SharedReply) => Check;
+  readonly faults: Trust['faults'];
+}
+
+const NOTHING: Counted = { believed: null, invalid: [] };
+
+/**
+ * Counts a reply whose request digest matches. `check` verifies the signature and that the results match the signed
+ * digest. A reply that cannot be checked is not counted, but its signer is not blamed.
+ */
+export function countReply(
+  tally: Tally,
+  voters: readonly NodeId[],
+  reply: CountedReply,
+  { check, faults }: Judge,
+): Counted {
+  const { signer, statement } = reply.signed;
+  if (!voters.includes(signer)) return NOTHING;
+  const earlier = tally.get(signer);
+  const isRepeated = earlier !== undefined && sameReply(earlier.reply.signed.statement, statement);
+  if (isRepeated && termOf(reply) <= termOf(earlier.reply)) return NOTHING;
+  // A voter may answer again, for example in a new epoch, but counts once.
+  tally.set(signer, { reply, verified: false });
+  const suffices = (): boolean => isCertain(agreeing(tally, statement), voters, faults);
+  if (!suffices()) return NOTHING;
+
+  const invalid: { readonly node: NodeId; readonly reason: string }[] = [];
+  for (const [node, counted] of tally) {
+    if (counted.verified || !sameReply(counted.reply.signed.statement, statement)) continue;
+    const result = check(counted.reply.answer ?? counted.reply);
+    if (result === 'valid') counted.verified = true;
+    else tally.delete(node);
+    if (typeof result === 'object') invalid.push({ node, reason: result.invalid });
+  }
+  if (!suffices()) return { believed: null, invalid };
+  const certain = agreeing(tally, statement);
+  const terms = certain.flatMap((each) => termNamedIn(each) ?? []).sort((a, b) => b - a);
+  return { believed: certain[0] ?? null, term: terms[faults(voters.length)], invalid };
+}
+
+/**
+ * The term that counts for a reply. After a restart a voter may prepare an entry again. A reply that says that the
+ * entry is committed ranks above any term.
+ */
+function termOf({ preparedIn }: CountedReply): number {
+  return preparedIn ?? Infinity;
+}
+
+/** The term in which the voter has prepared the request, or that of the committed entry. */
+function termNamedIn({ preparedIn, answer }: CountedReply): Term | undefined {
+  return answer?.kind === 'shared-reply' ? answer.signed.statement.term : preparedIn;
+}
+
+/**
+ * Whether equal replies prove that their entry is committed. This takes f+1 voters that say so, or a quorum if some
+ * have only prepared it.
+ */
+function isCertain(
+  replies: readonly CountedReply[],
+  voters: readonly NodeId[],
+  faults: Trust['faults'],
+): boolean {
+  const signersOf = (some: readonly CountedReply[]): Set<NodeId> =>
+    new Set(some.map(({ signed }) => signed.signer));
+  const final = replies.filter(({ preparedIn }) => preparedIn === undefined);
+  if (isBlockingSet(voters, signersOf(final), faults)) return true;
+  const terms = new Set(replies.flatMap(({ preparedIn }) => preparedIn ?? []));
+  return [...terms].some((term) => {
+    const ofTerm = replies.filter(({ preparedIn = term }) => preparedIn === term);
+    return isQuorum(voters, signersOf(ofTerm), faults);
+  });
+}
+
+/**
+ * Voters that executed the request at the same index with different results. Returns an empty list if they are fewer
+ * than f+1, because then all of them may be faulty.
+ */
+export function disagreeing(
+  tally: Tally,
+  voters: readonly NodeId[],
+  { check, faults }: Judge,
+): readonly NodeId[] {
+  const valid = [...tally.values()]
+    .filter(({ reply, verified }) => verified || check(reply.answer ?? reply) === 'valid')
+    .map(({ reply }) => reply.signed);
+  const differing = valid.filter(({ statement: a }) =>
+    valid.some(
+      ({ statement: b }) =>
+        a.epoch === b.epoch && a.index === b.index && a.resultsDigest !== b.resultsDigest,
+    ),
+  );
+  const nodes = differing.map(({ signer }) => signer).sort();
+  return isBlockingSet(voters, new Set(nodes), faults) ? nodes : [];
+}
+
+function agreeing(tally: Tally, statement: ReplyStatement): readonly CountedReply[] {
+  const replies = [...tally.values()].map(({ reply }) => reply);
+  return replies.filter(({ signed }) => sameReply(signed.statement, statement));
+}
+
+/** Compares all fields that have to agree (C3). */
+export function sameReply(a: ReplyStatement, b: ReplyStatement): boolean {
+  return (
+    a.epoch === b.epoch &&
+    a.client === b.client &&
+    a.first === b.first &&
+    a.requestDigest === b.requestDigest &&
+    a.index === b.index &&
+    a.resultsDigest === b.resultsDigest
+  );
+}

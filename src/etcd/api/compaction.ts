@@ -1,0 +1,100 @@
+/**
+ * Compacts the history on request, and whatever is older than an hour. Then it sweeps until all unreadable records are
+ * deleted (W4).
+ */
+import { mayCompact } from '../machine/permission.ts';
+import type { Caller } from './calls.ts';
+import { etcdError, reasonOf } from './errors.ts';
+import type { Cluster } from './state/cluster.ts';
+import type { OwnState } from './state/own-state.ts';
+import { pause, type Time } from './state/times.ts';
+import type { Log } from './ports.ts';
+
+const KEPT_MS = 3_600_000;
+/** Servers look at different times, so usually one of them does the work for all. */
+const LOOK_MS = 60_000;
+
+export interface CompactionDeps {
+  readonly state: OwnState;
+  readonly cluster: Cluster;
+  readonly log: Log;
+  readonly time: Time;
+  /** Returns the role of the node's client. */
+  readonly ownRole: () => string | null;
+}
+
+export class Compaction {
+  readonly #deps: CompactionDeps;
+  readonly #closing = new AbortController();
+  #sweeping: Promise<void> | null = null;
+  /** The newest revision at some moments of the last hour, the oldest first. */
+  #marks: { readonly atMs: number; readonly revision: number }[] = [];
+
+  constructor(deps: CompactionDeps) {
+    this.#deps = deps;
+  }
+
+  /** Returns the newest revision. With `isPhysical` it resolves once the space is free. */
+  async compact(revision: number, isPhysical: boolean, caller?: Caller): Promise<number> {
+    if (revision < 1) throw etcdError('compacted');
+    const done = await this.#deps.cluster.execute({ type: 'compact', revision }, caller);
+    const swept = this.#sweep();
+    if (isPhysical) await swept;
+    else swept.catch((error: unknown) => this.#report(error));
+    return done.revision;
+  }
+
+  /** Runs until it is closed. */
+  async run(): Promise<void> {
+    const { time } = this.#deps;
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      await pause(time, LOOK_MS * (0.5 + time.random()), signal);
+      if (signal.aborted) return;
+      await this.look().catch((error: unknown) => this.#report(error));
+    }
+  }
+
+  /** Compacts what is old enough, and continues the sweeps of other servers. */
+  async look(): Promise<void> {
+    const { state, cluster, time, ownRole } = this.#deps;
+    // P4: a node whose client may not compact leaves this work to other nodes.
+    if (!mayCompact(ownRole() ?? '')) return;
+    const { revision, compacted, swept } = await state.ask({ type: 'state' }, 'known');
+    const atMs = time.now();
+    const old = this.#marks.filter((mark) => mark.atMs <= atMs - KEPT_MS).at(-1);
+    this.#marks = this.#marks.filter((mark) => mark.atMs > atMs - KEPT_MS);
+    this.#marks.push({ atMs, revision });
+    const isDue = old !== undefined && old.revision > compacted;
+    if (isDue) await cluster.execute({ type: 'compact', revision: old.revision });
+    if (isDue || swept < compacted) await this.#sweep();
+  }
+
+  /** Sweeps run one after another, because one that is under way may have begun before the newest compaction. */
+  #sweep(): Promise<void> {
+    if (this.#sweeping !== null) return this.#sweeping.then(() => this.#sweep());
+    this.#sweeping = this.#sweepAll().finally(() => {
+      this.#sweeping = null;
+    });
+    return this.#sweeping;
+  }
+
+  async #sweepAll(): Promise<void> {
+    const { state, cluster } = this.#deps;
+    while (!this.#closing.signal.aborted) {
+      // A gateway may know the revision after its last command, but not yet how far that has compacted or swept.
+      const { swept, compacted } = await state.ask({ type: 'state' }, 'newest');
+      if (swept >= compacted) return;
+      await cluster.execute({ type: 'sweep', from: swept });
+    }
+  }
+
+  /** Logs a failure. The work is tried again a minute later. */
+  #report(error: unknown): void {
+    this.#deps.log('debug', 'etcd-compaction-failed', reasonOf(error));
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+}

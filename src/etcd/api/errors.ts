@@ -1,0 +1,144 @@
+/** The errors of calls, with etcd's codes and texts, which clients compare (W15). */
+import { TangaroaError } from '../../client/errors.ts';
+import type { Refusal } from '../machine/command.ts';
+import type { Caller } from './calls.ts';
+import { HTTP_STATUS, STATUS } from './status.ts';
+
+/** The errors by name. A refusal of the machine has the same name as the error that it causes. */
+const ERRORS = {
+  'empty-key': ['INVALID_ARGUMENT', 'key is not provided'],
+  'key-not-found': ['INVALID_ARGUMENT', 'key not found'],
+  'value-provided': ['INVALID_ARGUMENT', 'value is provided'],
+  'lease-provided': ['INVALID_ARGUMENT', 'lease is provided'],
+  'too-many-operations': ['INVALID_ARGUMENT', 'too many operations in txn request'],
+  'duplicate-key': ['INVALID_ARGUMENT', 'duplicate key given in txn request'],
+  'invalid-sort': ['INVALID_ARGUMENT', 'invalid sort option'],
+  'too-large': ['INVALID_ARGUMENT', 'request is too large'],
+  compacted: ['OUT_OF_RANGE', 'mvcc: required revision has been compacted'],
+  'future-revision': ['OUT_OF_RANGE', 'mvcc: required revision is a future revision'],
+  'lease-not-found': ['NOT_FOUND', 'requested lease not found'],
+  'lease-exists': ['FAILED_PRECONDITION', 'lease already exists'],
+  'ttl-too-large': ['OUT_OF_RANGE', 'too large lease TTL'],
+  'auth-not-enabled': ['FAILED_PRECONDITION', 'authentication is not enabled'],
+  forbidden: ['PERMISSION_DENIED', 'permission denied'],
+  'not-sealed': [
+    'FAILED_PRECONDITION',
+    'the cluster accepts only sealed values for this key, and this server has no sealing key for it',
+  ],
+  'no-space': ['RESOURCE_EXHAUSTED', 'mvcc: database space exceeded'],
+  busy: ['RESOURCE_EXHAUSTED', 'too many requests'],
+  'no-leader': ['UNAVAILABLE', 'no leader'],
+  'timed-out': ['UNAVAILABLE', 'request timed out'],
+  stopped: ['UNAVAILABLE', 'server stopped'],
+  replaced: ['UNAVAILABLE', 'the node has replaced its state'],
+} as const;
+
+/** HTTP clients repeat a request by themselves after these statuses. */
+const REPEATED_BY_HTTP: readonly number[] = [
+  HTTP_STATUS.RESOURCE_EXHAUSTED,
+  HTTP_STATUS.UNAVAILABLE,
+];
+
+export class EtcdError extends Error {
+  override readonly name = 'EtcdError';
+  readonly status: keyof typeof STATUS;
+  /** W18: whether the call may have executed something. */
+  readonly mayHaveWritten: boolean;
+
+  constructor(status: keyof typeof STATUS, message: string, mayHaveWritten = false) {
+    super(message);
+    this.status = status;
+    this.mayHaveWritten = mayHaveWritten;
+  }
+
+  /** The status code for gRPC. */
+  get code(): number {
+    return STATUS[this.status];
+  }
+
+  /** The HTTP status for JSON. */
+  get httpStatus(): number {
+    const status = HTTP_STATUS[this.status];
+    const isRepeated = this.mayHaveWritten && REPEATED_BY_HTTP.includes(status);
+    return isRepeated ? HTTP_STATUS.DEADLINE_EXCEEDED : status;
+  }
+}
+
+export function etcdError(name: Refusal | keyof typeof ERRORS): EtcdError {
+  const [code, text] = ERRORS[name];
+  return new EtcdError(code, `etcdserver: ${text}`);
+}
+
+export function isError(error: unknown, name: keyof typeof ERRORS): error is EtcdError {
+  return error instanceof EtcdError && error.message === etcdError(name).message;
+}
+
+/** The error for a command or query that the machine refused. */
+export function refused(code: string): EtcdError {
+  // The server checks all other rules itself, so the machine only finds a query invalid for this reason.
+  if (code === 'invalid-query') return etcdError('too-many-operations');
+  return code in ERRORS
+    ? etcdError(code as Refusal)
+    : new EtcdError('INTERNAL', `etcdserver: refused by the machine: ${code}`);
+}
+
+/** Etcd's own client repeats writes after these codes, unless its own deadline has passed. */
+const REPEATED_BY_ETCD: readonly string[] = ['CANCELLED', 'DEADLINE_EXCEEDED'];
+
+/**
+ * W18: the error that a failed call ends with. Client libraries repeat a call by themselves after errors which mean that
+ * nothing was executed. If this call may have executed something, it gets etcd's error for an unknown outcome instead.
+ */
+export function endOf(error: EtcdError, { writes = 0 }: Pick<Caller, 'writes'>): EtcdError {
+  if (writes === 0) return error;
+  const isBusy = error.message === etcdError('busy').message;
+  const isRepeated = isBusy || REPEATED_BY_ETCD.includes(error.status);
+  const { status, message } = isRepeated ? etcdError('timed-out') : error;
+  return new EtcdError(status, message, true);
+}
+
+/** The message of a failed call. @throws the error itself if it is a bug of this server */
+export function reasonOf(error: unknown): string {
+  const known = asEtcdError(error);
+  if (known === null) throw error;
+  return known.message;
+}
+
+/** A command that some nodes refused may still be executed, if it was sent. */
+const REFUSALS: readonly string[] = ['overloaded', 'forbidden', 'unknown-client'];
+
+/** Converts an error that a call threw; null if it is a bug of this server. */
+export function asEtcdError(error: unknown): EtcdError | null {
+  if (error instanceof EtcdError) return error;
+  if (!(error instanceof TangaroaError)) return null;
+  if (error.outcome !== 'not-applied' && REFUSALS.includes(error.code))
+    return etcdError('timed-out');
+  switch (error.code) {
+    case 'rejected':
+      return refused(error.rejection?.code ?? '');
+    // The command has more operations than a request may have, so it would fail every time.
+    case 'command-failed':
+      return etcdError('too-many-operations');
+    case 'value-too-large':
+      return etcdError('too-large');
+    case 'overloaded':
+      return etcdError('busy');
+    case 'no-space':
+      return etcdError('no-space');
+    case 'forbidden':
+    case 'unknown-client':
+      return etcdError('forbidden');
+    case 'closed':
+      return etcdError('stopped');
+    // The cluster was restored, and this server does not know the new one yet.
+    case 'wrong-cluster':
+      return new EtcdError('UNAVAILABLE', `etcdserver: ${error.message}`);
+    case 'no-quorum':
+    case 'timeout':
+    case 'aborted':
+    case 'unreachable':
+      return etcdError('timed-out');
+    default:
+      return new EtcdError('INTERNAL', `etcdserver: ${error.message}`);
+  }
+}

@@ -1,0 +1,43 @@
+/** Begins the gRPC calls that arrive on HTTP/2 connections. */
+import type { Socket } from 'node:net';
+import { limits } from '../../../base/limits.ts';
+import type { Headers } from '../../http2/request.ts';
+import type { ServerStream } from '../../http2/stream.ts';
+import { EtcdError } from '../errors.ts';
+import type { Method } from '../messages/schema.ts';
+import { GrpcCall, type CallDeps } from './call.ts';
+
+export function isGrpc(headers: Headers): boolean {
+  return headers.get('content-type')?.startsWith('application/grpc') === true;
+}
+
+export class GrpcCalls {
+  readonly #deps: CallDeps;
+  readonly #methods: ReadonlyMap<string, Method>;
+
+  constructor(methods: readonly Method[], deps: CallDeps) {
+    this.#deps = deps;
+    this.#methods = new Map(methods.map((method) => [method.path, method]));
+  }
+
+  begin(stream: ServerStream, headers: Headers, socket: Socket): void {
+    const call = new GrpcCall(stream, socket, this.#deps);
+    const path = headers.get(':path') ?? '';
+    const method = this.#methods.get(path);
+    const encoding = headers.get('grpc-encoding') ?? 'identity';
+    if (encoding !== 'identity') {
+      const text = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
+      call.end(new EtcdError('UNIMPLEMENTED', text));
+    } else if (method === undefined) {
+      call.end(new EtcdError('UNIMPLEMENTED', `unknown method ${path}`));
+    } else {
+      void call.run(method, headers);
+    }
+  }
+
+  /** Refuses a call with too much metadata. */
+  refuse(stream: ServerStream, socket: Socket): void {
+    const text = `grpc: received metadata larger than max (${limits.http2HeadersBytesMax})`;
+    new GrpcCall(stream, socket, this.#deps).end(new EtcdError('RESOURCE_EXHAUSTED', text));
+  }
+}

@@ -1,0 +1,74 @@
+/** Finds requests that etcd refuses without asking the cluster. The errors and their order are those of etcd. */
+import { limits } from '../../../base/limits.ts';
+import { OPERATIONS_MAX } from '../../machine/transaction-layout.ts';
+import { etcdError } from '../errors.ts';
+import type { Received } from '../messages/types.ts';
+import { isValidSort } from './order.ts';
+
+type Named = Pick<Received<'RangeRequest'>, 'key' | 'range_end'>;
+
+/** A key that is too long gets the error of a request that is too large. */
+export function checkKey(key: Uint8Array): void {
+  if (key.length === 0) throw etcdError('empty-key');
+  if (key.length > limits.keyBytesMax) throw etcdError('too-large');
+}
+
+/** The bounds of a range may be longer than a key. */
+export function checkKeys({ key, range_end }: Named): void {
+  if (range_end.length === 0 || key.length === 0) checkKey(key);
+}
+
+export function checkRange(request: Received<'RangeRequest'>): void {
+  checkKeys(request);
+  if (!isValidSort(request)) throw etcdError('invalid-sort');
+  checkRevision(request.revision.toNumber());
+}
+
+/** Revisions never reach 2^53, beyond which numbers are rounded. */
+export function checkRevision(revision: number): void {
+  if (revision >= Number.MAX_SAFE_INTEGER) throw etcdError('future-revision');
+}
+
+export function checkPut(request: Received<'PutRequest'>): void {
+  const { key, value, lease, ignore_value, ignore_lease } = request;
+  checkKey(key);
+  if (ignore_value && value.length > 0) throw etcdError('value-provided');
+  if (ignore_lease && lease.toBigInt() !== 0n) throw etcdError('lease-provided');
+  checkValue(value);
+}
+
+export function checkValue(value: Uint8Array): void {
+  if (value.length > limits.valueBytesMax) throw etcdError('too-large');
+}
+
+/** The machine checks that each key is written once (W2). */
+export function checkTransaction(request: Received<'TxnRequest'>): void {
+  checkOperations(request, limits.operationsPerTransactionMax);
+  if (countOf(request) > OPERATIONS_MAX) throw etcdError('too-many-operations');
+}
+
+/** Counts like the machine: the compares, and the operations of both branches (W5). */
+function countOf({ compare, success, failure }: Received<'TxnRequest'>): number {
+  const within = [...success, ...failure].map(({ request_txn }) =>
+    request_txn === null ? 1 : countOf(request_txn),
+  );
+  return within.reduce((sum, count) => sum + count, 1 + compare.length);
+}
+
+/** A nested transaction may only have as many operations as the longest list of the outer one leaves. */
+function checkOperations(request: Received<'TxnRequest'>, max: number): void {
+  const { compare, success, failure } = request;
+  const longest = Math.max(compare.length, success.length, failure.length);
+  if (longest > max) throw etcdError('too-many-operations');
+  for (const one of compare) checkKeys(one);
+  for (const operation of [...success, ...failure]) checkOperation(operation, max - longest);
+}
+
+function checkOperation(operation: Received<'RequestOp'>, max: number): void {
+  const { request_range, request_put, request_delete_range, request_txn } = operation;
+  if (request_range !== null) checkRange(request_range);
+  else if (request_put !== null) checkPut(request_put);
+  else if (request_delete_range !== null) checkKeys(request_delete_range);
+  else if (request_txn !== null) checkOperations(request_txn, max);
+  else throw etcdError('key-not-found');
+}

@@ -1,0 +1,79 @@
+/** Converts requests to commands of the machine, without their reads (W10). */
+import type { Compare, Operation, Put, Relation, Transaction } from '../../machine/command.ts';
+import { EtcdError } from '../errors.ts';
+import type { Received } from '../messages/types.ts';
+import { keysOf } from './keys.ts';
+
+/** The relations in the order of etcd's numbers. */
+const RELATIONS: readonly Relation[] = ['equal', 'greater', 'less', 'not-equal'];
+const TARGETS: readonly Compare['target'][] = ['version', 'created', 'modified', 'value', 'lease'];
+
+export function toPut(request: Received<'PutRequest'>): Put {
+  const { key, value, lease, ignore_value, ignore_lease } = request;
+  return {
+    type: 'put',
+    key,
+    value: ignore_value ? null : value,
+    lease: ignore_lease ? null : lease.toBigInt(),
+  };
+}
+
+function toCompare(request: Received<'Compare'>): Compare {
+  const keys = keysOf(request.key, request.range_end);
+  const relation = RELATIONS[request.result];
+  const target = TARGETS[request.target];
+  if (relation === undefined || target === undefined)
+    throw new EtcdError('INVALID_ARGUMENT', 'etcdserver: unknown compare');
+  if (target === 'value') return { target, keys, relation, value: request.value };
+  const number = {
+    version: request.version,
+    created: request.create_revision,
+    modified: request.mod_revision,
+    lease: request.lease,
+  }[target];
+  return { target, keys, relation, number: number.toBigInt() };
+}
+
+function toOperation(operation: Received<'RequestOp'>): readonly Operation[] {
+  const { request_put, request_delete_range, request_txn } = operation;
+  if (request_put !== null) return [toPut(request_put)];
+  if (request_delete_range !== null) {
+    const { key, range_end } = request_delete_range;
+    return [{ type: 'delete', keys: keysOf(key, range_end) }];
+  }
+  return request_txn === null ? [] : [toTransaction(request_txn)];
+}
+
+export function toTransaction(request: Received<'TxnRequest'>): Transaction {
+  const { compare, success, failure } = request;
+  return {
+    type: 'transaction',
+    compares: compare.map(toCompare),
+    then: success.flatMap(toOperation),
+    else: failure.flatMap(toOperation),
+  };
+}
+
+/**
+ * All operations of both branches. A nested transaction is replaced by its operations. If it has none, it stays,
+ * because it only compares.
+ */
+export function operationsOf(request: Received<'TxnRequest'>): readonly Received<'RequestOp'>[] {
+  return [...request.success, ...request.failure].flatMap((operation) => {
+    const within = operation.request_txn === null ? [] : operationsOf(operation.request_txn);
+    return within.length > 0 ? within : [operation];
+  });
+}
+
+export function isReadOnly(request: Received<'TxnRequest'>): boolean {
+  return operationsOf(request).every(
+    ({ request_range, request_txn }) => request_range !== null || request_txn !== null,
+  );
+}
+
+/** Whether an older state suffices. A transaction that only compares needs the newest state. */
+export function isSerializable(request: Received<'TxnRequest'>): boolean {
+  const operations = operationsOf(request);
+  const isStale = operations.every(({ request_range }) => request_range?.serializable === true);
+  return isStale && operations.length > 0;
+}

@@ -1,0 +1,60 @@
+/** Reads ranges in portions, at the revision of a view or at an earlier one (W11). */
+import type { Keys, Write, WriteId } from '../../machine/write.ts';
+import type { AnswerTo, View } from '../state/view.ts';
+import { keysFrom } from './keys.ts';
+
+/** Queries encode the limit in 32 bits. */
+const LIMIT_MAX = 0xffff_ffff;
+
+export interface Wanted {
+  readonly keys: Keys;
+  /** The state before this write; null for that of the view. */
+  readonly at: WriteId | null;
+  /** The most writes to return. */
+  readonly limit: number;
+  readonly withValues: boolean;
+  /** Whether to count all keys beyond the limit. */
+  readonly isCounting?: boolean;
+}
+
+export interface Found {
+  /** The revision of the view. */
+  readonly revision: number;
+  readonly writes: readonly Write[];
+  /** The number of keys found. Without counting, only those up to the limit. */
+  readonly count: number;
+}
+
+/** @throws EtcdError if the wanted state was compacted, or lies in the future */
+export async function* readPages(
+  view: View,
+  wanted: Wanted,
+): AsyncGenerator<Found, void, undefined> {
+  let limit = Math.min(wanted.limit, LIMIT_MAX);
+  const { at, isCounting = false, withValues } = wanted;
+  let { keys } = wanted;
+  let resume: WriteId | null = null;
+  for (;;) {
+    const query = { type: 'range', keys, at, limit, withValues, isCounting, resume } as const;
+    const answer: AnswerTo<'range'> = await view.ask(query);
+    const { revision, writes, count, next } = answer;
+    limit -= writes.length;
+    yield { revision, writes, count };
+    if (next === null || (limit <= 0 && !isCounting)) return;
+    keys = keysFrom(keys, next);
+    ({ resume } = answer);
+  }
+}
+
+/** Reads a small range at once. */
+export async function readRange(view: View, wanted: Wanted): Promise<Found> {
+  const writes: Write[] = [];
+  let revision = 0;
+  let count = 0;
+  for await (const page of readPages(view, wanted)) {
+    for (const write of page.writes) writes.push(write);
+    ({ revision } = page);
+    count += page.count;
+  }
+  return { revision, writes, count };
+}

@@ -1,0 +1,21 @@
+/** Converts writes of the history to etcd's messages. */
+import type { Write } from '../../machine/write.ts';
+import { int64 } from '../messages/numbers.ts';
+import type { Sent } from '../messages/types.ts';
+
+export function keyValue({
+  key,
+  value,
+  revision,
+  created,
+  version,
+  lease,
+}: Write): Sent<'KeyValue'> {
+  return {
+    key,
+    mod_revision: revision,
+    // Etcd omits these fields for deletions.
+    ...(value === null ? {} : { create_revision: created, version, value }),
+    ...(lease === 0n ? {} : { lease: int64(lease) }),
+  };
+}

@@ -1,0 +1,63 @@
+/** Filters and sorts ranges. Etcd does both after it has read all keys. */
+import { compareBytes } from '../../../base/bytes.ts';
+import type { Write } from '../../machine/write.ts';
+import type { Received } from '../messages/types.ts';
+
+export const ORDER = { none: 0, ascending: 1, descending: 2 } as const;
+export const TARGET = { key: 0, version: 1, created: 2, modified: 3, value: 4 } as const;
+
+const NO_VALUE = new Uint8Array();
+
+/** Comparisons in the order of `TARGET`. */
+const COMPARE: readonly ((a: Write, b: Write) => number)[] = [
+  (a, b) => compareBytes(a.key, b.key),
+  (a, b) => a.version - b.version,
+  (a, b) => a.created - b.created,
+  (a, b) => a.revision - b.revision,
+  (a, b) => compareBytes(a.value ?? NO_VALUE, b.value ?? NO_VALUE),
+];
+
+export function isValidSort({ sort_order, sort_target }: Received<'RangeRequest'>): boolean {
+  return sort_order in Object.values(ORDER) && sort_target in COMPARE;
+}
+
+/** Whether the result is sorted. This is so for any target except the key, even if the request names no order. */
+export function isSorted({ sort_order, sort_target }: Received<'RangeRequest'>): boolean {
+  return sort_target !== TARGET.key || sort_order === ORDER.descending;
+}
+
+export function isFiltered(request: Received<'RangeRequest'>): boolean {
+  return boundsOf(request).some((bound) => bound !== 0);
+}
+
+/** Whether all keys must be read to sort them, and not only those up to the limit. */
+export function readsAll(request: Received<'RangeRequest'>): boolean {
+  return request.sort_order !== ORDER.none || isFiltered(request);
+}
+
+function boundsOf(request: Received<'RangeRequest'>): readonly number[] {
+  return [
+    request.min_mod_revision,
+    request.max_mod_revision,
+    request.min_create_revision,
+    request.max_create_revision,
+  ].map((revision) => revision.toNumber());
+}
+
+/** The writes within the revisions that the request names. */
+export function filter(writes: readonly Write[], request: Received<'RangeRequest'>): Write[] {
+  const [minModified = 0, maxModified = 0, minCreated = 0, maxCreated = 0] = boundsOf(request);
+  const isWithin = (revision: number, min: number, max: number): boolean =>
+    revision >= min && (max === 0 || revision <= max);
+  return writes.filter(
+    ({ revision, created }) =>
+      isWithin(revision, minModified, maxModified) && isWithin(created, minCreated, maxCreated),
+  );
+}
+
+/** Sorts in place; the writes come in the order of their keys. */
+export function sort(writes: Write[], { sort_order, sort_target }: Received<'RangeRequest'>): void {
+  const compare = COMPARE[sort_target];
+  if (compare === undefined) return;
+  writes.sort(sort_order === ORDER.descending ? (a, b) => compare(b, a) : compare);
+}

@@ -1,0 +1,186 @@
+/** Answers range requests in portions, both single ones and those in transactions. */
+import type { RangeQuery } from '../../machine/query.ts';
+import { after, type Write, type WriteId } from '../../machine/write.ts';
+import type { Received, Sent } from '../messages/types.ts';
+import { etcdError } from '../errors.ts';
+import { unopenedIn } from '../state/sealing.ts';
+import type { View } from '../state/view.ts';
+import { readPages, type Found } from './history.ts';
+import { keyValue } from './key-value.ts';
+import { keysOf } from './keys.ts';
+import { filter, isFiltered, isSorted, readsAll, sort, TARGET } from './order.ts';
+import type { PageCounts } from './page-counts.ts';
+import { readValues } from './values.ts';
+
+const NO_VALUE = new Uint8Array();
+/** The memory for a key that is kept for sorting, without its value. */
+const SORTED_BYTES = 512;
+
+/** Some fields of the answer, and the revision of the view. */
+export type RangePart = Sent<'RangeResponse'> & { readonly revision: number };
+
+export type RangeParts = AsyncGenerator<RangePart, void, undefined>;
+
+export class Ranges {
+  readonly #view: View;
+  readonly #counts: PageCounts;
+
+  constructor(view: View, counts: PageCounts) {
+    this.#view = view;
+    this.#counts = counts;
+  }
+
+  /**
+   * `at`: the state that the request sees if it names no revision; null for that of the view. There is at least one
+   * part.
+   */
+  read(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+    const revision = request.revision.toNumber();
+    const moment = revision > 0 ? after(revision) : at;
+    if (request.count_only) return this.#count(request, moment);
+    if (isSorted(request)) return this.#sort(request, moment);
+    return isFiltered(request) ? this.#filter(request, moment) : this.#list(request, moment);
+  }
+
+  async *#count(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+    const keys = keysOf(request.key, request.range_end);
+    const wanted = { keys, at, limit: 0, withValues: false, isCounting: true };
+    let count = 0;
+    let revision = 0;
+    for await (const page of readPages(this.#view, wanted)) {
+      count += page.count;
+      ({ revision } = page);
+      yield { revision };
+    }
+    yield { revision, count };
+  }
+
+  /**
+   * Reads keys in their order, and their total count. For a next page, the count follows from that of the previous
+   * page.
+   */
+  async *#list(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+    const limit = limitOf(request);
+    const keys = keysOf(request.key, request.range_end);
+    const { statesInstalled } = this.#view;
+    const known = at === null ? null : this.#counts.take(keys, { at, statesInstalled });
+    const withValues = !request.keys_only;
+    // One more key than the program wants shows if there are further ones.
+    const wanted = { keys, at, limit: limit + 1, withValues, isCounting: known === null };
+    let left = limit;
+    let more = false;
+    let count = 0;
+    let revision = 0;
+    let last: Uint8Array | null = null;
+    for await (const page of readPages(this.#view, wanted)) {
+      const writes = page.writes.slice(0, left);
+      left -= writes.length;
+      more ||= page.writes.length > writes.length;
+      last = writes.at(-1)?.key ?? last;
+      count += page.count;
+      ({ revision } = page);
+      yield { revision, kvs: shown(writes, request) };
+    }
+    if (known !== null) count = known;
+    const state = { at: at ?? after(revision), statesInstalled };
+    if (more && last !== null) this.#counts.keep(keys, state, last, count - limit);
+    yield { revision, more, count };
+  }
+
+  /** Reads all keys without values, and then the values of those that remain. */
+  async *#filter(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+    let left = limitOf(request);
+    let more = false;
+    let count = 0;
+    let revision = 0;
+    const keys = keysOf(request.key, request.range_end);
+    const wanted = { keys, at, limit: Infinity, withValues: false };
+    for await (const page of readPages(this.#view, wanted)) {
+      count += page.count;
+      ({ revision } = page);
+      const found = filter(page.writes, request);
+      const writes = found.slice(0, left);
+      left -= writes.length;
+      more ||= found.length > writes.length;
+      yield { revision };
+      yield* this.#withValues(writes, request, revision);
+    }
+    yield { revision, more, count };
+  }
+
+  /**
+   * Sorts keys, all of which must be in memory. Their values are read afterwards, unless the values determine the
+   * order.
+   */
+  async *#sort(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+    const limit = limitOf(request);
+    const byValue = request.sort_target === TARGET.value;
+    const keys = keysOf(request.key, request.range_end);
+    const wanted = {
+      ...{ keys, at, withValues: byValue },
+      ...{ limit: readsAll(request) ? Infinity : limit + 1, isCounting: true },
+    };
+    const { pool } = this.#view;
+    const share = pool.open(() => undefined);
+    try {
+      let writes: Write[] = [];
+      let count = 0;
+      let revision = 0;
+      for await (const page of readPages(this.#view, wanted)) {
+        count += page.count;
+        ({ revision } = page);
+        const found = filter(page.writes, request);
+        share.add(found.reduce((sum, { value }) => sum + SORTED_BYTES + (value?.length ?? 0), 0));
+        if (share.bytes > pool.bytesMax) throw etcdError('too-large');
+        writes = writes.concat(found);
+        yield { revision };
+      }
+      sort(writes, request);
+      const more = writes.length > limit;
+      if (more) writes.length = limit;
+      if (byValue) yield { revision, kvs: shown(writes, request) };
+      else yield* this.#withValues(writes, request, revision);
+      yield { revision, more, count };
+    } finally {
+      share.close();
+    }
+  }
+
+  async *#withValues(
+    writes: readonly Write[],
+    request: Received<'RangeRequest'>,
+    revision: number,
+  ): RangeParts {
+    if (request.keys_only) yield { revision, kvs: shown(writes, request) };
+    else
+      for await (const some of readValues(this.#view, writes))
+        yield { revision, kvs: shown(some, request) };
+  }
+}
+
+/** The query for the present state of a single key, which is the most common request; null for all other requests. */
+export function queryOfOne(request: Received<'RangeRequest'>): RangeQuery | null {
+  const { key, range_end, revision, count_only, keys_only } = request;
+  if (range_end.length > 0 || count_only || revision.toNumber() > 0) return null;
+  if (isSorted(request) || isFiltered(request)) return null;
+  const keys = { isRange: false, key } as const;
+  const withValues = !keys_only;
+  return { type: 'range', keys, at: null, limit: 1, withValues, isCounting: true, resume: null };
+}
+
+function limitOf({ limit }: Received<'RangeRequest'>): number {
+  const wanted = limit.toNumber();
+  return wanted > 0 ? wanted : Infinity;
+}
+
+/** @throws EtcdError if the request asks for a single value, which is sealed and cannot be opened here (W21) */
+export function shown(
+  writes: Found['writes'],
+  { keys_only, range_end }: Received<'RangeRequest'>,
+): readonly Sent<'KeyValue'>[] {
+  if (keys_only) return writes.map((write) => keyValue({ ...write, value: NO_VALUE }));
+  const [first] = writes;
+  const unopened = first && range_end.length === 0 ? unopenedIn(first) : null;
+  if (unopened !== null) throw unopened;
+  return writes.map(keyValue);
+}

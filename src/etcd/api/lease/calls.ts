@@ -1,0 +1,134 @@
+/** The service Lease. */
+import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { mayAccess, onlyKey } from '../../../base/role.ts';
+import { TTL_MAX } from '../../machine/command.ts';
+import { NO_LEASE } from '../../machine/write.ts';
+import type { Caller, Exchange } from '../calls.ts';
+import { asEtcdError, etcdError } from '../errors.ts';
+import type { Headers } from '../headers.ts';
+import { STATUS } from '../status.ts';
+import { int64 } from '../messages/numbers.ts';
+import type { Received, Sent } from '../messages/types.ts';
+import type { Cluster } from '../state/cluster.ts';
+import type { OwnState } from '../state/own-state.ts';
+import type { AnswerTo } from '../state/view.ts';
+import type { Time } from '../state/times.ts';
+import type { Countdown } from './countdown.ts';
+import { grantLease } from './rights.ts';
+
+/** In seconds. */
+const TTL_MIN = 2;
+/** The most renewals of a stream that run at the same time. */
+const RENEWALS_MAX = 64;
+
+type KeepAliveRequest = Received<'LeaseKeepAliveRequest'>;
+type KeepAliveResponse = Sent<'LeaseKeepAliveResponse'>;
+
+export interface LeaseDeps {
+  readonly state: OwnState;
+  readonly cluster: Cluster;
+  readonly headers: Headers;
+  readonly countdown: Countdown;
+  readonly time: Time;
+}
+
+export class LeaseService {
+  readonly #deps: LeaseDeps;
+
+  constructor(deps: LeaseDeps) {
+    this.#deps = deps;
+  }
+
+  async leaseGrant(
+    request: Received<'LeaseGrantRequest'>,
+    caller: Caller,
+  ): Promise<Sent<'LeaseGrantResponse'>> {
+    const wanted = request.TTL.toNumber();
+    if (wanted > TTL_MAX) throw etcdError('ttl-too-large');
+    const ttl = Math.max(wanted, TTL_MIN);
+    const lease = request.ID.toBigInt() || makeLeaseId();
+    const { revision } = await grantLease({ lease, ttl }, caller, this.#deps.cluster);
+    return { header: this.#deps.headers.of(revision), ID: int64(lease), TTL: ttl };
+  }
+
+  async leaseRevoke(
+    { ID }: Received<'LeaseRevokeRequest'>,
+    caller: Caller,
+  ): Promise<Sent<'LeaseRevokeResponse'>> {
+    const lease = ID.toBigInt();
+    if (lease === NO_LEASE) throw etcdError('lease-not-found');
+    const revision = await this.#deps.countdown.end(lease, null, caller);
+    return { header: this.#deps.headers.of(revision) };
+  }
+
+  /** Many leases may share a stream: they are renewed concurrently, and answered in their order. */
+  async leaseKeepAlive(
+    { requests, send }: Exchange<KeepAliveRequest, KeepAliveResponse>,
+    caller: Caller,
+  ): Promise<void> {
+    const renew = (request: KeepAliveRequest): Promise<KeepAliveResponse> =>
+      this.#renew(request, caller);
+    const answers = Readable.from(requests).map(renew, { concurrency: RENEWALS_MAX });
+    for await (const answer of answers as AsyncIterable<KeepAliveResponse>) await send(answer);
+  }
+
+  /**
+   * Renews a lease by a command. The answer names the TTL without the whole seconds that the command took (W6), but at
+   * least 1. A TTL of 0 would mean that the lease does not exist, and the program would stop renewing it.
+   */
+  async #renew({ ID }: KeepAliveRequest, caller: Caller): Promise<KeepAliveResponse> {
+    const { state, cluster, headers, time } = this.#deps;
+    const lease = ID.toBigInt();
+    const beganMs = time.now();
+    try {
+      if (lease === NO_LEASE) throw etcdError('lease-not-found');
+      const { revision, steps } = await cluster.execute({ type: 'renew', lease }, caller);
+      const seconds = Math.floor((time.now() - beganMs) / 1_000);
+      return { header: headers.of(revision), ID, TTL: Math.max(1, (steps[0] ?? 0) - seconds) };
+    } catch (error) {
+      if (asEtcdError(error)?.code !== STATUS.NOT_FOUND) throw error;
+      const { revision } = await state.ask({ type: 'state' }, 'newest');
+      return { header: headers.of(revision), ID, TTL: 0 };
+    }
+  }
+
+  async leaseTimeToLive(
+    { ID, keys: withKeys }: Received<'LeaseTimeToLiveRequest'>,
+    { role }: Pick<Caller, 'role'>,
+  ): Promise<Sent<'LeaseTimeToLiveResponse'>> {
+    const { state, headers, countdown } = this.#deps;
+    const view = state.view('newest');
+    const asked = { type: 'lease', lease: ID.toBigInt() } as const;
+    const { found, revision, ...first } = await view.ask({ ...asked, from: null });
+    const header = headers.of(revision);
+    if (found === null || found.hasEnded) return { header, ID, TTL: -1 };
+    const left = { header, ID, TTL: countdown.left(found), grantedTTL: found.ttl };
+    if (!withKeys) return left;
+    const keys = [...first.keys];
+    for (let from = first.next; from !== null;) {
+      const more: AnswerTo<'lease'> = await view.ask({ ...asked, from });
+      for (const key of more.keys) keys.push(key);
+      from = more.next;
+    }
+    // A program that may write the lease's prefix need not be allowed to read all keys of the lease, because another
+    // program may have attached some.
+    if (!keys.every((key) => mayAccess(role, 'read', onlyKey(key)))) throw etcdError('forbidden');
+    return { ...left, keys };
+  }
+
+  async leaseLeases(): Promise<Sent<'LeaseLeasesResponse'>> {
+    const { headers, countdown } = this.#deps;
+    const { revision, leases: all } = await countdown.all('newest');
+    const leases = all.filter(({ hasEnded }) => !hasEnded);
+    return {
+      header: headers.of(revision),
+      leases: leases.map(({ lease }) => ({ ID: int64(lease) })),
+    };
+  }
+}
+
+/** A random positive number, because clients write ids in hexadecimal and compare them with 0. */
+export function makeLeaseId(): bigint {
+  return randomBytes(8).readBigUInt64BE() >> 1n || 1n;
+}

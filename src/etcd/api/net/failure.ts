@@ -1,0 +1,13 @@
+/** The answer to a call that failed. */
+import { isError } from '../../../base/text.ts';
+import { asEtcdError, EtcdError } from '../errors.ts';
+import type { Log } from '../ports.ts';
+
+/** An unexpected error is a bug: it is logged, and the client gets only an internal error. */
+export function toFailure(error: unknown, method: string, log: Log): EtcdError {
+  const known = asEtcdError(error);
+  if (known !== null) return known;
+  const text = isError(error) ? (error.stack ?? error.message) : String(error);
+  log('error', 'etcd-call-failed', `${method}: ${text}`);
+  return new EtcdError('INTERNAL', 'etcdserver: internal error: the log of the node says which');
+}

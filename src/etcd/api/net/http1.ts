@@ -1,0 +1,156 @@
+/** Serves HTTP/1 connections: requests and WebSockets (W15). */
+import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { limits } from '../../../base/limits.ts';
+import type { Gateway } from './gateway.ts';
+import type { Protocol } from './listener.ts';
+import type { WebRequest } from './web-request.ts';
+import type { WebSockets } from './web-sockets.ts';
+
+/**
+ * A request that never leaves HTTP/1 because of an offer. Node's server looks at `upgrade` to decide whether the
+ * connection leaves HTTP. But programs in Java offer HTTP/2 with each request, and also accept an answer in HTTP/1.
+ */
+class Message extends IncomingMessage {
+  get upgrade(): boolean {
+    const { connection = '', upgrade = '' } = this.headers;
+    return /\bupgrade\b/iu.test(connection) && /^websocket$/iu.test(upgrade);
+  }
+
+  set upgrade(_: unknown) {
+    // Node's parser sets this property for every offer, so the setter ignores it.
+  }
+}
+
+class Http1Request implements WebRequest {
+  readonly isAlone = true;
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  /** Whether the connection ends with this answer. */
+  readonly #isLast: () => boolean;
+
+  constructor(request: IncomingMessage, response: ServerResponse, isLast: () => boolean) {
+    this.#request = request;
+    this.#response = response;
+    this.#isLast = isLast;
+  }
+
+  get socket(): Socket {
+    return this.#request.socket;
+  }
+
+  get method(): string {
+    return this.#request.method ?? '';
+  }
+
+  get url(): string {
+    return this.#request.url ?? '/';
+  }
+
+  get headers(): IncomingMessage['headers'] {
+    return this.#request.headers;
+  }
+
+  get body(): IncomingMessage {
+    return this.#request;
+  }
+
+  get hasBegun(): boolean {
+    return this.#response.headersSent;
+  }
+
+  get isGone(): boolean {
+    return this.#response.destroyed;
+  }
+
+  begin(status: number, headers: Readonly<Record<string, string>>): void {
+    this.#response.statusCode = status;
+    for (const [name, value] of Object.entries(headers)) this.#response.setHeader(name, value);
+  }
+
+  #send(more: Readonly<Record<string, string>> = {}): void {
+    if (!this.hasBegun) this.begin(this.#response.statusCode, more);
+    if (!this.hasBegun && this.#isLast()) this.#response.setHeader('connection', 'close');
+  }
+
+  write(text: string, taken: () => void): void {
+    this.#send();
+    this.#response.write(text, taken);
+  }
+
+  end(text: string): void {
+    this.#send({ 'content-length': String(Buffer.byteLength(text)) });
+    this.#response.end(text);
+  }
+
+  cut(): void {
+    this.socket.destroy();
+  }
+
+  whenClosed(callback: () => void): void {
+    this.#response.once('close', callback);
+  }
+}
+
+export class Http1 implements Protocol {
+  readonly #gateway: Gateway;
+  readonly #server = createServer(
+    { IncomingMessage: Message, maxHeaderSize: limits.http2HeadersBytesMax },
+    (request, response) => this.#answer(request, response),
+  );
+  readonly #webSockets: WebSockets;
+  /** The connections, with the number of their requests that are not answered yet. */
+  readonly #connections = new Map<Socket, number>();
+  #isLeaving = false;
+  #isClosing = false;
+
+  constructor(gateway: Gateway, webSockets: WebSockets) {
+    this.#gateway = gateway;
+    this.#webSockets = webSockets;
+    // Keeps connections open, as etcd does, because programs reuse them. If this server closed a connection, the next
+    // request on it would fail.
+    this.#server.keepAliveTimeout = 0;
+    // Some programs end their side of the connection once they have sent a request.
+    Object.assign(this.#server, { httpAllowHalfOpen: true });
+    this.#server.on('upgrade', (request, socket, head) =>
+      this.#upgrade(request, socket as Socket, head),
+    );
+  }
+
+  accept(connection: Socket): void {
+    connection.allowHalfOpen = true;
+    this.#connections.set(connection, 0);
+    connection.once('close', () => this.#connections.delete(connection));
+    this.#server.emit('connection', connection);
+  }
+
+  leave(): void {
+    this.#isLeaving = true;
+  }
+
+  close(): void {
+    this.#isClosing = true;
+    for (const connection of this.#connections.keys()) this.#count(connection, 0);
+  }
+
+  #count(connection: Socket, change: number): void {
+    const unanswered = this.#connections.get(connection);
+    if (unanswered === undefined) return;
+    this.#connections.set(connection, unanswered + change);
+    if (this.#isClosing && unanswered + change === 0) connection.destroySoon();
+  }
+
+  #answer(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    this.#count(socket, 1);
+    response.once('close', () => this.#count(socket, -1));
+    // Requests that have arrived behind this one are answered, too.
+    const isLast = (): boolean => this.#isLeaving && this.#connections.get(socket) === 1;
+    void this.#gateway.answer(new Http1Request(request, response, isLast));
+  }
+
+  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+    this.#count(socket, 1);
+    this.#webSockets.accept(request, socket, head);
+  }
+}

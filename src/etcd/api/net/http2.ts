@@ -1,0 +1,135 @@
+/** Serves HTTP/2 connections: gRPC calls, and all that HTTP/1 serves at this port (W15). */
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { limits } from '../../../base/limits.ts';
+import { accept } from '../../http2/accept.ts';
+import type { Connection } from '../../http2/connection.ts';
+import { CODE } from '../../http2/failure.ts';
+import { encodeHeaders } from '../../http2/hpack.ts';
+import type { Headers } from '../../http2/request.ts';
+import type { Receiver, ServerStream } from '../../http2/stream.ts';
+import { isGrpc, type GrpcCalls } from '../grpc/calls.ts';
+import type { Log } from '../ports.ts';
+import type { Gateway } from './gateway.ts';
+import type { Protocol } from './listener.ts';
+import type { WebRequest } from './web-request.ts';
+
+const CONTINUE = encodeHeaders({ ':status': '100' });
+const TOO_LONG = encodeHeaders({ ':status': '431' });
+
+class Http2Request implements WebRequest, Receiver {
+  readonly isAlone = false;
+  readonly socket: Socket;
+  readonly method: string;
+  readonly url: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Readable;
+  hasBegun = false;
+  #head: Readonly<Record<string, string>> = {};
+  readonly #stream: ServerStream;
+  #closed: () => void = () => undefined;
+
+  constructor(stream: ServerStream, headers: Headers, socket: Socket) {
+    this.socket = socket;
+    this.method = headers.get(':method') ?? '';
+    this.url = headers.get(':path') ?? '';
+    this.headers = { host: headers.get(':authority'), ...Object.fromEntries(headers) };
+    this.body = new Readable({ read: () => stream.resume() });
+    this.#stream = stream;
+    stream.receiver = this;
+    if (headers.get('expect') !== '100-continue') return;
+    stream.respond(CONTINUE);
+    stream.write([]);
+  }
+
+  onData(chunk: Buffer): void {
+    if (!this.body.push(chunk)) this.#stream.pause();
+  }
+
+  onEnd(): void {
+    this.body.push(null);
+  }
+
+  onClose(): void {
+    this.#closed();
+  }
+
+  whenClosed(callback: () => void): void {
+    this.#closed = callback;
+  }
+
+  get isGone(): boolean {
+    return this.#stream.isClosed;
+  }
+
+  begin(status: number, headers: Readonly<Record<string, string>>): void {
+    this.#head = { ':status': String(status), date: new Date().toUTCString(), ...headers };
+  }
+
+  #send(more: Readonly<Record<string, string>> = {}): void {
+    if (!this.hasBegun) this.#stream.respond(encodeHeaders({ ...this.#head, ...more }));
+    this.hasBegun = true;
+  }
+
+  write(text: string, taken: () => void): void {
+    this.#send();
+    this.#stream.write([Buffer.from(text)]);
+    this.#stream.whenTaken(taken);
+  }
+
+  end(text: string): void {
+    const bytes = Buffer.from(text);
+    this.#send({ 'content-length': String(bytes.length) });
+    this.#stream.end(null, this.method === 'HEAD' ? [] : [bytes]);
+  }
+
+  cut(): void {
+    this.#stream.reset(CODE.internal);
+  }
+}
+
+export interface Http2Deps {
+  readonly grpc: GrpcCalls;
+  readonly gateway: Gateway;
+  readonly log: Log;
+}
+
+export class Http2 implements Protocol {
+  readonly #deps: Http2Deps;
+  readonly #connections = new Set<Connection>();
+  #isLeaving = false;
+
+  constructor(deps: Http2Deps) {
+    this.#deps = deps;
+  }
+
+  accept(socket: Socket): void {
+    const { grpc, gateway, log } = this.#deps;
+    const connection = accept(socket, {
+      streamsMax: limits.apiCallsMax,
+      serve: (stream, headers) => {
+        if (isGrpc(headers)) grpc.begin(stream, headers, socket);
+        else void gateway.answer(new Http2Request(stream, headers, socket));
+      },
+      refuse: (stream, headers) => {
+        if (isGrpc(headers)) return grpc.refuse(stream, socket);
+        stream.respond(TOO_LONG);
+        stream.end();
+      },
+      onFailure: ({ message }) => log('debug', 'etcd-connection-failed', message),
+    });
+    this.#connections.add(connection);
+    socket.once('close', () => this.#connections.delete(connection));
+    if (this.#isLeaving) connection.leave();
+  }
+
+  leave(): void {
+    this.#isLeaving = true;
+    for (const connection of this.#connections) connection.leave();
+  }
+
+  close(): void {
+    for (const connection of this.#connections) connection.close();
+  }
+}

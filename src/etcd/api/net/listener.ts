@@ -1,0 +1,253 @@
+/** Serves two protocols on one port (W15): the first bytes of a connection show which one it is. */
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { createServer, isIP, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
+import { Server as TlsServer, TLSSocket, type TlsOptions } from 'node:tls';
+import { limits } from '../../../base/limits.ts';
+import type { Log, Place } from '../ports.ts';
+
+/** Every HTTP/2 connection begins with these bytes, and no request of HTTP/1 does. */
+const HTTP2 = Buffer.from('PRI');
+const SILENCE_MS = 10_000;
+/** How long programs may still send requests on connections that will end. A request on its way would be lost. */
+const LINGER_MS = 1_000;
+const KEEPALIVE_MS = 15_000;
+
+const OVER_TLS: TlsOptions = {
+  // Only HTTP/2 has gRPC, so it is chosen for clients that offer both.
+  ALPNProtocols: ['h2', 'http/1.1'],
+  requestCert: true,
+};
+
+export interface Protocol {
+  /** Serves a connection from its first byte on. */
+  accept(connection: Socket): void;
+  /** W20: asks programs to use other connections from now on, and answers what they still send. */
+  leave(): void;
+  /** Ends each connection as soon as it has no unanswered request. */
+  close(): void;
+}
+
+export interface ListenerDeps {
+  readonly http1: Protocol;
+  readonly http2: Protocol;
+  /** Called with each connection, before anything is read from it. */
+  readonly enter: (connection: Socket) => void;
+  readonly log: Log;
+  /** The addresses of a host name. Default: as the system resolves it. */
+  readonly resolve?: typeof resolveName;
+}
+
+export interface ListenOptions {
+  readonly places: readonly Place[];
+  /** Sets a server's certificates, now and whenever they change. Only needed for secure places. */
+  readonly secure: ((server: TlsServer) => void) | null;
+  /** Whether TLS refuses certificates that no trusted authority has signed; default: true. */
+  readonly hasAuthority?: boolean;
+}
+
+export interface Listener {
+  /** `host:port` of each place, with the port that was chosen for 0. */
+  readonly addresses: readonly string[];
+  /** W20: takes no new connections, and resolves when programs have got their answers and the present ones have ended. */
+  leave(): Promise<void>;
+  /** Ends all connections at once. */
+  close(): Promise<void>;
+}
+
+/** The address of this server that the program at the other end has dialled. */
+export function placeOf(socket: Socket): Place {
+  const { localAddress = '', localPort = 0 } = socket;
+  const host = localAddress.replace(/^::ffff:(?=\d+\.)/iu, '');
+  return { host, port: localPort, isSecure: socket instanceof TLSSocket };
+}
+
+/** @throws the error of the operating system; its `place` is the address that could not be opened */
+export async function listen(
+  { places, secure, hasAuthority = true }: ListenOptions,
+  deps: ListenerDeps,
+): Promise<Listener> {
+  /** All connections, also those without TLS yet. */
+  const open = new Set<Socket>();
+  /** Connections on which nothing was sent yet. */
+  const silent = new Set<Socket>();
+  const refuse = (): void => {
+    const text = `refused a connection: ${limits.apiConnectionsMax} are open`;
+    deps.log('info', 'etcd-program-refused', text);
+  };
+  let entered = 0;
+  const enter = (socket: Socket): void => {
+    entered++;
+    open.add(socket);
+    socket.once('close', () => open.delete(socket));
+  };
+  const accept = (socket: Socket): void => {
+    // Node's own limit only counts the connections of a single server, so this counts all of them.
+    if (open.size > limits.apiConnectionsMax) {
+      refuse();
+      socket.destroy();
+      return;
+    }
+    socket.on('error', ({ message }) => deps.log('debug', 'etcd-connection-failed', message));
+    socket.setNoDelay(true);
+    // Detects that the machine at the other end has disappeared, as etcd does.
+    socket.setKeepAlive(true, KEEPALIVE_MS);
+    deps.enter(socket);
+    silent.add(socket);
+    recognize(socket, (protocol) => {
+      silent.delete(socket);
+      if (protocol !== null) deps[protocol].accept(socket);
+    });
+  };
+  const makeServer = (isSecure: boolean): Server => {
+    const server = isSecure
+      ? new TlsServer({ ...OVER_TLS, rejectUnauthorized: hasAuthority }, accept)
+      : createServer(accept);
+    server.prependListener('connection', enter);
+    if (server instanceof TlsServer) {
+      secure?.(server);
+      server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
+        const why = error.reason ?? error.message;
+        const text = `refused a program at ${socket.remoteAddress}: ${why}`;
+        deps.log('info', 'etcd-program-refused', text);
+      });
+    }
+    server.maxConnections = limits.apiConnectionsMax;
+    server.on('drop', refuse);
+    return server;
+  };
+  const servers: Server[] = [];
+  /** Takes no new connections, and resolves when all present ones have ended. */
+  const end = async (): Promise<void> => {
+    await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+  };
+  /**
+   * Resolves after a turn of the event loop without new connections. The system accepts them before this server sees
+   * them, and would reset those if the port closed.
+   */
+  const seeAll = async (): Promise<void> => {
+    const untilMs = performance.now() + LINGER_MS;
+    for (let before = -1; before !== entered && performance.now() < untilMs;) {
+      before = entered;
+      for (let turn = 0; turn < 2; turn++) await new Promise((resolve) => setImmediate(resolve));
+    }
+  };
+  const leave = async (): Promise<void> => {
+    const protocols = [deps.http1, deps.http2];
+    await seeAll();
+    const ended = end();
+    // The port closes first: a program may connect again at once, and a closing port would reset that connection.
+    for (const protocol of protocols) protocol.leave();
+    const timer = setTimeout(() => {
+      for (const protocol of protocols) protocol.close();
+      for (const socket of silent) socket.destroy();
+    }, LINGER_MS);
+    await ended;
+    clearTimeout(timer);
+  };
+  const close = async (): Promise<void> => {
+    const ended = end();
+    for (const socket of open) socket.destroy();
+    await ended;
+  };
+  const addresses: string[] = [];
+  try {
+    for (const place of places) {
+      const bound = await bind(place, deps, () => makeServer(place.isSecure));
+      servers.push(...bound.servers);
+      const { port } = bound;
+      addresses.push(formatPlace({ ...place, port }));
+    }
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return { addresses, leave, close };
+}
+
+/** `host:port`. */
+function formatPlace({ host, port }: Omit<Place, 'isSecure'>): string {
+  return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+}
+
+async function resolveName(host: string): Promise<readonly string[]> {
+  const found = await lookup(host, { all: true, order: 'ipv4first' });
+  return found.map(({ address }) => address);
+}
+
+/**
+ * W14: the addresses of a place. A plain place must only have loopback addresses, whatever its host name stands for.
+ */
+async function hostsOf(
+  { host, isSecure }: Place,
+  { resolve = resolveName }: Pick<ListenerDeps, 'resolve'>,
+): Promise<readonly string[]> {
+  if (isIP(host) !== 0) return [host];
+  const hosts = [...new Set(await resolve(host))];
+  return isSecure ? hosts : hosts.filter((each) => /^127\.|^::1$/u.test(each));
+}
+
+/**
+ * Listens on all addresses of a place. A name such as localhost has an IPv4 and an IPv6 address, and programs may dial
+ * either. Addresses that this machine does not have are skipped, unless none is left.
+ */
+async function bind(
+  place: Place,
+  deps: Pick<ListenerDeps, 'resolve'>,
+  makeServer: () => Server,
+): Promise<{ readonly servers: readonly Server[]; readonly port: number }> {
+  const bound: Server[] = [];
+  let { port } = place;
+  let missing: unknown = new Error('its name stands for no address of this machine');
+  try {
+    for (const host of await hostsOf(place, deps)) {
+      const server = makeServer();
+      try {
+        server.listen({ host, port });
+        await once(server, 'listening');
+      } catch (error) {
+        missing = error;
+        if ((error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL') continue;
+        throw error;
+      }
+      ({ port } = server.address() as AddressInfo);
+      bound.push(server);
+    }
+    if (bound.length === 0) throw missing;
+    return { servers: bound, port };
+  } catch (error) {
+    for (const server of bound) server.close();
+    throw Object.assign(error as Error, { place: formatPlace(place) });
+  }
+}
+
+/** Calls back with the protocol that the first bytes show; with null if the connection ends before them. */
+function recognize(socket: Socket, found: (protocol: 'http1' | 'http2' | null) => void): void {
+  const timer = setTimeout(() => socket.destroy(), SILENCE_MS);
+  const lost = (): void => {
+    clearTimeout(timer);
+    found(null);
+  };
+  socket.once('close', lost);
+  let begun = Buffer.alloc(0);
+  const look = (): void => {
+    // Since Node 26, each `read` returns one chunk.
+    for (let chunk = readFrom(socket); chunk !== null; chunk = readFrom(socket))
+      begun = Buffer.concat([begun, chunk]);
+    const length = Math.min(begun.length, HTTP2.length);
+    const isHttp2 = begun.subarray(0, length).equals(HTTP2.subarray(0, length));
+    if (isHttp2 && length < HTTP2.length) {
+      socket.once('readable', look);
+      return;
+    }
+    clearTimeout(timer);
+    socket.off('close', lost);
+    socket.unshift(begun);
+    found(isHttp2 ? 'http2' : 'http1');
+  };
+  socket.once('readable', look);
+}
+
+function readFrom(socket: Socket): Buffer | null {
+  return socket.read() as Buffer | null;
+}

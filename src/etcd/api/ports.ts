@@ -1,0 +1,93 @@
+/** The ports to the node that the server needs (W9). */
+import type { Answer as Reply } from '../../client/api.ts';
+import type { CallOptions } from '../../client/ports.ts';
+import type { Answer, Question } from '../machine/query.ts';
+
+export interface Progress {
+  /** Log index of the last entry that the node has applied. */
+  readonly applied: number;
+  /** The leader, as far as this node knows. */
+  readonly leader: string | null;
+  readonly term: number;
+  /** How often the node has replaced its state by one from its peers. Earlier answers may have been wrong (W13). */
+  readonly statesInstalled: number;
+}
+
+/** The data for operators: status, alarms, health and metrics. */
+export interface NodeStatus {
+  /** The leader, if this node is in contact with it and with a quorum. */
+  readonly leader: string | null;
+  /** Log index of the last entry that this node knows to be committed. */
+  readonly committed: number;
+  /** The limit of all keys together (Q1); 0 without one. */
+  readonly quota: number;
+  /** The number of bytes that count against the quota. Without a quota, this is the size of the state on disk. */
+  readonly stateBytes: number;
+  /** Whether the quota is used up. */
+  readonly isFull: boolean;
+  /** Whether the state differs from the one that a quorum has signed (V2). */
+  readonly isWrong: boolean;
+}
+
+export interface OwnNode {
+  /**
+   * Answers from a state that contains everything that was committed before this call. Without this function, the
+   * server first asks the cluster how far the log is committed (W11).
+   *
+   * @throws Rejected, Exhausted, TangaroaError
+   */
+  newest?(query: Question): Promise<Answer>;
+  /** The cluster has executed a command of this server, at this log index and revision. */
+  wrote?(index: number, revision: number): void;
+  /**
+   * Queries the machine in a state that contains at least the entry `applied`. Queries that need not wait are answered
+   * at once.
+   *
+   * @throws Rejected, Exhausted, TangaroaError
+   */
+  ask(query: Question): Answer | Promise<Answer>;
+  readonly progress: Progress;
+  /** The same number as in `progress`. */
+  readonly applied: number;
+  status(): Promise<NodeStatus>;
+  /**
+   * Calls `listener` after each change of `progress`, until the returned function is called. If only `applied` has
+   * changed, it is called only while the server waits for that.
+   */
+  watch(listener: (progress: Progress) => void): () => void;
+  await(isAwaited: boolean): void;
+}
+
+/** Sends commands and reads to the cluster, with the key of the node's own client (W1). */
+export interface ClusterClient {
+  propose(command: Uint8Array, options?: CallOptions): Promise<Reply>;
+  read(query: Uint8Array, options?: CallOptions): Promise<Reply>;
+  /** Q4: what the configuration says of values. */
+  readonly known?: { readonly sealed: readonly string[] };
+}
+
+/** An address on which this server listens, or at which a program has reached it. */
+export interface Place {
+  readonly host: string;
+  readonly port: number;
+  readonly isSecure: boolean;
+}
+
+/** A node in the newest configuration. */
+export interface ClusterMember {
+  readonly name: string;
+  /** The URL for other nodes. */
+  readonly peerUrl: string;
+  /**
+   * The URLs of the etcd API that the requesting program can reach; empty if there are none, or if they are unknown.
+   */
+  readonly clientUrls: readonly string[];
+}
+
+/** Writes log lines for operators. */
+export type Log = (
+  level: 'debug' | 'info' | 'warn' | 'error',
+  code: string,
+  text: string,
+  detail?: Readonly<Record<string, unknown>>,
+) => void;

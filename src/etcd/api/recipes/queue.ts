@@ -1,0 +1,141 @@
+/**
+ * Locks and elections are queues: keys with a common prefix, each with a lease, where the oldest key has its turn.
+ * Etcd's client libraries do the same, so both can use one queue.
+ */
+import { concatBytes, equalBytes, prefixRange, utf8 } from '../../../base/bytes.ts';
+import type { Operation } from '../../machine/command.ts';
+import type { Keys, Write } from '../../machine/write.ts';
+import type { Caller } from '../calls.ts';
+import { EtcdError } from '../errors.ts';
+import { checkKey, checkValue } from '../kv/check.ts';
+import { readRange, type Found } from '../kv/history.ts';
+import { makeLeaseId } from '../lease/calls.ts';
+import { grantLease } from '../lease/rights.ts';
+import type { Int64 } from '../messages/numbers.ts';
+import type { Cluster } from '../state/cluster.ts';
+import type { OwnState } from '../state/own-state.ts';
+import type { Freshness } from '../state/view.ts';
+import type { WatchHub } from '../watch/hub.ts';
+import { nextWrite } from './next-write.ts';
+
+/** The TTL in seconds for requests without a lease. */
+const TTL = 60;
+
+export interface QueueDeps {
+  readonly state: OwnState;
+  readonly cluster: Cluster;
+  readonly hub: WatchHub;
+}
+
+/** A client's key in a queue. */
+export interface Place {
+  readonly key: Uint8Array;
+  /** The revision in which it was created. Keys with lower ones come first. */
+  readonly created: number;
+  readonly lease: bigint;
+}
+
+export class Queues {
+  readonly #deps: QueueDeps;
+
+  constructor(deps: QueueDeps) {
+    this.#deps = deps;
+  }
+
+  /** Adds a key to the queue, or finds the one that this lease has. */
+  async join(
+    { name, lease: given }: { readonly name: Uint8Array; readonly lease: Int64 },
+    value: Uint8Array,
+    caller: Caller,
+  ): Promise<Place> {
+    return this.#join(name, given.toBigInt() || (await this.#grant(caller)), value, caller);
+  }
+
+  async #join(name: Uint8Array, lease: bigint, value: Uint8Array, caller: Caller): Promise<Place> {
+    const key = concatBytes(name, utf8(`/${lease.toString(16)}`));
+    checkKey(key);
+    checkValue(value);
+    const put = { type: 'put', key, value, lease } as const;
+    const { hasChanged, revision } = await this.write({ key, created: 0 }, put, caller);
+    if (hasChanged) return { key, created: revision, lease };
+    const [found] = (await this.read({ isRange: false, key }, 'known', true)).writes;
+    // The key was deleted in the meantime, so the next attempt succeeds.
+    if (found === undefined) return this.#join(name, lease, value, caller);
+    const place = { key, created: found.created, lease };
+    if (!equalBytes(found.value ?? value, value)) await this.write(place, put, caller);
+    return place;
+  }
+
+  async #grant(caller: Caller): Promise<bigint> {
+    const lease = makeLeaseId();
+    await grantLease({ lease, ttl: TTL }, caller, this.#deps.cluster);
+    return lease;
+  }
+
+  /**
+   * Changes a key that is still in the queue. If `created` is 0, the key must not exist. Returns whether it did, and the
+   * revision after that.
+   */
+  async write(
+    place: Pick<Place, 'key' | 'created'>,
+    operation: Operation,
+    caller: Caller,
+  ): Promise<{ readonly hasChanged: boolean; readonly revision: number }> {
+    const keys = { isRange: false, key: place.key } as const;
+    const number = BigInt(place.created);
+    const compares = [{ target: 'created', keys, relation: 'equal', number }] as const;
+    const command = { type: 'transaction', compares, then: [operation], else: [] } as const;
+    const { steps, revision } = await this.#deps.cluster.execute(command, caller);
+    return { hasChanged: steps[0] === 1, revision };
+  }
+
+  leave(place: Place, caller: Caller): ReturnType<Queues['write']> {
+    return this.write(place, { type: 'delete', keys: { isRange: false, key: place.key } }, caller);
+  }
+
+  /**
+   * Resolves with the newest revision once this key is the first. A client that stops waiting loses its place.
+   *
+   * @throws EtcdError
+   */
+  async wait(name: Uint8Array, place: Place, caller: Caller): Promise<number> {
+    try {
+      for (;;) {
+        const { revision, writes } = await this.read(placesIn(name), 'known');
+        if (!writes.some(({ created }) => created === place.created))
+          throw new EtcdError('UNAVAILABLE', 'etcdserver: the lease ended while it waited');
+        const before = writes
+          .filter(({ created }) => created < place.created)
+          .toSorted((a, b) => b.created - a.created)[0];
+        if (before === undefined) return revision;
+        const keys = { isRange: false, key: before.key } as const;
+        await nextWrite(this.#deps, { keys, skipsPuts: true }, revision + 1, caller.signal);
+      }
+    } catch (error) {
+      await this.leave(place, caller);
+      throw error;
+    }
+  }
+
+  /** The first key in the queue, which has its turn. */
+  async first(
+    name: Uint8Array,
+  ): Promise<{ readonly revision: number; readonly first: Write | null }> {
+    const { revision, writes } = await this.read(placesIn(name), 'newest', true);
+    const [first = null] = writes.toSorted((a, b) => a.created - b.created);
+    return { revision, first };
+  }
+
+  read(keys: Keys, freshness: Freshness, withValues = false): Promise<Found> {
+    return readRange(this.#deps.state.view(freshness), {
+      keys,
+      at: null,
+      limit: Infinity,
+      withValues,
+    });
+  }
+}
+
+export function placesIn(name: Uint8Array): Keys {
+  return { isRange: true, ...prefixRange(concatBytes(name, utf8('/'))) };
+}

@@ -1,0 +1,118 @@
+/** Has the cluster execute the commands of programs (W10). */
+import { TangaroaError } from '../../../client/errors.ts';
+import {
+  decodeDone,
+  encodeCommand,
+  type Done,
+  type Small,
+  type Transaction,
+} from '../../machine/command.ts';
+import { writesTwice } from '../../machine/overlap.ts';
+import { hasPlain } from '../../machine/permission.ts';
+import type { Caller } from '../calls.ts';
+import { EtcdError, etcdError } from '../errors.ts';
+import type { ClusterClient } from '../ports.ts';
+import type { OwnState } from './own-state.ts';
+import { Pieces } from './pieces.ts';
+import { guarded } from './sealed-compares.ts';
+import { pause, REAL_TIME, TIMEOUT_MS, type Time } from './times.ts';
+
+/** The delay before a command is repeated that had no room in its entry, and was not executed. */
+const RETRY_MS = 20;
+const TRIES_MAX = 10;
+
+function wasNotApplied(error: unknown): error is TangaroaError {
+  return error instanceof TangaroaError && error.outcome === 'not-applied';
+}
+
+/**
+ * Whether a command had no room. The client bundles commands, so other commands may have used up the budget of the
+ * request or entry.
+ */
+function hadNoRoom(error: unknown): boolean {
+  return wasNotApplied(error) && (error.code === 'overloaded' || error.code === 'command-failed');
+}
+
+export class Cluster {
+  readonly #client: Pick<ClusterClient, 'propose' | 'known'>;
+  readonly #state: OwnState;
+  readonly #time: Time;
+  readonly #pieces = new Pieces();
+
+  constructor(
+    client: Pick<ClusterClient, 'propose' | 'known'>,
+    state: OwnState,
+    time: Time = REAL_TIME,
+  ) {
+    this.#client = client;
+    this.#state = state;
+    this.#time = time;
+  }
+
+  /**
+   * Has the cluster execute a command. Later reads of this node wait until it has applied the command, so that programs
+   * read what they wrote (W10). `caller`: the call to which the command belongs; none for the server's own work.
+   *
+   * @throws EtcdError or TangaroaError
+   */
+  execute(command: Small, caller: Partial<Caller> = {}): Promise<Done> {
+    const isHidden = command.type === 'transaction' && this.#state.sealing.hidesFrom(command);
+    return isHidden ? this.#compareHere(command, caller) : this.#send(command, caller);
+  }
+
+  /** W21: executes a transaction that compares sealed values. */
+  async #compareHere(transaction: Transaction, caller: Partial<Caller>): Promise<Done> {
+    // The nodes see only the chosen branches, and check those by their own edition.
+    if (writesTwice([transaction.then, transaction.else], 3)) throw etcdError('duplicate-key');
+    const until = this.#time.now() + TIMEOUT_MS;
+    for (let tries = 1; this.#time.now() < until; tries++) {
+      const view = this.#state.view(tries === 1 ? 'known' : 'newest');
+      const { transaction: chosen, stepsOf } = await guarded(view, transaction);
+      const done = await this.#send(chosen, caller);
+      const steps = stepsOf(done.steps);
+      if (steps !== null) return { ...done, steps };
+      // W18: nothing was written.
+      caller.writes = (caller.writes ?? 1) - 1;
+      // Of transactions that race, only one succeeds, so they spread out.
+      if (tries > 1) await pause(this.#time, RETRY_MS * tries * this.#time.random());
+    }
+    throw etcdError('busy');
+  }
+
+  async #send(plain: Small, caller: Partial<Caller>): Promise<Done> {
+    const { sealed = [] } = this.#client.known ?? {};
+    const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
+    const { writes = 0 } = caller;
+    // W18: the program may have been told that nothing was executed, so nothing may begin now. Work that has already
+    // begun continues (W5).
+    if (writes === 0 && caller.isOver === true)
+      throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
+    // Q4: the value never leaves this process, because nodes would store the log entry that they refuse.
+    if (command.type === 'transaction' && hasPlain(command, sealed)) throw etcdError('not-sealed');
+    caller.writes = writes + 1;
+    const until = this.#time.now() + TIMEOUT_MS;
+    try {
+      const sent = this.#pieces.send(encodeCommand(command), (one) => this.#propose(one, until));
+      const { index, result } = await sent;
+      const done = decodeDone(result);
+      if (!done.ok) throw new EtcdError('INTERNAL', `etcdserver: no result: ${done.reason}`);
+      this.#state.wrote(Number(index), done.value.revision);
+      return done.value;
+    } catch (error) {
+      if (wasNotApplied(error)) caller.writes = (caller.writes ?? 1) - 1;
+      throw error;
+    }
+  }
+
+  async #propose(command: Uint8Array, until: number): ReturnType<ClusterClient['propose']> {
+    for (let tries = 1; ; tries++) {
+      try {
+        const timeoutMs = Math.max(1, Math.ceil(until - this.#time.now()));
+        return await this.#client.propose(command, { timeoutMs });
+      } catch (error) {
+        if (!hadNoRoom(error) || tries === TRIES_MAX || this.#time.now() > until) throw error;
+        await pause(this.#time, RETRY_MS * tries * this.#time.random());
+      }
+    }
+  }
+}

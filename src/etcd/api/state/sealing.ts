@@ -1,0 +1,110 @@
+/**
+ * W21: seals values before a command leaves this server, and opens them when the state comes back. Everything above works
+ * with plain values, whether the state is that of a node or of a gateway.
+ */
+import { MissingKeyError, SealError } from '../../../client/sealing/seal-error.ts';
+import type { Sealer } from '../../../client/sealing/sealer.ts';
+import type { Operation, Transaction } from '../../machine/command.ts';
+import type { Answer } from '../../machine/query.ts';
+import type { Keys, Write } from '../../machine/write.ts';
+import { EtcdError } from '../errors.ts';
+import { checkValue } from '../kv/check.ts';
+
+/** A value that cannot be opened here. Lists and deletions go on with its sealed bytes. */
+class Unopened extends Uint8Array {
+  readonly error: SealError;
+
+  constructor({ buffer, byteOffset, length }: Uint8Array, error: SealError) {
+    super(buffer as ArrayBuffer, byteOffset, length);
+    this.error = error;
+  }
+}
+
+/** Why the value of a write cannot be opened here; null if it can, or if it was not read. */
+export function unopenedIn({ value }: Pick<Write, 'value'>): EtcdError | null {
+  if (!(value instanceof Unopened)) return null;
+  return new EtcdError('FAILED_PRECONDITION', `etcdserver: ${value.error.message}`);
+}
+
+/** Whether the value of a write can be opened once a sealing key has arrived. */
+export function lacksKey({ value }: Pick<Write, 'value'>): boolean {
+  return value instanceof Unopened && value.error instanceof MissingKeyError;
+}
+
+export class Sealing {
+  readonly #sealer: Sealer | null;
+
+  constructor(sealer: Sealer | null) {
+    this.#sealer = sealer;
+  }
+
+  /**
+   * The same transaction with sealed values. `required`: the sealed prefixes in the configuration.
+   *
+   * @throws EtcdError if a value cannot be sealed, or is too large then
+   */
+  seal(transaction: Transaction, required: readonly string[]): Transaction {
+    const sealer = this.#sealer;
+    if (sealer?.hasKeys !== true) return transaction;
+    const within = (operation: Operation): Operation => {
+      if (operation.type === 'transaction') return this.seal(operation, required);
+      if (operation.type === 'delete' || operation.value === null) return operation;
+      const value = sealedBy(sealer, operation.key, operation.value, required);
+      checkValue(value);
+      return { ...operation, value };
+    };
+    const { then, else: otherwise } = transaction;
+    return { ...transaction, then: then.map(within), else: otherwise.map(within) };
+  }
+
+  /** The same answer with opened values. */
+  open<A extends Answer>(answer: A): A {
+    const sealer = this.#sealer;
+    if (sealer?.hasKeys !== true || !('writes' in answer)) return answer;
+    const opened = (write: Write | null): Write | null => {
+      if (write === null || write.value === null || write.value.length === 0) return write;
+      const value = openedBy(sealer, write.key, write.value);
+      return value === write.value ? write : { ...write, value };
+    };
+    return { ...answer, writes: answer.writes.map(opened) };
+  }
+
+  /** Whether a transaction compares values that nodes cannot read. */
+  hidesFrom({ compares, then, else: otherwise }: Transaction): boolean {
+    const sealer = this.#sealer;
+    if (sealer?.hasKeys !== true) return false;
+    return (
+      compares.some(({ target, keys }) => target === 'value' && coversAny(sealer, keys)) ||
+      [...then, ...otherwise].some((each) => each.type === 'transaction' && this.hidesFrom(each))
+    );
+  }
+}
+
+function sealedBy(
+  sealer: Sealer,
+  key: Uint8Array,
+  value: Uint8Array,
+  required: readonly string[],
+): Uint8Array {
+  try {
+    const sealed = sealer.seal(key, value);
+    sealer.checkOwnKey(key, sealed, required);
+    return sealed;
+  } catch (error) {
+    if (!(error instanceof SealError)) throw error;
+    throw new EtcdError('FAILED_PRECONDITION', `etcdserver: ${error.message}`);
+  }
+}
+
+function openedBy(sealer: Sealer, key: Uint8Array, value: Uint8Array): Uint8Array {
+  try {
+    return sealer.open(key, value);
+  } catch (error) {
+    if (!(error instanceof SealError)) throw error;
+    return new Unopened(value, error);
+  }
+}
+
+function coversAny(sealer: Sealer, keys: Keys): boolean {
+  return keys.isRange ? sealer.coversAny(keys.start, keys.end) : sealer.covers(keys.key);
+}

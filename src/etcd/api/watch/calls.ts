@@ -1,0 +1,131 @@
+/** The service Watch. A stream has any number of watches, whose ids the client or the server chooses. */
+import { compareBytes } from '../../../base/bytes.ts';
+import { mayTouch, touches } from '../../machine/permission.ts';
+import { FIRST_REVISION, type Keys } from '../../machine/write.ts';
+import { checkEnd } from '../calls.ts';
+import { etcdError } from '../errors.ts';
+import type { Headers } from '../headers.ts';
+import { keysOf } from '../kv/keys.ts';
+import { int64, type Int64 } from '../messages/numbers.ts';
+import type { Received } from '../messages/types.ts';
+import type { OwnState } from '../state/own-state.ts';
+import { ended, type Time } from '../state/times.ts';
+import { NO_WATCH, type WatchHub } from './hub.ts';
+import { Outbox, type WatchExchange } from './outbox.ts';
+import { Watch } from './watch.ts';
+
+/** The filters by etcd's numbers. */
+const FILTER = { noPut: 0, noDelete: 1 } as const;
+/** Etcd uses this form of the error only here. */
+const NOT_ALLOWED = `rpc error: code = PermissionDenied desc = ${etcdError('forbidden').message}`;
+/** An empty key stands for the lowest one. */
+const FIRST_KEY: Uint8Array = Uint8Array.of(0);
+
+export interface WatchDeps {
+  readonly state: OwnState;
+  readonly headers: Headers;
+  readonly hub: WatchHub;
+  readonly time: Time;
+}
+
+export function watchService(deps: WatchDeps): object {
+  return { watch: (exchange: WatchExchange) => new WatchStream(deps, exchange).run() };
+}
+
+class WatchStream {
+  readonly #deps: WatchDeps;
+  readonly #exchange: WatchExchange;
+  readonly #outbox: Outbox;
+  readonly #watches = new Map<bigint, Watch>();
+  #nextId = 0n;
+
+  constructor(deps: WatchDeps, exchange: WatchExchange) {
+    this.#deps = deps;
+    this.#exchange = exchange;
+    const { send } = exchange;
+    const { hub } = deps;
+    this.#outbox = new Outbox({ send, taken: () => hub.kick() });
+  }
+
+  async run(): Promise<void> {
+    try {
+      await this.#listen();
+    } finally {
+      this.#deps.hub.leave(this.#outbox, this.#watches.values());
+    }
+  }
+
+  async #listen(): Promise<void> {
+    for await (const request of this.#exchange.requests) {
+      const { create_request, cancel_request, progress_request } = request;
+      if (create_request === null && cancel_request === null && progress_request === null) continue;
+      const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
+      if (create_request !== null) this.#create(create_request, revision);
+      else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
+      // Like etcd, the server does not answer on a stream without watches.
+      else if (this.#watches.size > 0)
+        this.#deps.hub.askProgress(this.#outbox, { revision, watches: this.#watches });
+    }
+    // A client that sends no more requests still receives events.
+    await ended(this.#exchange.signal);
+    checkEnd(this.#exchange);
+  }
+
+  #create(request: Received<'WatchCreateRequest'>, revision: number): void {
+    const { hub, headers, time } = this.#deps;
+    const header = headers.of(revision);
+    // The key is copied, because the request shares its memory with everything that arrived with it.
+    const key = request.key.length === 0 ? FIRST_KEY : Uint8Array.from(request.key);
+    const keys = keysOf(key, Uint8Array.from(request.range_end));
+    const wanted = request.watch_id.toBigInt();
+    const cancel_reason = this.#refusalOf(keys, wanted, request.start_revision);
+    if (cancel_reason !== null) {
+      const watch_id = int64(NO_WATCH);
+      void this.#outbox.send({ header, watch_id, created: true, canceled: true, cancel_reason });
+      return;
+    }
+    const id = wanted === 0n ? this.#freeId() : wanted;
+    const options = {
+      id,
+      keys,
+      skipsPuts: request.filters.includes(FILTER.noPut),
+      skipsDeletions: request.filters.includes(FILTER.noDelete),
+      withPrevious: request.prev_kv,
+      mayFragment: request.fragment,
+      wantsProgress: request.progress_notify,
+    };
+    const start = request.start_revision.toNumber() || revision + 1;
+    const watch = new Watch(options, this.#outbox, Math.max(start, FIRST_REVISION), time.now());
+    this.#watches.set(id, watch);
+    void this.#outbox.send({ header, watch_id: int64(id), created: true });
+    hub.add(watch, revision);
+  }
+
+  /** Says why the watch is refused; null if it is valid. */
+  #refusalOf(keys: Keys, wanted: bigint, start: Int64): string | null {
+    if (!mayTouch(this.#exchange.role, [touches('read', keys)])) return NOT_ALLOWED;
+    if (isEmpty(keys)) return 'mvcc: watcher range is empty';
+    if (start.toBigInt() < 0n) return etcdError('compacted').message;
+    if (wanted !== 0n && this.#watches.has(wanted))
+      return 'mvcc: duplicate watch ID provided on the WatchStream';
+    return this.#deps.hub.isFull ? etcdError('busy').message : null;
+  }
+
+  #freeId(): bigint {
+    while (this.#watches.has(this.#nextId)) this.#nextId++;
+    return this.#nextId++;
+  }
+
+  #cancel(id: bigint, revision: number): void {
+    const watch = this.#watches.get(id);
+    if (watch === undefined) return;
+    this.#watches.delete(id);
+    this.#deps.hub.remove(watch);
+    const header = this.#deps.headers.of(revision);
+    void this.#outbox.send({ header, watch_id: int64(id), canceled: true });
+  }
+}
+
+function isEmpty(keys: Keys): boolean {
+  return keys.isRange && keys.end !== null && compareBytes(keys.start, keys.end) >= 0;
+}

@@ -1,0 +1,349 @@
+/**
+ * Serves all watches (W12). Most watches follow the newest writes, which are read once for all of them. Some watches
+ * are behind, because they begin at an earlier revision or their stream is slow. They read the history until they have
+ * caught up.
+ */
+import { limits } from '../../../base/limits.ts';
+import type { Write } from '../../machine/write.ts';
+import { EtcdError, reasonOf } from '../errors.ts';
+import type { Headers } from '../headers.ts';
+import { STATUS } from '../status.ts';
+import { int64 } from '../messages/numbers.ts';
+import type { Sent } from '../messages/types.ts';
+import type { Log } from '../ports.ts';
+import type { OwnState } from '../state/own-state.ts';
+import { lacksKey, unopenedIn } from '../state/sealing.ts';
+import { pause, type Time } from '../state/times.ts';
+import { Events } from './events.ts';
+import { Followers } from './followers.ts';
+import { readBatch, readPrevious, type Batch } from './history.ts';
+import type { Outbox } from './outbox.ts';
+import type { Watch } from './watch.ts';
+
+/** How often idle watches that ask for progress reports get one. */
+const PROGRESS_MS = 5_000;
+const RETRY_MS = 100;
+/** How often a watch that lacks a sealing key tries again. */
+const KEY_MS = 1_000;
+/** The id in responses that belong to no watch. */
+export const NO_WATCH = -1n;
+
+export interface HubDeps {
+  readonly state: OwnState;
+  readonly headers: Headers;
+  readonly log: Log;
+  readonly time: Time;
+}
+
+interface ProgressRequest {
+  /** The revision that all watches have to reach first. */
+  readonly revision: number;
+  /** The present watches of the stream, by their ids. */
+  readonly watches: ReadonlyMap<bigint, Watch>;
+}
+
+export class WatchHub {
+  readonly #deps: HubDeps;
+  /** The first revision that the following watches have not received. */
+  #head = 0;
+  /**
+   * While the history at `#head` is read and sent: the first revision that a new follower would still get. Otherwise 0.
+   */
+  #reading = 0;
+  readonly #followers = new Followers();
+  /** The watches that are behind. The watch that has waited longest comes first. */
+  readonly #behind = new Set<Watch>();
+  /** W21: those of them that wait for a sealing key, each with the function that cancels its timer. */
+  readonly #held = new Map<Watch, () => void>();
+  readonly #wantProgress = new Set<Watch>();
+  /** Streams that asked for progress. */
+  readonly #asked = new Map<Outbox, ProgressRequest>();
+  readonly #stop: () => void;
+  /** Runs while a watch wants progress reports. */
+  #ticker: (() => void) | null = null;
+  #size = 0;
+  #isDue = false;
+  /** W13: the node replaced its state by one from its peers, so earlier events may have been wrong. */
+  #isReplaced = false;
+  #isClosed = false;
+  #wake: () => void = () => undefined;
+
+  constructor(deps: HubDeps) {
+    this.#deps = deps;
+    let { statesInstalled } = deps.state.progress;
+    this.#stop = deps.state.watch((progress) => {
+      if (progress.statesInstalled !== statesInstalled) this.#isReplaced = true;
+      ({ statesInstalled } = progress);
+      this.kick();
+    });
+    void this.#run();
+  }
+
+  get isFull(): boolean {
+    return this.#size >= limits.apiWatchesMax;
+  }
+
+  get #isEmpty(): boolean {
+    return this.#followers.isEmpty && this.#behind.size === 0;
+  }
+
+  /** `newest`: the newest revision that this node has applied. */
+  add(watch: Watch, newest: number): void {
+    if (this.#isEmpty && this.#reading === 0) this.#head = newest + 1;
+    if (this.#size++ === 0) this.#deps.state.follow(true);
+    if (watch.options.wantsProgress) {
+      this.#wantProgress.add(watch);
+      this.#ticker ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#tellIdle());
+    }
+    // A watch may begin with a future revision. Then it follows, and receives nothing until that revision.
+    if (watch.next < Math.max(this.#head, this.#reading)) this.#behind.add(watch);
+    else this.#followers.add(watch);
+    this.kick();
+  }
+
+  remove(watch: Watch): void {
+    if (watch.isOver) return;
+    watch.isOver = true;
+    if (--this.#size === 0) this.#deps.state.follow(false);
+    this.#followers.delete(watch);
+    this.#behind.delete(watch);
+    this.#held.get(watch)?.();
+    this.#held.delete(watch);
+    this.#wantProgress.delete(watch);
+    if (this.#wantProgress.size === 0) this.#stopTicker();
+  }
+
+  #stopTicker(): void {
+    this.#ticker?.();
+    this.#ticker = null;
+  }
+
+  /** Reports the progress of a stream once all its watches have got the events up to the revision. */
+  askProgress(outbox: Outbox, request: ProgressRequest): void {
+    this.#asked.set(outbox, request);
+    this.kick();
+  }
+
+  /** Removes a stream that has ended. */
+  leave(outbox: Outbox, watches: Iterable<Watch>): void {
+    for (const watch of watches) this.remove(watch);
+    this.#asked.delete(outbox);
+  }
+
+  /** Starts the loop, if it is not running. */
+  kick(): void {
+    this.#isDue = true;
+    this.#wake();
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isClosed) {
+      this.#isDue = false;
+      try {
+        if (this.#isReplaced) await this.#cancelAll();
+        if (!this.#isEmpty) await this.#follow();
+        await this.#catchUp();
+      } catch (error) {
+        this.#deps.log('debug', 'etcd-watches-failed', reasonOf(error));
+        await pause(this.#deps.time, RETRY_MS);
+        this.#isDue = true;
+      }
+      this.#answerProgress();
+      if (!this.#isDue)
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+    }
+  }
+
+  async #follow(): Promise<void> {
+    const from = this.#head;
+    this.#reading = from;
+    try {
+      const batch = await this.#read(from);
+      if (batch === null) return;
+      const wanted = this.#followers.wanted(batch.writes);
+      this.#reading = batch.to;
+      const { to, unserved } = await this.#serve(wanted, batch);
+      for (const watch of unserved) {
+        this.#followers.delete(watch);
+        watch.next = Math.max(watch.next, from);
+        this.#behind.add(watch);
+      }
+      this.#head = to;
+      if (to <= batch.newest) this.#isDue = true;
+    } finally {
+      this.#reading = 0;
+    }
+  }
+
+  /** Sends a batch to the watch that has waited longest, and to all other watches that need the same events. */
+  async #catchUp(): Promise<void> {
+    for (const watch of this.#behind) {
+      if (watch.next < this.#head) continue;
+      this.#behind.delete(watch);
+      this.#followers.add(watch);
+    }
+    const ready = [...this.#behind].filter(
+      (watch) => !watch.outbox.isFull && !this.#held.has(watch),
+    );
+    const [first] = ready;
+    if (first === undefined) return;
+    const from = first.next;
+    const batch = await this.#read(from);
+    if (batch === null) return;
+    if (batch.to === from) {
+      // A gateway learns of a revision before it has its writes, and reports progress when it has them. Until then, only
+      // watches of earlier revisions can be served.
+      this.#behind.delete(first);
+      if (!first.isOver) this.#behind.add(first);
+      if (ready.some(({ next, isOver }) => next < from && !isOver)) this.#isDue = true;
+      return;
+    }
+    this.#isDue = true;
+    const within = ready.filter(({ next }) => next >= from && next < batch.to);
+    const wanted = new Map(
+      within.map((watch) => [watch, batch.writes.filter((write) => watch.wants(write))]),
+    );
+    const { to, unserved } = await this.#serve(wanted, batch);
+    for (const watch of within) {
+      if (watch.isOver || watch.next >= to || unserved.has(watch)) continue;
+      watch.next = to;
+      // Moves the watch to the end of the queue.
+      this.#behind.delete(watch);
+      this.#behind.add(watch);
+    }
+  }
+
+  /** Reads a batch; null if watches were cancelled because their history was compacted. */
+  async #read(from: number): Promise<Batch | null> {
+    try {
+      return await readBatch(this.#deps.state, from);
+    } catch (error) {
+      if (!(error instanceof EtcdError && error.code === STATUS.OUT_OF_RANGE)) throw error;
+      const { compacted } = await this.#deps.state.ask({ type: 'state' }, 'known');
+      for (const watch of this.#behind) if (watch.next < compacted) this.#cancel(watch, compacted);
+      if (this.#head < compacted)
+        for (const watch of this.#followers)
+          if (watch.next < compacted) this.#cancel(watch, compacted);
+      this.#head = Math.max(this.#head, compacted);
+      this.#isDue = true;
+      return null;
+    }
+  }
+
+  /**
+   * Sends each watch its events up to the revision `to`. It may stop at an earlier revision, because previous values
+   * take much room. Watches are skipped if their streams are slow, or if there is no more memory.
+   */
+  async #serve(
+    wanted: ReadonlyMap<Watch, readonly Write[]>,
+    { to: end }: Batch,
+  ): Promise<{ readonly to: number; readonly unserved: ReadonlySet<Watch> }> {
+    const replaced = new Set<Write>();
+    for (const [{ options }, events] of wanted)
+      if (options.withPrevious) for (const event of events) replaced.add(event);
+    const { previous, to: cut } = await readPrevious(this.#deps.state, replaced);
+    const to = Math.min(end, cut);
+    const header = this.#deps.headers.of(to - 1);
+    const events = new Events(previous, this.#deps.state.pool);
+    const unserved = new Set<Watch>();
+    let hasServed = false;
+    for (const [watch, writes] of wanted) {
+      const told = to === end ? writes : writes.filter(({ revision }) => revision < to);
+      if (watch.isOver || told.length === 0) continue;
+      if (watch.outbox.isFull || (hasServed && !this.#deps.state.pool.hasRoom)) {
+        unserved.add(watch);
+        continue;
+      }
+      hasServed = true;
+      watch.toldMs = this.#deps.time.now();
+      // W21: a watch stops before the revision of a value that cannot be opened here.
+      const unopened = told.find((write) => unopenedIn(write) !== null);
+      if (unopened === undefined) {
+        events.send(watch, told, header);
+        continue;
+      }
+      const whole = told.filter(({ revision }) => revision < unopened.revision);
+      if (whole.length > 0) events.send(watch, whole, this.#deps.headers.of(unopened.revision - 1));
+      if (lacksKey(unopened)) {
+        this.#hold(watch, unopened);
+        unserved.add(watch);
+      } else this.#refuse(watch, unopened, header);
+    }
+    events.close();
+    return { to, unserved };
+  }
+
+  #hold(watch: Watch, unopened: Write): void {
+    if (watch.heldAt !== unopened.revision)
+      this.#deps.log('warn', 'etcd-watch-waits', `a watch waits: ${unopenedIn(unopened)?.message}`);
+    watch.heldAt = unopened.revision;
+    watch.next = unopened.revision;
+    const resume = (): void => {
+      this.#held.delete(watch);
+      this.kick();
+    };
+    this.#held.set(watch, this.#deps.time.after(KEY_MS, resume));
+  }
+
+  #refuse(watch: Watch, unopened: Write, header: Sent<'ResponseHeader'>): void {
+    this.remove(watch);
+    const cancel_reason = unopenedIn(unopened)?.message;
+    const watch_id = int64(watch.options.id);
+    void watch.outbox.send({ header, watch_id, canceled: true, cancel_reason });
+  }
+
+  /** The history from `watch.next` on was compacted. */
+  #cancel(watch: Watch, compacted: number): void {
+    this.remove(watch);
+    const header = this.#deps.headers.of(Math.max(this.#head - 1, compacted));
+    const watch_id = int64(watch.options.id);
+    void watch.outbox.send({ header, watch_id, canceled: true, compact_revision: compacted });
+  }
+
+  async #cancelAll(): Promise<void> {
+    const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
+    this.#isReplaced = false;
+    this.#head = revision + 1;
+    for (const watch of [...this.#followers, ...this.#behind]) this.#cancel(watch, revision);
+  }
+
+  /**
+   * Whether progress may name the revision before `#head`. Programs resume a watch after the named revision. So the
+   * watch must have all events up to it, and must neither have later ones nor begin later.
+   */
+  #isAtHead(watch: Watch): boolean {
+    return watch.next <= this.#head && !this.#behind.has(watch);
+  }
+
+  #answerProgress(): void {
+    for (const [outbox, { revision, watches }] of this.#asked) {
+      if (this.#head <= revision) continue;
+      if ([...watches.values()].some((watch) => !watch.isOver && !this.#isAtHead(watch))) continue;
+      this.#asked.delete(outbox);
+      void outbox.send({
+        header: this.#deps.headers.of(this.#head - 1),
+        watch_id: int64(NO_WATCH),
+      });
+    }
+  }
+
+  #tellIdle(): void {
+    const now = this.#deps.time.now();
+    for (const watch of this.#wantProgress) {
+      if (now - watch.toldMs < PROGRESS_MS || !this.#isAtHead(watch)) continue;
+      watch.toldMs = now;
+      const header = this.#deps.headers.of(this.#head - 1);
+      void watch.outbox.send({ header, watch_id: int64(watch.options.id) });
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stop();
+    this.#stopTicker();
+    for (const cancel of this.#held.values()) cancel();
+    this.#wake();
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * W19: finds out what the answers of several nodes prove. Each node answers from the state that it has at that moment,
+ * and up to f nodes lie. An answer counts for a revision only if it alone says what held there. So nothing is put
+ * together from several states.
+ */
+import { compareBytes, equalBytes } from '../../base/bytes.ts';
+import type { Said } from '../../client/reads/polls.ts';
+import { contentOf, type Answer, type RangeQuery, type State } from '../machine/query.ts';
+import { after, isBefore, revisionAt, type WriteId } from '../machine/write.ts';
+import { claimsIn, common, reachedIn, sharedIn, type AnswerOf, type Claim } from './claims.ts';
+
+/** A state that the cluster has reached. */
+export interface Known extends State {
+  /** The index of an entry that an honest node has applied. Nodes that have applied it usually have this state, too. */
+  readonly index: number;
+}
+
+/**
+ * The newest state that is proven, and that is not too old. At least f+1 nodes claim to have reached it, so an honest
+ * one has. At least f+1 claim no more, so it is not older than the oldest honest answer.
+ */
+export function stateIn(said: readonly Said[], faults: number): Known | null {
+  const claims = claimsIn(said);
+  const reached = (of: keyof State | 'applied'): number =>
+    reachedIn(
+      claims.map((claim) => claim[of]),
+      faults,
+    );
+  const revision = reached('revision');
+  if (countUpTo(revision, claims, 'revision') <= faults) return null;
+  const compacted = Math.min(reached('compacted'), revision);
+  const swept = Math.min(reached('swept'), compacted);
+  return { revision, compacted, swept, index: reached('applied') };
+}
+
+/** The same, for those who need `compacted` and `swept`: one liar must not make these too low either. */
+export function wholeStateIn(said: readonly Said[], faults: number): Known | null {
+  const state = stateIn(said, faults);
+  if (state === null) return null;
+  const claims = claimsIn(said);
+  const isRecent = (of: keyof State): boolean => countUpTo(state[of], claims, of) > faults;
+  return isRecent('compacted') && isRecent('swept') ? state : null;
+}
+
+function countUpTo(most: number, claims: readonly State[], of: keyof State): number {
+  return claims.filter((claim) => claim[of] <= most).length;
+}
+
+/** The answer that f+1 nodes gave in the same state. Only this proves what has no history. */
+export function presentIn(said: readonly Said[], faults: number): Answer | null {
+  return common(claimsIn(said), faults, (a, b) => equalBytes(a.bytes, b.bytes))?.answer ?? null;
+}
+
+/** Writes by their ids. They never change, so only nodes that have not made them yet do not count. */
+export function writesIn(
+  ids: readonly WriteId[],
+  said: readonly Said[],
+  faults: number,
+): Answer | null {
+  const needed = Math.max(0, ...ids.map(({ revision }) => revision));
+  const claims = claimsIn(said).filter(({ revision }) => revision >= needed);
+  return common(claims, faults, hasSameContent)?.answer ?? null;
+}
+
+function hasSameContent(a: Claim, b: Claim): boolean {
+  return a.bytes[0] === b.bytes[0] && equalBytes(contentOf(a.bytes), contentOf(b.bytes));
+}
+
+/** A single key, at the latest revision at which f+1 answers show it alike. */
+export function keyIn(said: readonly Said[], faults: number): AnswerOf<'range'> | null {
+  const claims = claimsIn(said);
+  for (const { revision } of claims.toSorted((a, b) => b.revision - a.revision)) {
+    if (countUpTo(revision, claims, 'revision') <= faults) return null;
+    const shown = claims.filter((claim) => showsKeyAt(revision, claim));
+    const answer = common(shown, faults, hasSameContent)?.answer;
+    if (answer?.type === 'range') return { ...answer, revision };
+  }
+  return null;
+}
+
+/** The last write to a key also shows what held at all revisions since then. */
+function showsKeyAt(revision: number, { revision: newest, answer }: Claim): boolean {
+  if (newest <= revision) return newest === revision;
+  return answer?.type === 'range' && answer.writes.some((write) => write.revision <= revision);
+}
+
+/**
+ * The keys of a range before the write `at`, which the query names. Nodes end a portion after some amount of work,
+ * which includes that for later writes. So their portions may end at different keys. Then the answer is the part that
+ * they share, or `apart` if they counted keys that they did not list. This takes 2f+1 answers, because a liar that
+ * always ends at the first key must not make the list endless.
+ */
+export function rangeIn(
+  { at, keys, withValues, isCounting }: RangeQuery & { readonly at: WriteId },
+  said: readonly Said[],
+  faults: number,
+): AnswerOf<'range'> | 'apart' | null {
+  const claims = claimsIn(said).filter(({ revision }) => revision >= revisionAt(at));
+  const same = common(claims, faults, hasSameContent)?.answer;
+  if (same?.type === 'range') return same;
+  if (claims.length <= 2 * faults) return null;
+  const answers = claims.flatMap(({ answer }) => {
+    if (answer?.type !== 'range') return [];
+    // Without values, only writes that are not the newest ones name the write before them.
+    const writes = withValues
+      ? answer.writes
+      : answer.writes.map((one) => ({ ...one, previous: null }));
+    return [{ ...answer, writes, revision: 0, compacted: 0, swept: 0, resume: null }];
+  });
+  const start = keys.isRange ? keys.start : keys.key;
+  // A node may also end within the history of a key, where only that node can continue.
+  const ends = answers
+    .map(({ next }) => next)
+    .filter((next) => next === null || compareBytes(next, start) > 0);
+  const shared = sharedIn(answers, faults, ends.sort(byEnd), keysUpTo);
+  return shared ?? (isCounting ? 'apart' : null);
+}
+
+/** Later ends first; null is the end of the range. */
+function byEnd(a: Uint8Array | null, b: Uint8Array | null): number {
+  if (a === null || b === null) return Number(a !== null) - Number(b !== null);
+  return compareBytes(b, a);
+}
+
+/** Cuts a portion off before the key `end`. */
+function keysUpTo(answer: AnswerOf<'range'>, end: Uint8Array | null): AnswerOf<'range'> | null {
+  const order = byEnd(answer.next, end);
+  if (order === 0) return answer;
+  if (order > 0 || end === null || answer.count !== answer.writes.length) return null;
+  const writes = answer.writes.filter(({ key }) => compareBytes(key, end) < 0);
+  return { ...answer, writes, count: writes.length, next: end };
+}
+
+/** A part of the history that f+1 nodes show alike. */
+export interface Following {
+  readonly history: AnswerOf<'history'>;
+  /**
+   * The last log entry of which the history has all writes, and of all entries before it. Null if the answers do not
+   * prove any, because some nodes are ahead.
+   */
+  readonly followed: number | null;
+}
+
+/** Honest nodes that answer at the same time have usually made the same writes, except for the last ones. */
+const NEARBY = 16;
+
+/**
+ * The history up to the latest end that f+1 answers share. None of them says anything about later revisions than its
+ * own. If some go much further, 2f+1 have to answer, because a liar must not hold the others up.
+ */
+export function followingIn(said: readonly Said[], faults: number): Following | null {
+  const claims = claimsIn(said);
+  const isEnough = claims.length > 2 * faults;
+  const answers = claims.flatMap(({ answer }) => (answer?.type === 'history' ? [answer] : []));
+  const ends = answers.map(endOf).sort((a, b) => (isBefore(a, b) ? 1 : -1));
+  const history = sharedIn(answers, faults, ends, historyUpTo);
+  if (history === null) return null;
+  const { revision } = history;
+  if (!isEnough && (ends[0] as WriteId).revision - revision > NEARBY) return null;
+  const compacted = claims.map((claim) => claim.compacted);
+  const applied = claims
+    .filter((claim) => claim.revision <= revision)
+    .map((claim) => claim.applied);
+  // If this number is too high, the gateway waits for the next entry although it lacks writes. If it is too low, the
+  // gateway asks many times in vain. So here, too, one liar must not determine it.
+  const followed = reachedIn(applied, faults);
+  const isSure = isEnough || Math.max(...applied) - followed <= NEARBY;
+  return {
+    history: { ...history, compacted: Math.min(reachedIn(compacted, faults), revision) },
+    followed: applied.length > faults && isSure ? followed : null,
+  };
+}
+
+/** The write before which an answer ends: at the latest, the first write after its state. */
+export function endOf({ next, revision }: AnswerOf<'history'>): WriteId {
+  return next !== null && next.revision <= revision ? next : after(revision);
+}
+
+/** Cuts a history off before the write `end`. */
+function historyUpTo(answer: AnswerOf<'history'>, end: WriteId): AnswerOf<'history'> | null {
+  if (isBefore(endOf(answer), end)) return null;
+  const isWhole = end.place === 0;
+  return {
+    type: 'history',
+    ...{ revision: isWhole ? end.revision - 1 : end.revision, compacted: 0, swept: 0 },
+    writes: answer.writes.filter((write) => isBefore(write, end)),
+    next: isWhole ? null : end,
+  };
+}

@@ -1,0 +1,97 @@
+/** The answers of single nodes, up to f of which are lies, and what f+1 of them have in common. */
+import { equalBytes } from '../../base/bytes.ts';
+import { Writer } from '../../base/writer.ts';
+import type { Said } from '../../client/reads/polls.ts';
+import {
+  decodeAnswer,
+  decodeState,
+  writtenAnswer,
+  type Answer,
+  type State,
+} from '../machine/query.ts';
+
+export type AnswerOf<T extends Answer['type']> = Extract<Answer, { readonly type: T }>;
+
+/** The answer of a node, and the state in which it answered. */
+export class Claim implements State {
+  readonly applied: number;
+  readonly bytes: Uint8Array;
+  readonly revision: number;
+  readonly compacted: number;
+  readonly swept: number;
+  #answer: Answer | null | undefined;
+
+  constructor(applied: number, bytes: Uint8Array, { revision, compacted, swept }: State) {
+    this.applied = applied;
+    this.bytes = bytes;
+    this.revision = revision;
+    this.compacted = compacted;
+    this.swept = swept;
+  }
+
+  /** Decoded only when it is needed, because an answer may have a megabyte; null if it is none. */
+  get answer(): Answer | null {
+    if (this.#answer === undefined) {
+      const decoded = decodeAnswer(this.bytes);
+      this.#answer = decoded.ok ? decoded.value : null;
+    }
+    return this.#answer;
+  }
+}
+
+export function claimsIn(said: readonly Said[]): readonly Claim[] {
+  return said.flatMap(({ applied, result }) => {
+    const state = result.type === 'answer' ? decodeState(result.bytes) : null;
+    if (result.type !== 'answer' || state?.ok !== true) return [];
+    return [new Claim(applied, result.bytes, state.value)];
+  });
+}
+
+export type Refusal = Exclude<Said['result'], { readonly type: 'answer' }>;
+
+/** A refusal that f+1 nodes gave; null if there is none. Refusals with the code `except` do not count. */
+export function refusalIn(
+  said: readonly Said[],
+  faults: number,
+  except: string | null,
+): Refusal | null {
+  const refusals = said.flatMap(({ result }) =>
+    result.type === 'answer' || result.code === except ? [] : [result],
+  );
+  return common(refusals, faults, (a, b) => a.type === b.type && a.code === b.code);
+}
+
+/** The highest number that f+1 nodes claim to have reached, so that an honest one has. 0 if there are fewer. */
+export function reachedIn(claimed: readonly number[], faults: number): number {
+  return claimed.toSorted((a, b) => b - a)[faults] ?? 0;
+}
+
+/** The first item that equals at least f others; null if there is none. */
+export function common<T>(
+  all: readonly T[],
+  faults: number,
+  equal: (a: T, b: T) => boolean,
+): T | null {
+  return all.find((one) => all.filter((other) => equal(one, other)).length > faults) ?? null;
+}
+
+/**
+ * The longest beginning that f+1 answers share. Each answer is cut off by itself, at one of the `ends`. `cut` returns
+ * null if the answer does not reach that far.
+ */
+export function sharedIn<A extends Answer, End>(
+  answers: readonly A[],
+  faults: number,
+  ends: readonly End[],
+  cut: (answer: A, end: End) => A | null,
+): A | null {
+  for (const end of ends) {
+    const cuts = answers.flatMap((answer) => {
+      const one = cut(answer, end);
+      return one === null ? [] : [{ one, bytes: Writer.written(writtenAnswer(one)) }];
+    });
+    const same = common(cuts, faults, (a, b) => equalBytes(a.bytes, b.bytes));
+    if (same !== null) return same.one;
+  }
+  return null;
+}

@@ -1,0 +1,73 @@
+/** The status of the cluster that a gateway shows: the leader, and how much is stored, as f+1 nodes report it. */
+import { isFull } from '../../base/space-limit.ts';
+import type { TangaroaClient } from '../../client/client.ts';
+import { viewOf } from '../../client/status.ts';
+import type { Epoch } from '../../consensus/model/ids.ts';
+import { faultsTolerated } from '../../consensus/model/quorum.ts';
+import type { NodeStatus, Progress } from '../api/ports.ts';
+import type { Time } from '../api/state/times.ts';
+import {
+  committedIn,
+  leadershipIn,
+  quorumIn,
+  reachedBy,
+} from '../../monitoring/health/cluster-view.ts';
+
+/** Calls within this time share an answer, because each node collects its report anew for each question. */
+const KEPT_MS = 1_000;
+const TIMEOUT_MS = 1_000;
+
+type Client = Pick<TangaroaClient, 'known' | 'statusAll' | 'leader'>;
+
+export class ClusterStatus {
+  readonly #client: Client;
+  readonly #time: Time;
+  #asked: Promise<NodeStatus> | null = null;
+  #askedMs = -Infinity;
+  #term = 0;
+
+  constructor(client: Client, time: Time) {
+    this.#client = client;
+    this.#time = time;
+  }
+
+  get leadership(): Pick<Progress, 'leader' | 'term'> {
+    return { leader: this.#client.leader, term: this.#term };
+  }
+
+  /** Never fails. If no node answers, the status has no leader. */
+  now(): Promise<NodeStatus> {
+    if (this.#asked === null || this.#time.now() - this.#askedMs > KEPT_MS) {
+      this.#askedMs = this.#time.now();
+      this.#asked = this.#ask();
+    }
+    return this.#asked;
+  }
+
+  async #ask(): Promise<NodeStatus> {
+    const answers = await this.#client.statusAll({ timeoutMs: TIMEOUT_MS, waitForAll: false });
+    const { known: configuration } = this.#client;
+    // The gateway does not need evidence, so neither the age of keys nor a replacement matters.
+    const known = { keySince: () => 0 as Epoch, replacementOf: () => null };
+    const membership = { configuration, faults: faultsTolerated, ...known };
+    const view = viewOf(membership, answers);
+    const { leader, term } = leadershipIn(view);
+    this.#term = Math.max(this.#term, term);
+    const isLed =
+      configuration.voters.filter((id) => view.reports.has(id)).length >= quorumIn(view);
+    const quota = configuration.limits.find(({ prefix }) => prefix === '')?.bytes ?? 0;
+    const used = reachedBy(
+      view,
+      ({ space }) => space?.find(({ prefix }) => prefix === '')?.used ?? 0,
+    );
+    return {
+      leader: isLed ? leader : null,
+      committed: committedIn(view),
+      quota,
+      stateBytes: quota > 0 ? used : reachedBy(view, ({ disk }) => disk?.state ?? 0),
+      isFull: quota > 0 && isFull(used, quota),
+      // This field is about a node's own state, which a gateway does not have.
+      isWrong: false,
+    };
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * W19: takes the place of the node for an etcd server that runs without one. While programs watch, it follows the
+ * history.
+ */
+import type { TangaroaClient } from '../../client/client.ts';
+import type { Answer, Question } from '../machine/query.ts';
+import type { NodeStatus, OwnNode, Progress } from '../api/ports.ts';
+import { pause, type Time } from '../api/state/times.ts';
+import { Rejected } from '../../machine/api.ts';
+import { followingIn, type Following } from './agreement.ts';
+import { ClusterState } from './cluster-state.ts';
+import { RecentHistory } from './recent-history.ts';
+
+/** The least time between two questions for the next entry. Under constant writes there is always a next one (L2). */
+const PACE_MS = 5;
+/** The pause after a question that the cluster did not answer. */
+const PAUSE_MS = 250;
+
+export interface GatewayNodeDeps {
+  readonly client: Pick<TangaroaClient, 'polls' | 'known'>;
+  readonly status: () => Promise<NodeStatus>;
+  /** Returns the leader and the term, if they are known. */
+  readonly leadership: () => Pick<Progress, 'leader' | 'term'>;
+  readonly time: Time;
+}
+
+export class GatewayNode implements OwnNode {
+  readonly #deps: GatewayNodeDeps;
+  readonly #state: ClusterState;
+  readonly #listeners = new Set<(progress: Progress) => void>();
+  /** The writes since a caller began to wait for them; null while none does. */
+  #recent: RecentHistory | null = null;
+  /** The last log entry whose writes `#recent` contains. */
+  #followed = 0;
+  /** The epoch in which nodes showed these writes. */
+  #epoch = 0;
+  #isAwaited = false;
+  #isFollowing = false;
+  #isClosed = false;
+
+  constructor(deps: GatewayNodeDeps) {
+    this.#deps = deps;
+    this.#state = new ClusterState({ polls: deps.client.polls, onLearned: () => this.#tell() });
+  }
+
+  get applied(): number {
+    return this.#state.known.index;
+  }
+
+  get progress(): Progress {
+    // The gateway only accepts proven answers, so it never has to replace a wrong state (W13).
+    return { applied: this.applied, ...this.#deps.leadership(), statesInstalled: 0 };
+  }
+
+  status(): Promise<NodeStatus> {
+    return this.#deps.status();
+  }
+
+  watch(listener: (progress: Progress) => void): () => void {
+    const own = (progress: Progress): void => listener(progress);
+    this.#listeners.add(own);
+    return () => this.#listeners.delete(own);
+  }
+
+  #tell(): void {
+    const { progress } = this;
+    for (const listener of this.#listeners) listener(progress);
+  }
+
+  /** The cluster has executed the command, so it has reached this revision. */
+  wrote(index: number, revision: number): void {
+    this.#state.learn({ index, revision });
+  }
+
+  newest(query: Question): Promise<Answer> {
+    return this.#state.ask(query, null);
+  }
+
+  ask(query: Question): Answer | Promise<Answer> {
+    const { known } = this.#state;
+    if (query.type === 'history') return this.#history(query);
+    const isFollowed = this.#recent !== null && this.#followed >= known.index;
+    if (query.type === 'state' && isFollowed) return { type: 'state', ...known };
+    return this.#state.ask(query, known.index);
+  }
+
+  /**
+   * P2: nodes show only writes that the client's role allows it to read, and a new epoch may have changed that role. So
+   * this uses only what the nodes have shown in the present epoch. Otherwise a watch would miss what was hidden before.
+   */
+  #history(query: Question & { readonly type: 'history' }): Answer | Promise<Answer> {
+    const { known } = this.#state;
+    const { from } = query;
+    if (from.revision < known.compacted) throw new Rejected('compacted');
+    const { epoch } = this.#deps.client.known;
+    const recent = this.#epoch === epoch ? this.#recent?.read(from) : null;
+    if (recent) return recent;
+    if (from.revision > known.revision) return { ...query, ...known, writes: [], next: null };
+    const isPresent = (): boolean => this.#deps.client.known.epoch === epoch;
+    return this.#state
+      .ask(query, known.index)
+      .then((answer) => (isPresent() ? answer : this.#history(query)));
+  }
+
+  await(isAwaited: boolean): void {
+    this.#isAwaited = isAwaited;
+    if (this.#isNeeded && !this.#isFollowing) void this.#follow();
+  }
+
+  get #isNeeded(): boolean {
+    return !this.#isClosed && this.#isAwaited;
+  }
+
+  /** C8: asks for the next writes as long as a caller waits for them. */
+  async #follow(): Promise<void> {
+    const { time } = this.#deps;
+    this.#isFollowing = true;
+    while (this.#isNeeded) {
+      const sinceMs = time.now();
+      const hasAnswer = await this.#next().catch(() => {
+        // For example, the next writes were compacted before this gateway got them.
+        this.#recent = null;
+        return false;
+      });
+      const pauseMs = (hasAnswer ? PACE_MS : PAUSE_MS) - (time.now() - sinceMs);
+      if (pauseMs > 0) await pause(time, pauseMs);
+    }
+    this.#isFollowing = false;
+    this.#recent = null;
+  }
+
+  /** Waits for the next entry, and gets all writes up to it. Returns false if the cluster did not answer. */
+  async #next(): Promise<boolean> {
+    const { epoch } = this.#deps.client.known;
+    if (this.#recent === null || this.#epoch !== epoch) {
+      await this.#state.ask({ type: 'state' }, this.applied);
+      this.#epoch = epoch;
+      this.#recent = new RecentHistory(this.#state.known);
+      this.#followed = 0;
+    }
+    const from = this.#recent.next;
+    const judge = (...said: Parameters<typeof followingIn>): Following | null => {
+      const found = followingIn(...said);
+      const isUseful =
+        found !== null && (found.followed !== null || found.history.revision >= from.revision);
+      return isUseful ? found : null;
+    };
+    const found = await this.#state.poll(
+      { type: 'history', from },
+      this.#followed + 1,
+      judge,
+      true,
+    );
+    if (found === null) return false;
+    if (this.#deps.client.known.epoch !== epoch) return true;
+    const { history, followed } = found;
+    this.#state.learn({ revision: history.revision, index: followed ?? 0 });
+    // Without the recent history, watches ask the cluster themselves.
+    if (history.next === null) this.#recent.add(history);
+    else this.#recent = null;
+    this.#followed = followed ?? this.#followed;
+    this.#tell();
+    return true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+}

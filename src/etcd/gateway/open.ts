@@ -1,0 +1,162 @@
+/** Opens a gateway (W19), which offers the API of etcd on a machine without a node. */
+import { list, quoted } from '../../base/text.ts';
+import { TangaroaClient } from '../../client/client.ts';
+import { failed } from '../../client/explain.ts';
+import { faultsTolerated } from '../../consensus/model/quorum.ts';
+import type { ClusterMember, Place } from '../api/ports.ts';
+import { openEtcdServer } from '../api/open.ts';
+import { REAL_TIME } from '../api/state/times.ts';
+import { formatAddress, ListenError, type Address } from '../../network/address.ts';
+import {
+  nodeClientDeps,
+  type ClientTls,
+  type NodeClientOptions,
+} from '../../network/client-transport.ts';
+import { isLoopback, readListen } from '../../network/typed-address.ts';
+import { RELEASE_TEXT } from '../../platform/release.ts';
+import type { Log } from '../../replica/ports.ts';
+import type { Genesis } from '../../wire/genesis.ts';
+import { renewingTls } from '../../network/tls/renewal.ts';
+import { ClusterStatus } from './cluster-status.ts';
+import { GatewayNode } from './gateway-node.ts';
+import { isServed, quorumWatch } from './quorum.ts';
+
+/** How often the gateway checks if its client has learned a newer configuration. */
+const LOOK_MS = 250;
+/** How often the gateway reads the term and the certificates again. */
+const REFRESH_MS = 10_000;
+
+export interface GatewayOptions extends Omit<NodeClientOptions, 'tls'> {
+  readonly listen: readonly string[];
+  /**
+   * Reads the certificates for the links, at the start and whenever they may have been renewed; undefined without TLS.
+   */
+  readonly readTls: () => Promise<ClientTls | undefined>;
+}
+
+export interface GatewayDeps {
+  readonly log: Log;
+  /** Called when the client has learned a newer configuration. */
+  readonly onConfiguration: (client: Pick<TangaroaClient, 'epochs'>) => Promise<void>;
+}
+
+export interface Gateway {
+  /** `host:port` of each address at which the gateway listens. */
+  readonly addresses: readonly string[];
+  /** Rejects with a TangaroaError once the cluster does not list the client any more. */
+  readonly removed: Promise<never>;
+  /** Whether a quorum of nodes serves it. */
+  readonly isServed: boolean;
+  close(): Promise<void>;
+}
+
+/** @throws TangaroaError if the cluster cannot be served by a gateway */
+function checkCluster({ document }: Genesis): void {
+  if (document.protocol === 'raft')
+    throw failed(
+      'invalid-argument',
+      'this cluster runs plain Raft, whose nodes sign nothing, so a gateway would have to believe a single node. Let programs connect to a node',
+    );
+  if (document.service !== 'etcd')
+    throw failed(
+      'invalid-argument',
+      'this cluster does not speak etcd: its genesis document names no such service. Make another with tangaroa init --service etcd',
+    );
+}
+
+/** @throws ListenError */
+function placesIn(listen: readonly string[]): readonly Address[] {
+  const places = listen.map((text) => readListen(text, 'the port of the gateway'));
+  const open = places.find(({ host }) => !isLoopback(host));
+  if (open === undefined) return places;
+  const text = `the port of the gateway: ${quoted(formatAddress(open))} can be reached from other machines. Anyone who connects to a gateway has the rights of its key. Run a gateway beside each program, at 127.0.0.1`;
+  throw new ListenError('bad-address', formatAddress(open), text);
+}
+
+/** @throws TangaroaError, ListenError, TlsError */
+export async function openGateway(
+  { listen, readTls, ...options }: GatewayOptions,
+  { log, onConfiguration }: GatewayDeps,
+): Promise<Gateway> {
+  log('info', 'starting', `the gateway starts: ${RELEASE_TEXT}`);
+  checkCluster(options.genesis);
+  const places = placesIn(listen);
+  const tls = renewingTls(await readTls(), readTls, nodeClientDeps, log);
+  const client = new TangaroaClient(options, tls.deps);
+  const publicKey = tls.deps.ed25519.publicKey(options.secretKey);
+  const own = (): (typeof client.known.clients)[number] | undefined =>
+    client.known.clients.find((each) => Buffer.compare(each.publicKey, publicKey) === 0);
+  const time = REAL_TIME;
+  const status = new ClusterStatus(client, time);
+  const node = new GatewayNode({
+    ...{ client, time, status: () => status.now() },
+    leadership: () => status.leadership,
+  });
+  const scheme = (): string => (tls.isSecure || client.known.encrypted ? 'https' : 'http');
+  // Each member has the gateway's own address. So programs that use the addresses in the list of members return to the
+  // gateway.
+  const members = ({ host, port }: Place): Promise<readonly ClusterMember[]> =>
+    Promise.resolve(
+      client.known.members.map(({ id, address }) => ({
+        ...{ name: id, peerUrl: `${scheme()}://${address}` },
+        clientUrls: [`http://${formatAddress({ host, port })}`],
+      })),
+    );
+  const name = own()?.name ?? '';
+  const close = async (): Promise<void> => {
+    node.close();
+    await client.close();
+  };
+  const server = await openEtcdServer({
+    listen: places.map((place) => ({ ...place, isSecure: false })),
+    ...{ node, members, log, client, sealer: options.sealer },
+    ownRole: () => own()?.role ?? null,
+    cluster: options.genesis.clusterId,
+    own: name,
+  }).catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
+  const text = `programs on this machine that speak etcd reach the cluster at ${list(server.addresses)}, as the client ${name}`;
+  log('info', 'gateway-listening', text, { address: server.addresses.join(',') });
+  if (faultsTolerated(client.known.voters.length) === 0)
+    log(
+      'warn',
+      'gateway-trusts-one',
+      'the cluster has fewer than four voters, so a single node can deceive this gateway',
+    );
+
+  let { epoch } = client.known;
+  let turnAway: (error: Error) => void = () => undefined;
+  const removed = new Promise<never>((_, reject) => (turnAway = reject));
+  removed.catch(() => undefined);
+  const look = (): void => {
+    if (client.known.epoch === epoch) return;
+    ({ epoch } = client.known);
+    server.checkRoles();
+    void onConfiguration(client);
+    if (own() !== undefined) return;
+    turnAway(failed('unknown-client', `the cluster does not list the client ${name} any more`));
+  };
+  const checkQuorum = quorumWatch(client, log);
+  const refresh = (): void => {
+    void status.now().then(checkQuorum);
+    void tls.renew();
+  };
+  const timers = [setInterval(look, LOOK_MS), setInterval(refresh, REFRESH_MS)];
+  void status.now().then(checkQuorum);
+  return {
+    addresses: server.addresses,
+    removed,
+    get isServed() {
+      return isServed(client);
+    },
+    close: async () => {
+      for (const timer of timers) clearInterval(timer);
+      // Without a quorum, no call can end as its program wants.
+      await server.finish(isServed(client) ? undefined : 0);
+      await server.close();
+      await close();
+    },
+  };
+}

@@ -1,0 +1,54 @@
+/** Tells operators whether the cluster serves a gateway. */
+import type { TangaroaClient } from '../../client/client.ts';
+import { describeMissing, TangaroaError } from '../../client/errors.ts';
+import { isQuorum } from '../../consensus/model/quorum.ts';
+import { encodeQuery } from '../machine/query.ts';
+import type { Log } from '../../replica/ports.ts';
+
+const NOTHING = encodeQuery({ type: 'nothing' });
+const TIMEOUT_MS = 1_000;
+
+type Client = Pick<TangaroaClient, 'known' | 'missing' | 'read'>;
+
+/** Whether a quorum of nodes serves this client. */
+export function isServed({
+  known: { voters },
+  missing,
+}: Pick<Client, 'known' | 'missing'>): boolean {
+  const serving = voters.filter((id) => !missing.some(({ node }) => node === id));
+  return isQuorum(voters, new Set(serving));
+}
+
+/** Whether the nodes belong to another cluster than this client, as after a restore. */
+async function isElsewhere(client: Client): Promise<boolean> {
+  const asked = client.read(NOTHING, { timeoutMs: TIMEOUT_MS });
+  return asked.then(
+    () => false,
+    (error: unknown) => error instanceof TangaroaError && error.code === 'wrong-cluster',
+  );
+}
+
+/** Returns a function that logs whether the cluster serves the gateway, if that has changed since the last call. */
+export function quorumWatch(client: Client, log: Log): () => Promise<void> {
+  let told = 'served';
+  return async () => {
+    const state = isServed(client) ? 'served' : (await isElsewhere(client)) ? 'elsewhere' : 'alone';
+    if (state === told) return;
+    told = state;
+    const missing = describeMissing(client.missing);
+    if (state === 'served')
+      log('info', 'gateway-quorum', 'a quorum of nodes serves the gateway again');
+    else if (state === 'alone')
+      log(
+        'warn',
+        'gateway-no-quorum',
+        `programs cannot write, because no quorum of nodes serves the gateway: ${missing}`,
+      );
+    else
+      log(
+        'warn',
+        'gateway-wrong-cluster',
+        `the nodes belong to another cluster than genesis.json here. If the cluster was restored, copy its new genesis.json and epochs.json here, and the gateway goes on: ${missing}`,
+      );
+  };
+}

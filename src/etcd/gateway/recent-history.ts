@@ -1,0 +1,66 @@
+/**
+ * The newest part of the history. A gateway receives it with each new moment, so watches of the newest writes cause no
+ * further questions.
+ */
+import type { Answer, State } from '../machine/query.ts';
+import { after, isBefore, type Write, type WriteId } from '../machine/write.ts';
+
+type History = Extract<Answer, { readonly type: 'history' }>;
+
+/** The size of the history that is kept for watches that are a little behind. */
+const BYTES_MAX = 4_194_304;
+const WRITE_BYTES = 256;
+
+function bytesOf({ key, value }: Write): number {
+  return WRITE_BYTES + key.length + (value?.length ?? 0);
+}
+
+export class RecentHistory {
+  /** The first write that is kept. All later ones up to the state are kept, too. */
+  #from: WriteId;
+  #state: State;
+  #writes: Write[] = [];
+  #bytes = 0;
+
+  constructor(state: State) {
+    this.#from = after(state.revision);
+    this.#state = state;
+  }
+
+  /** The first write that is not known yet. */
+  get next(): WriteId {
+    return after(this.#state.revision);
+  }
+
+  /** Adds the writes from `next` on, up to a later state. */
+  add({ writes, revision, compacted, swept }: History): void {
+    // Answers may prove a later log entry than those before, but only an earlier revision. They bring no new writes.
+    if (revision < this.#state.revision) return;
+    this.#state = { revision, compacted, swept };
+    for (const { key, value, ...write } of writes) {
+      // Copies the bytes, because views would keep the complete messages of nodes in memory.
+      const own = { ...write, key: key.slice(), value: value && value.slice() };
+      this.#writes.push(own);
+      this.#bytes += bytesOf(own);
+    }
+    while (this.#bytes > BYTES_MAX) this.#forget();
+  }
+
+  /** Forgets the oldest revision. */
+  #forget(): void {
+    const [oldest] = this.#writes;
+    if (oldest === undefined) return;
+    this.#from = after(oldest.revision);
+    const kept = this.#writes.findIndex((write) => !isBefore(write, this.#from));
+    const forgotten = this.#writes.splice(0, kept === -1 ? this.#writes.length : kept);
+    for (const write of forgotten) this.#bytes -= bytesOf(write);
+  }
+
+  /** Returns the writes from a place on; null if some of them were forgotten. */
+  read(from: WriteId): History | null {
+    if (isBefore(from, this.#from) || from.revision < this.#state.compacted) return null;
+    const last = this.#writes.findLastIndex((write) => isBefore(write, from));
+    const writes = this.#writes.slice(last + 1);
+    return { type: 'history', ...this.#state, writes, next: null };
+  }
+}

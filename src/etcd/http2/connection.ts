@@ -1,0 +1,396 @@
+/** The server's side of an HTTP/2 connection (RFC 9113). It reads the client's bytes and returns its requests. */
+import { Allowance } from '../../base/allowance.ts';
+import { limits } from '../../base/limits.ts';
+import { CODE, Http2Failure } from './failure.ts';
+import { contentOf, FLAG, FrameReader, FrameWriter, SETTING, TYPE, UINT31_MAX } from './frames.ts';
+import type { Frame } from './frames.ts';
+import { HeaderReader, type HeaderBlock } from './hpack.ts';
+import { Outgoing, Sender, WINDOW_BYTES } from './outgoing.ts';
+import { checkTrailers, requestOf, type Headers } from './request.ts';
+import { readSettings } from './settings.ts';
+import { ServerStream } from './stream.ts';
+
+/**
+ * How much the client may send on all streams together. This window is opened again at once, so that a paused stream
+ * delays no other.
+ */
+const CONNECTION_WINDOW_BYTES = 1_048_576;
+/**
+ * Honest clients open windows by more than this. Smaller steps would make the server send tiny frames (CVE-2019-9511).
+ */
+const WINDOW_STEP_BYTES = 1_024;
+/**
+ * Honest clients fill their frames before they continue headers in the next one. A smaller frame costs as much as many,
+ * because the server copies a header that is not complete yet.
+ */
+const HEADERS_STEP_BYTES = 1_024;
+const HEADERS_STEP_COST = 16;
+
+export interface ConnectionOptions {
+  readonly streamsMax: number;
+  /** Starts to answer a request. */
+  readonly serve: (stream: ServerStream, headers: Headers) => void;
+  /** Answers a request with more than `limits.http2HeadersBytesMax` of headers, of which some are missing. */
+  readonly refuse: (stream: ServerStream, headers: Headers) => void;
+}
+
+export interface Transport {
+  /**
+   * How many bytes the transport has accepted that the client has not taken. When none are left, the transport calls
+   * `drained`.
+   */
+  backlog(): number;
+  /** Tells the transport that `take` has bytes to send. */
+  wake(): void;
+  /** Sends the bytes from `take`, and closes the connection. */
+  end(): void;
+  /** The time in monotonic milliseconds. */
+  now(): number;
+}
+
+/** A block of headers that continues in the next frame. */
+interface Block {
+  readonly first: Frame;
+  bytes: number;
+}
+
+export class Connection {
+  readonly #options: ConnectionOptions;
+  readonly #transport: Transport;
+  readonly #reader = new FrameReader();
+  readonly #headers = new HeaderReader();
+  readonly #writer = new FrameWriter();
+  readonly #sender: Sender;
+  readonly #streams = new Map<number, ServerStream>();
+  readonly #idle = new Allowance({
+    max: limits.http2IdleFramesPerSecond,
+    perSecond: limits.http2IdleFramesPerSecond,
+  });
+  /** Streams that this side has reset before the whole request had arrived. More of their frames may still come. */
+  readonly #abandoned = new Set<number>();
+  #newest = 0;
+  #hasSettings = false;
+  /** How many bytes the client may still send. */
+  #window = CONNECTION_WINDOW_BYTES;
+  #block: Block | null = null;
+  /** Whether the client was asked to open no more streams. */
+  #isLeaving = false;
+  #isClosing = false;
+  #isOver = false;
+
+  constructor(options: ConnectionOptions, transport: Transport) {
+    this.#options = options;
+    this.#transport = transport;
+    this.#sender = new Sender(this.#writer, {
+      backlog: () => transport.backlog(),
+      onSent: ({ id }) => this.#onSent(id),
+    });
+    this.#writer.settings([
+      [SETTING.streamsMax, options.streamsMax],
+      [SETTING.headersBytesMax, limits.http2HeadersBytesMax],
+    ]);
+    this.#writer.numbers(TYPE.windowUpdate, 0, CONNECTION_WINDOW_BYTES - WINDOW_BYTES);
+    transport.wake();
+  }
+
+  /** Returns all bytes that are to be sent now. */
+  take(): Buffer {
+    return this.#writer.take();
+  }
+
+  drained(): void {
+    this.#sender.advance();
+    this.#wake();
+  }
+
+  /** Reads bytes of the client. @returns the client's failure, if it ended the connection */
+  read(chunk: Buffer): Http2Failure | null {
+    try {
+      if (this.#isOver) return null;
+      for (const frame of this.#reader.read(chunk)) {
+        this.#accept(frame);
+        if (this.#isOver) return null;
+      }
+    } catch (error) {
+      if (!(error instanceof Http2Failure)) throw error;
+      this.#writer.numbers(TYPE.goAway, 0, this.#newest, error.code);
+      this.#transport.end();
+      this.lost();
+      return error;
+    }
+    this.#wake();
+    return null;
+  }
+
+  /** Called when the transport has closed. */
+  lost(): void {
+    this.#isOver = true;
+    for (const stream of this.#streams.values()) this.#close(stream);
+  }
+
+  /**
+   * Asks the client to use another connection, and closes this one once the client has heard that. So no request is
+   * refused that was already on its way (RFC 9113, section 6.8).
+   */
+  leave(): void {
+    if (this.#isLeaving || this.#isClosing || this.#isOver) return;
+    this.#isLeaving = true;
+    this.#writer.numbers(TYPE.goAway, 0, UINT31_MAX, CODE.noError);
+    this.#writer.numbers(TYPE.ping, 0, 0, 0);
+    this.#wake();
+  }
+
+  /** Accepts no new requests, and ends the connection when the present ones are answered. */
+  close(): void {
+    if (this.#isClosing || this.#isOver) return;
+    this.#isClosing = true;
+    this.#writer.numbers(TYPE.goAway, 0, this.#newest, CODE.noError);
+    this.#wake();
+    this.#endIfDone();
+  }
+
+  // The functions that streams call.
+
+  send({ outgoing }: ServerStream): void {
+    this.#sender.send(outgoing);
+    this.#wake();
+  }
+
+  reset(stream: ServerStream, code: number): void {
+    this.#abandon(stream.id, code, stream.hasEnded);
+    this.#close(stream);
+    this.#wake();
+  }
+
+  refill(stream: ServerStream): void {
+    if (stream.isPaused || stream.hasEnded || stream.received < WINDOW_BYTES / 2) return;
+    this.#writer.numbers(TYPE.windowUpdate, stream.id, stream.received);
+    stream.received = 0;
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (this.#writer.length > 0 && !this.#isOver) this.#transport.wake();
+  }
+
+  #endIfDone(): void {
+    if (!this.#isClosing || this.#isOver || this.#streams.size > 0) return;
+    this.#isOver = true;
+    this.#transport.end();
+  }
+
+  #close(stream: ServerStream): void {
+    this.#streams.delete(stream.id);
+    stream.isClosed = true;
+    this.#sender.drop(stream.outgoing);
+    stream.receiver.onClose();
+    this.#endIfDone();
+  }
+
+  #onSent(id: number): void {
+    const stream = this.#streams.get(id) as ServerStream;
+    // Tells the client that nobody reads the rest of its request.
+    if (!stream.hasEnded) this.#abandon(id, CODE.noError);
+    this.#close(stream);
+  }
+
+  #abandon(id: number, code: number, isComplete = false): void {
+    this.#writer.numbers(TYPE.reset, id, code);
+    if (isComplete) return;
+    this.#abandoned.add(id);
+    const [oldest] = this.#abandoned;
+    if (this.#abandoned.size > this.#options.streamsMax && oldest !== undefined)
+      this.#abandoned.delete(oldest);
+  }
+
+  #accept(frame: Frame): void {
+    try {
+      this.#dispatch(frame);
+    } catch (error) {
+      if (!(error instanceof Http2Failure) || error.stream === 0) throw error;
+      const stream = this.#streams.get(error.stream);
+      if (stream === undefined) this.#abandon(error.stream, error.code);
+      else this.reset(stream, error.code);
+    }
+  }
+
+  #dispatch(frame: Frame): void {
+    const { type, stream: id } = frame;
+    if (!this.#hasSettings && type !== TYPE.settings)
+      throw new Http2Failure(CODE.protocol, 'the first frame has no settings');
+    const expected = this.#block?.first.stream ?? null;
+    if (expected !== (type === TYPE.continuation ? id : null))
+      throw new Http2Failure(CODE.protocol, 'headers are interrupted, or continue without a start');
+    switch (type) {
+      case TYPE.data:
+        return this.#onData(frame, this.#present(id));
+      case TYPE.headers:
+        if (id % 2 === 0) throw new Http2Failure(CODE.protocol, `stream ${id} is not a client's`);
+        this.#block = { first: frame, bytes: 0 };
+        return this.#onBlock(frame, contentOf(frame));
+      case TYPE.continuation:
+        return this.#onBlock(frame, frame.payload);
+      case TYPE.windowUpdate:
+        return this.#onWindowUpdate(frame);
+      default:
+        return this.#onIdle(frame);
+    }
+  }
+
+  /** The stream; null if it has ended. @throws Http2Failure if it has not begun */
+  #present(id: number): ServerStream | null {
+    if (id === 0 || id > this.#newest)
+      throw new Http2Failure(CODE.protocol, `stream ${id} has not begun`);
+    return this.#streams.get(id) ?? null;
+  }
+
+  #onData(frame: Frame, stream: ServerStream | null): void {
+    const { length } = frame.payload;
+    this.#window -= length;
+    if (this.#window < 0) throw new Http2Failure(CODE.flowControl, 'the window is exceeded');
+    if (this.#window < CONNECTION_WINDOW_BYTES / 2) {
+      this.#writer.numbers(TYPE.windowUpdate, 0, CONNECTION_WINDOW_BYTES - this.#window);
+      this.#window = CONNECTION_WINDOW_BYTES;
+    }
+    const isLast = (frame.flags & FLAG.endStream) !== 0;
+    if (length === 0 && !isLast) this.#spend(1);
+    if (stream === null || stream.hasEnded) return this.#onLate(frame, isLast);
+    const content = contentOf(frame);
+    stream.received += length;
+    if (stream.received > WINDOW_BYTES)
+      throw new Http2Failure(CODE.flowControl, 'the window of a stream is exceeded', stream.id);
+    if (stream.promised !== null) stream.promised -= content.length;
+    if (content.length > 0) stream.receiver.onData(content);
+    if (isLast) this.#onEnd(stream);
+    else this.refill(stream);
+    return undefined;
+  }
+
+  /** Handles a frame for a stream that has ended. */
+  #onLate({ stream }: Frame, isLast: boolean): void {
+    if (!this.#abandoned.has(stream))
+      throw new Http2Failure(CODE.streamClosed, `stream ${stream} has ended`, stream);
+    if (isLast) this.#abandoned.delete(stream);
+  }
+
+  #onEnd(stream: ServerStream): void {
+    if (stream.promised !== null && stream.promised !== 0)
+      throw new Http2Failure(
+        CODE.protocol,
+        'the length of a request differs from its content-length',
+        stream.id,
+      );
+    stream.hasEnded = true;
+    if (!stream.isClosed) stream.receiver.onEnd();
+  }
+
+  #onBlock({ flags }: Frame, part: Buffer): void {
+    const block = this.#block as Block;
+    block.bytes += part.length;
+    if (block.bytes > limits.http2BlockBytesMax)
+      throw new Http2Failure(CODE.enhanceYourCalm, 'the headers of a request have no end');
+    const isLast = (flags & FLAG.endHeaders) !== 0;
+    if (!isLast && part.length < HEADERS_STEP_BYTES) this.#spend(HEADERS_STEP_COST);
+    const read = this.#headers.read(part, isLast);
+    if (read === null) return;
+    this.#block = null;
+    this.#onHeaders(block.first, read);
+  }
+
+  #onHeaders(first: Frame, { headers, isTooLong }: HeaderBlock): void {
+    const { stream: id, flags } = first;
+    const isLast = (flags & FLAG.endStream) !== 0;
+    const present = this.#streams.get(id);
+    if (present !== undefined && !present.hasEnded) {
+      if (!isLast) throw new Http2Failure(CODE.protocol, 'a request has two beginnings', id);
+      checkTrailers(headers, id);
+      return this.#onEnd(present);
+    }
+    if (id <= this.#newest && this.#abandoned.has(id)) return this.#onLate(first, isLast);
+    if (id <= this.#newest) throw new Http2Failure(CODE.streamClosed, `stream ${id} has ended`);
+    this.#newest = id;
+    if (this.#isClosing || this.#streams.size >= this.#options.streamsMax)
+      throw new Http2Failure(CODE.refusedStream, 'the server takes no more requests', id);
+    const request = isTooLong ? new Map(headers) : requestOf(headers, id);
+    const stream = new ServerStream(new Outgoing(id), this);
+    const length = request.get('content-length');
+    if (length !== undefined) stream.promised = Number(length);
+    this.#streams.set(id, stream);
+    this.#options[isTooLong ? 'refuse' : 'serve'](stream, request);
+    if (isLast) this.#onEnd(stream);
+    return undefined;
+  }
+
+  #onWindowUpdate({ stream: id, payload }: Frame): void {
+    if (payload.length !== 4) throw new Http2Failure(CODE.frameSize, 'a window has no size');
+    const more = payload.readUInt32BE() & UINT31_MAX;
+    if (more < WINDOW_STEP_BYTES) this.#spend(1);
+    const stream = id === 0 ? null : this.#present(id);
+    if (more === 0) throw new Http2Failure(CODE.protocol, 'a window grows by nothing', id);
+    if (id === 0) this.#sender.window += more;
+    else if (stream !== null) stream.outgoing.windowChange += more;
+    if (this.#sender.windowOf(stream?.outgoing) > UINT31_MAX)
+      throw new Http2Failure(CODE.flowControl, 'a window is too large', id);
+    if (stream?.outgoing.hasContent === true) this.#sender.send(stream.outgoing);
+    else this.#sender.advance();
+  }
+
+  /** Handles frames that bring neither a request nor data. */
+  #onIdle({ type, flags, stream: id, payload }: Frame): void {
+    this.#spend(1);
+    const isAck = (flags & FLAG.ack) !== 0;
+    const mustHave = (isRight: boolean, code: number): void => {
+      if (!isRight) throw new Http2Failure(code, `a frame of type ${type} is malformed`);
+    };
+    if (type === TYPE.priority) {
+      mustHave(id !== 0, CODE.protocol);
+      if (payload.length !== 5) throw new Http2Failure(CODE.frameSize, 'no priority', id);
+    } else if (type === TYPE.reset) {
+      mustHave(payload.length === 4, CODE.frameSize);
+      const stream = this.#present(id);
+      this.#abandoned.delete(id);
+      if (stream !== null) this.#close(stream);
+    } else if (type === TYPE.settings) {
+      mustHave(id === 0, CODE.protocol);
+      mustHave(payload.length % 6 === 0 && !(isAck && payload.length > 0), CODE.frameSize);
+      if (!isAck) this.#onSettings(payload);
+    } else if (type === TYPE.ping) {
+      mustHave(id === 0, CODE.protocol);
+      mustHave(payload.length === 8, CODE.frameSize);
+      // The client has heard that it should leave. The server sends no other pings.
+      if (isAck && this.#isLeaving) this.close();
+      if (isAck) return;
+      this.#writer.begin(TYPE.ping, FLAG.ack, 0, payload.length);
+      this.#writer.put(payload);
+    } else if (type === TYPE.goAway) {
+      mustHave(id === 0, CODE.protocol);
+    } else {
+      mustHave(type !== TYPE.pushPromise, CODE.protocol);
+    }
+  }
+
+  #onSettings(payload: Buffer): void {
+    this.#hasSettings = true;
+    const settings = readSettings(payload);
+    const window = settings.get(SETTING.initialWindow);
+    this.#writer.begin(TYPE.settings, FLAG.ack, 0, 0);
+    if (settings.has(SETTING.headerTableBytes)) this.#writer.owesTableSize = true;
+    if (window === undefined) return;
+    // This setting changes the window of each stream, so the frame costs as much as one for each.
+    this.#spend(this.#streams.size);
+    this.#sender.initialWindow = window;
+    for (const { outgoing } of this.#streams.values()) {
+      if (this.#sender.windowOf(outgoing) > UINT31_MAX)
+        throw new Http2Failure(CODE.flowControl, 'a window is too large');
+      if (outgoing.hasContent) this.#sender.send(outgoing);
+    }
+  }
+
+  #spend(frames: number): void {
+    const nowMs = this.#transport.now();
+    this.#idle.take(frames, nowMs);
+    const waiting = this.#transport.backlog() + this.#writer.length;
+    if (this.#idle.has(nowMs) && waiting <= limits.http2RepliesBytesMax) return;
+    throw new Http2Failure(CODE.enhanceYourCalm, 'a client sends too many frames without content');
+  }
+}

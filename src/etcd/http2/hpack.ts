@@ -1,0 +1,246 @@
+/** Reads and writes blocks of headers (RFC 7541). */
+import { limits } from '../../base/limits.ts';
+import { CODE, Http2Failure } from './failure.ts';
+import { readHuffman } from './huffman.ts';
+
+type Header = readonly [name: string, value: string];
+
+/** The static table of appendix A, with entry 1 first. */
+const STATIC: readonly Header[] = [
+  ...([':authority', ':method GET', ':method POST', ':path /', ':path /index.html'] as const),
+  ...[':scheme http', ':scheme https', ':status 200', ':status 204', ':status 206', ':status 304'],
+  ...[':status 400', ':status 404', ':status 500', 'accept-charset'],
+  ...['accept-encoding gzip, deflate', 'accept-language', 'accept-ranges', 'accept'],
+  ...['access-control-allow-origin', 'age', 'allow', 'authorization', 'cache-control'],
+  ...['content-disposition', 'content-encoding', 'content-language', 'content-length'],
+  ...['content-location', 'content-range', 'content-type', 'cookie', 'date', 'etag', 'expect'],
+  ...['expires', 'from', 'host', 'if-match', 'if-modified-since', 'if-none-match', 'if-range'],
+  ...['if-unmodified-since', 'last-modified', 'link', 'location', 'max-forwards'],
+  ...['proxy-authenticate', 'proxy-authorization', 'range', 'referer', 'refresh', 'retry-after'],
+  ...['server', 'set-cookie', 'strict-transport-security', 'transfer-encoding', 'user-agent'],
+  ...['vary', 'via', 'www-authenticate'],
+].map((entry) => {
+  const [name = '', ...value] = entry.split(' ');
+  return [name, value.join(' ')];
+});
+
+/** The size that each entry of a table counts besides its text. */
+const ENTRY_BYTES = 32;
+/** The size of the table that a peer may use by default. This server never sets another one. */
+const TABLE_BYTES_MAX = 4_096;
+/**
+ * The highest scale of a number's last byte. Each byte has seven bits, and no number here needs more than four bytes.
+ */
+const NUMBER_SCALE_MAX = 2 ** 21;
+
+function corrupt(text: string): Http2Failure {
+  return new Http2Failure(CODE.compression, text);
+}
+
+/** The headers of a request, an answer or its end. */
+export interface HeaderBlock {
+  readonly headers: readonly Header[];
+  /** Whether the block has more than `limits.http2HeadersBytesMax`, so that some of its headers are missing. */
+  readonly isTooLong: boolean;
+}
+
+/** A header whose name was read, and whose value follows. The name is null if it is too long. */
+interface Literal {
+  readonly isKept: boolean;
+  readonly name: string | null;
+}
+
+const NO_BYTES: Buffer = Buffer.alloc(0);
+
+/** The rest of a header is in the next part of its block, if there is one. */
+class EndsEarly extends Http2Failure {
+  constructor() {
+    super(CODE.compression, 'a block of headers ends early');
+  }
+}
+
+/**
+ * Reads headers, and remembers those to which the peer may refer. It must read every block, and in order. So it also
+ * reads a block that is too long, but keeps only the headers for which there is room.
+ */
+export class HeaderReader {
+  /** The newest entry is the first. */
+  readonly #table: Header[] = [];
+  #tableBytes = 0;
+  #tableBytesMax = TABLE_BYTES_MAX;
+  /** The present part of a block, after the beginning of a header that the last part left unfinished. */
+  #part: Buffer = NO_BYTES;
+  #at = 0;
+  #literal: Literal | null = null;
+  /** The bytes of a text that is too long, as far as they have not arrived yet. */
+  #skipped = 0;
+  #headers: Header[] = [];
+  /**
+   * The room for further headers of this block. They are counted after decoding, because a block of one-byte references
+   * to a long header would grow four thousand times.
+   */
+  #room: number = limits.http2HeadersBytesMax;
+  #hasHeader = false;
+  #isTooLong = false;
+
+  /** Reads the next part of a block, and returns the whole block after its last part. @throws Http2Failure */
+  read(part: Buffer, isLast?: true): HeaderBlock;
+  read(part: Buffer, isLast: boolean): HeaderBlock | null;
+  read(part: Buffer, isLast = true): HeaderBlock | null {
+    this.#part = this.#part.length === 0 ? part : Buffer.concat([this.#part, part]);
+    const done = this.#advance(isLast);
+    // The rest is copied, because the part shares its memory with everything that arrived with it.
+    const rest = this.#part.subarray(done);
+    this.#part = rest.length === 0 ? NO_BYTES : Buffer.from(rest);
+    if (!isLast) return null;
+    if (this.#literal !== null || this.#skipped > 0) throw new EndsEarly();
+    const block = { headers: this.#headers, isTooLong: this.#isTooLong };
+    this.#headers = [];
+    this.#room = limits.http2HeadersBytesMax;
+    this.#hasHeader = this.#isTooLong = false;
+    return block;
+  }
+
+  /** Reads as much of the part as is complete. @returns the number of bytes that are done */
+  #advance(isLast: boolean): number {
+    const { length } = this.#part;
+    this.#at = 0;
+    for (;;) {
+      const skipped = Math.min(this.#skipped, length - this.#at);
+      this.#skipped -= skipped;
+      this.#at += skipped;
+      const done = this.#at;
+      if (done === length) return done;
+      try {
+        this.#next();
+      } catch (error) {
+        if (isLast || !(error instanceof EndsEarly)) throw error;
+        return done;
+      }
+    }
+  }
+
+  /** Reads a reference, a new size of the table, or the name or the value of a header. */
+  #next(): void {
+    const first = this.#part[this.#at] as number;
+    if (this.#literal !== null) this.#finish(this.#literal, this.#text());
+    else if (first >= 0x80) this.#add(this.#entry(this.#number(7)));
+    else if (first >= 0x20 && first < 0x40) this.#resize(this.#number(5));
+    else {
+      const isKept = first >= 0x40;
+      const index = this.#number(isKept ? 6 : 4);
+      this.#literal = { isKept, name: index === 0 ? this.#text() : this.#entry(index)[0] };
+    }
+  }
+
+  #finish({ isKept, name }: Literal, value: string | null): void {
+    this.#literal = null;
+    if (name === null || value === null) {
+      this.#isTooLong = true;
+      // A header that is larger than the table empties it.
+      if (isKept) this.#evict(0);
+      return;
+    }
+    const header: Header = [name, value];
+    if (isKept) {
+      this.#table.unshift(header);
+      this.#tableBytes += sizeOf(header);
+      this.#evict(this.#tableBytesMax);
+    }
+    this.#add(header);
+  }
+
+  #add(header: Header): void {
+    this.#hasHeader = true;
+    const bytes = sizeOf(header);
+    if (bytes > this.#room) {
+      this.#isTooLong = true;
+      return;
+    }
+    this.#room -= bytes;
+    this.#headers.push(header);
+  }
+
+  #entry(index: number): Header {
+    const header =
+      index <= STATIC.length ? STATIC[index - 1] : this.#table[index - STATIC.length - 1];
+    if (header === undefined) throw corrupt(`there is no header ${index}`);
+    return header;
+  }
+
+  #resize(bytes: number): void {
+    if (this.#hasHeader) throw corrupt('the size of the table changes within a block');
+    if (bytes > TABLE_BYTES_MAX) throw corrupt('the table of headers is larger than allowed');
+    this.#tableBytesMax = bytes;
+    this.#evict(bytes);
+  }
+
+  #evict(bytesMax: number): void {
+    while (this.#tableBytes > bytesMax) this.#tableBytes -= sizeOf(this.#table.pop() as Header);
+  }
+
+  /**
+   * Reads a number from the last bits of a byte. If all those bits are ones, the number continues in the next bytes.
+   */
+  #number(bits: number): number {
+    const most = 2 ** bits - 1;
+    let value = this.#byte() & most;
+    if (value < most) return value;
+    for (let scale = 1; ; scale *= 128) {
+      const byte = this.#byte();
+      if (scale > NUMBER_SCALE_MAX) throw corrupt('a number is too large');
+      value += (byte & 127) * scale;
+      if (byte < 128) return value;
+    }
+  }
+
+  #byte(): number {
+    const byte = this.#part[this.#at++];
+    if (byte === undefined) throw new EndsEarly();
+    return byte;
+  }
+
+  /** Returns null for a text that is longer than all headers may be. */
+  #text(): string | null {
+    const isHuffman = (this.#part[this.#at] ?? 0) >= 0x80;
+    const length = this.#number(7);
+    if (length > limits.http2HeadersBytesMax) {
+      this.#skipped = length;
+      return null;
+    }
+    const from = this.#at;
+    this.#at += length;
+    if (this.#at > this.#part.length) throw new EndsEarly();
+    return isHuffman
+      ? readHuffman(this.#part, from, this.#at)
+      : this.#part.toString('latin1', from, this.#at);
+  }
+}
+
+function sizeOf([name, value]: Header): number {
+  return name.length + value.length + ENTRY_BYTES;
+}
+
+/** The beginning of a block which says that this side keeps no table (RFC 7541, section 4.2). */
+export const NO_TABLE: Buffer = Buffer.of(0x20);
+
+/** Encodes headers without using a table that changes. So a block can be encoded once and sent on any connection. */
+export function encodeHeaders(headers: Readonly<Record<string, string>>): Buffer {
+  return Buffer.concat(
+    Object.entries(headers).flatMap(([name, value]) => {
+      const same = STATIC.findIndex((entry) => entry[0] === name && entry[1] === value);
+      if (same >= 0) return [Buffer.of(0x80 | (same + 1))];
+      return [Buffer.of(0), ...encodeText(name), ...encodeText(value)];
+    }),
+  );
+}
+
+function encodeText(text: string): readonly Buffer[] {
+  const bytes = Buffer.from(text, 'latin1');
+  const most = 127;
+  if (bytes.length < most) return [Buffer.of(bytes.length), bytes];
+  const head = [most];
+  let left = bytes.length - most;
+  for (; left >= 128; left = Math.floor(left / 128)) head.push((left % 128) + 128);
+  return [Buffer.of(...head, left), bytes];
+}

@@ -1,0 +1,163 @@
+/** Sends the answers of streams, as far as the windows of the peer and its connection allow. */
+import { limits } from '../../base/limits.ts';
+import { FLAG, PAYLOAD_BYTES_MAX, TYPE, type FrameWriter } from './frames.ts';
+
+/** The initial window of RFC 9113, section 6.9.2, until a peer sets another one. */
+export const WINDOW_BYTES = 65_535;
+
+/** The part of an answer that is still to be sent: headers, a body and trailers. Each of them may be missing. */
+export class Outgoing {
+  readonly id: number;
+  headers: Buffer | null = null;
+  trailers: Buffer | null = null;
+  /** Whether the answer ends with the content that is here. */
+  isLast = false;
+  /** The difference between the stream's window and the initial window. Sending data makes it negative. */
+  windowChange = 0;
+  readonly #pieces: Uint8Array[] = [];
+  /** The first piece that is not completely sent, and how much of it is. */
+  #at = 0;
+  #sentOfPiece = 0;
+  bytes = 0;
+  /** Callbacks, each with the number of bytes to send before it is called. */
+  readonly #taken: { left: number; readonly taken: () => void }[] = [];
+
+  constructor(id: number) {
+    this.id = id;
+  }
+
+  get hasContent(): boolean {
+    return this.bytes > 0 || this.headers !== null || this.isLast;
+  }
+
+  add(pieces: readonly Uint8Array[]): void {
+    for (const piece of pieces) {
+      this.#pieces.push(piece);
+      this.bytes += piece.length;
+    }
+  }
+
+  onTaken(taken: () => void): void {
+    this.#taken.push({ left: this.bytes, taken });
+  }
+
+  /** Moves `length` bytes of the body into the writer. */
+  move(length: number, writer: FrameWriter): void {
+    let left = length;
+    while (left > 0) {
+      const piece = this.#pieces[this.#at] as Uint8Array;
+      const end = Math.min(piece.length, this.#sentOfPiece + left);
+      writer.put(
+        this.#sentOfPiece === 0 && end === piece.length
+          ? piece
+          : piece.subarray(this.#sentOfPiece, end),
+      );
+      left -= end - this.#sentOfPiece;
+      this.#sentOfPiece = end;
+      if (end < piece.length) break;
+      this.#sentOfPiece = 0;
+      this.#at++;
+    }
+    this.bytes -= length;
+    if (this.bytes === 0) {
+      this.#pieces.length = 0;
+      this.#at = 0;
+    }
+    if (this.#taken.length > 0) this.#tell(length);
+  }
+
+  #tell(length: number): void {
+    for (const one of this.#taken) one.left -= length;
+    while ((this.#taken[0]?.left ?? 1) <= 0) this.#taken.shift()?.taken();
+  }
+
+  /** Drops the rest of the answer, because the peer takes nothing more. */
+  drop(): void {
+    this.#pieces.length = this.bytes = 0;
+    for (const { taken } of this.#taken.splice(0)) taken();
+  }
+}
+
+export class Sender {
+  readonly writer: FrameWriter;
+  /** How many bytes the transport has accepted that the peer has not taken. */
+  readonly #backlog: () => number;
+  readonly #onSent: (stream: Outgoing) => void;
+  /** How much the peer accepts on all streams together. */
+  window: number = WINDOW_BYTES;
+  initialWindow: number = WINDOW_BYTES;
+  /** Streams that can send at once, in the order of their turns. */
+  readonly #ready = new Set<Outgoing>();
+  /** Streams that only the window of the connection holds back. */
+  readonly #starved = new Set<Outgoing>();
+
+  constructor(
+    writer: FrameWriter,
+    deps: { readonly backlog: () => number; readonly onSent: (stream: Outgoing) => void },
+  ) {
+    this.writer = writer;
+    this.#backlog = deps.backlog;
+    this.#onSent = deps.onSent;
+  }
+
+  /** How much the peer accepts on this stream, or on all streams together if `stream` is undefined. */
+  windowOf(stream: Outgoing | undefined): number {
+    return stream === undefined ? this.window : this.initialWindow + stream.windowChange;
+  }
+
+  /** Called when a stream has something new to send, or its window has opened. */
+  send(stream: Outgoing): void {
+    this.#starved.delete(stream);
+    this.#ready.add(stream);
+    this.advance();
+  }
+
+  drop(stream: Outgoing): void {
+    this.#ready.delete(stream);
+    this.#starved.delete(stream);
+    stream.drop();
+  }
+
+  /** Streams take turns of one frame each, so that a long answer does not delay the others. */
+  advance(): void {
+    while (this.#backlog() + this.writer.length < limits.http2BacklogBytesMax) {
+      const [next] = this.#ready.size > 0 || this.window <= 0 ? this.#ready : this.#starved;
+      if (next === undefined) return;
+      this.#ready.delete(next);
+      this.#starved.delete(next);
+      this.#turn(next);
+    }
+  }
+
+  #turn(stream: Outgoing): void {
+    const { writer } = this;
+    const isShort = stream.isLast && stream.trailers === null;
+    if (stream.headers !== null) {
+      const isAll = isShort && stream.bytes === 0;
+      writer.headers(stream.id, stream.headers, isAll ? FLAG.endStream : 0);
+      stream.headers = null;
+      if (isAll) return this.#onSent(stream);
+    }
+    if (stream.bytes > 0) {
+      const own = this.windowOf(stream);
+      const length = Math.min(stream.bytes, PAYLOAD_BYTES_MAX, own, this.window);
+      if (length <= 0) {
+        if (own > 0) this.#starved.add(stream);
+        return undefined;
+      }
+      this.window -= length;
+      stream.windowChange -= length;
+      const isAll = isShort && length === stream.bytes;
+      writer.begin(TYPE.data, isAll ? FLAG.endStream : 0, stream.id, length);
+      stream.move(length, writer);
+      if (isAll) return this.#onSent(stream);
+    }
+    if (stream.bytes > 0) this.#ready.add(stream);
+    else if (stream.isLast) {
+      if (stream.trailers === null) writer.begin(TYPE.data, FLAG.endStream, stream.id, 0);
+      else writer.headers(stream.id, stream.trailers, FLAG.endStream);
+      this.#onSent(stream);
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,90 @@
+/** The writes of one command. They all have the command's revision, and are numbered in their order (W2). */
+import { Rejected } from '../../machine/api.ts';
+import type { RawStore } from '../../machine/raw.ts';
+import { mark } from './past.ts';
+import { checkLease } from './permission.ts';
+import { attachedKey, find, LEASE, leaseKey, NOTHING, type Newest } from './records.ts';
+import { findNewest, keepState, keepWrite } from './stored-writes.ts';
+import type { Put } from './command.ts';
+import type { State } from './query.ts';
+import { NO_LEASE, type Write } from './write.ts';
+
+export class Change {
+  readonly #state: RawStore;
+  readonly #before: State;
+  readonly #role: string;
+  #place = 0;
+
+  /** `role` is the role of the client that ordered the command. */
+  constructor(state: RawStore, before: State, role: string) {
+    this.#state = state;
+    this.#role = role;
+    this.#before = before;
+  }
+
+  /** The newest revision: the command's own, once it has written. */
+  get revision(): number {
+    return this.#before.revision + (this.#place === 0 ? 0 : 1);
+  }
+
+  /** `valueOf` returns the present value of a key. A put that keeps the value needs it. */
+  put({ key, value: given, lease: wanted }: Put, valueOf: (present: Newest) => Uint8Array): void {
+    const before = findNewest(this.#state, key);
+    const present = before === null || before.isDeleted ? null : before;
+    if (present === null && (given === null || wanted === null))
+      throw new Rejected('key-not-found');
+    const lease = wanted ?? (present as Newest).lease;
+    if (wanted !== null && wanted !== NO_LEASE) this.#checkLease(wanted);
+    const value = given ?? valueOf(present as Newest);
+    const revision = this.#before.revision + 1;
+    const [created, version] =
+      present === null ? [revision, 1] : [present.created, present.version + 1];
+    this.#write({
+      revision,
+      place: this.#place,
+      key,
+      value,
+      created,
+      version,
+      lease,
+      previous: before,
+    });
+    if (present !== null && present.lease !== lease) this.#detach(key, present);
+    if (lease !== NO_LEASE && present?.lease !== lease)
+      this.#state.put(attachedKey(lease, key), NOTHING);
+  }
+
+  /** Returns false if the key does not exist. */
+  delete(key: Uint8Array): boolean {
+    const before = findNewest(this.#state, key);
+    if (before === null || before.isDeleted) return false;
+    const id = { revision: this.#before.revision + 1, place: this.#place };
+    const nothing = { value: null, created: 0, version: 0, lease: NO_LEASE };
+    this.#write({ ...id, key, ...nothing, previous: before });
+    this.#detach(key, before);
+    return true;
+  }
+
+  /** Ends the command after its last write. */
+  end(): void {
+    if (this.#place === 0) return;
+    const { compacted, swept } = this.#before;
+    keepState(this.#state, { revision: this.revision, compacted, swept });
+  }
+
+  #write(write: Write): void {
+    this.#place++;
+    keepWrite(this.#state, write);
+    mark(this.#state, write.key, write, true);
+  }
+
+  #detach(key: Uint8Array, { lease }: Newest): void {
+    if (lease !== NO_LEASE) this.#state.delete(attachedKey(lease, key));
+  }
+
+  #checkLease(lease: bigint): void {
+    const found = find(this.#state, leaseKey(lease), LEASE);
+    if (found === null || found.hasEnded) throw new Rejected('lease-not-found');
+    checkLease(this.#role, 'write', found);
+  }
+}

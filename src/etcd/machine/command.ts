@@ -1,0 +1,234 @@
+/** Encodings of the etcd machine's commands and results, which travel in the frames of `propose`. */
+import { decode, DecodeError, type Decoded } from '../../base/binary.ts';
+import {
+  bytes,
+  checked,
+  constant,
+  encode,
+  i64,
+  list,
+  optional,
+  struct,
+  u53,
+  u8,
+  union,
+  type Codec,
+  type Members,
+} from '../../base/codec.ts';
+import type { Written } from '../../machine/raw.ts';
+import { anyTransaction, OPERATIONS_MAX, type Edition } from './transaction-layout.ts';
+import { prefix } from './lease.ts';
+import { key, keys, NO_LEASE, type Keys } from './write.ts';
+
+export type Relation = 'equal' | 'not-equal' | 'greater' | 'less';
+
+/**
+ * A compare holds if it holds for all of its keys. A key that does not exist has no value, and all its numbers are 0.
+ */
+export type Compare =
+  | {
+      readonly target: 'value';
+      readonly keys: Keys;
+      readonly relation: Relation;
+      readonly value: Uint8Array;
+    }
+  | {
+      readonly target: 'version' | 'created' | 'modified' | 'lease';
+      readonly keys: Keys;
+      readonly relation: Relation;
+      readonly number: bigint;
+    };
+
+export interface Put {
+  readonly type: 'put';
+  readonly key: Uint8Array;
+  /** Null keeps the present value, and fails if the key does not exist; the same holds for a null lease. */
+  readonly value: Uint8Array | null;
+  readonly lease: bigint | null;
+}
+
+export interface Delete {
+  readonly type: 'delete';
+  readonly keys: Keys;
+}
+
+/**
+ * Runs `then` if every compare holds, otherwise `else`. It has its whole effect or none. All compares, also those of
+ * nested transactions, are evaluated before the first write (W2). There are no reads here: the server answers them from
+ * the history (W10).
+ */
+export interface Transaction {
+  readonly type: 'transaction';
+  readonly compares: readonly Compare[];
+  readonly then: readonly Operation[];
+  readonly else: readonly Operation[];
+}
+
+export type Operation = Put | Delete | Transaction;
+
+export interface Grant {
+  readonly type: 'grant';
+  readonly lease: bigint;
+  /** In seconds. */
+  readonly ttl: number;
+  /** P4: the prefix of the keys to which the lease belongs; undefined for all keys. */
+  readonly prefix?: string | undefined;
+}
+
+/** All commands but the two that carry a large transaction. */
+export type Small =
+  | Transaction
+  /** Deletes as many of the keys as one command may (W5). */
+  | { readonly type: 'delete-some'; readonly keys: Keys }
+  | Grant
+  | { readonly type: 'renew'; readonly lease: bigint }
+  /**
+   * Ends a lease, and deletes as many of its keys as one command may. With `renewed`, only if the lease was last
+   * renewed at that log index (W6).
+   */
+  | { readonly type: 'end'; readonly lease: bigint; readonly renewed: number | null }
+  | { readonly type: 'compact'; readonly revision: number }
+  /** Deletes a portion of what compaction has made unreadable, if `from` is still the end of the last portion. */
+  | { readonly type: 'sweep'; readonly from: number };
+
+export type Command =
+  | Small
+  /** A part of a transaction that is too large for a request. A client has one such transaction at a time. */
+  | {
+      readonly type: 'piece';
+      readonly of: bigint;
+      readonly place: number;
+      readonly bytes: Uint8Array;
+    }
+  /** Executes the transaction `of`, whose encoding as a command was sent in `pieces` pieces. */
+  | { readonly type: 'assemble'; readonly of: bigint; readonly pieces: number };
+
+/** A code is never reused for another meaning. */
+const COMMAND_CODE = {
+  transaction: 1,
+  'delete-some': 2,
+  grant: 3,
+  renew: 4,
+  end: 5,
+  compact: 6,
+  sweep: 7,
+  piece: 8,
+  assemble: 9,
+} as const;
+
+/** How many pieces a transaction may have, and how many bytes each. Etcd accepts transactions of up to 1.5 MiB. */
+export const PIECES_MAX = 2;
+export const PIECE_BYTES_MAX = 1_048_576;
+export const TTL_MAX = 9_000_000_000;
+
+const lease: Codec<bigint> = checked(i64, (id) => (id === NO_LEASE ? 'a lease without id' : null));
+const ttl: Codec<number> = checked(u53, (seconds) =>
+  seconds < 1 || seconds > TTL_MAX ? `a TTL of ${seconds} s` : null,
+);
+
+/** The prefix of a lease, after the other fields. It is only written if there is one, and edition 1 knows none. */
+const ownedBy: Codec<string | undefined, Edition> = {
+  write: (writer, name) => name && prefix.write(writer, name),
+  read: (reader, edition) =>
+    edition === 1 || reader.remaining === 0 ? undefined : prefix.read(reader, null),
+};
+
+/** A command that edition 1 does not know. */
+function later<T extends object>(
+  fields: Parameters<typeof struct<T, Edition>>[0],
+): Codec<T, Edition> {
+  const layout = struct<T, Edition>(fields);
+  return {
+    write: layout.write,
+    read: (reader, edition) => {
+      if (edition === 1) throw new DecodeError('a command of a later edition');
+      return layout.read(reader, edition);
+    },
+  };
+}
+
+const COMMANDS: Members<Command, 'type', Edition> = {
+  transaction: anyTransaction,
+  'delete-some': struct({ type: constant('delete-some'), keys }),
+  grant: struct<Grant, Edition>({ type: constant('grant'), lease, ttl, prefix: ownedBy }),
+  renew: struct({ type: constant('renew'), lease }),
+  end: struct({ type: constant('end'), lease, renewed: optional(u53) }),
+  compact: struct({ type: constant('compact'), revision: u53 }),
+  sweep: struct({ type: constant('sweep'), from: u53 }),
+  piece: later({
+    of: i64,
+    place: checked(u8, (place) => (place < PIECES_MAX ? null : 'too many pieces')),
+    bytes: bytes(PIECE_BYTES_MAX),
+    type: constant('piece'),
+  }),
+  assemble: later({
+    of: i64,
+    pieces: checked(u8, (count) => (count > 0 && count <= PIECES_MAX ? null : `${count} pieces`)),
+    type: constant('assemble'),
+  }),
+};
+
+const command: Codec<Command, Edition> = union('type', COMMAND_CODE, COMMANDS, 'no command');
+
+export function encodeCommand(one: Command): Uint8Array {
+  return encode(command, one);
+}
+
+/** Decodes a command as views of `encoded`; never throws. */
+export function decodeCommand(encoded: Uint8Array, edition: Edition): Decoded<Command> {
+  return decode(encoded, (reader) => command.read(reader, edition));
+}
+
+/** The result of every command that was not refused. */
+export interface Done {
+  /** The newest revision after the command. If the command wrote anything, this is its own. */
+  readonly revision: number;
+  /**
+   * The effects of the command, in order.
+   * - A transaction: 1 if its compares held, otherwise 0, and then its operations. A delete adds the number of deleted
+   *   keys, and a put adds nothing.
+   * - `delete-some`: the number of deleted keys.
+   * - `end`: the number of deleted keys, and 1 if there are more, otherwise 0. Nothing if the lease was renewed or is
+   *   gone.
+   * - `renew`: the lease's TTL.
+   * - `sweep`: 1 if there is more to do, otherwise 0.
+   */
+  readonly steps: readonly number[];
+  /** For `delete-some`: the key to continue from, or null if all are deleted. */
+  readonly next: Uint8Array | null;
+}
+
+/** More steps than the largest transaction can have. */
+const STEPS_MAX = 2 * OPERATIONS_MAX;
+const done: Codec<Done> = struct({
+  revision: u53,
+  steps: list(u53, { min: 0, max: STEPS_MAX, what: 'steps' }),
+  next: optional(key),
+});
+
+export function writtenDone(one: Done): Written {
+  return (writer) => done.write(writer, one);
+}
+
+export function decodeDone(result: Uint8Array): Decoded<Done> {
+  return decode(result, (reader) => done.read(reader, null));
+}
+
+/**
+ * Codes of refused commands, which changed nothing. If etcd's error message contains a number, the text is that number.
+ */
+export type Refusal =
+  | 'lease-not-found'
+  /** The role does not permit what the command does with a lease, or the assembled transaction. */
+  | 'forbidden'
+  | 'lease-exists'
+  /** Q4: a value is plain, and the prefix of its key accepts only sealed ones. */
+  | 'not-sealed'
+  | 'key-not-found'
+  /** A key is written twice in one transaction. */
+  | 'duplicate-key'
+  | 'too-many-operations'
+  /** The text is the compacted revision. */
+  | 'compacted'
+  /** The text is the newest revision. */
+  | 'future-revision';

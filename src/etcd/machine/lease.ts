@@ -1,0 +1,36 @@
+/** The encoding of a lease, in its record and in answers. */
+import { DecodeError } from '../../base/binary.ts';
+import { checked, text, type Codec } from '../../base/codec.ts';
+import { limits } from '../../base/limits.ts';
+
+export interface StoredLease {
+  readonly ttl: number;
+  /** Log index of the last renewal. */
+  readonly renewed: number;
+  /** The lease has ended and accepts neither renewals nor keys, but still has keys. */
+  readonly hasEnded: boolean;
+  /** P4: the prefix of the keys for which the lease is; undefined for all keys. */
+  readonly prefix?: string | undefined;
+}
+
+export const prefix: Codec<string> = checked(text(limits.roleBytesMax), (name) =>
+  name === '' ? 'an empty prefix' : null,
+);
+
+const HAS_ENDED = 1;
+const HAS_PREFIX = 2;
+
+/** A lease for all keys ends with a byte that is 0 or 1, as in all releases. */
+export const storedLease: Codec<StoredLease> = {
+  write: (writer, { ttl, renewed, hasEnded, prefix: name }) => {
+    const kind = (hasEnded ? HAS_ENDED : 0) | (name === undefined ? 0 : HAS_PREFIX);
+    writer.u53(ttl).u53(renewed).u8(kind);
+    if (name !== undefined) prefix.write(writer, name);
+  },
+  read: (reader, context) => {
+    const [ttl, renewed, kind] = [reader.u53(), reader.u53(), reader.u8()];
+    if (kind > (HAS_ENDED | HAS_PREFIX)) throw new DecodeError(`${kind} is no kind of lease`);
+    const lease = { ttl, renewed, hasEnded: (kind & HAS_ENDED) !== 0 };
+    return (kind & HAS_PREFIX) === 0 ? lease : { ...lease, prefix: prefix.read(reader, context) };
+  },
+};

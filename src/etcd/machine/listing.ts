@@ -1,0 +1,145 @@
+/** Lists a portion of the keys in a range, as they are now or were at an old revision (W3). */
+import type { RawQueryContext, RawReader } from '../../machine/raw.ts';
+import { findBefore, type Past } from './past.ts';
+import { Portion } from './portion.ts';
+import type { Answer, RangeQuery, State } from './query.ts';
+import { keyOfNewest, NEWEST, newestRange, read, type Newest } from './records.ts';
+import { presentWrite } from './stored-writes.ts';
+import type { Keys, Write, WriteId } from './write.ts';
+
+type Result<T> = T | Promise<T>;
+type RangeAnswer = Extract<Answer, { readonly type: 'range' }>;
+
+/** Where the next portion continues. */
+interface End {
+  readonly next: Uint8Array;
+  readonly resume: WriteId | null;
+}
+
+/** A portion of the keys of a range. */
+export class Listing {
+  readonly #query: RangeQuery;
+  readonly #at: WriteId;
+  readonly #context: RawQueryContext;
+  readonly #portion: Portion;
+  readonly #writes: Write[] = [];
+  #count = 0;
+  #resume: WriteId | null;
+
+  constructor(query: RangeQuery, at: WriteId, context: RawQueryContext) {
+    this.#query = query;
+    this.#at = at;
+    this.#context = context;
+    this.#portion = new Portion(context);
+    this.#resume = query.resume;
+  }
+
+  answer({ revision, compacted, swept }: State, end: End | null): RangeAnswer {
+    const { next, resume } = end ?? { next: null, resume: null };
+    const writes = this.#writes;
+    return {
+      type: 'range',
+      ...{ revision, compacted, swept, writes, count: this.#count, next, resume },
+    };
+  }
+
+  async readRange({ start, end }: Keys & { readonly isRange: true }): Promise<End | null> {
+    const range = newestRange(start, end);
+    /** Keys whose old versions are being searched at the same time, because each search waits for a thread. */
+    const searching: Searching[] = [];
+    try {
+      for await (const [at, record] of this.#context.state.scan(range.start, range.end)) {
+        const [key, newest] = [keyOfNewest(at), read(at, NEWEST, record)];
+        if (this.#isFull) return (await this.#addAll(searching)) ?? { next: key, resume: null };
+        const past = this.#findBefore(key, newest);
+        let ended: End | null = null;
+        if (past instanceof Promise || searching.length > 0) {
+          searching.push({ key, newest, past: Promise.resolve(past) });
+          if (searching.length === SEARCHES_MAX) ended = await this.#addAll(searching);
+        } else ended = this.#add(key, newest, past);
+        if (ended !== null) return ended;
+      }
+      return await this.#addAll(searching);
+    } finally {
+      // The searches need the state that is kept for this query, so it must not end before them.
+      await Promise.allSettled(searching.map(({ past }) => past));
+    }
+  }
+
+  readOne(key: Uint8Array, newest: Newest): Result<End | null> {
+    if (this.#isFull) return { next: key, resume: null };
+    const past = this.#findBefore(key, newest);
+    return past instanceof Promise
+      ? past.then((found) => this.#add(key, newest, found))
+      : this.#add(key, newest, past);
+  }
+
+  get #isWanted(): boolean {
+    return this.#writes.length < this.#query.limit;
+  }
+
+  get #isFull(): boolean {
+    return this.#portion.isRead || !(this.#isWanted || this.#query.isCounting);
+  }
+
+  #findBefore(key: Uint8Array, newest: Newest): Result<Past> {
+    const search = { context: this.#context, portion: this.#portion };
+    const past = findBefore(this.#at, key, newest, this.#resume, search);
+    this.#resume = null;
+    return past;
+  }
+
+  /** Adds the keys whose searches have ended, in their order, and removes them from the list. */
+  async #addAll(searching: Searching[]): Promise<End | null> {
+    const found = await Promise.allSettled(searching.map(({ past }) => past));
+    for (const [at, { key, newest }] of searching.splice(0).entries()) {
+      const past = found[at] as PromiseSettledResult<Past>;
+      if (past.status === 'rejected') throw past.reason;
+      const ended = this.#add(key, newest, past.value);
+      if (ended !== null) return ended;
+    }
+    return null;
+  }
+
+  /** Adds a key. Returns null if there is room for more, otherwise where to continue. */
+  #add(key: Uint8Array, newest: Newest, past: Past): End | null {
+    if (!this.#isWanted && !this.#query.isCounting) return { next: key, resume: null };
+    if (past.type === 'more') return { next: key, resume: past.from };
+    if (past.type === 'none') return null;
+    if (this.#isWanted) {
+      const { withValues } = this.#query;
+      const { state } = this.#context;
+      const write = past.write ?? writeOf(key, newest, withValues, state, this.#portion);
+      const shown = withValues ? write : { ...write, value: NO_VALUE };
+      if (!this.#portion.takeWrite(shown)) return { next: key, resume: null };
+      this.#writes.push(shown);
+    }
+    this.#count++;
+    return null;
+  }
+}
+
+interface Searching {
+  readonly key: Uint8Array;
+  readonly newest: Newest;
+  readonly past: Promise<Past>;
+}
+
+/** How many searches run at once. Each is a few reads in a row, and other work waits for the same threads. */
+const SEARCHES_MAX = 32;
+
+const NO_VALUE = new Uint8Array();
+
+function writeOf(
+  key: Uint8Array,
+  newest: Newest,
+  withValue: boolean,
+  state: RawReader,
+  portion: Portion,
+): Write {
+  const { revision, place, created, version, lease } = newest;
+  if (!withValue)
+    return { revision, place, key, value: NO_VALUE, created, version, lease, previous: null };
+  portion.lookUp(newest.bytes);
+  return presentWrite(state, newest);
+}

@@ -1,0 +1,106 @@
+/**
+ * A transaction may write each key only once, because otherwise a read at its revision would have two answers. As in
+ * etcd, this depends on the keys that the transaction names, whichever branches run and whether or not the keys exist.
+ * Etcd has two exceptions, in which the last write to the key counts: a deletion of all keys from a certain one on
+ * (since edition 2), and a nested transaction that deletes keys which an earlier one has put (since edition 3).
+ */
+import { byteText } from '../../base/bytes.ts';
+import type { Operation } from './command.ts';
+import type { Edition } from './transaction-layout.ts';
+import type { Keys } from './write.ts';
+
+interface Range {
+  readonly start: string;
+  readonly end: string | null;
+}
+
+/** The keys that a branch writes, as texts that sort like the bytes. */
+class Named {
+  readonly #puts = new Set<string>();
+  readonly #deletes = new Set<string>();
+  readonly #ranges: Range[] = [];
+
+  /** Returns false if the branch writes the key already. */
+  put(key: string): boolean {
+    if (this.#isWritten(key)) return false;
+    this.#puts.add(key);
+    return true;
+  }
+
+  /** Returns false if the branch puts one of the keys. Two deletions may name the same key. */
+  delete(keys: Keys): boolean {
+    if (!keys.isRange) {
+      const key = byteText(keys.key);
+      this.#deletes.add(key);
+      return !this.#puts.has(key);
+    }
+    const range = { start: byteText(keys.start), end: keys.end && byteText(keys.end) };
+    this.#ranges.push(range);
+    return ![...this.#puts].some((key) => isIn(key, range));
+  }
+
+  /**
+   * Adds the keys that a nested transaction writes. Returns false if the nested transaction puts a key that is written
+   * already. Before edition 3 it may not delete a key that was put, either.
+   */
+  join(branches: readonly Named[], edition: Edition): boolean {
+    const isFree = branches.every(
+      (branch) =>
+        ![...branch.#puts].some((key) => this.#isWritten(key)) &&
+        (edition > 2 || ![...this.#puts].some((key) => branch.#isWritten(key))),
+    );
+    for (const branch of branches) {
+      for (const key of branch.#puts) this.#puts.add(key);
+      for (const key of branch.#deletes) this.#deletes.add(key);
+      this.#ranges.push(...branch.#ranges);
+    }
+    return isFree;
+  }
+
+  #isWritten(key: string): boolean {
+    return (
+      this.#puts.has(key) ||
+      this.#deletes.has(key) ||
+      this.#ranges.some((range) => isIn(key, range))
+    );
+  }
+}
+
+function isIn(key: string, { start, end }: Range): boolean {
+  return start <= key && (end === null || key < end);
+}
+
+/**
+ * The order in which edition 3 examines the operations of a branch, as etcd does. So it compares a deletion with all
+ * puts except those of earlier nested transactions.
+ */
+const ORDER = { delete: 0, transaction: 1, put: 2 } as const;
+
+/** The keys that the operations write, or null if a key is put twice, or both put and deleted. */
+function namedIn(operations: readonly Operation[], edition: Edition): Named | null {
+  const named = new Named();
+  const isFree = (operation: Operation): boolean => {
+    if (operation.type === 'put') return named.put(byteText(operation.key));
+    if (operation.type === 'delete') {
+      const { keys } = operation;
+      return (edition > 1 && keys.isRange && keys.end === null) || named.delete(keys);
+    }
+    // Only one of the branches runs, so both may name the same key.
+    const branches = [operation.then, operation.else].map((branch) => namedIn(branch, edition));
+    return branches.every((branch) => branch !== null) && named.join(branches, edition);
+  };
+  const ordered =
+    edition < 3 ? operations : operations.toSorted((a, b) => ORDER[a.type] - ORDER[b.type]);
+  return ordered.every(isFree) ? named : null;
+}
+
+/** Whether a branch of the transaction may write a key twice. */
+export function writesTwice(
+  branches: readonly (readonly Operation[])[],
+  edition: Edition,
+): boolean {
+  // Edition 1 does not look into a branch with a single operation, even if that operation is a transaction.
+  const isSimple = ([first, second]: readonly Operation[]): boolean =>
+    second === undefined && (edition === 1 || first?.type !== 'transaction');
+  return branches.some((branch) => !isSimple(branch) && namedIn(branch, edition) === null);
+}

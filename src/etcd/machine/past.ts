@@ -1,0 +1,101 @@
+/**
+ * W3: finds keys as they were at an old revision. The writes to a key form a chain, in which each write names the one
+ * before. Some writes have marks, by key and revision, so that a node can enter a long chain near the wanted revision.
+ */
+import { equalBytes } from '../../base/bytes.ts';
+import { Writer } from '../../base/writer.ts';
+import type { RawQueryContext, RawStore } from '../../machine/raw.ts';
+import type { Portion } from './portion.ts';
+import { idOfWrite, writeKey, type Newest } from './records.ts';
+import { findWrite } from './stored-writes.ts';
+import { isBefore, type Write, type WriteId } from './write.ts';
+
+/** On average, one write in this many is marked. */
+const SPACING = 8;
+/** How many steps along the chain a search takes before it uses marks. */
+const STEPS = 4;
+
+/** Whether a write is marked depends on its id alone, so that nobody has to look it up. */
+function isMarked({ revision, place }: WriteId): boolean {
+  let mixed = Math.imul((revision % 0x1_0000_0000) ^ (place << 16), 0x85eb_ca6b);
+  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2_ae35);
+  return ((mixed ^ (mixed >>> 16)) >>> 0) % SPACING === 0;
+}
+
+/** A mark: the key after its length, and then the key of the write's record. */
+function markOf(key: Uint8Array, id: WriteId): Uint8Array {
+  const named = writeKey(id);
+  return new Writer(2 + key.length + named.length).u16(key.length).raw(key).raw(named).finish();
+}
+
+/** Sets or deletes the mark of a write. Called when a write is made, and when its record is deleted. */
+export function mark(state: RawStore, key: Uint8Array, id: WriteId, isSet: boolean): void {
+  if (isMarked(id)) state.mark(markOf(key, id), isSet);
+}
+
+/** A key as it was before a given write. */
+export type Past =
+  | { readonly type: 'none' }
+  /** `write` is null if the newest write to the key is the answer. */
+  | { readonly type: 'found'; readonly write: Write | null }
+  /** This portion has read enough. The next one continues from that write. */
+  | { readonly type: 'more'; readonly from: WriteId };
+
+interface Search {
+  readonly context: RawQueryContext;
+  readonly portion: Portion;
+}
+
+/** Finds a key as it was before `at`. `resume` is the write from which the last portion wanted to continue. */
+export function findBefore(
+  at: WriteId,
+  key: Uint8Array,
+  newest: Newest,
+  resume: WriteId | null,
+  search: Search,
+): Past | Promise<Past> {
+  const { context, portion } = search;
+  portion.read();
+  if (isBefore(newest, at))
+    return newest.isDeleted ? { type: 'none' } : { type: 'found', write: null };
+  const from = resume ?? newest;
+  if (context.findMark === null) return goBack(at, from, Infinity, search);
+  const past = goBack(at, from, STEPS, search);
+  if (past.type !== 'more' || portion.isRead) return past;
+  return nearest(at, key, past.from, search).then((near) => goBack(at, near, Infinity, search));
+}
+
+/**
+ * The first marked write to the key from `at` on. Returns `from` if there is none, for example after the node took a
+ * state from its peers. A mark proves nothing: its write is used only if it really is a write to this key.
+ */
+async function nearest(
+  at: WriteId,
+  key: Uint8Array,
+  from: WriteId,
+  { context, portion }: Search,
+): Promise<WriteId> {
+  portion.seek();
+  const range = { start: markOf(key, at), end: markOf(key, from) };
+  const found = (await context.findMark?.(range)) ?? null;
+  if (found === null) return from;
+  const near = idOfWrite(found.subarray(2 + key.length));
+  const write = findWrite(context.state, near);
+  portion.lookUp(write?.value?.length ?? 0);
+  return write !== null && equalBytes(write.key, key) ? near : from;
+}
+
+/** Follows the chain back. If a write is missing, it was compacted, so the key did not exist at that time. */
+function goBack(at: WriteId, from: WriteId, steps: number, { context, portion }: Search): Past {
+  let id: WriteId | null = from;
+  for (let step = 0; id !== null; step++) {
+    if (portion.isRead || step === steps) return { type: 'more', from: id };
+    const write = findWrite(context.state, id);
+    portion.lookUp(write?.value?.length ?? 0);
+    if (write === null) return { type: 'none' };
+    if (isBefore(write, at))
+      return write.value === null ? { type: 'none' } : { type: 'found', write };
+    id = write.previous;
+  }
+  return { type: 'none' };
+}

@@ -1,0 +1,63 @@
+/** Answers come in portions, so that other clients do not wait long. */
+import { limits } from '../../base/limits.ts';
+import type { RawQueryContext } from '../../machine/raw.ts';
+import { countLookup, READS_MAX, readsOf } from './ranges.ts';
+import type { Write } from './write.ts';
+
+/** The bytes that each write counts besides its key and value, and those of an answer with the key to continue from. */
+export const WRITE_BYTES = 64;
+const ANSWER_BYTES = 64 + limits.keyBytesMax;
+/**
+ * Looking up a record delays the node's other work more than reading it in a scan, so a lookup counts as several reads.
+ */
+const LOOKUP_READS = 8;
+
+/** How much more an answer may read and contain. An answer contains at least one write, however large that is. */
+export class Portion {
+  #reads = READS_MAX;
+  #bytes: number;
+  #isEmpty = true;
+  readonly #context: RawQueryContext;
+
+  constructor(context: RawQueryContext) {
+    this.#context = context;
+    this.#bytes = context.budget.room() - ANSWER_BYTES;
+  }
+
+  get isRead(): boolean {
+    return this.#reads <= 0;
+  }
+
+  /** Counts a row of a scan. */
+  read(): void {
+    this.#reads--;
+  }
+
+  /** Counts a record that was looked up, and not scanned. */
+  lookUp(valueBytes: number): void {
+    const reads = LOOKUP_READS + readsOf(valueBytes);
+    this.#reads -= reads;
+    countLookup(reads, this.#context);
+  }
+
+  /** Counts a search for a mark, which is a scan of one row. */
+  seek(): void {
+    const { scanReads } = this.#context;
+    this.#reads -= scanReads;
+    countLookup(scanReads, this.#context);
+  }
+
+  /** Returns false if there is no room. */
+  take(bytes: number): boolean {
+    const hasRoom = this.#isEmpty || bytes <= this.#bytes;
+    if (hasRoom) {
+      this.#bytes -= bytes;
+      this.#isEmpty = false;
+    }
+    return hasRoom;
+  }
+
+  takeWrite({ key, value }: Write): boolean {
+    return this.take(key.length + (value?.length ?? 0) + WRITE_BYTES);
+  }
+}

@@ -1,0 +1,221 @@
+/** Encodings of the etcd machine's queries and answers, which travel in the frames of `read`. */
+import { decode, type Decoded } from '../../base/binary.ts';
+import {
+  constant,
+  encode,
+  flag,
+  i64,
+  list,
+  optional,
+  struct,
+  u32,
+  u53,
+  union,
+  type Codec,
+  type Members,
+} from '../../base/codec.ts';
+import { limits } from '../../base/limits.ts';
+import type { Written } from '../../machine/raw.ts';
+import { type Transaction } from './command.ts';
+import { storedLease, type StoredLease } from './lease.ts';
+import { anyTransaction, type Edition } from './transaction-layout.ts';
+import { key, keys, write, writeId, type Keys, type Write, type WriteId } from './write.ts';
+
+/** Long answers come in portions, with the place from which to continue. */
+export type Query =
+  /** Asks only for the index up to which a quorum has applied the log (W11). */
+  | { readonly type: 'nothing' }
+  | { readonly type: 'state' }
+  | RangeQuery
+  /** The history from a write on. */
+  | { readonly type: 'history'; readonly from: WriteId }
+  /** Asks for writes by their ids. */
+  | { readonly type: 'writes'; readonly ids: readonly WriteId[] }
+  /** Asks which branches a transaction without writes would take now. */
+  | { readonly type: 'judge'; readonly transaction: Transaction }
+  /** Leases from an id on, in the order of their ids as unsigned numbers. */
+  | { readonly type: 'leases'; readonly from: bigint }
+  /** Asks for a lease, and for its keys from a certain one on. */
+  | { readonly type: 'lease'; readonly lease: bigint; readonly from: Uint8Array | null };
+
+export interface RangeQuery {
+  readonly type: 'range';
+  readonly keys: Keys;
+  /** The state before this write; null for the newest. The pages after the first one name it. */
+  readonly at: WriteId | null;
+  /** The most writes in the answer. Further keys are only counted. */
+  readonly limit: number;
+  readonly withValues: boolean;
+  /** Whether to count the keys beyond `limit`. */
+  readonly isCounting: boolean;
+  /** The `resume` of an answer that ended within the history of a key. */
+  readonly resume: WriteId | null;
+}
+
+export interface State {
+  readonly revision: number;
+  readonly compacted: number;
+  /** The end of the last sweep. If it is below `compacted`, there is more to sweep. */
+  readonly swept: number;
+}
+
+export interface Lease extends StoredLease {
+  readonly lease: bigint;
+}
+
+/** A query with an answer. */
+export type Question = Exclude<Query, { readonly type: 'nothing' }>;
+
+/** The answer to `nothing` is empty, so that it is equal on all nodes, however much they have applied. */
+export type Answer = State &
+  (
+    | { readonly type: 'state' }
+    | {
+        readonly type: 'range';
+        /** The writes in the order of their keys. Without `withValues` their values are empty. */
+        readonly writes: readonly Write[];
+        /** How many keys were found, including those in `writes`. */
+        readonly count: number;
+        /** The next key, or null at the end. */
+        readonly next: Uint8Array | null;
+        readonly resume: WriteId | null;
+      }
+    | { readonly type: 'history'; readonly writes: readonly Write[]; readonly next: WriteId | null }
+    /**
+     * The writes in the order of the query, with null for compacted ones. There are fewer if the answer has no room for
+     * all.
+     */
+    | { readonly type: 'writes'; readonly writes: readonly (Write | null)[] }
+    | { readonly type: 'judge'; readonly steps: readonly number[] }
+    | { readonly type: 'leases'; readonly leases: readonly Lease[]; readonly next: bigint | null }
+    | {
+        readonly type: 'lease';
+        /** Null if there is no such lease. */
+        readonly found: Lease | null;
+        readonly keys: readonly Uint8Array[];
+        readonly next: Uint8Array | null;
+      }
+  );
+
+const QUERY_CODE = {
+  nothing: 0,
+  state: 1,
+  range: 2,
+  history: 3,
+  writes: 4,
+  judge: 5,
+  leases: 6,
+  lease: 7,
+} as const;
+
+export const IDS_MAX = 1_024;
+
+const query: Codec<Query, Edition> = union<Query, 'type', Edition>(
+  'type',
+  QUERY_CODE,
+  {
+    nothing: struct({ type: constant('nothing') }),
+    state: struct({ type: constant('state') }),
+    range: struct({
+      type: constant('range'),
+      keys,
+      at: optional(writeId),
+      limit: u32,
+      withValues: flag,
+      isCounting: flag,
+      resume: optional(writeId),
+    }),
+    history: struct({ type: constant('history'), from: writeId }),
+    writes: struct({
+      type: constant('writes'),
+      ids: list(writeId, { min: 0, max: IDS_MAX, what: 'writes' }),
+    }),
+    judge: struct({ type: constant('judge'), transaction: anyTransaction }),
+    leases: struct({ type: constant('leases'), from: i64 }),
+    lease: struct({ type: constant('lease'), lease: i64, from: optional(key) }),
+  },
+  'no query',
+);
+
+export function encodeQuery(one: Query): Uint8Array {
+  return encode(query, one);
+}
+
+/** Decodes a query as views of `body`; never throws. */
+export function decodeQuery(body: Uint8Array, edition: Edition): Decoded<Query> {
+  return decode(body, (reader) => query.read(reader, edition));
+}
+
+/** A list without a bound of its own, because the answer's bytes are bounded. */
+function many<T>(item: Codec<T>, what: string): Codec<readonly T[]> {
+  return list(item, { min: 0, max: limits.resultBytesMax, what });
+}
+
+const stateFields = { revision: u53, compacted: u53, swept: u53 };
+const leaseLayout: Codec<Lease> = {
+  write: (writer, one) => storedLease.write(writer.i64(one.lease), one),
+  read: (reader, context) => ({ lease: reader.i64(), ...storedLease.read(reader, context) }),
+};
+
+const ANSWERS: Members<Answer, 'type'> = {
+  state: struct({ type: constant('state'), ...stateFields }),
+  range: struct({
+    type: constant('range'),
+    ...stateFields,
+    writes: many(write, 'writes'),
+    count: u53,
+    next: optional(key),
+    resume: optional(writeId),
+  }),
+  history: struct({
+    type: constant('history'),
+    ...stateFields,
+    writes: many(write, 'writes'),
+    next: optional(writeId),
+  }),
+  writes: struct({
+    type: constant('writes'),
+    ...stateFields,
+    writes: many(optional(write), 'writes'),
+  }),
+  judge: struct({ type: constant('judge'), ...stateFields, steps: many(u53, 'steps') }),
+  leases: struct({
+    type: constant('leases'),
+    ...stateFields,
+    leases: many(leaseLayout, 'leases'),
+    next: optional(i64),
+  }),
+  lease: struct({
+    type: constant('lease'),
+    ...stateFields,
+    found: optional(leaseLayout),
+    keys: many(key, 'keys'),
+    next: optional(key),
+  }),
+};
+
+const answer: Codec<Answer> = union('type', QUERY_CODE, ANSWERS, 'no answer');
+
+/** All answers begin with a code and the fields of `State`. */
+const STATE_BYTES = 1 + 3 * 8;
+const stateLayout: Codec<State> = struct(stateFields);
+
+/** The state to which an encoded answer belongs; never throws. */
+export function decodeState(encoded: Uint8Array): Decoded<State> {
+  return decode(encoded.subarray(1, STATE_BYTES), (reader) => stateLayout.read(reader, null));
+}
+
+/** The rest of an encoded answer, after its state. */
+export function contentOf(encoded: Uint8Array): Uint8Array {
+  return encoded.subarray(STATE_BYTES);
+}
+
+/** Writes an answer. Null is the answer to `nothing`. */
+export function writtenAnswer(one: Answer | null): Written {
+  return (writer) => (one === null ? writer : answer.write(writer, one));
+}
+
+/** Decodes an answer as views of `bytes`; never throws. */
+export function decodeAnswer(bytes: Uint8Array): Decoded<Answer> {
+  return decode(bytes, (reader) => answer.read(reader, null));
+}

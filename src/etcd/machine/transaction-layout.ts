@@ -1,0 +1,86 @@
+/** The encoding of transactions, in commands and in queries. */
+import { DecodeError } from '../../base/binary.ts';
+import {
+  constant,
+  i64,
+  list,
+  oneOf,
+  optional,
+  struct,
+  union,
+  type Codec,
+} from '../../base/codec.ts';
+import { limits } from '../../base/limits.ts';
+import type { Compare, Operation, Relation, Transaction } from './command.ts';
+import { key, keys, value } from './write.ts';
+
+/**
+ * The edition determines which commands a machine executes. The genesis names it, because all nodes have to execute the
+ * same, and nodes of the first release know only edition 1. Edition 3 differs from 2 in which of its own puts a
+ * transaction may delete (`overlap.ts`).
+ */
+export type Edition = 1 | 2 | 3;
+
+/** How deep transactions may be nested. Since edition 2 this is as deep as in etcd. */
+const DEPTH_MAX: Readonly<Record<Edition, number>> = {
+  1: 8,
+  2: limits.operationsPerTransactionMax,
+  3: limits.operationsPerTransactionMax,
+};
+/** The most compares and operations of a transaction together. Etcd accepts this many in two levels. */
+export const OPERATIONS_MAX = 4_096;
+const relation = oneOf<Relation>(['equal', 'not-equal', 'greater', 'less'], 'relation');
+const compared = { keys, relation, number: i64 };
+
+const compare: Codec<Compare> = union(
+  'target',
+  { value: 1, version: 2, created: 3, modified: 4, lease: 5 },
+  {
+    value: struct({ target: constant('value'), keys, relation, value }),
+    version: struct({ target: constant('version'), ...compared }),
+    created: struct({ target: constant('created'), ...compared }),
+    modified: struct({ target: constant('modified'), ...compared }),
+    lease: struct({ target: constant('lease'), ...compared }),
+  },
+  'no compare',
+);
+
+function some<T, C>(item: Codec<T, C>, what: string): Codec<readonly T[], C> {
+  return list(item, { min: 0, max: limits.operationsPerTransactionMax, what });
+}
+
+/** The context says how many more levels may be nested in the transaction. */
+const transaction: Codec<Transaction, number> = {
+  write: (writer, one) => body.write(writer, one),
+  read: (reader, depth) => {
+    if (depth < 0) throw new DecodeError('too many transactions within each other');
+    return body.read(reader, depth - 1);
+  },
+};
+
+const operations: Codec<readonly Operation[], number> = some(
+  union<Operation, 'type', number>(
+    'type',
+    { put: 1, delete: 2, transaction: 3 },
+    {
+      put: struct({ type: constant('put'), key, value: optional(value), lease: optional(i64) }),
+      delete: struct({ type: constant('delete'), keys }),
+      transaction,
+    },
+    'no operation',
+  ),
+  'operations',
+);
+
+const body: Codec<Transaction, number> = struct<Transaction, number>({
+  type: constant('transaction'),
+  compares: some(compare, 'compares'),
+  then: operations,
+  else: operations,
+});
+
+/** A transaction by itself, for queries. */
+export const anyTransaction: Codec<Transaction, Edition> = {
+  write: (writer, one) => transaction.write(writer, one),
+  read: (reader, edition) => transaction.read(reader, DEPTH_MAX[edition]),
+};

@@ -1,0 +1,58 @@
+/** Lets a client that runs for a long time use new certificates, without an effect on its links. */
+import type { ClientDeps } from '../../client/ports.ts';
+import type { ClientTls } from '../client-transport.ts';
+import { certificateEndMs } from './credentials.ts';
+import { DAY_MS, endingOf } from './ending.ts';
+import type { Log } from '../../replica/ports.ts';
+
+export interface RenewingTls {
+  /** Whether links used TLS at the start. */
+  readonly isSecure: boolean;
+  readonly deps: ClientDeps;
+  /** Reads the certificates again. New links use them; if they are wrong, the present ones stay. */
+  renew(): Promise<void>;
+}
+
+/**
+ * `first`: the present certificates, which `readTls` reads again. `depsWith` makes what a client needs to dial with
+ * certificates.
+ */
+export function renewingTls(
+  first: ClientTls | undefined,
+  readTls: () => Promise<ClientTls | undefined>,
+  depsWith: (tls: ClientTls | undefined) => ClientDeps,
+  log: Log,
+): RenewingTls {
+  const textOf = (tls: ClientTls | undefined): string =>
+    [tls?.ca, tls?.cert, tls?.key].map((pem) => Buffer.from(pem ?? '').toString()).join('\n');
+  let known = textOf(first);
+  const deps = depsWith(first);
+  let { transport } = deps;
+  let warnedMs = -Infinity;
+  const warn = (tls: ClientTls | undefined): void => {
+    const [now, endMs] = [Date.now(), certificateEndMs(tls)];
+    const ending = endMs === null ? null : endingOf(endMs, now);
+    if (endMs === null || ending === null || now - warnedMs < DAY_MS) return;
+    warnedMs = now;
+    const text = `the client's certificate ${ending}; docs/tls.md says how to renew it, without a restart`;
+    log(endMs < now ? 'error' : 'warn', 'certificate-ends', text);
+  };
+  warn(first);
+  return {
+    isSecure: first !== undefined,
+    deps: { ...deps, transport: (...dialed) => transport(...dialed) },
+    renew: async () => {
+      try {
+        const tls = await readTls();
+        warn(tls);
+        if (textOf(tls) === known) return;
+        ({ transport } = depsWith(tls));
+        known = textOf(tls);
+        log('info', 'certificate-renewed', 'new links use the new certificates');
+      } catch (error) {
+        const reason = error instanceof Error ? error.message : String(error);
+        log('warn', 'certificate-refused', `the certificates stay as they were: ${reason}`);
+      }
+    },
+  };
+}

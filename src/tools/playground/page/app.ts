@@ -1,0 +1,362 @@
+/** The whole page. It connects the parts, and reacts to the reader. */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import { NOTHING_FIXED } from '../../simulator/plan.ts';
+import type { Outcome, SimFailure } from '../../simulator/run.ts';
+import type { Runtime } from '../../simulator/runtime.ts';
+import type { Place } from '../run/link.ts';
+import { linkTo } from '../run/link.ts';
+import type { Action } from '../run/setup.ts';
+import { nodeNames } from '../run/setup.ts';
+import { browserRuntime } from './browser-runtime.ts';
+import { Clock } from './clock.ts';
+import { Clusters } from './clusters.ts';
+import { Details } from './details.ts';
+import { FreePlay } from './free-play.ts';
+import { listenToKeys } from './keys.ts';
+import { lessonGuide } from './lesson-guide.ts';
+import { LessonLinks } from './lesson-links.ts';
+import { newStage, openPlace, placeIn } from './opening.ts';
+import { Player } from './player.ts';
+import { seedForm, seedGuide } from './seed-form.ts';
+import type { Stage } from './stage.ts';
+import { Work } from './work.ts';
+
+/** If the reader prefers no motion, the page shows the next still picture after this time. */
+const STILL_MS = 900;
+/** "Skip" simulates at most this much time at once. No step of a lesson takes longer. */
+const SKIP_MS = 20_000;
+
+export class App {
+  readonly #root: HTMLElement;
+  readonly #runtime: Runtime = browserRuntime();
+  readonly #player: Player = new Player(newStage(this.#runtime));
+  readonly #clock: Clock;
+  readonly #free: FreePlay;
+  readonly #clusters: Clusters;
+  readonly #work: Work;
+  readonly #links: LessonLinks = new LessonLinks(() => this.#restart());
+  readonly #details: Details = new Details(() => this.#draw());
+  readonly #guide: HTMLElement = el('section', { id: 'guide', 'aria-label': 'Lesson' });
+  readonly #heartbeats: HTMLInputElement = el('input', { type: 'checkbox' });
+  /** The nodes that the reader has chosen for the next action. */
+  readonly #chosen = new Set<string>();
+  readonly #still = matchMedia('(prefers-reduced-motion: reduce)');
+  #place: Place | null = null;
+  /** The result of a seed of the simulator that has ended. */
+  #ended: Outcome | SimFailure | null = null;
+  #guideShown = '';
+  /**
+   * Whether the reader lets time pass or chooses a moment. The page then keeps the picture visible, also on a phone.
+   */
+  #isWatching = false;
+  #link = '';
+  #waitedMs = 0;
+
+  constructor(root: HTMLElement) {
+    this.#root = root;
+    const changed = (): void => this.#draw();
+    this.#clusters = new Clusters({
+      chooseFlight: (protocol, flight) => {
+        this.#player.isPlaying = false;
+        this.#details.explain({ protocol, flight });
+        this.#draw();
+      },
+      chooseNode: (node) => this.#choose(node),
+    });
+    this.#work = new Work(this.#clusters.element);
+    this.#clock = new Clock({
+      player: this.#player,
+      restart: () => this.#restart(),
+      goOn: () => this.#goOn,
+      changed: () => {
+        this.#isWatching = true;
+        this.#draw();
+      },
+      queue: (job) => {
+        this.#isWatching = true;
+        this.#do(job);
+      },
+    });
+    this.#free = new FreePlay({
+      act: (action) => this.#act(action),
+      chosen: this.#chosen,
+      changed,
+      copyLink: () => this.#copyLink(),
+    });
+    const watch = seedForm((seed, protocol) =>
+      this.#go({ type: 'seed', seed, fixed: { ...NOTHING_FIXED, protocol } }),
+    );
+    this.#free.element.append(watch);
+    this.#heartbeats.addEventListener('change', changed);
+    const heartbeats = el(
+      'label',
+      { class: 'heartbeats' },
+      this.#heartbeats,
+      ' Show heartbeats, too',
+    );
+    root.replaceChildren(
+      this.#links.element,
+      el('div', { class: 'side' }, this.#guide, this.#details.element, heartbeats),
+      this.#clusters.element,
+      this.#clock.element,
+    );
+    listenToKeys({ clock: this.#clock, next: () => this.#next() });
+  }
+
+  /** Shows the place that an address names. */
+  open(hash: string): void {
+    if (hash === this.#link && hash !== '') return;
+    this.#link = hash;
+    const { place, fault } = placeIn(hash);
+    this.#do(async () => {
+      await this.#show(place);
+      if (fault !== null) this.#details.say(fault);
+    });
+  }
+
+  async #show(place: Place): Promise<void> {
+    if (place.type === 'run' && place.actions.length > 0)
+      this.#guide.replaceChildren(el('p', {}, 'One moment: this run is made again, as it was.'));
+    const stage = await openPlace(place, this.#runtime);
+    this.#place = place;
+    this.#ended = null;
+    this.#guideShown = '';
+    this.#chosen.clear();
+    this.#details.clear();
+    if (stage.type === 'seed') void stage.seed.outcome.then((ended) => (this.#ended = ended));
+    this.#player.show(stage, place.type === 'run' ? place.atMs : 0);
+    // A step of a lesson begins only when the reader has read its text.
+    this.#player.isPlaying = stage.type !== 'lesson';
+    this.#isWatching = this.#player.isPlaying;
+  }
+
+  #go(place: Place): void {
+    const link = linkTo(place);
+    // The browser reports no change if the address stays the same.
+    if (link === location.hash) this.#do(() => this.#show(place));
+    else location.hash = link;
+  }
+
+  #restart(): void {
+    const place = this.#place;
+    if (place?.type === 'run') this.#go({ ...place, actions: [], atMs: 0 });
+    else if (place?.type === 'lesson') this.#do(() => this.#show(place));
+    else this.#player.seek(0);
+  }
+
+  #do(job: () => Promise<void> | void): void {
+    void this.#work.add(job).then(() => this.#draw());
+  }
+
+  /** Whether the present step was played, or is beginning to play. */
+  get #hasBegun(): boolean {
+    const { stage, isPlaying, shownMs } = this.#player;
+    if (stage.type !== 'lesson') return isPlaying;
+    return isPlaying || shownMs > stage.tour.beganMs(stage.tour.number);
+  }
+
+  /** Continues the lesson; null unless the present step is over and was shown to its end. */
+  get #goOn(): (() => void) | null {
+    const { stage, isAtEnd } = this.#player;
+    if (stage.type !== 'lesson' || !isAtEnd || !stage.tour.isDone) return null;
+    return stage.tour.isLast ? () => this.#again() : () => this.#next();
+  }
+
+  #next(): void {
+    const { stage, shownMs } = this.#player;
+    if (stage.type !== 'lesson') return;
+    const { tour } = stage;
+    const after = tour.numberAt(shownMs) + 1;
+    if (after <= tour.number) {
+      this.#player.isPlaying = false;
+      this.#player.seek(tour.beganMs(after));
+      this.#draw();
+      return this.#showText();
+    }
+    if (!tour.isDone || tour.isLast) return;
+    this.#do(async () => {
+      this.#player.seek(stage.nowMs());
+      this.#details.clear();
+      await tour.next();
+      this.#player.isPlaying = false;
+      this.#showText();
+    });
+  }
+
+  /** Scrolls to the text, with which each step begins. */
+  #showText(): void {
+    if (this.#guide.getBoundingClientRect().top < 0) this.#guide.scrollIntoView();
+  }
+
+  /** Skips to the end of the step. */
+  #skip(): void {
+    const { stage } = this.#player;
+    this.#do(async () => {
+      await stage.advance(stage.nowMs() + SKIP_MS);
+      this.#player.seek(stage.nowMs());
+    });
+  }
+
+  #again(): void {
+    const { stage, shownMs } = this.#player;
+    if (stage.type !== 'lesson') return;
+    this.#player.seek(stage.tour.beganMs(stage.tour.numberAt(shownMs)));
+    this.#player.isPlaying = true;
+    this.#isWatching = true;
+  }
+
+  /** Leaves the lesson, but keeps its clusters, so that the reader can experiment with them. */
+  #playOn(): void {
+    const { stage } = this.#player;
+    if (stage.type !== 'lesson') return;
+    const { setup, actions, nowMs: atMs } = stage.run;
+    this.#go({ type: 'run', setup, actions, atMs });
+  }
+
+  #choose(node: NodeId): void {
+    if (!this.#chosen.delete(node)) this.#chosen.add(node);
+    this.#draw();
+  }
+
+  #act(action: Action): void {
+    const { stage } = this.#player;
+    if (stage.type !== 'run') return;
+    this.#do(async () => {
+      // The time is rounded up. Rounded down, it would be an earlier moment, for which the whole run would have to be
+      // repeated.
+      const atMs = Math.ceil(this.#player.shownMs);
+      await stage.run.advance(atMs);
+      await stage.run.act(action, atMs);
+      this.#player.seek(atMs);
+      this.#player.isPlaying = true;
+      this.#isWatching = true;
+      this.#keepLink(stage, atMs);
+    });
+  }
+
+  /** Keeps the address up to date, so that it always opens the present run. */
+  #keepLink(stage: Stage, atMs: number): void {
+    if (stage.type !== 'run') return;
+    const { setup, actions } = stage.run;
+    this.#place = { type: 'run', setup, actions, atMs };
+    this.#link = linkTo(this.#place);
+    history.replaceState(null, '', this.#link);
+  }
+
+  #copyLink(): void {
+    const { stage, shownMs } = this.#player;
+    this.#keepLink(stage, Math.round(shownMs));
+    // Browsers offer no clipboard to pages that came over plain HTTP from another machine.
+    const clipboard = navigator.clipboard as Clipboard | undefined;
+    const copied = clipboard?.writeText(location.href) ?? Promise.reject(new Error('no clipboard'));
+    copied.then(
+      () => this.#details.say('The link is copied.'),
+      () => this.#details.say('Copy the address of this page: it names this moment.'),
+    );
+  }
+
+  /** Draws the next picture. */
+  async tick(elapsedMs: number): Promise<void> {
+    await this.#work.add(() => (this.#player.isPlaying ? this.#playStep(elapsedMs) : undefined));
+    this.#draw();
+  }
+
+  /** Plays a step, and stops where the next one begins, even if the reader watches the step again. */
+  async #playStep(elapsedMs: number): Promise<void> {
+    const { stage, shownMs } = this.#player;
+    await this.#play(elapsedMs);
+    if (stage.type !== 'lesson' || stage !== this.#player.stage) return;
+    const after = stage.tour.numberAt(shownMs) + 1;
+    if (stage.tour.numberAt(this.#player.shownMs) < after) return;
+    this.#player.seek(stage.tour.beganMs(after));
+    this.#player.isPlaying = false;
+  }
+
+  async #play(elapsedMs: number): Promise<void> {
+    if (!this.#still.matches) return this.#player.play(elapsedMs);
+    this.#waitedMs += elapsedMs;
+    if (this.#waitedMs < STILL_MS / this.#player.speed) return;
+    this.#waitedMs = 0;
+    await this.#player.stepForward();
+  }
+
+  #draw(): void {
+    if (this.#place === null) return;
+    const { stage, shownMs, isPlaying } = this.#player;
+    this.#clusters.draw(stage.parts(), {
+      ms: shownMs,
+      showsHeartbeats: this.#heartbeats.checked,
+      isStill: !isPlaying,
+      chosenNodes: this.#chosen,
+      chosenFlight: (protocol) => this.#details.chosenOf(protocol),
+    });
+    this.#clock.draw();
+    this.#details.explainLetters(stage.parts());
+    this.#drawGuide(stage);
+    this.#drawForm(stage);
+    if (this.#isWatching) this.#clusters.reveal(this.#clock.element.getBoundingClientRect().top);
+    this.#isWatching = false;
+  }
+
+  #drawForm(stage: Stage): void {
+    if (stage.type !== 'run') return;
+    const { shownMs, isAtEnd } = this.#player;
+    const nodes = stage.parts().at(-1)?.watcher.record.sceneAt(shownMs).nodes ?? [];
+    const ids = nodes.map(({ id }) => id);
+    const spare = nodeNames(stage.run.setup).slice(stage.run.setup.nodes);
+    this.#free.draw(
+      ids,
+      spare.filter((id) => !ids.includes(id)),
+      !isAtEnd,
+    );
+  }
+
+  /** Draws the guide again only if its content has changed, so that the reader's place and input remain. */
+  #drawGuide(stage: Stage): void {
+    const tour = stage.type === 'lesson' ? stage.tour : null;
+    const number = tour?.numberAt(this.#player.shownMs) ?? 0;
+    // If the reader watches a step again, all of its sights count as seen.
+    const seen = tour?.step.sights.map((sight) => tour.hasSeen(sight)).join();
+    const shown = [
+      stage.type,
+      tour?.lesson.name,
+      tour?.number,
+      number,
+      seen,
+      this.#hasBegun,
+      this.#ended !== null,
+    ].join(' ');
+    if (shown === this.#guideShown) return;
+    this.#guideShown = shown;
+    this.#links.draw(stage);
+    this.#root.dataset['shown'] = stage.type;
+    const look = tour?.lesson.steps[number]?.look;
+    if (look !== undefined) this.#clusters.prefer(look);
+    // Screen readers read new steps aloud, but not changes of forms.
+    this.#guide.setAttribute('aria-live', stage.type === 'run' ? 'off' : 'polite');
+    this.#guide.replaceChildren(...this.#guideOf(stage));
+  }
+
+  #guideOf(stage: Stage): readonly Node[] {
+    switch (stage.type) {
+      case 'run':
+        return [this.#free.element];
+      case 'seed':
+        return seedGuide(
+          this.#place?.type === 'seed' ? this.#place.seed : 0,
+          stage.seed,
+          this.#ended,
+        );
+      case 'lesson':
+        return lessonGuide(stage.tour, stage.tour.numberAt(this.#player.shownMs), this.#hasBegun, {
+          play: () => this.#clock.toggle(),
+          next: () => this.#next(),
+          skip: () => this.#skip(),
+          again: () => this.#again(),
+          open: (name) => this.#go({ type: 'lesson', name }),
+          playOn: () => this.#playOn(),
+        });
+    }
+  }
+}

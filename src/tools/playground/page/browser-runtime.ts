@@ -1,0 +1,26 @@
+/** Runs simulations in a browser. */
+import { portableDigest } from '../../../crypto/digest.ts';
+import type { Runtime } from '../../simulator/runtime.ts';
+
+/**
+ * Waits by sending a message to the page itself. The message arrives after all tasks that are under way, and without
+ * the delay of some milliseconds that timers have.
+ */
+export function browserRuntime(): Runtime {
+  const { port1, port2 } = new MessageChannel();
+  let waiting: (() => void)[] = [];
+  port1.onmessage = () => {
+    const resolved = waiting;
+    waiting = [];
+    for (const resolve of resolved) resolve();
+  };
+  return {
+    digest: portableDigest,
+    openPrograms: () => null,
+    settled: () =>
+      new Promise((resolve) => {
+        waiting.push(resolve);
+        port2.postMessage(null);
+      }),
+  };
+}

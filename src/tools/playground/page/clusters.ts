@@ -1,0 +1,110 @@
+/** Both clusters side by side, or one at a time if there is no room for two. */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import type { SeenFlight } from '../run/record.ts';
+import { ClusterPanel, stateOf, TITLES } from './cluster-panel.ts';
+import type { Look } from './ring.ts';
+import type { Part } from './stage.ts';
+
+interface ClustersDeps {
+  readonly chooseFlight: (protocol: ProtocolName, flight: SeenFlight) => void;
+  readonly chooseNode: (node: NodeId) => void;
+}
+
+interface ClustersLook extends Omit<Look, 'chosenFlight'> {
+  readonly chosenFlight: (protocol: ProtocolName) => number | null;
+}
+
+export class Clusters {
+  readonly element: HTMLElement;
+  readonly #deps: ClustersDeps;
+  readonly #tabs: Tabs = new Tabs();
+  readonly #panels = new Map<ProtocolName, ClusterPanel>();
+
+  constructor(deps: ClustersDeps) {
+    this.#deps = deps;
+    const label = { 'aria-label': 'Clusters' };
+    this.element = el('section', { id: 'clusters', ...label }, this.#tabs.element);
+  }
+
+  /** Chooses the cluster that is shown if there is room for only one. */
+  prefer(protocol: ProtocolName): void {
+    this.#tabs.show(protocol);
+  }
+
+  /** Scrolls to the pictures if they do not lie between the top of the window and `bottom`. */
+  reveal(bottom: number): void {
+    const places = [...this.element.querySelectorAll('.cluster > svg')]
+      .map((picture) => picture.getBoundingClientRect())
+      // If there is room for only one cluster, the other one is hidden and has no height.
+      .filter(({ height }) => height > 0);
+    const top = Math.min(...places.map((place) => place.top));
+    const end = Math.max(...places.map((place) => place.bottom));
+    if (top < 0 || end > bottom) scrollBy(0, top);
+  }
+
+  draw(parts: readonly Part[], look: ClustersLook): void {
+    for (const [protocol, panel] of this.#panels) {
+      if (parts.some((part) => part.protocol === protocol)) continue;
+      panel.element.remove();
+      this.#panels.delete(protocol);
+    }
+    this.element.classList.toggle('single', parts.length === 1);
+    this.#tabs.draw(parts, look.ms);
+    for (const part of parts) {
+      const chosenFlight = look.chosenFlight(part.protocol);
+      this.#panelOf(part.protocol).draw(part, { ...look, chosenFlight });
+    }
+  }
+
+  #panelOf(protocol: ProtocolName): ClusterPanel {
+    const known = this.#panels.get(protocol);
+    if (known !== undefined) return known;
+    const panel = new ClusterPanel(protocol, {
+      chooseFlight: (flight) => this.#deps.chooseFlight(protocol, flight),
+      chooseNode: this.#deps.chooseNode,
+    });
+    this.#panels.set(protocol, panel);
+    // Plain Raft stands first, whichever cluster was shown before.
+    if (protocol === 'raft') this.#tabs.element.after(panel.element);
+    else this.element.append(panel.element);
+    return panel;
+  }
+}
+
+class Tabs {
+  readonly element: HTMLElement = el('div', { class: 'tabs' });
+  #shown: ProtocolName = 'tangaroa';
+  #text = '';
+
+  show(protocol: ProtocolName): void {
+    this.#shown = protocol;
+  }
+
+  draw(parts: readonly Part[], ms: number): void {
+    const states = parts.map(({ protocol, watcher }) => ({
+      protocol,
+      ...stateOf(watcher.record.sceneAt(ms)),
+    }));
+    const text = `${this.#shown} ${JSON.stringify(states)}`;
+    if (text === this.#text) return;
+    this.#text = text;
+    const only = parts.length === 1 ? parts[0]?.protocol : undefined;
+    // If there is no room for two clusters, the style sheet hides the other one.
+    this.element.parentElement?.setAttribute('data-shown', only ?? this.#shown);
+    this.element.replaceChildren(
+      ...states.map(({ protocol, led, news, isSplit }) => {
+        const isShown = `${protocol === (only ?? this.#shown)}`;
+        const tab = el(
+          'button',
+          { type: 'button', 'aria-pressed': isShown },
+          el('b', {}, TITLES[protocol]),
+          el('span', { class: isSplit ? 'state split' : 'state' }, news ?? led),
+        );
+        tab.addEventListener('click', () => this.show(protocol));
+        return tab;
+      }),
+    );
+  }
+}

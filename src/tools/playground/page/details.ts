@@ -1,0 +1,91 @@
+/** Explains the protocol message that the reader clicked, and shows notices of the page. */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import type { SeenFlight } from '../run/record.ts';
+import type { Part } from './stage.ts';
+import { breachText } from './cluster-panel.ts';
+import { press } from './lesson-guide.ts';
+
+const HINT = 'Click a message on its way to read what it says, and why.';
+
+export interface ChosenFlight {
+  readonly protocol: ProtocolName;
+  readonly flight: SeenFlight;
+}
+
+export class Details {
+  readonly element: HTMLElement = el('section', {
+    id: 'details',
+    'aria-live': 'polite',
+    'aria-label': 'Message',
+  });
+  readonly #closed: () => void;
+  readonly #legend: HTMLElement = el('ul', { class: 'hint legend' });
+  #chosen: ChosenFlight | null = null;
+
+  constructor(closed: () => void) {
+    this.#closed = closed;
+    this.clear();
+  }
+
+  /** The number of the explained message if it belongs to this cluster; otherwise null. */
+  chosenOf(protocol: ProtocolName): number | null {
+    return this.#chosen?.protocol === protocol ? this.#chosen.flight.number : null;
+  }
+
+  clear(): void {
+    this.#chosen = null;
+    this.element.className = '';
+    this.element.replaceChildren(el('p', { class: 'hint' }, HINT), this.#legend);
+  }
+
+  /** Explains the letters of all messages that have been in the picture. */
+  explainLetters(parts: readonly Part[]): void {
+    const all = new Map<string, Set<string>>();
+    for (const { watcher } of parts)
+      for (const [letter, names] of watcher.record.letters)
+        all.set(letter, new Set([...(all.get(letter) ?? []), ...names]));
+    const lines = [...all].map(([letter, names]) => `${letter}: ${[...names].join(' or ')}`).sort();
+    if (this.#legend.textContent !== lines.join(''))
+      this.#legend.replaceChildren(...lines.map((line) => el('li', {}, line)));
+  }
+
+  explain(chosen: ChosenFlight): void {
+    this.#chosen = chosen;
+    const { from, to, said, broken } = chosen.flight;
+    const { name, says, signer, why, rule } = said;
+    this.#open(
+      el('h3', {}, `${name} from ${from} to ${to}`),
+      el('p', { class: 'says' }, `“${says}”`),
+      el('p', { class: signer === null ? 'unsigned' : 'signed' }, signedBy(signer, from)),
+      broken === null ? '' : el('p', { class: 'fault' }, breachText(broken)),
+      el('p', {}, why),
+      el(
+        'p',
+        { class: 'rule' },
+        rule.startsWith('Raft') ? rule : `Rule ${rule} in docs/protocol.md`,
+      ),
+    );
+  }
+
+  say(text: string): void {
+    this.#chosen = null;
+    this.#open(el('p', { role: 'alert' }, text));
+  }
+
+  #open(...content: readonly (Node | string)[]): void {
+    const close = press('Close', 'close', () => {
+      this.clear();
+      this.#closed();
+    });
+    this.element.className = 'open';
+    this.element.replaceChildren(close, ...content);
+  }
+}
+
+function signedBy(signer: string | null, from: string): string {
+  if (signer === null) return 'Nobody signed it.';
+  return signer === from
+    ? `Signed by ${signer}.`
+    : `Signed by ${signer}, and passed on by ${from}.`;
+}

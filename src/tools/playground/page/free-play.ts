@@ -1,0 +1,179 @@
+/** The form with which the reader acts on both clusters: on nodes, on links, and as a client. */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { Action } from '../run/setup.ts';
+import { ClientForm } from './client-form.ts';
+import { press } from './lesson-guide.ts';
+import { LieForm } from './lie-form.ts';
+
+export interface FreePlayDeps {
+  readonly act: (action: Action) => void;
+  readonly chosen: Set<string>;
+  /** Called when the reader has chosen other nodes. */
+  readonly changed: () => void;
+  readonly copyLink: () => void;
+}
+
+/** A button that needs this many chosen nodes, and makes an action from them. */
+interface Deed {
+  readonly text: string;
+  readonly title: string;
+  readonly fits: (nodes: readonly NodeId[]) => boolean;
+  readonly make: (nodes: readonly NodeId[]) => readonly Action[];
+}
+
+const some = (nodes: readonly NodeId[]): boolean => nodes.length > 0;
+const two = (nodes: readonly NodeId[]): boolean => nodes.length === 2;
+const each =
+  (type: 'kill' | 'restart' | 'honest') =>
+  (nodes: readonly NodeId[]): readonly Action[] =>
+    nodes.map((node) => ({ type, node }));
+const between =
+  (type: 'cut' | 'slow' | 'mend') =>
+  ([a, b]: readonly NodeId[]): readonly Action[] =>
+    a === undefined || b === undefined ? [] : [{ type, nodes: [a, b] }];
+
+const DEEDS: readonly Deed[] = [
+  { text: 'Kill', title: 'The nodes lose power', fits: some, make: each('kill') },
+  {
+    text: 'Restart',
+    title: 'The nodes start again, with their disks',
+    fits: some,
+    make: each('restart'),
+  },
+  {
+    text: 'Cut off',
+    title: 'Cuts all links between these nodes and the others',
+    fits: some,
+    make: (nodes) => [{ type: 'split', nodes }],
+  },
+  { text: 'Cut link', title: 'Cuts the link between two nodes', fits: two, make: between('cut') },
+  {
+    text: 'Slow link',
+    title: 'Messages between two nodes take longer',
+    fits: two,
+    make: between('slow'),
+  },
+  {
+    text: 'Mend link',
+    title: 'The link between two nodes is whole',
+    fits: two,
+    make: between('mend'),
+  },
+];
+
+export class FreePlay {
+  readonly element: HTMLElement;
+  readonly #deps: FreePlayDeps;
+  readonly #choices: HTMLElement = el('div', { class: 'choices' });
+  readonly #past: HTMLElement = el(
+    'p',
+    { class: 'past' },
+    'This is an earlier moment. What you do now replaces what came after it.',
+  );
+  readonly #deeds: readonly (readonly [Deed, HTMLButtonElement])[];
+  readonly #members: HTMLElement = el('div', { class: 'deeds' });
+  readonly #lie: LieForm;
+  readonly #client: ClientForm;
+  #shown = '';
+  #offered = '';
+
+  constructor(deps: FreePlayDeps) {
+    this.#deps = deps;
+    this.#deeds = DEEDS.map((deed) => {
+      const button = press(deed.text, '', () => this.#act(deed.make(this.#nodes)));
+      button.title = deed.title;
+      return [deed, button];
+    });
+    this.#lie = new LieForm({
+      lie: (attacks) => this.#act(this.#nodes.map((node) => ({ type: 'lie', node, attacks }))),
+      stop: () => this.#act(each('honest')(this.#nodes)),
+    });
+    this.#client = new ClientForm({ act: deps.act });
+    const heal = press('Mend all links', '', () => deps.act({ type: 'heal' }));
+    this.element = el(
+      'div',
+      { class: 'free' },
+      el('h2', {}, 'Play'),
+      el('p', {}, 'What you do happens to both clusters. Choose nodes here or in the picture.'),
+      this.#past,
+      this.#client.element,
+      el(
+        'fieldset',
+        {},
+        el('legend', {}, 'Nodes'),
+        this.#choices,
+        this.#buttons(heal),
+        this.#lie.element,
+      ),
+      el('fieldset', {}, el('legend', {}, 'Members, in Tangaroa alone'), this.#members),
+      press('Copy a link to this moment', '', deps.copyLink),
+    );
+  }
+
+  #buttons(heal: HTMLElement): HTMLElement {
+    return el('div', { class: 'deeds' }, ...this.#deeds.map(([, button]) => button), heal);
+  }
+
+  get #nodes(): readonly NodeId[] {
+    return [...this.#deps.chosen].sort() as readonly string[] as readonly NodeId[];
+  }
+
+  #act(actions: readonly Action[]): void {
+    for (const action of actions) this.#deps.act(action);
+  }
+
+  /** `nodes`: all nodes that run or are members. `spare`: nodes that can still be added. */
+  draw(nodes: readonly NodeId[], spare: readonly NodeId[], isPast: boolean): void {
+    this.#past.hidden = !isPast;
+    for (const id of this.#nodes) if (!nodes.includes(id)) this.#deps.chosen.delete(id);
+    const chosen = this.#nodes;
+    const shown = [nodes.join(), spare.join(), chosen.join()].join(';');
+    if (shown === this.#shown) return;
+    this.#shown = shown;
+    // The boxes are only replaced if the nodes have changed, so that the keyboard's focus stays on a box.
+    if (nodes.join() !== this.#offered) {
+      this.#offered = nodes.join();
+      this.#choices.replaceChildren(...nodes.map((id) => this.#choice(id)));
+      this.#client.offer(nodes);
+    }
+    for (const box of this.#choices.querySelectorAll('input'))
+      box.checked = chosen.some((id) => id === box.value);
+    for (const [deed, button] of this.#deeds) button.disabled = !deed.fits(chosen);
+    this.#lie.enable(chosen.length > 0);
+    this.#members.replaceChildren(...this.#memberButtons(chosen, spare[0]));
+  }
+
+  #choice(id: NodeId): HTMLElement {
+    const { chosen, changed } = this.#deps;
+    const box = el('input', { type: 'checkbox', value: id });
+    box.addEventListener('change', () => {
+      if (box.checked) chosen.add(id);
+      else chosen.delete(id);
+      changed();
+    });
+    return el('label', {}, box, ` ${id}`);
+  }
+
+  /** `fresh`: the next node that can be added; undefined if all were added. */
+  #memberButtons(chosen: readonly NodeId[], fresh: NodeId | undefined): readonly HTMLElement[] {
+    const button = (text: string, action: Action): HTMLElement =>
+      press(text, '', () => this.#deps.act(action));
+    const [only] = chosen;
+    const isOne = only !== undefined && chosen.length === 1;
+    return [
+      ...(fresh === undefined
+        ? []
+        : [
+            button(`Add ${fresh}`, { type: 'add', node: fresh }),
+            button(`Let ${fresh} stand by`, { type: 'standby', node: fresh }),
+          ]),
+      ...(fresh === undefined || !isOne
+        ? []
+        : [button(`Replace ${only} by ${fresh}`, { type: 'replace', nodes: [only, fresh] })]),
+      isOne
+        ? button(`Remove ${only}`, { type: 'remove', node: only })
+        : el('small', {}, 'Choose one node to replace or remove it.'),
+    ];
+  }
+}

@@ -1,0 +1,66 @@
+/** The text of a lesson beside the picture, one step at a time. */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import { LESSONS } from '../lessons/lessons.ts';
+import type { Tour } from '../lessons/lesson.ts';
+
+export interface GuideDeps {
+  readonly play: () => void;
+  readonly next: () => void;
+  readonly skip: () => void;
+  /** Shows the step again. */
+  readonly again: () => void;
+  readonly open: (lesson: string) => void;
+  readonly playOn: () => void;
+}
+
+/**
+ * The text and the buttons of a step. The page draws them again for each step, and whenever the reader has seen another
+ * event. `number`: the number of the present step, or of an earlier one that is shown again.
+ */
+export function lessonGuide(
+  tour: Tour,
+  number: number,
+  hasBegun: boolean,
+  deps: GuideDeps,
+): readonly Node[] {
+  const { lesson } = tour;
+  const isPast = number < tour.number;
+  const step = lesson.steps[number] ?? tour.step;
+  const sights = step.sights.map((sight) => {
+    const isSeen = isPast || tour.hasSeen(sight);
+    const state = el('span', { class: 'unseen' }, isSeen ? ' (seen)' : ' (not yet)');
+    return el('li', { class: isSeen ? 'seen' : 'awaited' }, sight.text, state);
+  });
+  return [
+    el('p', { class: 'place' }, `${lesson.title} · ${number + 1} of ${lesson.steps.length}`),
+    el('h2', {}, step.title),
+    el('p', {}, step.text),
+    el('ul', { class: 'sights' }, ...sights),
+    el('div', { class: 'onwards' }, ...onwards(tour, isPast, hasBegun, deps)),
+  ];
+}
+
+function onwards(
+  tour: Tour,
+  isPast: boolean,
+  hasBegun: boolean,
+  deps: GuideDeps,
+): readonly HTMLElement[] {
+  const { lesson, isDone, isLast } = tour;
+  const skip = press('Skip to the end of this step', '', deps.skip);
+  const again = press('Watch again', '', deps.again);
+  if (!isPast && !hasBegun) return [press('Play this step', 'primary', deps.play), skip];
+  if (!isPast && !isDone) return [skip];
+  if (isPast || !isLast) return [press('Next step', 'primary', deps.next), again];
+  const after = LESSONS[LESSONS.indexOf(lesson) + 1];
+  const playOn = press('Play on from here', after === undefined ? 'primary' : '', deps.playOn);
+  if (after === undefined) return [playOn, again];
+  const open = press(`Next lesson: ${after.title}`, 'primary', () => deps.open(after.name));
+  return [open, again, playOn];
+}
+
+export function press(text: string, kind: string, act: () => void): HTMLButtonElement {
+  const element = el('button', { type: 'button', class: kind }, text);
+  element.addEventListener('click', act);
+  return element;
+}

@@ -1,0 +1,48 @@
+/** The row of links to the lessons at the top, followed by free play. */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import { LESSONS } from '../lessons/lessons.ts';
+import type { Place } from '../run/link.ts';
+import { linkTo } from '../run/link.ts';
+import { NEW_RUN } from './opening.ts';
+import type { Stage } from './stage.ts';
+
+/** How many pixels of the previous link stay visible. */
+const BEFORE = 40;
+
+export class LessonLinks {
+  readonly element: HTMLElement;
+  readonly #list: HTMLElement;
+  /** The links by the name of the place that they open. */
+  readonly #links: ReadonlyMap<string, HTMLElement>;
+
+  /**
+   * `again`: called when the reader chooses the place that is already shown, because the browser reports no change
+   * then.
+   */
+  constructor(again: () => void) {
+    this.#links = new Map([
+      ...LESSONS.map(({ name, title }) => [name, link(title, { type: 'lesson', name })] as const),
+      ['play', link('Play', NEW_RUN)],
+    ]);
+    const items = [...this.#links.values()].map((each) => el('li', {}, each));
+    this.#list = el('ol', { id: 'lessons' }, ...items);
+    this.element = el('nav', { 'aria-label': 'Lessons' }, this.#list);
+    this.#list.addEventListener('click', ({ target }) => {
+      if (target instanceof HTMLAnchorElement && target.hash === location.hash) again();
+    });
+  }
+
+  draw(stage: Stage): void {
+    const shown =
+      stage.type === 'lesson' ? stage.tour.lesson.name : { run: 'play', seed: '' }[stage.type];
+    for (const each of this.#links.values()) each.removeAttribute('aria-current');
+    const current = this.#links.get(shown);
+    if (current === undefined) return;
+    current.setAttribute('aria-current', 'page');
+    this.#list.scrollLeft = current.offsetLeft - this.#list.offsetLeft - BEFORE;
+  }
+}
+
+function link(title: string, place: Place): HTMLElement {
+  return el('a', { href: linkTo(place) }, title);
+}

@@ -1,0 +1,93 @@
+/**
+ * The logs of all nodes as chains of entries. Entries at the same index have different colours if their hashes or
+ * contents differ.
+ */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import type { Record } from '../run/record.ts';
+import type { Block, NodeView, Scene } from '../run/scene.ts';
+import { splitsIn } from '../run/scene.ts';
+
+const COLUMN = 62;
+const COLUMNS_MIN = 4;
+/** Each version of an entry has its own colour up to this number. Further versions share the last colour. */
+const VERSIONS = 3;
+
+export class Logs {
+  readonly element: HTMLElement = el('div', { class: 'logs' });
+  #scene: Scene | null = null;
+  #record: Record | null = null;
+  #width = 0;
+  /** The versions of each entry by its index, in the order in which they were first seen. */
+  readonly #versions = new Map<number, string[]>();
+
+  /** `record`: a new record means another run, in which entries have other names. */
+  draw(scene: Scene, record: Record): void {
+    if (record !== this.#record) this.#versions.clear();
+    this.#record = record;
+    const { clientWidth } = this.element;
+    if (scene === this.#scene && clientWidth === this.#width) return;
+    this.#scene = scene;
+    this.#width = clientWidth;
+    const last = Math.max(1, ...scene.nodes.map(({ log }) => log.at(-1)?.index ?? 0));
+    const columns = Math.max(COLUMNS_MIN, Math.floor((clientWidth - 34) / COLUMN));
+    const first = Math.max(1, last - columns + 1);
+    const indexes = Array.from({ length: columns }, (_, i) => first + i);
+    const splits = splitsIn(scene);
+    const heads = indexes.map((index) =>
+      splits.includes(index)
+        ? el('th', { scope: 'col', class: 'split' }, `${index} split`)
+        : el('th', { scope: 'col' }, `${index}`),
+    );
+    this.element.replaceChildren(
+      el(
+        'table',
+        {},
+        el(
+          'caption',
+          { class: 'unseen' },
+          'Logs: one row for each node, one column for each entry',
+        ),
+        el('thead', {}, el('tr', {}, el('td', {}), ...heads)),
+        el('tbody', {}, ...scene.nodes.map((node) => this.#row(node, indexes, scene))),
+      ),
+    );
+  }
+
+  #row(
+    { id, log, isLying, isUp }: NodeView,
+    indexes: readonly number[],
+    { nodes }: Scene,
+  ): HTMLElement {
+    const cells = indexes.map((index) => {
+      const block = log.find((each) => each.index === index);
+      if (block === undefined) return el('td', {});
+      const areEqual = nodes.every((node) => {
+        const other = node.log.find((each) => each.index === index);
+        return other === undefined || other.content === block.content;
+      });
+      return this.#cell(block, areEqual);
+    });
+    const state = [isLying ? 'lying' : '', isUp ? '' : 'down'].join(' ').trim();
+    return el('tr', { class: state }, el('th', { scope: 'row' }, id), ...cells);
+  }
+
+  /** `areEqual`: whether all nodes with an entry at this index have the same one. */
+  #cell({ index, text, name, content, phase }: Block, areEqual: boolean): HTMLElement {
+    const versions = this.#versions.get(index) ?? [];
+    if (!versions.includes(content)) versions.push(content);
+    this.#versions.set(index, versions);
+    const version = areEqual ? 0 : Math.min(versions.indexOf(content), VERSIONS - 1);
+    const title = `${text}, ${name}: ${phase}`;
+    return el(
+      'td',
+      {},
+      el(
+        'span',
+        { class: `block ${phase} version${version}`, title },
+        el('b', {}, text),
+        el('small', {}, name),
+        el('span', { class: 'unseen' }, phase),
+      ),
+    );
+  }
+}

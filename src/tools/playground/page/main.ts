@@ -1,0 +1,38 @@
+/** The playground: opens the place that the address names, and draws it as time passes. */
+import { el, place } from '../../../monitoring/dashboard/elements.ts';
+import { App } from './app.ts';
+
+const app = new App(place('app'));
+app.open(location.hash);
+addEventListener('hashchange', () => app.open(location.hash));
+
+/** The longest wait for the browser to draw. Some browsers never do, for example those without a screen. */
+const PICTURE_MS = 100;
+
+let lastMs = performance.now();
+async function draw(): Promise<void> {
+  const nowMs = performance.now();
+  await app.tick(nowMs - lastMs);
+  lastMs = nowMs;
+  await nextPicture();
+}
+
+function nextPicture(): Promise<void> {
+  return new Promise((resolve) => {
+    requestAnimationFrame(() => resolve());
+    if (!document.hidden) setTimeout(resolve, PICTURE_MS);
+  });
+}
+
+/** Draws until something fails. Then the page shows the error and stops. */
+async function go(): Promise<void> {
+  try {
+    for (;;) await draw();
+  } catch (error) {
+    const text = error instanceof Error ? error.message : String(error);
+    place('app').prepend(el('p', { class: 'fault', role: 'alert' }, `The run ended: ${text}`));
+    throw error;
+  }
+}
+
+void go();

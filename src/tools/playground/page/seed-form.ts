@@ -1,0 +1,57 @@
+/** The form that shows a run of the simulator by its seed, and reports the result. */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import { SimFailure } from '../../simulator/run.ts';
+import type { Outcome } from '../../simulator/run.ts';
+import type { SeedRun } from '../run/seed-run.ts';
+import { press } from './lesson-guide.ts';
+
+export function seedForm(
+  watch: (seed: number, protocol: 'tangaroa' | 'raft') => void,
+): HTMLElement {
+  const seed = el('input', { id: 'sim', type: 'number', min: '0', max: '4294967295', value: '3' });
+  const protocol = el(
+    'select',
+    { id: 'protocol', 'aria-label': 'Protocol' },
+    el('option', { value: 'tangaroa' }, 'Tangaroa'),
+    el('option', { value: 'raft' }, 'plain Raft'),
+  );
+  return el(
+    'fieldset',
+    {},
+    el('legend', {}, 'A seed of the simulator'),
+    el('p', {}, 'The same run as that of npm run sim -- --seed: a storm of faults, with traitors.'),
+    el('div', { class: 'fields' }, el('label', { for: 'sim' }, 'Seed'), seed, protocol),
+    press('Watch it', '', () => {
+      if (Number.isInteger(seed.valueAsNumber) && seed.validity.valid)
+        watch(seed.valueAsNumber, protocol.value === 'raft' ? 'raft' : 'tangaroa');
+      else seed.reportValidity();
+    }),
+  );
+}
+
+export function seedGuide(
+  seed: number,
+  run: SeedRun,
+  ended: Outcome | SimFailure | null,
+): readonly Node[] {
+  return [
+    el('p', { class: 'place' }, 'A seed of the simulator'),
+    el('h2', {}, `Seed ${seed}`),
+    el('p', {}, 'Everything here was drawn from the seed: nodes, faults, clients and liars.'),
+    ended === null
+      ? el('p', { id: 'outcome' }, 'It is still being simulated.')
+      : outcomeText(ended, run),
+  ];
+}
+
+function outcomeText(ended: Outcome | SimFailure, { protocol, replay }: SeedRun): HTMLElement {
+  if (ended instanceof SimFailure)
+    return el('p', { id: 'outcome', class: 'fault' }, `A checker stopped it. ${ended.broken}`);
+  const { steps, schedule, answered, terms } = ended;
+  const name = protocol === 'raft' ? 'Plain Raft' : 'Tangaroa';
+  return el(
+    'p',
+    { id: 'outcome' },
+    `${name} answered ${answered} requests in ${terms} terms. ${replay} prints the same: steps ${steps}, schedule ${schedule}.`,
+  );
+}

@@ -1,0 +1,70 @@
+/** The terms of a cluster on a time line, with their leaders. */
+import { el } from '../../../monitoring/dashboard/elements.ts';
+import type { Record } from '../run/record.ts';
+import type { Scene } from '../run/scene.ts';
+import { leaderIn } from '../run/scene.ts';
+
+/** The width in pixels of a term's number, and of the number with its leader. */
+const TEXT_WIDTH = { term: 20, all: 50 } as const;
+
+interface Reign {
+  readonly fromMs: number;
+  readonly term: number;
+  readonly leader: string | null;
+}
+
+function reignIn(scene: Scene): Omit<Reign, 'fromMs'> {
+  const leader = leaderIn(scene);
+  const terms = scene.nodes.filter(({ isUp, isLying }) => isUp && !isLying).map(({ term }) => term);
+  const term = Math.max(0, ...terms);
+  return { term, leader: leader !== null && leader.term >= term ? leader.id : null };
+}
+
+export class Terms {
+  readonly element: HTMLElement;
+  readonly #bar: HTMLElement = el('div', { class: 'reigns' });
+  #record: Record | null = null;
+  #read = 0;
+  #reigns: Reign[] = [];
+  #shown = '';
+
+  constructor(label: string) {
+    this.element = el('div', { class: 'terms' }, el('span', { class: 'label' }, label), this.#bar);
+  }
+
+  /** `scaleMs`: the time that the whole width stands for. */
+  draw(record: Record, nowMs: number, scaleMs: number): void {
+    if (record !== this.#record) {
+      this.#record = record;
+      this.#read = 0;
+      this.#reigns = [];
+    }
+    for (; this.#read < record.moments.length; this.#read++) {
+      const moment = record.moments[this.#read];
+      if (moment === undefined) break;
+      const reign = reignIn(moment.scene);
+      const last = this.#reigns.at(-1);
+      if (last?.term !== reign.term || last.leader !== reign.leader)
+        this.#reigns.push({ ...reign, fromMs: moment.atMs });
+    }
+    const shown = `${this.#read} ${Math.round((200 * nowMs) / scaleMs)} ${scaleMs}`;
+    if (shown === this.#shown) return;
+    this.#shown = shown;
+    const share = (ms: number): string => `${((100 * ms) / scaleMs).toFixed(2)}%`;
+    this.#bar.replaceChildren(
+      ...this.#reigns.map(({ fromMs, term, leader }, i) => {
+        const untilMs = this.#reigns[i + 1]?.fromMs ?? nowMs;
+        const title =
+          leader === null ? `term ${term}: nobody leads` : `term ${term}: ${leader} leads`;
+        const kind = leader === null ? 'reign vacant' : `reign of${term % 2}`;
+        const width = (this.#bar.clientWidth * (untilMs - fromMs)) / scaleMs;
+        const text = width < TEXT_WIDTH.all ? `${term}` : `${term} · ${leader}`;
+        const isShown = leader !== null && width >= TEXT_WIDTH.term;
+        const element = el('span', { class: kind, title }, isShown ? text : '');
+        element.style.left = share(fromMs);
+        element.style.width = share(untilMs - fromMs);
+        return element;
+      }),
+    );
+  }
+}

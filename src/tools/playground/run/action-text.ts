@@ -1,0 +1,99 @@
+/** Converts actions to words that fit into a link, and back. */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import { ATTACKS } from '../../simulator/adversary/catalogue.ts';
+import { RAFT_ATTACKS } from '../../simulator/raft/adversary/catalogue.ts';
+import type { Action, ClientName } from './setup.ts';
+import { CLIENTS, TEXT } from './setup.ts';
+
+const LEADER = 'leader';
+const NOBODY = '-';
+
+export function actionText(action: Action): string {
+  switch (action.type) {
+    case 'write':
+      return `write ${action.client} ${action.node ?? LEADER} ${action.key} ${action.value}`;
+    case 'read':
+      return `read ${action.client} ${action.node ?? LEADER} ${action.key}`;
+    case 'lie': {
+      const { raft, tangaroa } = action.attacks;
+      return `lie ${action.node} ${raft ?? NOBODY} ${tangaroa ?? NOBODY}`;
+    }
+    case 'cut':
+    case 'mend':
+    case 'slow':
+    case 'split':
+    case 'replace':
+      return `${action.type} ${action.nodes.join(' ')}`;
+    case 'heal':
+      return 'heal';
+    default:
+      return `${action.type} ${action.node}`;
+  }
+}
+
+/** Returns null if the text is not an action. `names`: the nodes that may exist. */
+export function readAction(text: string, names: readonly NodeId[]): Action | null {
+  const [type = '', ...words] = text.split(' ');
+  const nodes = words.filter((word): word is NodeId => names.some((name) => name === word));
+  const areNodes = nodes.length === words.length && new Set(nodes).size === nodes.length;
+  const [first, second] = nodes;
+  switch (type) {
+    case 'write':
+    case 'read':
+      return readRequest(type, words, names);
+    case 'lie':
+      return readLie(words, names);
+    case 'heal':
+      return words.length === 0 ? { type } : null;
+    case 'split':
+      return areNodes && nodes.length > 0 ? { type, nodes } : null;
+    case 'cut':
+    case 'mend':
+    case 'slow':
+    case 'replace':
+      if (!areNodes || nodes.length !== 2 || first === undefined || second === undefined)
+        return null;
+      return { type, nodes: [first, second] };
+    case 'kill':
+    case 'restart':
+    case 'honest':
+    case 'add':
+    case 'standby':
+    case 'remove':
+      return areNodes && nodes.length === 1 && first !== undefined ? { type, node: first } : null;
+    default:
+      return null;
+  }
+}
+
+function readRequest(
+  type: 'write' | 'read',
+  [client, asked, key = '', ...rest]: readonly string[],
+  names: readonly NodeId[],
+): Action | null {
+  const isClient = (name: unknown): name is ClientName => CLIENTS.some((each) => each === name);
+  const node = names.find((name) => name === asked) ?? null;
+  const value = rest.join(' ');
+  if (!isClient(client) || (node === null && asked !== LEADER) || !isKey(key)) return null;
+  if (type === 'read') return rest.length === 0 ? { type, client, node, key } : null;
+  return isValue(value) ? { type, client, node, key, value } : null;
+}
+
+/** Whether a text can be a key: a single word. */
+export function isKey(key: string): boolean {
+  return key.length > 0 && [...key].length <= TEXT.keyMax && !/\s/u.test(key);
+}
+
+export function isValue(value: string): boolean {
+  return value.trim() === value && value !== '' && [...value].length <= TEXT.valueMax;
+}
+
+function readLie(words: readonly string[], names: readonly NodeId[]): Action | null {
+  const [liar, raft = '', tangaroa = ''] = words;
+  const node = names.find((name) => name === liar);
+  const isRaft = raft === NOBODY || RAFT_ATTACKS.some(({ name }) => name === raft);
+  const isTangaroa = tangaroa === NOBODY || ATTACKS.some(({ name }) => name === tangaroa);
+  if (node === undefined || words.length !== 3 || !isRaft || !isTangaroa) return null;
+  const nameOf = (name: string): string | null => (name === NOBODY ? null : name);
+  return { type: 'lie', node, attacks: { raft: nameOf(raft), tangaroa: nameOf(tangaroa) } };
+}

@@ -1,0 +1,82 @@
+/** Explains the messages between clients and nodes. */
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import { decodeClientMessage, decodeNodeToClientMessage } from '../../../wire/client.ts';
+import type { WireContext } from '../../../wire/context.ts';
+import { requestText, resultText } from './entry-text.ts';
+import type { Explained } from './message.ts';
+import type { Flight } from '../../simulator/network.ts';
+import { CLIENTS } from './setup.ts';
+
+const isClient = (name: string): boolean => CLIENTS.some((client) => client === name);
+/** The names of clients are longer than those of nodes. */
+const isNode = (name: string): boolean => /^[a-z]\d+$/u.test(name);
+
+/** Returns null for messages between nodes. */
+export function explainClientFrame(
+  { from, to, frame }: Pick<Flight, 'from' | 'to' | 'frame'>,
+  protocol: ProtocolName,
+  context: WireContext,
+): Explained | null {
+  const isSigned = protocol === 'tangaroa';
+  if (isNode(from) && isNode(to)) return null;
+  const asked = decodeClientMessage(frame, context);
+  if (asked.ok && !isNode(from)) return explainAsked(from, asked.value, isSigned);
+  const told = decodeNodeToClientMessage(frame, context);
+  return told.ok ? explainTold({ from, to }, told.value, isSigned) : null;
+}
+
+type Asked = Extract<ReturnType<typeof decodeClientMessage>, { ok: true }>['value'];
+type Told = Extract<ReturnType<typeof decodeNodeToClientMessage>, { ok: true }>['value'];
+
+function explainAsked(from: string, message: Asked, isSigned: boolean): Explained {
+  if (message.kind === 'change')
+    return {
+      name: 'Change',
+      letters: 'C',
+      subject: 'client',
+      says: `the next members: ${message.change.configuration.voters.join(', ')}`,
+      signer: 'an administrator',
+      why: 'An administrator signs the new list of members. The change is an entry of the log like any other, so all nodes agree on who decides.',
+      rule: 'G3',
+    };
+  return {
+    name: 'Request',
+    letters: 'C',
+    subject: 'client',
+    says: message.kind === 'client-request' ? requestText(message.request) : 'a question',
+    signer: isSigned ? from : null,
+    why: isSigned
+      ? 'The client signs what it wants, and numbers it. So no node can alter it, invent another, or execute it twice.'
+      : 'The client asks a node to do this. Nothing is signed, so the node could ask the others for anything in its name.',
+    rule: isSigned ? 'C1, C2' : 'Raft, section 8',
+  };
+}
+
+function explainTold(
+  { from, to }: Pick<Flight, 'from' | 'to'>,
+  message: Told,
+  isSigned: boolean,
+): Explained {
+  const client = isClient(to) ? to : 'The client';
+  if (message.kind === 'client-reply')
+    return {
+      name: 'Reply',
+      letters: 'D',
+      subject: 'client',
+      says: message.results.map(resultText).join(', '),
+      signer: isSigned ? from : null,
+      why: isSigned
+        ? `The node has executed the request, and signs the result. ${client} accepts it when enough nodes have signed the same result that at least one of them must be honest.`
+        : `A single node sends the result. ${client} has to believe it, even if this node lies.`,
+      rule: isSigned ? 'C3' : 'Raft, section 8',
+    };
+  return {
+    name: message.kind === 'refusal' ? 'Refusal' : 'Notice',
+    letters: 'D',
+    subject: 'client',
+    says: message.kind === 'refusal' ? message.body.detail : 'the cluster has other members now',
+    signer: isSigned ? from : null,
+    why: 'The node cannot answer now, and gives the reason. The client asks again, or asks other nodes.',
+    rule: isSigned ? 'C4' : 'Raft, section 8',
+  };
+}

@@ -1,0 +1,71 @@
+/** Describes entries, commands and results in a few words. Text from clients is only ever shown as text. */
+import { fromUtf8, toHex } from '../../../base/bytes.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { ClientRequest } from '../../../consensus/model/request.ts';
+import { decodeCommand } from '../../../key-value/command.ts';
+import type { Command } from '../../../key-value/command.ts';
+import { decodeResult } from '../../../key-value/result.ts';
+import type { Value } from '../../../key-value/value.ts';
+
+function textOf(value: Value): string {
+  if (typeof value === 'bigint') return value.toString();
+  return fromUtf8(value) ?? toHex(value);
+}
+
+function commandText(command: Command): string {
+  switch (command.type) {
+    case 'put':
+      return `${textOf(command.key)}=${textOf(command.value)}`;
+    case 'get':
+      return `${textOf(command.key)}?`;
+    case 'increment':
+      return `${textOf(command.key)}+${command.by}`;
+    case 'delete':
+      return `${textOf(command.key)}=∅`;
+    case 'scan':
+      return 'scan';
+    case 'transaction':
+      return 'transaction';
+  }
+}
+
+export function requestText({ commands }: ClientRequest): string {
+  return commands
+    .map((bytes) => {
+      const decoded = decodeCommand(bytes);
+      return decoded.ok ? commandText(decoded.value) : 'unreadable';
+    })
+    .join(', ');
+}
+
+export function entryText({ header, content }: Entry): string {
+  switch (content.kind) {
+    case 'configuration':
+      return header.index === 1 ? 'start' : 'nodes';
+    case 'checkpoint':
+      return 'snapshot';
+    case 'term':
+      return 'votes';
+    case 'batch':
+      return content.requests.length === 0 ? 'no-op' : content.requests.map(requestText).join(', ');
+    case 'malformed':
+      return 'unreadable';
+  }
+}
+
+/** Describes the result of a single command. */
+export function resultText(bytes: Uint8Array): string {
+  const decoded = decodeResult(bytes);
+  if (!decoded.ok) return 'unreadable';
+  const { value } = decoded;
+  switch (value.type) {
+    case 'get':
+      return value.found === null ? 'nothing there' : textOf(value.found.value);
+    case 'increment':
+      return value.value.toString();
+    case 'error':
+      return `refused: ${value.code}`;
+    default:
+      return 'done';
+  }
+}

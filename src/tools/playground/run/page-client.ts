@@ -1,0 +1,143 @@
+/**
+ * A client that sends requests only when the reader says so, and records the answers. It accepts f+1 equal replies
+ * (C3).
+ */
+import { utf8 } from '../../../base/bytes.ts';
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { ClientId, Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { ClientReply, NodeToClientMessage } from '../../../consensus/model/message.ts';
+import type { Command } from '../../../key-value/command.ts';
+import { encodeCommand } from '../../../key-value/command.ts';
+import type { ClientDeps, HonestClient } from '../../simulator/clients/client.ts';
+import { encodeClientMessage } from '../../../wire/client.ts';
+import { requestText, resultText } from './entry-text.ts';
+import type { Reply, RequestView } from './scene.ts';
+
+/** C4: after this time without an answer, the client asks all nodes. It repeats this at the same interval. */
+const PATIENCE_MS = 600;
+
+interface Asked {
+  readonly frame: Uint8Array;
+  readonly text: string;
+  readonly askedMs: number;
+  readonly replies: Map<NodeId, ClientReply>;
+  answer: string | null;
+}
+
+export class PageClient implements HonestClient {
+  readonly id: ClientId;
+  readonly #deps: ClientDeps;
+  readonly #leader: () => NodeId | null;
+  readonly #asked = new Map<Hash, Asked>();
+  #next = 1n;
+  /** The list that `requests` returns; null if it has to be made again after a change. */
+  #requests: readonly RequestView[] | null = [];
+
+  /** `leader`: returns the node that the client believes to be the leader. */
+  constructor(id: ClientId, deps: ClientDeps, leader: () => NodeId | null) {
+    this.id = id;
+    this.#deps = deps;
+    this.#leader = leader;
+  }
+
+  get answered(): number {
+    return [...this.#asked.values()].filter(({ answer }) => answer !== null).length;
+  }
+
+  get idle(): boolean {
+    return this.answered === this.#asked.size;
+  }
+
+  /** These do nothing, because this client sends no requests by itself. */
+  resume(): void {}
+  pause(): void {}
+
+  write(key: string, value: string, node: NodeId | null): void {
+    this.#ask({ type: 'put', key: utf8(key), value: utf8(value) }, node);
+  }
+
+  /** Reads a key through the log, as if it were a write. */
+  read(key: string, node: NodeId | null): void {
+    this.#ask({ type: 'get', key: utf8(key) }, node);
+  }
+
+  #ask(command: Command, node: NodeId | null): void {
+    const { makeRequest, scheduler, cluster, send } = this.#deps;
+    const open = [...this.#asked.values()].filter(({ answer }) => answer === null).length;
+    const first = this.#next++;
+    const acknowledged = first - 1n - BigInt(open);
+    const request = makeRequest({ first, acknowledged }, [encodeCommand(command)]);
+    const frame = encodeClientMessage({ kind: 'client-request', request });
+    const asked: Asked = {
+      frame,
+      text: requestText(request),
+      askedMs: scheduler.nowMs,
+      replies: new Map(),
+      answer: null,
+    };
+    this.#asked.set(request.digest, asked);
+    this.#requests = null;
+    send(node ?? this.#leader() ?? (cluster.nodes[0] as NodeId), frame);
+    this.#repeat(asked);
+  }
+
+  #repeat(asked: Asked): void {
+    const { scheduler, cluster, send } = this.#deps;
+    scheduler.after(PATIENCE_MS, () => {
+      if (asked.answer !== null) return;
+      for (const node of cluster.nodes) send(node, asked.frame);
+      this.#repeat(asked);
+    });
+  }
+
+  /** C3: replies of an earlier epoch do not count any more. */
+  follow(proofs: readonly EpochProof[]): void {
+    if (!this.#deps.cluster.follow(proofs)) return;
+    for (const { replies, answer } of this.#asked.values()) if (answer === null) replies.clear();
+    this.#requests = null;
+  }
+
+  receive(from: NodeId, message: NodeToClientMessage): void {
+    const { cluster, reconnect } = this.#deps;
+    if (message.signed.signer !== from) return;
+    if (message.kind === 'succession') return this.follow([message.body]);
+    const verdict = cluster.verifier.reply(message);
+    if (verdict.type === 'other-epoch' && verdict.epoch > cluster.epoch) return reconnect(from);
+    if (verdict.type === 'verified' && message.kind === 'client-reply') this.#hear(from, message);
+  }
+
+  #hear(from: NodeId, reply: ClientReply): void {
+    const asked = this.#asked.get(reply.signed.statement.requestDigest);
+    if (asked === undefined) return;
+    asked.replies.set(from, reply);
+    this.#requests = null;
+    const equal = [...asked.replies.values()].filter((other) => isEqual(other, reply));
+    if (equal.length >= this.#deps.cluster.believed) asked.answer ??= textOf(reply);
+  }
+
+  /** The same list until something changes. */
+  get requests(): readonly RequestView[] {
+    this.#requests ??= this.#view();
+    return this.#requests;
+  }
+
+  #view(): readonly RequestView[] {
+    const { believed: needed } = this.#deps.cluster;
+    return [...this.#asked.values()].map(({ text, askedMs, replies, answer }) => {
+      const said = [...replies].map(([node, reply]): Reply => ({ node, text: textOf(reply) }));
+      return { text, askedMs, replies: said, needed, answer };
+    });
+  }
+}
+
+function isEqual({ signed: a }: ClientReply, { signed: b }: ClientReply): boolean {
+  return (
+    a.statement.epoch === b.statement.epoch &&
+    a.statement.index === b.statement.index &&
+    a.statement.resultsDigest === b.statement.resultsDigest
+  );
+}
+
+function textOf({ results }: ClientReply): string {
+  return results.map(resultText).join(', ');
+}

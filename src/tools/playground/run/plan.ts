@@ -1,0 +1,83 @@
+/** The plan of a cluster without any faults except those that the reader causes. */
+import { CACHE } from '../../../consensus/raft/log.ts';
+import { CALM } from '../../simulator/network.ts';
+import type { NetworkFaults } from '../../simulator/network.ts';
+import type { Plan } from '../../simulator/plan.ts';
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import type { Lie, Setup } from './setup.ts';
+import { CLIENTS, nodeNames } from './setup.ts';
+
+/** Longer than any run. */
+const NEVER_MS = 1_000_000_000;
+
+/** The delays are long enough to tell messages apart, and far below every timeout. */
+export const NETWORK: NetworkFaults = { ...CALM, delayMsMin: 20, delayMsMax: 30 };
+
+/** `isLying`: whether a lie has begun and not ended. */
+export function planOf(
+  setup: Setup,
+  protocol: ProtocolName,
+  lies: readonly Lie[],
+  isLying: (lie: Lie) => boolean,
+): Plan {
+  const names = nodeNames(setup);
+  // In plain Raft, no nodes can be added later.
+  const members = protocol === 'raft' ? names.slice(0, setup.nodes) : names;
+  const liars = members.filter((id) => lies.some(({ node }) => node === id));
+  return {
+    protocol,
+    nodes: setup.nodes,
+    clients: CLIENTS.length,
+    thinkMsMax: 0,
+    sharesKeys: false,
+    repliesEarly: false,
+    areBesideNodes: false,
+    stormMs: 0,
+    network: NETWORK,
+    healedDelayMsMax: NETWORK.delayMsMax,
+    crashes: false,
+    partitions: false,
+    oneWay: false,
+    flapping: false,
+    isolations: false,
+    allHear: false,
+    cacheEntries: CACHE.entriesMax,
+    batchesWait: true,
+    syncMsMax: 2,
+    slowDisks: false,
+    skewMs: 0,
+    driftPpm: 0,
+    clockJumps: false,
+    diskFailures: false,
+    crashInside: false,
+    resigns: false,
+    traitors: liars.map((liar) => ({
+      node: names.indexOf(liar),
+      attacks: lies.flatMap((lie) => {
+        const name = lie.attacks[protocol];
+        if (lie.node !== liar || name === null) return [];
+        return [{ name, trigger: { type: 'switch', isOn: () => isLying(lie) } }];
+      }),
+      twin: false,
+      rollsBack: false,
+    })),
+    programs: 0,
+    receipts: false,
+    rogueClients: 0,
+    changes:
+      protocol === 'raft'
+        ? null
+        : {
+            pauseMsMax: NEVER_MS,
+            newcomers: names.slice(setup.nodes),
+            losesDisks: false,
+            replacesConvicted: true,
+            traitors: [],
+            attacks: [],
+          },
+    snapshots: null,
+    etcd: null,
+    expiry: false,
+    watches: null,
+  };
+}

@@ -1,0 +1,90 @@
+/**
+ * A run that the reader watches and changes. Each action happens in both clusters at the same time. If the reader acts
+ * at an earlier moment, the run is repeated from its beginning up to this moment, and continues differently from there.
+ */
+import type { Runtime } from '../../simulator/runtime.ts';
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import { Cluster } from './cluster.ts';
+import type { Action, Lie, Setup, TimedAction } from './setup.ts';
+
+export interface RunOptions {
+  readonly setup: Setup;
+  readonly protocols: readonly ProtocolName[];
+  readonly runtime: Runtime;
+  /** The planned actions, as far as they are known. A lie that is not planned requires a new run. */
+  readonly planned?: readonly Action[];
+}
+
+export class Run {
+  readonly #options: RunOptions;
+  #clusters: readonly Cluster[] = [];
+  #actions: readonly TimedAction[] = [];
+  #nowMs = 0;
+
+  constructor(options: RunOptions) {
+    this.#options = options;
+    this.#begin(options.planned ?? []);
+  }
+
+  #begin(planned: readonly Action[]): void {
+    const { setup, protocols, runtime } = this.#options;
+    const lies = planned.filter((action): action is Lie => action.type === 'lie');
+    this.#clusters = protocols.map((protocol) => new Cluster(setup, protocol, lies, runtime));
+    this.#nowMs = 0;
+  }
+
+  get setup(): Setup {
+    return this.#options.setup;
+  }
+
+  get clusters(): readonly Cluster[] {
+    return this.#clusters;
+  }
+
+  get actions(): readonly TimedAction[] {
+    return this.#actions;
+  }
+
+  /** The time up to which the run was simulated. */
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
+  /**
+   * Simulates up to `toMs`, or to the first moment at which `isEnough` returns true. Returns true in the second case.
+   */
+  async advance(toMs: number, isEnough: () => boolean = () => false): Promise<boolean> {
+    // New nodes read their disks before anything else happens.
+    if (this.#nowMs === 0) await this.#options.runtime.settled();
+    for (;;) {
+      const nextMs = Math.min(...this.#clusters.map((cluster) => cluster.nextMs));
+      if (nextMs > toMs) {
+        this.#nowMs = Math.max(this.#nowMs, toMs);
+        return false;
+      }
+      for (const cluster of this.#clusters)
+        if (cluster.nextMs === nextMs) await cluster.runTo(nextMs);
+      this.#nowMs = nextMs;
+      if (isEnough()) return true;
+    }
+  }
+
+  /** Does an action at a time that was already simulated. */
+  async act(action: Action, atMs: number = this.#nowMs): Promise<void> {
+    const before = this.#actions.filter((earlier) => earlier.atMs <= atMs);
+    const isNow = atMs === this.#nowMs && before.length === this.#actions.length;
+    if (!isNow || !this.#clusters.every((cluster) => cluster.knows(action)))
+      await this.#again(before, action, atMs);
+    this.#actions = [...before, { atMs, action }];
+    for (const cluster of this.#clusters) await cluster.act(action, atMs);
+  }
+
+  async #again(before: readonly TimedAction[], next: Action, atMs: number): Promise<void> {
+    this.#begin([...before.map(({ action }) => action), next]);
+    for (const earlier of before) {
+      await this.advance(earlier.atMs);
+      for (const cluster of this.#clusters) await cluster.act(earlier.action, earlier.atMs);
+    }
+    await this.advance(atMs);
+  }
+}

@@ -1,0 +1,114 @@
+/** One moment of a run, with everything that a picture of it needs. It does not refer to the nodes themselves. */
+import type { RoleName } from '../../../consensus/core.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { ClientName } from './setup.ts';
+
+export type Phase = 'accepted' | 'prepared' | 'committed';
+
+/** An entry in a node's log. */
+export interface Block {
+  readonly index: number;
+  readonly term: number;
+  /** The content of the entry for people. */
+  readonly text: string;
+  /**
+   * The name by which nodes identify the entry: in Tangaroa a hash of the entry and everything below it, in Raft its
+   * index and term.
+   */
+  readonly name: string;
+  /** Differs if the contents of two entries differ, even if they have the same name. */
+  readonly content: string;
+  readonly phase: Phase;
+}
+
+/** The voters that a node counts for something, and how many of them are needed. */
+export interface Tally {
+  readonly what: 'vote' | 'suspect' | 'accepted' | 'prepared' | 'held';
+  /** The term or the index for which the voters are counted. */
+  readonly of: number;
+  readonly from: readonly NodeId[];
+  readonly needed: number;
+}
+
+/** An election timeout: when the node last heard from the leader, and how long it waits. */
+export interface Timer {
+  readonly sinceMs: number;
+  readonly lastsMs: number;
+}
+
+export interface NodeView {
+  readonly id: NodeId;
+  readonly isUp: boolean;
+  /** Whether the node votes in the newest configuration. */
+  readonly votes: boolean;
+  readonly isLying: boolean;
+  readonly role: RoleName;
+  readonly term: number;
+  readonly leader: NodeId | null;
+  /** The newest entries, ascending. */
+  readonly log: readonly Block[];
+  readonly tally: Tally | null;
+  readonly timer: Timer | null;
+  /** The nodes against which this node holds evidence. */
+  readonly convicted: readonly NodeId[];
+}
+
+/** The reply of a node to a client. */
+export interface Reply {
+  readonly node: NodeId;
+  readonly text: string;
+}
+
+/** A request of a client, and the replies to it. */
+export interface RequestView {
+  readonly text: string;
+  readonly askedMs: number;
+  readonly replies: readonly Reply[];
+  /** How many equal replies the client needs to accept them. */
+  readonly needed: number;
+  /** The accepted answer; null while the client waits. */
+  readonly answer: string | null;
+}
+
+export interface ClientView {
+  readonly name: ClientName;
+  /** The requests, the oldest first. */
+  readonly requests: readonly RequestView[];
+}
+
+export interface Scene {
+  /** All nodes that are members or running. */
+  readonly nodes: readonly NodeView[];
+  readonly clients: readonly ClientView[];
+  /** The links that are cut. Each is written as `n1-n2`, with the lower name first. */
+  readonly cut: readonly string[];
+  readonly slow: readonly string[];
+}
+
+/** Finds the leader of the highest term among the running nodes, or null. */
+export function leaderIn({ nodes }: Scene): NodeView | null {
+  const leaders = nodes.filter(({ role, isUp }) => role === 'leader' && isUp);
+  return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
+}
+
+/** Indexes at which two honest nodes have committed different entries. */
+export function splitsIn({ nodes }: Scene): readonly number[] {
+  const contents = new Map<number, string>();
+  const splits = new Set<number>();
+  for (const { log, isLying } of nodes) {
+    if (isLying) continue;
+    for (const { index, content, phase } of log) {
+      if (phase !== 'committed') continue;
+      const known = contents.get(index) ?? content;
+      if (known !== content) splits.add(index);
+      contents.set(index, known);
+    }
+  }
+  return [...splits].sort((a, b) => a - b);
+}
+
+/** Whether this node has committed an entry with this text. */
+export function hasCommitted(node: NodeView | undefined, text: string): boolean {
+  const log = node?.log ?? [];
+  return log.some((block) => block.phase === 'committed' && block.text === text);
+}

@@ -1,0 +1,64 @@
+/** A run is determined by a seed and the actions with their times. Repeating them gives the same run. */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { ProtocolName } from '../../../wire/protocol.ts';
+
+export interface Setup {
+  readonly seed: number;
+  /** The number of nodes with which each cluster begins. */
+  readonly nodes: number;
+}
+
+export const NODES = { min: 3, max: 7, usual: 4 } as const;
+
+/** How many nodes can be added later, only to the Tangaroa cluster. */
+export const SPARE_NODES = 3;
+
+export const CLIENTS = ['Ana', 'Ben'] as const;
+export type ClientName = (typeof CLIENTS)[number];
+
+/** The attack of the simulator for each protocol; null if the node stays honest under that protocol. */
+export type Attacks = Readonly<Record<ProtocolName, string | null>>;
+
+export type Action =
+  /** `node`: the node to which the client sends the request; null for the leader. */
+  | {
+      readonly type: 'write';
+      readonly client: ClientName;
+      readonly node: NodeId | null;
+      readonly key: string;
+      readonly value: string;
+    }
+  | {
+      readonly type: 'read';
+      readonly client: ClientName;
+      readonly node: NodeId | null;
+      readonly key: string;
+    }
+  | { readonly type: 'kill' | 'restart'; readonly node: NodeId }
+  | { readonly type: 'cut' | 'mend' | 'slow'; readonly nodes: readonly [NodeId, NodeId] }
+  /** Cuts all links between these nodes and the remaining ones. */
+  | { readonly type: 'split'; readonly nodes: readonly NodeId[] }
+  /** Restores all links. */
+  | { readonly type: 'heal' }
+  | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: Attacks }
+  | { readonly type: 'honest'; readonly node: NodeId }
+  | { readonly type: 'add'; readonly node: NodeId }
+  /** The node follows the log, and votes in the place of a voter that lies or is silent. */
+  | { readonly type: 'standby'; readonly node: NodeId }
+  | { readonly type: 'remove'; readonly node: NodeId }
+  | { readonly type: 'replace'; readonly nodes: readonly [NodeId, NodeId] };
+
+export type Lie = Extract<Action, { type: 'lie' }>;
+
+export interface TimedAction {
+  readonly atMs: number;
+  readonly action: Action;
+}
+
+/** The nodes with which a cluster began, and those that can be added later. */
+export function nodeNames({ nodes }: Pick<Setup, 'nodes'>): readonly NodeId[] {
+  return Array.from({ length: nodes + SPARE_NODES }, (_, i) => `n${i + 1}` as NodeId);
+}
+
+/** The longest texts that fit beside a node. */
+export const TEXT = { keyMax: 12, valueMax: 24 } as const;

@@ -1,0 +1,153 @@
+/**
+ * Attacks on those who ask all voters about a state that keeps changing (C5, C8, W19). Each lie is nearly true: it is the
+ * answer of an honest node at another moment, or it names another moment.
+ */
+import { Writer } from '../../../../base/writer.ts';
+import type { ClientId, LogIndex } from '../../../../consensus/model/ids.ts';
+import type { ReadReply } from '../../../../consensus/model/message.ts';
+import { decodeAnswer, writtenAnswer, type Answer } from '../../../../etcd/machine/query.ts';
+import { decodeFramedResult, encodeFramedResult } from '../../../../machine/frame.ts';
+import { decodeHostResult, encodeHostResult } from '../../../../machine/host-query.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+
+/** More revisions than a run has. */
+const AHEAD = 1_000;
+/** How long an old answer is repeated. */
+const OLD_MS = 1_000;
+/** Within this time, honest nodes have answered the same question. */
+const LATE_MS = 8;
+
+type Change = (result: Uint8Array) => Uint8Array;
+
+/** Changes each answer of the etcd service among the results of a shared question. */
+function inEach(change: (answer: Answer) => Answer): Change {
+  const inOne: Change = (result) => {
+    const framed = decodeFramedResult(result);
+    const answer = framed.ok && framed.value.type === 'answer' && decodeAnswer(framed.value.bytes);
+    if (answer === false || !answer.ok) return result;
+    const bytes = Writer.written(writtenAnswer(change(answer.value)));
+    return encodeFramedResult({ type: 'answer', bytes });
+  };
+  return (result) => {
+    const decoded = decodeHostResult(result);
+    if (!decoded.ok || decoded.value.type !== 'all') return result;
+    return encodeHostResult({ type: 'all', results: decoded.value.results.map(inOne) });
+  };
+}
+
+const eachLater: Change = inEach((answer) => ({ ...answer, revision: answer.revision + AHEAD }));
+
+/** Ends a history before its second write, and claims that no sweep has happened. */
+const eachShort: Change = inEach((answer) => {
+  const [first, second] = answer.type === 'history' ? answer.writes : [];
+  if (answer.type !== 'history' || !first || !second) return { ...answer, swept: 0 };
+  return { ...answer, writes: [first], next: { revision: second.revision, place: second.place } };
+});
+
+type Said = Pick<ReadReply, 'result'> & {
+  readonly applied?: LogIndex;
+  readonly prepared?: LogIndex;
+};
+
+/** The traitor's own answer to the same question. */
+function says(me: Traitor, { signed }: ReadReply, { result, ...claims }: Said): ReadReply {
+  const resultDigest = me.coordinator.context.digest(result);
+  const statement = { ...signed.statement, ...claims, resultDigest };
+  return { kind: 'read-reply', signed: me.signer.sign(statement), result };
+}
+
+/** A lie in the answers to questions that all voters get. */
+function lie(
+  name: string,
+  tries: string,
+  make: (me: Traitor) => (message: ReadReply, client: ClientId) => ReadReply | null,
+): AttackKind {
+  return {
+    name,
+    tries,
+    make: (me) => {
+      const change = make(me);
+      return {
+        onReply: (message, client) => {
+          if (message.kind !== 'read-reply') return [message];
+          const decoded = decodeHostResult(message.result);
+          const isShared = decoded.ok && decoded.value.type === 'all';
+          const answer = isShared ? change(message, client) : message;
+          return answer === null ? [] : [answer];
+        },
+      };
+    },
+  };
+}
+
+/** Waits for the honest nodes, and answers with what the slowest one says, changed by `change`. */
+function parrot(me: Traitor, change: Change): ReturnType<Parameters<typeof lie>[2]> {
+  return (message, client) => {
+    me.delay(me.random.between(1, LATE_MS), () => {
+      const heard = me.coordinator.overheard.repliesTo(message.signed.statement.nonce);
+      const [slowest = message] = heard.toSorted(
+        (a, b) => a.signed.statement.applied - b.signed.statement.applied,
+      );
+      me.log('repeats what the slowest node says');
+      me.reply(client, says(me, message, { result: change(slowest.result) }));
+    });
+    return null;
+  };
+}
+
+export const ANSWERS: readonly AttackKind[] = [
+  lie('read-ahead', 'names a revision in its answers that is too high (W19)', (me) => (message) => {
+    me.log('names a revision that is too high');
+    return says(me, message, { result: eachLater(message.result) });
+  }),
+  lie(
+    'read-behind',
+    'answers from an older state, and says that it is the newest (C5, C8)',
+    (me) => {
+      const old = new Map<string, { readonly atMs: number; readonly result: Uint8Array }>();
+      return (message) => {
+        const { queryDigest } = message.signed.statement;
+        const known = old.get(queryDigest);
+        if (known === undefined || me.nowMs - known.atMs > OLD_MS) {
+          old.set(queryDigest, { atMs: me.nowMs, result: message.result });
+          return message;
+        }
+        me.log('tells what was true before');
+        return says(me, message, { result: known.result });
+      };
+    },
+  ),
+  lie(
+    'read-low',
+    'claims that it has applied and prepared next to nothing (C5, C8)',
+    (me) => (message) => {
+      me.log('claims a low log index');
+      const low = me.random.below(2) as LogIndex;
+      return says(me, message, { result: message.result, applied: low, prepared: low });
+    },
+  ),
+  lie(
+    'read-high',
+    'claims that it has applied and prepared what nobody has (C5, C8)',
+    (me) => (message) => {
+      me.log('claims a high log index');
+      const high = (message.signed.statement.applied + me.random.between(1, 1_000)) as LogIndex;
+      return says(me, message, { result: message.result, applied: high, prepared: high });
+    },
+  ),
+  lie('read-echo', 'repeats the answer of the node that lags most (C5, W19)', (me) =>
+    parrot(me, (result) => result),
+  ),
+  lie('read-parrot', 'does the same, and names a later revision (W19)', (me) =>
+    parrot(me, eachLater),
+  ),
+  lie(
+    'read-short',
+    'ends histories early, and says that nothing is swept (W19)',
+    (me) => (message) => {
+      me.log('tells less than it has');
+      return says(me, message, { result: eachShort(message.result) });
+    },
+  ),
+];

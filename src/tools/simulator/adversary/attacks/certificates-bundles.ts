@@ -1,0 +1,39 @@
+/** Attacks with vote bundles. Voters vote for every base with a sufficient rank, so a term may have several bundles. */
+import type { NodeId } from '../../../../consensus/model/ids.ts';
+import type { AttackKind } from '../attack.ts';
+import type { NamedBase } from '../forge.ts';
+
+/**
+ * Makes a bundle from the votes for each base with which a candidate asked, including traitors' votes. It shows the
+ * bundle before the candidate has one, or after the candidate won with another base.
+ */
+const otherBundle: AttackKind = {
+  name: 'other-bundle',
+  tries:
+    'proves its leadership with the bundle of a base that it does not build on (E4, E5: two bundles in a term)',
+  make: (me) => {
+    const shown = new Set<string>();
+    const aside = me.random.chance(1, 2);
+    return {
+      // Its own votes are used only for these bundles.
+      onSend: (message) => (aside && message.kind === 'vote' ? [] : [message]),
+      onOverhear: (_, __, message) => {
+        if (message.kind !== 'vote' || me.coordinator.isTraitor(message.signed.signer)) return;
+        const { term, baseRank, base } = message.signed.statement;
+        const key = `${term} ${base.hash}`;
+        const named: NamedBase = { rank: baseRank, position: base, certificate: null };
+        const bundle = shown.has(key) ? null : me.forge.bundleFor(term, named);
+        if (bundle === null) return;
+        shown.add(key);
+        const who: NodeId | 'all' = me.random.chance(1, 2)
+          ? 'all'
+          : me.random.pick(me.coordinator.honest);
+        me.log(`shows ${who} a bundle of term ${term} for the base ${base.index}`);
+        const body = { term: { type: 'bundle', bundle }, commit: null } as const;
+        me.send(who, me.forge.body(me.id, { kind: 'proof', body }));
+      },
+    };
+  },
+};
+
+export const CERTIFICATES_BUNDLES: readonly AttackKind[] = [otherBundle];

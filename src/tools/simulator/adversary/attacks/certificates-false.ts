@@ -1,0 +1,178 @@
+/**
+ * Certificates that lack a quorum. `test/crypto/certificates.test.ts` covers every possible fault. Here, false
+ * certificates appear in all kinds of messages that carry one, and name entries that the traitors made up. A node that
+ * believed such a certificate would get a different log.
+ */
+import type {
+  Certificate,
+  CommitCertificate,
+  SuspicionCertificate,
+} from '../../../../consensus/model/certificate.ts';
+import type { Entry, VoteBundle } from '../../../../consensus/model/entry.ts';
+import { baseOf } from '../../../../consensus/model/certificate.ts';
+import { positionOf } from '../../../../consensus/model/entry.ts';
+import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
+import type { PeerMessage, TermProof } from '../../../../consensus/model/message.ts';
+import type { NodeStatement, Signed } from '../../../../consensus/model/statement.ts';
+import type { AttackKind } from '../attack.ts';
+import type { NamedBase } from '../forge.ts';
+import type { Traitor } from '../traitor.ts';
+
+/** An invalid certificate closes the link, so this must be rare enough for the traitor to take part otherwise. */
+const SHOW_EVERY_MS = 400;
+const ENTRIES_BELOW = 8;
+
+/**
+ * Fills up the traitors' signatures: with nothing, with repetitions, under the names of other nodes, or with signatures
+ * that other nodes made for another statement.
+ */
+function stuffed<S extends NodeStatement>(
+  { coordinator, random }: Traitor,
+  own: readonly Signed<S>[],
+  overheard: readonly Signed<S>[],
+): readonly Signed<S>[] {
+  const first = own[0] as Signed<S>;
+  const names = coordinator.honest.slice(0, Math.max(0, coordinator.quorum - own.length));
+  const others = random.pick([
+    [],
+    names.map(() => first),
+    names.map((signer) => ({ ...first, signer })),
+    names.flatMap((id) => overheard.findLast(({ signer }) => signer === id) ?? []),
+  ]);
+  return [...own, ...others].sort((a, b) => (a.signer < b.signer ? -1 : 1));
+}
+
+/** An entry that nobody proposed: after the leader's newest head, or in place of a recent entry. */
+function strayEntry({ coordinator, forge, random, status }: Traitor): Entry | null {
+  const { overheard } = coordinator;
+  const newest = overheard.appends.findLast(({ statement }) => statement.term === status.term);
+  const head = newest?.statement.head ?? status.committed;
+  const index = Math.max(1, head.index - random.pick([0, 0, 0, 1, 2, 5]));
+  const parent = overheard.chainTo(head.hash, index)?.[0];
+  if (parent === undefined || overheard.requests.length === 0) return null;
+  const content = { kind: 'batch', requests: [random.pick(overheard.requests)] } as const;
+  return forge.entry(parent, status.term, content);
+}
+
+function certificateFor<P extends Certificate['phase']>(
+  me: Traitor,
+  phase: P,
+  entry: Entry,
+): Certificate<P> {
+  const { overheard, traitors } = me.coordinator;
+  const { header, hash } = entry;
+  const position = positionOf(entry);
+  const own = traitors.map((id) => me.forge.response(id, header.term, position, position).signed);
+  const real = overheard.responses.filter(({ statement }) => statement.term === header.term);
+  return { phase, headers: [header], hash, responses: stuffed(me, own, real) };
+}
+
+function proof(me: Traitor, term: TermProof, commit: CommitCertificate | null = null): PeerMessage {
+  return me.forge.body(me.id, { kind: 'proof', body: { term, commit } });
+}
+
+/** S2: a false suspicion certificate, for a term that no quorum wants. */
+export function falseSuspicion(me: Traitor, term: number): SuspicionCertificate {
+  const { traitors, overheard } = me.coordinator;
+  const own = traitors.map((id) => me.forge.suspect(id, term, 'silent').signed);
+  return { suspects: stuffed(me, own, overheard.suspects) };
+}
+
+/** E4: a false vote bundle, for a base for which no quorum voted. */
+export function falseBundle(me: Traitor, term: number, base: NamedBase): VoteBundle {
+  const { traitors, overheard } = me.coordinator;
+  const own = traitors.map((id) => me.forge.vote(id, term, base).signed);
+  return { votes: stuffed(me, own, overheard.votes) };
+}
+
+/** A message with a false proof, perhaps for `entry`. */
+const EXHIBITS: readonly ((me: Traitor, entry: Entry, term: number) => PeerMessage | null)[] = [
+  (me, entry) =>
+    me.forge.suspect(me.id, me.status.term + 1, 'silent', certificateFor(me, 'prepare', entry)),
+  (me, entry) => proof(me, { type: 'prepare', certificate: certificateFor(me, 'prepare', entry) }),
+  (me, entry) => proof(me, { type: 'genesis' }, certificateFor(me, 'commit', entry)),
+  // M1: a leader does not sign the data beside its statement, so a fault in that data does not convict the leader.
+  (me, entry) => {
+    const newest = me.coordinator.overheard.recorded.findLast(
+      ({ message: { kind, signed } }) =>
+        kind === 'append-entries' &&
+        'term' in signed.statement &&
+        signed.statement.term === me.status.term,
+    )?.message;
+    if (newest?.kind !== 'append-entries') return null;
+    return { ...newest, commit: certificateFor(me, 'commit', entry) };
+  },
+  (me, entry, from) => {
+    const term = me.coordinator.nextTraitorTerm(from);
+    const base = baseOf(certificateFor(me, 'prepare', entry));
+    const suspicion = falseSuspicion(me, term);
+    return me.forge.requestVote(me.coordinator.candidateOf(term), term, base, suspicion);
+  },
+  (me, _, term) => proof(me, { type: 'suspicion', certificate: falseSuspicion(me, term) }),
+  (me, _, term) =>
+    proof(me, { type: 'bundle', bundle: falseBundle(me, term, me.forge.genesisBase) }),
+];
+
+const relabel: AttackKind = {
+  name: 'relabel',
+  tries:
+    'shows certificates whose signatures are too few, repeated, or of other signers or entries (N5, S2, E4)',
+  make: (me) => {
+    /** The entries that the traitor made up. A node that believes the proof fetches the entry. */
+    const baits = new Map<Hash, Entry>();
+    let nextMs = 0;
+    const show = (to: NodeId, make: (entry: Entry) => PeerMessage | null): boolean => {
+      const entry = me.nowMs < nextMs ? null : strayEntry(me);
+      const message = entry === null ? null : make(entry);
+      if (entry === null || message === null) return false;
+      nextMs = me.nowMs + SHOW_EVERY_MS;
+      baits.set(entry.hash, entry);
+      me.log(`shows ${to} a false proof about ${entry.header.index} in a ${message.kind}`);
+      me.sendFalse(to, message);
+      return true;
+    };
+    return {
+      onSend: (message, to) => {
+        const carriesOne = message.kind === 'append-entries' || message.kind === 'entries';
+        if (!carriesOne || me.coordinator.isTraitor(to)) return [message];
+        const isShown = show(to, (entry) => {
+          const commit = certificateFor(me, 'commit', entry);
+          if (message.kind === 'append-entries') return { ...message, commit };
+          return me.forge.body(me.id, { kind: 'entries', body: { ...message.body, commit } });
+        });
+        return isShown ? [] : [message];
+      },
+      onReceive: (message, from) => {
+        if (message.kind !== 'fetch-entries') return [message];
+        const entry = baits.get(message.body.head.hash);
+        if (entry === undefined) return [message];
+        // The message also has the entries below, because the receiver may be a little behind.
+        const entries = [entry];
+        for (let i = 0; i < ENTRIES_BELOW; i++) {
+          const below = me.coordinator.overheard.entries.get(entries[0]?.header.parent as Hash);
+          if (below !== undefined && below.header.index > 1) entries.unshift(below);
+        }
+        const commit = certificateFor(me, 'commit', entry);
+        const body = { entries, headers: [], leader: null, commit };
+        me.log(`serves ${from} the made-up entry ${entry.header.index}`);
+        me.sendFalse(from as NodeId, me.forge.body(me.id, { kind: 'entries', body }));
+        return [];
+      },
+      onOverhear: (from, _, message) => {
+        if (message.kind !== 'request-vote' || me.coordinator.isTraitor(from)) return;
+        const { term } = message.signed.statement;
+        show(from, (entry) => {
+          const base = baseOf(certificateFor(me, 'prepare', entry));
+          return base.rank.term < term ? me.forge.refusal(me.id, term, base) : null;
+        });
+      },
+      onTick: () => {
+        const term = me.status.term + me.random.pick([1, 2, 1_000]);
+        const exhibit = me.random.pick(EXHIBITS);
+        show(me.random.pick(me.coordinator.honest), (entry) => exhibit(me, entry, term));
+      },
+    };
+  },
+};
+
+export const CERTIFICATES_FALSE: readonly AttackKind[] = [relabel];

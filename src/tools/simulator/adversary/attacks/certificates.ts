@@ -1,0 +1,227 @@
+/** Attacks with valid certificates: withheld, shown late, or used for something that they do not prove. */
+import type { Certificate } from '../../../../consensus/model/certificate.ts';
+import { baseOf, certifiedPosition } from '../../../../consensus/model/certificate.ts';
+import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
+import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
+import type { Rank } from '../../../../consensus/model/position.ts';
+import { compareRank } from '../../../../consensus/model/position.ts';
+import type { Attack, AttackKind } from '../attack.ts';
+import type { NamedBase } from '../forge.ts';
+import type { Traitor } from '../traitor.ts';
+import {
+  assembled,
+  belowItsBase,
+  highestShowable,
+  honestNeeded,
+  nextAbove,
+} from './certificates-assembled.ts';
+
+/** Calls `onRequest` once for each honest candidate, term and base that asks for votes. */
+function requestsHeard(onRequest: (request: RequestVote) => void, me: Traitor): Attack {
+  let last = '';
+  return {
+    onOverhear: (from, _, message) => {
+      if (message.kind !== 'request-vote' || me.coordinator.isTraitor(from)) return;
+      const { term, base } = message.signed.statement;
+      const key = `${me.nowMs} ${from} ${term} ${base.hash}`;
+      if (key === last) return;
+      last = key;
+      onRequest(message);
+    },
+  };
+}
+
+/**
+ * Ends a leader's term between accepted and prepared. Exactly as many honest voters hear from the leader as form a
+ * quorum with the traitors, and their Responses are suppressed. Once they have accepted, the leader resigns. Then only
+ * the traitors can prove that a quorum accepted.
+ */
+function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => void): Attack {
+  const partsOf = new Map<number, ReadonlySet<NodeId>>();
+  const sprung = new Set<number>();
+  const dupes = (term: number): ReadonlySet<NodeId> => {
+    const known = partsOf.get(term);
+    if (known !== undefined) return known;
+    const left = [...me.coordinator.honest];
+    while (left.length > honestNeeded(me)) left.splice(me.random.below(left.length), 1);
+    const chosen = new Set([...left, ...me.coordinator.traitors]);
+    partsOf.set(term, chosen);
+    return chosen;
+  };
+  return {
+    onSend: (message, to) => {
+      if (message.kind === 'append-entries-response') return [];
+      if (message.kind !== 'append-entries') return [message];
+      const { term } = message.signed.statement;
+      return sprung.has(term) || !dupes(term).has(to) ? [] : [message];
+    },
+    onOverhear: (_, __, message) => {
+      if (message.kind !== 'append-entries-response') return;
+      const { term } = message.signed.statement;
+      if (me.coordinator.candidateOf(term) !== me.id || sprung.has(term) || me.status.term > term)
+        return;
+      const proof = assembled(me, term);
+      if (proof === null) return;
+      sprung.add(term);
+      me.log(`leaves term ${term}: only traitors can prove ${certifiedPosition(proof).index}`);
+      me.send('all', me.forge.resignation(me.id, term, term + 1));
+      onSprung(term, proof);
+    },
+  };
+}
+
+type Show = 'suspect' | 'refusal' | 'request';
+
+/** Whether a message contains or serves an entry that is to stay hidden. */
+function shows(message: PeerMessage, hidden: Hash): boolean {
+  switch (message.kind) {
+    case 'suspect':
+    case 'request-vote':
+    case 'vote-refusal':
+      return message.certificate?.hash === hidden;
+    case 'entries':
+      return message.body.entries.some(({ hash }) => hash === hidden);
+    default:
+      return false;
+  }
+}
+
+/** Makes certificates that no honest node has, and shows each once and late, perhaps to a single node. */
+const withheld: AttackKind = {
+  name: 'withheld',
+  tries:
+    'keeps a prepare certificate to itself, shows it late and never serves its prefix (E2, E3, E5)',
+  make: (me) => {
+    const show = me.random.pick<Show>(['suspect', 'refusal', 'request']);
+    const serves = me.random.chance(1, 2);
+    let hidden: NamedBase | null = null;
+    const trap = makeTrap(me, (term, proof) => {
+      hidden = baseOf(proof);
+      if (show !== 'suspect') return;
+      const who = me.random.chance(1, 2) ? 'all' : me.coordinator.candidateOf(term + 1);
+      me.send(who, me.forge.suspect(me.id, term + 1, 'resigned', proof));
+    });
+    const speak = (message: PeerMessage, { position }: NamedBase): readonly PeerMessage[] => {
+      if (message.kind === 'entries') return serves ? [message] : [];
+      if (message.kind === 'request-vote' && show === 'request') {
+        me.log(`shows what it kept back, in term ${message.signed.statement.term}`);
+        return [message];
+      }
+      // The honest core would show the certificate now. So only its Suspects are sent, without the certificate.
+      if (message.kind !== 'suspect' || message.certificate?.hash !== position.hash) return [];
+      const { wanted, reason } = message.signed.statement;
+      return [me.forge.suspect(me.id, wanted, reason)];
+    };
+    const requests = requestsHeard(({ signed: { signer, statement } }) => {
+      if (hidden === null || hidden.rank.term >= statement.term) return;
+      if (compareRank(hidden.rank, statement.baseRank) <= 0) return;
+      const refusal = show === 'refusal' ? me.forge.refusal(me.id, statement.term, hidden) : null;
+      if (refusal === null) return;
+      me.log(`refuses ${signer} in term ${statement.term} with what it kept back`);
+      me.send(signer, refusal);
+    }, me);
+    return {
+      onSend: (message, to) => {
+        const left = trap.onSend?.(message, to, me) ?? [message];
+        const kept = hidden;
+        if (kept === null) return left;
+        return left.flatMap((one) => (shows(one, kept.position.hash) ? speak(one, kept) : [one]));
+      },
+      onOverhear: (from, to, message) => {
+        trap.onOverhear?.(from, to, message, me);
+        requests.onOverhear?.(from, to, message, me);
+      },
+    };
+  },
+};
+
+/** How many terms back it looks for a certificate. */
+const TERMS_BACK = 3;
+
+/**
+ * The worst execution that N5 prevents: the attack ends terms between accepted and prepared, and then shows
+ * certificates for entries below the base.
+ */
+const belowBase: AttackKind = {
+  name: 'below-base',
+  tries: "offers Responses of a term as a certificate below that term's base (N5)",
+  make: (me) => {
+    const refused = new Set<string>();
+    const trap = makeTrap(me, () => undefined);
+    const offer = (term: number, rank: Rank): NamedBase | null => {
+      for (let earlier = term - 1; earlier >= Math.max(2, term - TERMS_BACK); earlier--) {
+        const base = belowItsBase(me, earlier);
+        if (base !== null && compareRank(base.rank, rank) > 0) return base;
+      }
+      return null;
+    };
+    const requests = requestsHeard(({ signed: { signer, statement } }) => {
+      const { term, baseRank } = statement;
+      const key = `${term} ${statement.base.hash}`;
+      const base = refused.has(key) ? null : offer(term, baseRank);
+      const refusal = base === null ? null : me.forge.refusal(me.id, term, base);
+      if (base === null || refusal === null) return;
+      refused.add(key);
+      const { rank } = base;
+      me.log(`refuses ${signer} in term ${term} with (${rank.term}, ${rank.index}) below its base`);
+      me.send(signer, refusal);
+    }, me);
+    return {
+      onSend: (message, to) => trap.onSend?.(message, to, me) ?? [message],
+      onOverhear: (from, to, message) => {
+        trap.onOverhear?.(from, to, message, me);
+        requests.onOverhear?.(from, to, message, me);
+      },
+    };
+  },
+};
+
+/** Refuses every request for its vote, each time with the next higher certificate. */
+const drip: AttackKind = {
+  name: 'drip',
+  tries:
+    'refuses each RequestVote with the next higher certificate (E3: one refusal per voter and term)',
+  make: (me) => {
+    let term = 0;
+    let shown: Rank | null = null;
+    return requestsHeard(({ signed: { signer, statement } }) => {
+      if (statement.term !== term) shown = null;
+      term = statement.term;
+      const above =
+        shown !== null && compareRank(shown, statement.baseRank) > 0 ? shown : statement.baseRank;
+      const next = nextAbove(me, above, term);
+      const refusal = next === null ? null : me.forge.refusal(me.id, term, next);
+      if (next === null || refusal === null) return;
+      shown = next.rank;
+      me.log(`refuses ${signer} in term ${term} with (${next.rank.term}, ${next.rank.index})`);
+      me.send(signer, refusal);
+    }, me);
+  },
+};
+
+/** Never votes: it refuses every request with the highest certificate that there is, even if that is not higher. */
+const refuseAll: AttackKind = {
+  name: 'refuse-all',
+  tries: 'refuses every candidate with the highest certificate it can make, and never votes (E3)',
+  make: (me) => {
+    const serves = me.random.chance(1, 2);
+    const requests = requestsHeard(({ signed: { signer, statement } }) => {
+      const { term } = statement;
+      const highest = highestShowable(me, term);
+      const refusal = highest === null ? null : me.forge.refusal(me.id, term, highest);
+      if (highest === null || refusal === null) return;
+      const { rank } = highest;
+      me.log(`refuses ${signer} in term ${term} with (${rank.term}, ${rank.index})`);
+      me.send(signer, refusal);
+    }, me);
+    return {
+      ...requests,
+      onSend: (message) => {
+        const { kind } = message;
+        return kind === 'vote' || (kind === 'entries' && !serves) ? [] : [message];
+      },
+    };
+  },
+};
+
+export const CERTIFICATES: readonly AttackKind[] = [withheld, belowBase, drip, refuseAll];

@@ -1,0 +1,245 @@
+/** Candidates that ask for votes with wrong bases, and lead from each one that a quorum votes for (E2, E3, E5). */
+import { baseOf, certifiedPosition, firstHeader } from '../../../../consensus/model/certificate.ts';
+import type { VoteBundle } from '../../../../consensus/model/entry.ts';
+import type { NodeId } from '../../../../consensus/model/ids.ts';
+import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
+import { compareRank } from '../../../../consensus/model/position.ts';
+import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
+import type { NamedBase } from '../forge.ts';
+import type { Link } from '../overheard.ts';
+import type { Traitor } from '../traitor.ts';
+import { answerFrom, Reign } from './leader-reign.ts';
+
+/** How far below the newest accepted entries certificates are made. */
+const DEPTH = 12;
+
+/** Bases that a candidate of `term` can prove: the genesis, overheard certificates, and assembled ones. */
+export function basesFor(me: Traitor, term: number): readonly NamedBase[] {
+  const shown = me.coordinator.overheard.certificates.slice(-40).map(baseOf);
+  const all = [me.forge.genesisBase, ...shown, ...madeFor(me, term)];
+  const usable = all.filter(({ rank }) => rank.term < term);
+  return [...new Map(usable.map((base) => [base.position.hash, base])).values()].sort((a, b) =>
+    compareRank(b.rank, a.rank),
+  );
+}
+
+/**
+ * Bases made from Responses of the last earlier term, including those of traitors. Their ranks may be new to honest
+ * nodes.
+ */
+function madeFor(me: Traitor, term: number): readonly NamedBase[] {
+  const { overheard, traitors, honest } = me.coordinator;
+  const before = overheard.responses.filter(({ statement }) => statement.term < term);
+  const last = Math.max(...before.map(({ statement }) => statement.term));
+  const responses = before.filter(({ statement }) => statement.term === last);
+  const tips = honest.flatMap((id) => responses.filter(({ signer }) => signer === id).slice(-1));
+  return tips.flatMap(({ statement: { accepted } }) => {
+    const chain = overheard.chainTo(accepted.hash, Math.max(2, accepted.index - DEPTH)) ?? [];
+    const own = traitors.map((id) => me.forge.response(id, last, accepted, accepted).signed);
+    return chain.flatMap(({ header }, i) => {
+      if (header.term !== last) return [];
+      const made = me.forge.certificate('prepare', chain.slice(i), [...responses, ...own]);
+      return made === null ? [] : [baseOf(made)];
+    });
+  });
+}
+
+/** The entry of a base. */
+export function linkOf(me: Traitor, base: NamedBase): Link {
+  if (base.certificate === null) return me.coordinator.genesis.entry;
+  return { header: firstHeader(base.certificate), hash: certifiedPosition(base.certificate).hash };
+}
+
+function baseIn({ signed, certificate }: RequestVote): NamedBase {
+  const { baseRank, base } = signed.statement;
+  return { rank: baseRank, position: base, certificate };
+}
+
+/** A term whose candidate is a traitor, which may lead from several bases. */
+interface Candidacy {
+  readonly term: number;
+  readonly others: readonly NamedBase[];
+  reign: Reign | null;
+  sides: ReadonlySet<NodeId>;
+  redrawAtMs: number;
+}
+
+/** How an attack uses the candidacy of its honest core. */
+interface Manner {
+  readonly name: string;
+  readonly tries: string;
+  /** Whether the honest core's own request is sent. */
+  readonly asksHonestly: boolean;
+  /** Whether the other chain is sent to all voters. Otherwise it goes to some, which are drawn again and again. */
+  readonly everybody: boolean;
+  readonly onlyLower: boolean;
+}
+
+class OtherBases implements Attack {
+  readonly #me: Traitor;
+  readonly #manner: Manner;
+  readonly #redrawMs: number;
+  #now: Candidacy | null = null;
+
+  constructor(me: Traitor, manner: Manner) {
+    this.#me = me;
+    this.#manner = manner;
+    this.#redrawMs = me.random.pick([200, 1_000, 1_000_000]);
+  }
+
+  #enter(request: RequestVote): Candidacy {
+    const { term } = request.signed.statement;
+    if (this.#now?.term === term) return this.#now;
+    const me = this.#me;
+    const own = baseIn(request);
+    const bases = basesFor(me, term).filter(
+      ({ rank, position }) =>
+        position.hash !== own.position.hash &&
+        (!this.#manner.onlyLower || compareRank(rank, own.rank) < 0),
+    );
+    // An honest voter votes for at most as many bases as there are voters. So the attack asks with the highest bases,
+    // which get votes, and with a random one.
+    const others = [
+      ...bases.slice(0, 2),
+      ...(bases.length > 2 ? [me.random.pick(bases.slice(2))] : []),
+    ];
+    this.#now = { term, others, reign: null, sides: new Set(), redrawAtMs: 0 };
+    const told = others.map(({ rank }) => `${rank.term}.${rank.index}`).join(', ');
+    if (others.length > 0) me.log(`asks for votes in term ${term} with other bases: ${told}`);
+    return this.#now;
+  }
+
+  onSend(message: PeerMessage, to: NodeId): readonly PeerMessage[] {
+    if (message.signed.signer !== this.#me.id) return [message];
+    if (message.kind === 'request-vote') {
+      const { term, others } = this.#enter(message);
+      if (others.length === 0) return [message];
+      const asked = others.map((base) => {
+        const other = this.#me.forge.requestVote(this.#me.id, term, base, message.suspicion);
+        return other;
+      });
+      return this.#manner.asksHonestly ? [message, ...asked] : asked;
+    }
+    return this.#now?.reign !== null && this.#isTold(to) && isLeaders(message) ? [] : [message];
+  }
+
+  #isTold(peer: NodeId): boolean {
+    return this.#manner.everybody || this.#now?.sides.has(peer) === true;
+  }
+
+  onTick(): void {
+    const now = this.#now;
+    const me = this.#me;
+    if (now === null || me.status.term !== now.term) return;
+    now.reign ??= this.#begin(now);
+    if (now.reign === null) return;
+    if (me.nowMs >= now.redrawAtMs) {
+      now.redrawAtMs = me.nowMs + this.#redrawMs;
+      now.sides = new Set(me.coordinator.honest.filter(() => me.random.chance(1, 2)));
+    }
+    now.reign.tick(me.coordinator.honest.filter((peer) => this.#isTold(peer)));
+  }
+
+  #begin({ term, others }: Candidacy): Reign | null {
+    for (const base of others) {
+      const bundle = this.#me.forge.bundleFor(term, base);
+      if (bundle === null) continue;
+      this.#me.log(`leads term ${term} from another base, ${base.rank.term}.${base.rank.index}`);
+      return new Reign(this.#me, { term, base: linkOf(this.#me, base), bundle, sequence: 0 });
+    }
+    return null;
+  }
+
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#now?.reign ?? null, message, from);
+  }
+}
+
+/** Whether this is a message that the honest core sends as the leader of its own chain. */
+export function isLeaders(message: PeerMessage): boolean {
+  return message.kind === 'append-entries' || message.kind === 'append-entries-response';
+}
+
+const MANNERS: readonly Manner[] = [
+  {
+    name: 'low-base',
+    tries:
+      'asks for votes with lower bases than it knows of, down to the genesis (E3: voters compare)',
+    asksHonestly: false,
+    everybody: true,
+    onlyLower: true,
+  },
+  {
+    name: 'two-bases',
+    tries:
+      'gets bundles on several bases in one term and leads a chain from each (N2, E5: two bundles)',
+    asksHonestly: true,
+    everybody: false,
+    onlyLower: false,
+  },
+];
+
+/** Wins the election with one base, and begins the term on another one with the same bundle. */
+class OffBase implements Attack {
+  readonly #me: Traitor;
+  #reign: Reign | null = null;
+
+  constructor(me: Traitor) {
+    this.#me = me;
+  }
+
+  onSend(message: PeerMessage): readonly PeerMessage[] {
+    if (message.signed.signer !== this.#me.id || !isLeaders(message)) return [message];
+    const { term } = message.signed.statement as { readonly term: number };
+    if (this.#reign?.term === term) return [];
+    const content = message.kind === 'append-entries' ? message.entries[0]?.content : undefined;
+    if (content?.kind !== 'term') return [message];
+    this.#reign = this.#begin(term, content.bundle);
+    return this.#reign === null ? [message] : [];
+  }
+
+  #begin(term: number, bundle: VoteBundle): Reign | null {
+    const vote = bundle.votes[0]?.statement;
+    if (vote === undefined || this.#me.random.chance(1, 4)) return null;
+    // An ancestor of the base, mostly just below it, because entries in flight may already be committed somewhere.
+    const { index, hash } = vote.base;
+    const lowest = this.#me.random.chance(1, 4) ? 1 : index - 3;
+    const lower =
+      this.#me.coordinator.overheard.chainTo(hash, Math.max(1, lowest))?.slice(0, -1) ?? [];
+    if (lower.length === 0) return null;
+    const base = this.#me.random.pick(lower);
+    const proves = this.#me.random.chance(2, 3);
+    const how = proves ? '' : ', without an entry that proves it';
+    this.#me.log(`begins term ${term} at ${base.header.index}, elected at ${index}${how}`);
+    const fields = { term, base, sequence: 0 };
+    if (proves) return new Reign(this.#me, { ...fields, bundle });
+    // The election is won, so the attack shows the bundle itself, and begins the term with requests.
+    const proof = { term: { type: 'bundle', bundle }, commit: null } as const;
+    this.#me.send('all', this.#me.forge.body(this.#me.id, { kind: 'proof', body: proof }));
+    return new Reign(this.#me, { ...fields, bundle: null });
+  }
+
+  onTick(): void {
+    if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
+  }
+
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
+  }
+}
+
+const offBase: AttackKind = {
+  name: 'off-base',
+  tries:
+    'begins its term below the base on which it was elected (E4, N2: the first entry is right above the base)',
+  make: (me) => new OffBase(me),
+};
+
+export const ELECTION_BASES: readonly AttackKind[] = [
+  ...MANNERS.map((manner) => ({
+    name: manner.name,
+    tries: manner.tries,
+    make: (me: Traitor): Attack => new OtherBases(me, manner),
+  })),
+  offBase,
+];

@@ -1,0 +1,137 @@
+/** Candidates and leaders of terms that no quorum wants, or without being elected (E1, S2, E4). */
+import { baseOf } from '../../../../consensus/model/certificate.ts';
+import type { PeerMessage } from '../../../../consensus/model/message.ts';
+import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
+import type { NamedBase } from '../forge.ts';
+import type { Traitor } from '../traitor.ts';
+import { falseBundle, falseSuspicion } from './certificates-false.ts';
+import { basesFor, isLeaders, linkOf } from './election-bases.ts';
+import { answerFrom, Reign } from './leader-reign.ts';
+
+/** Each invalid message closes the traitor's links for a while. */
+const RUSH_EVERY_MS = { min: 300, max: 2_000 };
+
+function highestBase(me: Traitor, term: number): NamedBase {
+  const known = me.coordinator.overheard.highestCertificate(term);
+  return known === null || me.random.chance(1, 4) ? me.forge.genesisBase : baseOf(known);
+}
+
+/** A future term of the traitor, or now and then of another node, and how far ahead it is. */
+function rushedTerm(me: Traitor): number {
+  const { term } = me.status;
+  const next = me.random.chance(1, 4)
+    ? term + 1
+    : term + me.random.between(1, 2 * me.coordinator.order.length);
+  if (me.random.chance(1, 8)) return next;
+  for (let mine = next; ; mine++) if (me.coordinator.candidateOf(mine) === me.id) return mine;
+}
+
+/** Asks for votes before a quorum wants its term. If it is elected, it leads and orders nothing. */
+class RushIn implements Attack {
+  readonly #me: Traitor;
+  readonly #asked = new Map<number, NamedBase>();
+  #nextMs = 0;
+  #reign: Reign | null = null;
+
+  constructor(me: Traitor) {
+    this.#me = me;
+  }
+
+  onTick(): void {
+    const me = this.#me;
+    this.#lead();
+    if (me.nowMs < this.#nextMs) return;
+    this.#nextMs = me.nowMs + me.random.between(RUSH_EVERY_MS.min, RUSH_EVERY_MS.max);
+    const term = rushedTerm(me);
+    const base = highestBase(me, term);
+    const old = me.coordinator.overheard.suspicions.at(-1) ?? null;
+    const made = falseSuspicion(me, term);
+    const suspicion = me.random.pick([null, old, made, made]);
+    this.#asked.set(term, base);
+    if (this.#asked.size > 8) this.#asked.delete(Math.min(...this.#asked.keys()));
+    me.log(`asks for votes in term ${term}, which no quorum wants`);
+    me.send('all', me.forge.requestVote(me.id, term, base, suspicion));
+  }
+
+  #lead(): void {
+    const me = this.#me;
+    if (this.#reign !== null && !this.#reign.isOver) {
+      this.#reign.tick(me.coordinator.honest);
+      return;
+    }
+    for (const [term, base] of this.#asked) {
+      if (me.coordinator.candidateOf(term) !== me.id || term < me.status.term) continue;
+      const bundle = me.forge.bundleFor(term, base);
+      if (bundle === null) continue;
+      me.log(`leads term ${term} after rushing in`);
+      this.#asked.delete(term);
+      const from = { term, base: linkOf(me, base), bundle, sequence: 0 };
+      this.#reign = new Reign(me, { ...from, ordersNothing: true });
+      return;
+    }
+  }
+
+  onSend(message: PeerMessage): readonly PeerMessage[] {
+    if (!isLeaders(message) || message.signed.signer !== this.#me.id) return [message];
+    const { term } = message.signed.statement as { readonly term: number };
+    return this.#reign?.term === term && !this.#reign.isOver ? [] : [message];
+  }
+
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
+  }
+}
+
+const rushIn: AttackKind = {
+  name: 'rush-in',
+  tries:
+    'asks for votes in terms that no quorum wants, its own or not (S2: a quorum opens a term; E1)',
+  make: (me) => new RushIn(me),
+};
+
+/** Leads terms without a vote bundle: its own present ones, and future ones. */
+class Unelected implements Attack {
+  readonly #me: Traitor;
+  #nextMs = 0;
+  #reign: Reign | null = null;
+
+  constructor(me: Traitor) {
+    this.#me = me;
+  }
+
+  onTick(): void {
+    const me = this.#me;
+    if (me.status.role === 'leader') return;
+    if (me.nowMs >= this.#nextMs) this.#begin();
+    this.#reign?.tick(me.coordinator.honest);
+  }
+
+  #begin(): void {
+    const me = this.#me;
+    this.#nextMs = me.nowMs + me.random.between(RUSH_EVERY_MS.min, RUSH_EVERY_MS.max);
+    const { term: now } = me.status;
+    const term = me.coordinator.candidateOf(now) === me.id ? now : rushedTerm(me);
+    const base = me.random.pick(basesFor(me, term));
+    const old = me.coordinator.overheard.bundles.at(-1) ?? null;
+    const made = falseBundle(me, term, base);
+    const bundle = me.random.pick([null, old, made, made]);
+    const requests = me.coordinator.overheard.requests.slice(-1);
+    this.#reign = new Reign(me, { term, base: linkOf(me, base), bundle, sequence: 0 });
+    me.log(`leads term ${term} from ${base.position.index}, and was not elected`);
+    if (bundle === null && requests.length > 0)
+      this.#reign.propose([{ kind: 'batch', requests }], me.coordinator.honest);
+  }
+
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
+  }
+}
+
+const unelected: AttackKind = {
+  name: 'unelected',
+  tries:
+    "leads terms without a bundle, with one that is too small, or with another term's (E4, E5, N2)",
+  make: (me) => new Unelected(me),
+};
+
+export const ELECTION_RUSH: readonly AttackKind[] = [rushIn, unelected];

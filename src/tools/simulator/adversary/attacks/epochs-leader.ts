@@ -1,0 +1,144 @@
+/**
+ * Attacks of leaders at the end of an epoch. They propose a different next epoch to each voter, or one that nothing
+ * justifies.
+ */
+import { configurationAfter } from '../../../../consensus/model/change.ts';
+import { exchanged } from '../../../../consensus/model/exchange.ts';
+import { bySigner } from '../../../../consensus/model/certificate.ts';
+import type { Content, Entry } from '../../../../consensus/model/entry.ts';
+import { endsEpoch } from '../../../../consensus/model/entry.ts';
+import type { ReadyStatement, Signed } from '../../../../consensus/model/statement.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+import type { Rewrite } from './leader-chain.ts';
+import { Equivocation, forking } from './leader-equivocation.ts';
+import { Reign } from './leader-reign.ts';
+import { accusation } from './suspicion-evidence.ts';
+
+type Successor = Extract<Content, { kind: 'configuration' }>;
+
+/** Next epochs from signed changes, for this epoch or for another one. */
+function signed(me: Traitor): readonly Successor[] {
+  return me.coordinator.overheard.changes.map(({ configuration, digest, signatures }) => ({
+    kind: 'configuration',
+    configuration,
+    reason: { type: 'signed', digest, signatures },
+  }));
+}
+
+/** A Ready of each node that it has sent in this epoch. */
+function readies(me: Traitor): readonly Signed<ReadyStatement>[] {
+  const ofEpoch = me.coordinator.overheard.readies.filter(
+    ({ statement }) => statement.epoch === me.coordinator.epoch,
+  );
+  const some = ofEpoch.filter(() => me.random.chance(1, 2));
+  return [...new Map(some.map((one) => [one.signer, one])).values()].sort(bySigner);
+}
+
+/** G7, G9: next epochs that are justified by statements of different times, or by too few nodes. */
+function gathered(me: Traitor): readonly Successor[] {
+  const { configuration: present, overheard } = me.coordinator;
+  const ready = readies(me);
+  const [fresh] = ready.filter(({ signer }) => present.standbys.includes(signer));
+  const silent = overheard.silents.filter(({ statement }) => statement.epoch === present.epoch);
+  const step = {
+    kind: 'configuration',
+    configuration: configurationAfter(present, me.id),
+  } as const;
+  const steps: Successor[] = [{ ...step, reason: { type: 'ready', ready } }];
+  if (fresh === undefined || silent.length === 0) return steps;
+  const node = me.random.pick(silent).statement.node;
+  const about = silent.filter(({ statement }) => statement.node === node);
+  const said = [...new Map(about.map((one) => [one.signer, one])).values()].sort(bySigner);
+  const reason = { type: 'dead', silent: said, ready: fresh } as const;
+  const configuration = exchanged(present, reason, me.id);
+  return [...steps, { kind: 'configuration', configuration, reason }];
+}
+
+/** G10: next epochs in which a standby has the vote of an honest node, because of evidence that proves nothing. */
+function accused(me: Traitor): readonly Successor[] {
+  const { configuration: present } = me.coordinator;
+  const evidence = accusation(me);
+  const ready = readies(me).find(({ signer }) => present.standbys.includes(signer));
+  if (evidence === null || ready === undefined) return [];
+  if (present.target !== null || !present.voters.includes(evidence.culprit)) return [];
+  const reason = { type: 'convicted', evidence, ready } as const;
+  const configuration = exchanged(present, reason, me.id);
+  return [{ kind: 'configuration', configuration, reason }];
+}
+
+/** Replaces the end of the epoch that the core proposes by another end, or a batch by an end. */
+function ending(of: (me: Traitor) => readonly Successor[], isOfEnds: boolean): Rewrite {
+  return (entry, parent, me) => {
+    if (endsEpoch(entry) !== isOfEnds || entry.header.kind === 'term') return entry;
+    const others = of(me);
+    if (others.length === 0 || !me.random.chance(1, 2)) return entry;
+    return me.forge.entry(parent, entry.header.term, me.random.pick(others));
+  };
+}
+
+/** Shows some voters another chain, from the first replaced entry on. */
+function twoEnds(rewrite: Rewrite): AttackKind['make'] {
+  return (one) =>
+    new Equivocation(one, (me) => {
+      const told = me.coordinator.honest.filter(() => me.random.chance(1, 2));
+      return forking(me, told, { what: 'another end of the epoch', common: 1, rewrite });
+    });
+}
+
+const twoSuccessors: AttackKind = {
+  name: 'two-successors',
+  tries:
+    'shows voters different configurations, each signed by administrators (G2, N2: one chain per term)',
+  make: twoEnds(ending(signed, true)),
+};
+
+const noReason: AttackKind = {
+  name: 'no-reason',
+  tries: 'ends an epoch with an old change, or with statements gathered one by one (G3, G7, G9)',
+  make: twoEnds(ending((of) => [...signed(of), ...gathered(of)], false)),
+};
+
+const falseConviction: AttackKind = {
+  name: 'false-conviction',
+  tries: 'gives the vote of an honest node to a standby, because of false evidence (G10)',
+  make: (one) =>
+    new Equivocation(one, (me) => {
+      // All voters get the same chain, so that nothing convicts the leader.
+      const plan = { what: 'an exchange', common: 1, rewrite: ending(accused, false) };
+      return forking(me, me.coordinator.honest, plan);
+    }),
+};
+
+const beyondEnd: AttackKind = {
+  name: 'beyond-end',
+  tries: 'orders requests, or another configuration, above the end of its epoch (G2)',
+  make: (me) => {
+    let reign: Reign | null = null;
+    const goOn = (end: Entry, sequence: number): void => {
+      const { term } = end.header;
+      reign = new Reign(me, { term, base: end, bundle: null, sequence });
+      const requests = me.coordinator.overheard.requests.slice(-2);
+      const contents = requests.length === 0 ? [] : [{ kind: 'batch', requests } as const];
+      const above = me.random.chance(1, 2) ? signed(me).slice(-1) : contents;
+      if (above.length > 0) reign.propose(above, me.coordinator.honest);
+      me.log(`goes on above the end of epoch ${me.coordinator.epoch}`);
+    };
+    return {
+      onSend: (message) => {
+        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [message];
+        const { term, sequence } = message.signed.statement;
+        const end = message.entries.find(endsEpoch);
+        if (end !== undefined && reign?.term !== term) me.delay(0, () => goOn(end, sequence));
+        return [message];
+      },
+    };
+  },
+};
+
+export const EPOCH_LEADERS: readonly AttackKind[] = [
+  twoSuccessors,
+  noReason,
+  beyondEnd,
+  falseConviction,
+];

@@ -1,0 +1,123 @@
+/** False statements about which nodes are ready or dead, and about epochs (G5, G7, G9). */
+import type { Input } from '../../../../consensus/core.ts';
+import type { Epoch, LogIndex, Term } from '../../../../consensus/model/ids.ts';
+import type { PeerMessage, Ready } from '../../../../consensus/model/message.ts';
+import { NONE } from '../../../../consensus/model/position.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+import { every } from '../pace.ts';
+import { EPOCH_LEADERS } from './epochs-leader.ts';
+import { formerKey } from './former-key.ts';
+
+const EVERY_MS = 200;
+
+/** Its Ready with a false field, drawn again for each peer. */
+function misstated(me: Traitor, { signed }: Ready): Ready {
+  const { statement } = signed;
+  const changes = me.random.pick([
+    { committed: (statement.committed + 100_000) as LogIndex },
+    { committed: 1 as LogIndex },
+    { linked: !statement.linked },
+    { timeMs: statement.timeMs + me.random.pick([-3_600_000, -9_000, 9_000, 3_600_000]) },
+  ]);
+  return { kind: 'ready', signed: me.signer.sign({ ...statement, ...changes }) };
+}
+
+const falseReady: AttackKind = {
+  name: 'false-ready',
+  tries:
+    'says that it is ready with entries, links or a clock that it has not (G7: times, a quorum of the target)',
+  needsNoVote: true,
+  make: () => ({
+    onSend: (message, to, me) => {
+      if (message.kind !== 'ready' || message.signed.signer !== me.id) return [message];
+      me.log(`says a false Ready to ${to}`);
+      return [misstated(me, message)];
+    },
+  }),
+};
+
+const neverReady: AttackKind = {
+  name: 'never-ready',
+  tries:
+    'joins, and never says that it is ready (G1, G7: a joint epoch may last, and is turned back)',
+  needsNoVote: true,
+  make: () => ({
+    onSend: (message, _to, me) =>
+      message.kind === 'ready' && message.signed.signer === me.id ? [] : [message],
+  }),
+};
+
+const falseSilent: AttackKind = {
+  name: 'false-silent',
+  tries: 'says of every voter that nothing comes from it (G9: a quorum must hear nothing)',
+  make: () => ({
+    onTick: every(EVERY_MS, (me: Traitor) => {
+      const node = me.random.pick(me.coordinator.order);
+      const timeMs = me.coordinator.overheard.readies.at(-1)?.statement.timeMs;
+      if (node === me.id || timeMs === undefined) return;
+      const signed = me.signer.sign({ kind: 'silent', epoch: me.coordinator.epoch, node, timeMs });
+      me.send('all', { kind: 'silent', signed });
+      me.log(`says that ${node} is dead`);
+    }),
+  }),
+};
+
+/** Messages of an earlier epoch, with its key: a Response for the newest entry, and a Suspect for later terms. */
+function saidIn(me: Traitor, epoch: Epoch): readonly PeerMessage[] {
+  const { overheard } = me.coordinator;
+  const newest = overheard.responses.at(-1)?.statement.accepted ?? NONE;
+  const term = (overheard.responses.findLast(({ statement }) => statement.epoch === epoch)
+    ?.statement.term ?? 1) as Term;
+  const response = { kind: 'append-entries-response', epoch, term } as const;
+  const wanted = (term + 1) as Term;
+  const suspect = { kind: 'suspect', epoch, wanted, reason: 'silent' } as const;
+  return [
+    {
+      kind: 'append-entries-response',
+      signed: me.signer.sign({ ...response, accepted: newest, prepared: newest }),
+    },
+    { kind: 'suspect', signed: me.signer.sign(suspect), certificate: null },
+  ];
+}
+
+const oldEpochs: AttackKind = {
+  name: 'old-epochs',
+  tries:
+    'goes on voting in epochs that are over, with the keys of then (G2, G6: they commit nothing more)',
+  needsNoVote: true,
+  make: () => ({
+    onTick: every(EVERY_MS, (me: Traitor) => {
+      const { epoch } = me.coordinator;
+      if (epoch === 0) return;
+      const past = me.random.below(epoch) as Epoch;
+      for (const message of saidIn(me, past)) me.send('all', message);
+      me.log(`speaks in epoch ${past}`);
+    }),
+  }),
+};
+
+/** Inputs that the core does not receive. So it leads as if no node wanted another configuration. */
+const UNHEARD: readonly string[] = ['forward-change', 'ready', 'silent'];
+
+const ignoreChanges: AttackKind = {
+  name: 'ignore-changes',
+  tries:
+    'leads, and neither orders changes nor takes the step to voters that are ready (G3, S1, G7)',
+  make: () => ({
+    onInput: (input: Input) => {
+      if (input.type === 'change') return null;
+      return input.type === 'received' && UNHEARD.includes(input.message.kind) ? null : input;
+    },
+  }),
+};
+
+export const EPOCHS: readonly AttackKind[] = [
+  falseReady,
+  neverReady,
+  falseSilent,
+  oldEpochs,
+  ignoreChanges,
+  ...EPOCH_LEADERS,
+  formerKey,
+];

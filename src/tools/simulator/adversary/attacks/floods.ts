@@ -1,0 +1,103 @@
+/** Floods of Suspects and RequestVotes, and messages with absurdly high terms. */
+import { limits } from '../../../../base/limits.ts';
+import type { Position } from '../../../../consensus/model/position.ts';
+import { SUSPECT_REASONS } from '../../../../consensus/model/statement.ts';
+import type { AttackKind } from '../attack.ts';
+import { Pace } from '../pace.ts';
+import type { Traitor } from '../traitor.ts';
+
+/** The rate for each peer. A single node could sustain it all day over any network. */
+const SUSPECTS_PER_SECOND = 200;
+const CANDIDACIES_PER_SECOND = 50;
+const FAR_PER_SECOND = 20;
+
+/** Each Suspect wants a higher term than the one before, so each has to be verified (M6). */
+const suspectFlood: AttackKind = {
+  name: 'suspect-flood',
+  tries: 'wants a higher term hundreds of times a second, for ever (S1, S2: a voter counts once)',
+  make: (me) => {
+    const pace = new Pace(SUSPECTS_PER_SECOND);
+    let wanted = 0;
+    return {
+      onTick: () => {
+        for (let due = pace.due(me.nowMs); due > 0; due--) {
+          wanted = Math.max(wanted, me.status.term + 1) + 1;
+          me.log(`wants term ${wanted}`);
+          me.send('all', me.forge.suspect(me.id, wanted, me.random.pick(SUSPECT_REASONS)));
+        }
+      },
+    };
+  },
+};
+
+/** Asks for votes with only its own Suspect. Each request is invalid, and closes the link until it dials again. */
+const voteFlood: AttackKind = {
+  name: 'vote-flood',
+  tries: 'asks for votes in one of its terms after another, for ever (S2: a quorum opens a term)',
+  make: (me) => {
+    const pace = new Pace(CANDIDACIES_PER_SECOND);
+    let last = 0;
+    return {
+      onTick: () => {
+        for (let due = pace.due(me.nowMs); due > 0; due--) {
+          const term = ownTermFrom(me, Math.max(last, me.status.term) + 1);
+          last = term;
+          const suspects = me.coordinator.traitors.map(
+            (id) => me.forge.suspect(id, term, 'silent').signed,
+          );
+          me.log(`asks for votes in term ${term}`);
+          me.send('all', me.forge.requestVote(me.id, term, me.forge.genesisBase, { suspects }));
+        }
+      },
+    };
+  },
+};
+
+function ownTermFrom(me: Traitor, term: number): number {
+  for (let own = term; ; own++) if (me.coordinator.candidateOf(own) === me.id) return own;
+}
+
+function ownTermBelow(me: Traitor, term: number): number {
+  for (let own = term; ; own--) if (me.coordinator.candidateOf(own) === me.id) return own;
+}
+
+/** All messages that name a term, in turn, with terms up to the highest number. */
+const FAR: readonly ((me: Traitor, head: Position) => void)[] = [
+  (me) => me.send('all', me.forge.suspect(me.id, limits.termMax, 'silent')),
+  (me, head) => me.send('all', me.forge.response(me.id, limits.termMax, head, head)),
+  (me) => me.send('all', me.forge.resignation(me.id, me.status.term, limits.termMax)),
+  (me) => me.send('all', me.forge.vote(me.id, limits.termMax, me.forge.genesisBase)),
+  (me, head) => {
+    const fields = {
+      term: ownTermBelow(me, limits.termMax),
+      previous: head,
+      head,
+      sequence: limits.termMax,
+    };
+    me.send('all', me.forge.append(me.id, fields));
+  },
+  (me) => {
+    const term = ownTermBelow(me, limits.termMax);
+    me.send('all', me.forge.requestVote(me.id, term, me.forge.genesisBase, null));
+  },
+];
+
+const farTerms: AttackKind = {
+  name: 'far-terms',
+  tries:
+    'uses the highest possible term in every message that names one (S2, M4: only proofs move a node)',
+  make: (me) => {
+    const pace = new Pace(FAR_PER_SECOND);
+    let turn = 0;
+    return {
+      onTick: () => {
+        for (let due = pace.due(me.nowMs); due > 0; due--) {
+          me.log(`speaks of term ${limits.termMax}`);
+          FAR[turn++ % FAR.length]?.(me, me.status.accepted);
+        }
+      },
+    };
+  },
+};
+
+export const FLOODS: readonly AttackKind[] = [suspectFlood, voteFlood, farTerms];

@@ -1,0 +1,73 @@
+/** A thief who has the keys that honest voters have replaced (G10, V1). */
+import { exchanged } from '../../../../consensus/model/exchange.ts';
+import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
+import { NONE } from '../../../../consensus/model/position.ts';
+import type { EvidenceBody, Testimony } from '../../../../consensus/model/testimony.ts';
+import type { Signer } from '../../../../crypto/sign.ts';
+import type { AttackKind } from '../attack.ts';
+import { every } from '../pace.ts';
+import type { Traitor } from '../traitor.ts';
+import type { Rewrite } from './leader-chain.ts';
+import { Equivocation, forking } from './leader-equivocation.ts';
+
+const EVERY_MS = 200;
+
+/** Valid evidence against an honest voter, under a key that it had before; null if none has changed its key. */
+function framed({ coordinator }: Traitor): EvidenceBody | null {
+  for (const culprit of coordinator.honest) {
+    const stolen = coordinator.stealFormerKey(culprit);
+    // Each epoch gets other statements, so that its voters verify them, and remember their signatures (M6).
+    if (stolen !== null) return contradiction(culprit, stolen, (coordinator.epoch + 1) as LogIndex);
+  }
+  return null;
+}
+
+function contradiction(
+  culprit: NodeId,
+  { epoch, signer }: { readonly epoch: Epoch; readonly signer: Signer },
+  index: LogIndex,
+): EvidenceBody {
+  const accepting = (digit: string): Testimony => {
+    const accepted = { index, hash: digit.repeat(64) as Hash };
+    const fields = { epoch, term: (index + 1) as Term, accepted, prepared: NONE };
+    return { signed: signer.sign({ kind: 'append-entries-response', ...fields }), headers: [] };
+  };
+  return { culprit, epoch, index, first: accepting('1'), second: accepting('2') };
+}
+
+/** Replaces a batch by an entry that gives the vote of the robbed node to a standby. */
+const exchanging: Rewrite = (entry, parent, me) => {
+  const { configuration: present, overheard } = me.coordinator;
+  const evidence = entry.header.kind === 'batch' && present.target === null ? framed(me) : null;
+  const ready = overheard.readies.findLast(
+    ({ signer, statement }) =>
+      statement.epoch === present.epoch && present.standbys.includes(signer),
+  );
+  if (evidence === null || ready === undefined) return entry;
+  const reason = { type: 'convicted', evidence, ready } as const;
+  const configuration = exchanged(present, reason, me.id);
+  const { term, timestamp } = entry.header;
+  me.log(`replaces ${evidence.culprit} because of its former key`);
+  return me.forge.entry(parent, term, { kind: 'configuration', configuration, reason }, timestamp);
+};
+
+export const formerKey: AttackKind = {
+  name: 'former-key',
+  tries:
+    'convicts an honest voter with a key that it has replaced, and gives its vote to a standby (G10: only the present key counts)',
+  make: (thief) => {
+    const leader = new Equivocation(thief, (me) =>
+      forking(me, me.coordinator.honest, { what: 'an exchange', common: 3, rewrite: exchanging }),
+    );
+    return {
+      onSend: (message, to) => leader.onSend(message, to),
+      onReceive: (message, from) => leader.onReceive(message, from),
+      onTick: every(EVERY_MS, (me: Traitor) => {
+        const body = framed(me);
+        if (body === null) return;
+        me.log(`convicts ${body.culprit} with its key of epoch ${body.epoch}`);
+        me.sendFalse('all', me.forge.body(me.id, { kind: 'evidence', body }));
+      }),
+    };
+  },
+};

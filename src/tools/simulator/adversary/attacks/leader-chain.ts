@@ -1,0 +1,158 @@
+/** A second chain in one term, which differs entry for entry from the one that a traitor's honest core leads. */
+import type { Entry } from '../../../../consensus/model/entry.ts';
+import { positionOf } from '../../../../consensus/model/entry.ts';
+import type { Hash, LogIndex } from '../../../../consensus/model/ids.ts';
+import type {
+  AppendEntries,
+  FetchEntriesBody,
+  PeerMessage,
+} from '../../../../consensus/model/message.ts';
+import type { Position } from '../../../../consensus/model/position.ts';
+import type { AppendEntriesStatement, Signed } from '../../../../consensus/model/statement.ts';
+import type { Link } from '../overheard.ts';
+import type { Traitor } from '../traitor.ts';
+
+/** Returns the entry for the second chain, after `parent`; the same entry if it is to stay. */
+export type Rewrite = (entry: Entry, parent: Link, me: Traitor) => Entry;
+
+export interface ChainOptions {
+  readonly term: number;
+  /** How many entries of the term both chains share. */
+  readonly common: number;
+  readonly rewrite: Rewrite;
+}
+
+const WHOLE_MAX = 100;
+const ANSWERED_ENTRIES_MAX = 64;
+const ANSWERED_HEADERS_MAX = 512;
+
+export class SecondChain {
+  readonly term: number;
+  readonly #me: Traitor;
+  readonly #rewrite: Rewrite;
+  #common: number;
+  /** The entries of this chain, by the hash of the entry that each replaces. */
+  readonly #others = new Map<Hash, Entry>();
+  /** Every entry of this chain that the attack made. */
+  readonly #own = new Map<Hash, Entry>();
+  /** The entries of both chains from where they differ, ascending. */
+  readonly #pairs: { readonly first: Entry; readonly other: Entry }[] = [];
+  readonly #seen = new Set<Hash>();
+  readonly #appends = new WeakMap<AppendEntries, AppendEntries>();
+  /** The leader's statements by the head that they name. */
+  readonly #statements = new Map<Hash, Signed<AppendEntriesStatement>>();
+
+  constructor(me: Traitor, { term, common, rewrite }: ChainOptions) {
+    this.#me = me;
+    this.term = term;
+    this.#common = common;
+    this.#rewrite = rewrite;
+  }
+
+  get hasForked(): boolean {
+    return this.#own.size > 0;
+  }
+
+  /** The position of this chain that corresponds to `position` of the first one. */
+  at(position: Position): Position {
+    const other = this.#others.get(position.hash);
+    return other === undefined ? position : positionOf(other);
+  }
+
+  /** The leader's message for this chain: with the same sequence, and the common entries unchanged. */
+  append(message: AppendEntries): AppendEntries {
+    const known = this.#appends.get(message);
+    if (known !== undefined) return known;
+    const entries = message.entries.map((entry) => this.#other(entry));
+    const { statement } = message.signed;
+    const [previous, head] = [this.at(statement.previous), this.at(statement.head)];
+    const isShared = head.hash === statement.head.hash && previous.hash === statement.previous.hash;
+    const other = isShared ? message : this.#sign(message, previous, head, entries);
+    this.#appends.set(message, other);
+    return other;
+  }
+
+  /**
+   * The message for a voter that was on another chain. It contains all entries of the requested chain from where the
+   * two chains differ.
+   */
+  whole(message: AppendEntries, which: 'first' | 'other'): AppendEntries {
+    const told = which === 'first' ? message : this.append(message);
+    const { head, term, sequence } = told.signed.statement;
+    const entries = this.#pairs.map((pair) => pair[which]);
+    const end = entries.findIndex(({ hash }) => hash === head.hash);
+    const lowest = entries[0];
+    if (end < 0 || end >= WHOLE_MAX || lowest === undefined) return told;
+    const { parent, index } = lowest.header;
+    const previous = { index: (index - 1) as LogIndex, hash: parent };
+    const fields = { term, previous, head, sequence };
+    const all = this.#me.forge.append(this.#me.id, fields, entries.slice(0, end + 1), told.commit);
+    this.#statements.set(head.hash, all.signed);
+    return all;
+  }
+
+  #sign(
+    { signed, commit }: AppendEntries,
+    previous: Position,
+    head: Position,
+    entries: readonly Entry[],
+  ): AppendEntries {
+    const { term, sequence } = signed.statement;
+    // A certificate for the first chain would reveal it.
+    const proof = commit === null || this.#others.has(commit.hash) ? null : commit;
+    const fields = { term, previous, head, sequence };
+    const message = this.#me.forge.append(this.#me.id, fields, entries, proof);
+    this.#statements.set(head.hash, message.signed);
+    return message;
+  }
+
+  #other(entry: Entry): Entry {
+    if (this.#seen.has(entry.hash)) return this.#others.get(entry.hash) ?? entry;
+    this.#seen.add(entry.hash);
+    const parent = this.#others.get(entry.header.parent);
+    if (parent === undefined && this.#common > 0) {
+      this.#common--;
+      return entry;
+    }
+    const made = this.#rewrite(entry, parent ?? below(entry), this.#me);
+    if (made.hash === entry.hash) return entry;
+    this.#others.set(entry.hash, made);
+    this.#own.set(made.hash, made);
+    this.#pairs.push({ first: entry, other: made });
+    return made;
+  }
+
+  /** Answers a fetch for a head of this chain; null for another head. */
+  answer(body: FetchEntriesBody): PeerMessage | null {
+    const leader = this.#statements.get(body.head.hash);
+    return leader === undefined ? null : serve(this.#me, body, leader, this.#own);
+  }
+}
+
+/** Entries up to the requested head, from those made here and those overheard, with the statement that names it. */
+export function serve(
+  me: Traitor,
+  { from, head }: FetchEntriesBody,
+  leader: Signed<AppendEntriesStatement>,
+  own: ReadonlyMap<Hash, Entry>,
+): PeerMessage | null {
+  const chain: Entry[] = [];
+  for (let { index, hash }: Position = head; index >= from; index = (index - 1) as LogIndex) {
+    const entry = own.get(hash) ?? me.coordinator.overheard.entryAt({ hash });
+    if (entry?.header.index !== index) return null;
+    chain.push(entry);
+    hash = entry.header.parent;
+  }
+  chain.reverse();
+  const entries = chain.slice(0, ANSWERED_ENTRIES_MAX);
+  const headers = chain.slice(ANSWERED_ENTRIES_MAX).map(({ header }) => header);
+  if (entries.length === 0 || headers.length > ANSWERED_HEADERS_MAX) return null;
+  const body = { entries, headers, leader, commit: null };
+  return me.forge.body(me.id, { kind: 'entries', body });
+}
+
+/** The position of the entry before, with as much of it as a successor needs. */
+function below({ header }: Entry): Link {
+  const index = (header.index - 1) as LogIndex;
+  return { header: { ...header, index }, hash: header.parent };
+}

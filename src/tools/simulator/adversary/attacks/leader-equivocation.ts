@@ -1,0 +1,273 @@
+/** A leader that signs several chains in one term, each for some of the voters (N2, V1). */
+import type { Entry } from '../../../../consensus/model/entry.ts';
+import type { NodeId } from '../../../../consensus/model/ids.ts';
+import type {
+  AppendEntries,
+  AppendEntriesResponse,
+  PeerMessage,
+} from '../../../../consensus/model/message.ts';
+import { NONE } from '../../../../consensus/model/position.ts';
+import type { ClientRequest } from '../../../../consensus/model/request.ts';
+import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
+import type { Link } from '../overheard.ts';
+import type { Traitor } from '../traitor.ts';
+import { SecondChain, type Rewrite } from './leader-chain.ts';
+
+type Flavour = 'time' | 'order' | 'others';
+
+/** The same entry with a later timestamp, its requests in another order, or other requests. */
+function rewriteAs(flavour: Flavour, laterMs: number): Rewrite {
+  return (entry: Entry, parent: Link, me: Traitor): Entry => {
+    const { header, content } = entry;
+    const timestamp = Math.max(header.timestamp + laterMs, parent.header.timestamp);
+    if (content.kind === 'malformed') return entry;
+    if (content.kind !== 'batch') return me.forge.entry(parent, header.term, content, timestamp);
+    const requests = otherRequests(flavour, content.requests, me);
+    return me.forge.entry(parent, header.term, { kind: 'batch', requests }, timestamp);
+  };
+}
+
+function otherRequests(
+  flavour: Flavour,
+  requests: readonly ClientRequest[],
+  me: Traitor,
+): readonly ClientRequest[] {
+  if (flavour === 'time') return requests;
+  if (flavour === 'order') return [...requests].reverse();
+  const newest = me.coordinator.overheard.requests.slice(-2);
+  return newest.length === 0 ? requests : newest;
+}
+
+/**
+ * How chains are assigned to voters.
+ * `drawn`: each voter gets a random chain.
+ * `alone`: a single voter gets another chain.
+ * `together`: all voters get the same chain, which changes.
+ */
+type Company = 'drawn' | 'alone' | 'together';
+
+/** How a traitor equivocates in a term. */
+export interface Style {
+  readonly chains: number;
+  readonly flavour: Flavour;
+  /** How many entries of a term are common to all chains. */
+  readonly common: number;
+  readonly company: Company;
+  /** After this time, the voters' chains are drawn again; 0 means never within a term. */
+  readonly redrawMs: number;
+  /**
+   * Which voters learn that the traitor has prepared an entry: all, or one on each chain, so that only this voter may
+   * commit.
+   */
+  readonly prepares: 'all' | 'one';
+}
+
+/** The chains of a term. */
+export interface Plan {
+  /** A description of how the other chains differ, for the trace. */
+  readonly what?: string;
+  /** How many entries of the term all chains share. */
+  readonly common: number;
+  /** For each other chain, how it is made from the chain of the honest core. */
+  readonly rewrites: readonly Rewrite[];
+  /** Draws a chain for each voter; 0 is the chain of the honest core. */
+  readonly draw: (draws: number) => ReadonlyMap<NodeId, number>;
+  readonly redrawMs: number;
+  readonly prepares: Style['prepares'];
+}
+
+function planIn(style: Style, me: Traitor): Plan {
+  const { chains, flavour } = style;
+  const rewrites = Array.from({ length: chains }, (_, i) => rewriteAs(flavour, i + 1));
+  return { ...style, rewrites, draw: (draws) => sidesFor(me, style, draws) };
+}
+
+/** Shows these voters another chain, and keeps them on it. */
+export function forking(
+  { coordinator }: Traitor,
+  told: readonly NodeId[],
+  { what, common, rewrite }: { what: string; common: number; rewrite: Rewrite },
+): Plan {
+  const sides = new Map(coordinator.honest.map((id) => [id, told.includes(id) ? 1 : 0]));
+  return { what, common, rewrites: [rewrite], draw: () => sides, redrawMs: 0, prepares: 'all' };
+}
+
+function drawStyle({ random }: Traitor): Style {
+  return {
+    chains: random.pick([1, 1, 2]),
+    flavour: random.pick<Flavour>(['time', 'order', 'others']),
+    common: random.pick([0, 0, 1, 2, 5, 20]),
+    company: random.chance(1, 3) ? 'alone' : 'drawn',
+    redrawMs: random.pick([0, 0, 100, 500, 2_000]),
+    prepares: random.pick(['all', 'one']),
+  };
+}
+
+export class Equivocation implements Attack {
+  readonly #me: Traitor;
+  readonly #drawPlan: (me: Traitor) => Plan;
+  #plan: Plan;
+  #term = 0;
+  #chains: readonly SecondChain[] = [];
+  /** The chain of each voter; 0 is the chain of the honest core. */
+  #sides: ReadonlyMap<NodeId, number> = new Map();
+  /** The chain of each voter when it last got a message. */
+  readonly #before = new Map<NodeId, number>();
+  #lucky: ReadonlySet<NodeId> = new Set();
+  #redrawAtMs = 0;
+  /** How often chains were assigned in this term. */
+  #draws = 0;
+
+  constructor(me: Traitor, draw: (me: Traitor) => Plan) {
+    this.#me = me;
+    this.#drawPlan = draw;
+    this.#plan = draw(me);
+  }
+
+  #enter(term: number): void {
+    const me = this.#me;
+    if (term !== this.#term) this.#begin(term);
+    else if (this.#plan.redrawMs === 0 || me.nowMs < this.#redrawAtMs) return;
+    this.#redrawAtMs = me.nowMs + this.#plan.redrawMs;
+    for (const [peer, side] of this.#sides)
+      if (!this.#before.has(peer)) this.#before.set(peer, side);
+    this.#sides = this.#plan.draw(this.#draws++);
+    this.#lucky = drawLucky(me, this.#sides);
+    if ([...this.#sides.values()].every((side) => side === 0)) return;
+    const told = [...this.#sides].map(([peer, side]) => `${peer} ${side + 1}`).join(', ');
+    const { what } = this.#plan;
+    const how = what === undefined ? '' : `, ${what}`;
+    me.log(`term ${term}${how}: who is on which chain: ${told}`);
+  }
+
+  #begin(term: number): void {
+    this.#term = term;
+    this.#plan = this.#drawPlan(this.#me);
+    const { rewrites, common } = this.#plan;
+    this.#before.clear();
+    this.#draws = 0;
+    this.#chains = rewrites.map((each) => {
+      return new SecondChain(this.#me, { term, common, rewrite: each });
+    });
+  }
+
+  #chainOf(peer: NodeId): SecondChain | null {
+    return this.#chains[(this.#sides.get(peer) ?? 0) - 1] ?? null;
+  }
+
+  onSend(message: PeerMessage, to: NodeId): readonly PeerMessage[] {
+    if (message.signed.signer !== this.#me.id || this.#me.coordinator.isTraitor(to))
+      return [message];
+    const other = this.#asTold(to, message);
+    return other === null ? [] : [other];
+  }
+
+  #asTold(to: NodeId, message: PeerMessage): PeerMessage | null {
+    switch (message.kind) {
+      case 'append-entries':
+        this.#enter(message.signed.statement.term);
+        // All chains grow with the first, even if no voter is on them now.
+        for (const chain of this.#chains) chain.append(message);
+        return this.#append(to, message);
+      case 'append-entries-response':
+        return message.signed.statement.term === this.#term ? this.#response(to, message) : message;
+      case 'entries':
+        // Serving its first chain would convict it.
+        return message.body.leader?.signer === this.#me.id && this.#chainOf(to)?.hasForked === true
+          ? null
+          : message;
+      default:
+        return message;
+    }
+  }
+
+  /** A voter that was moved to another chain gets all of it at once, because a fetch would take too long. */
+  #append(to: NodeId, message: AppendEntries): AppendEntries {
+    const side = this.#sides.get(to) ?? 0;
+    const before = this.#before.get(to) ?? side;
+    const chain = this.#chains[side - 1] ?? null;
+    const shown = chain ?? this.#chains[before - 1] ?? null;
+    if (before === side || shown === null) return chain?.append(message) ?? message;
+    this.#before.set(to, side);
+    return shown.whole(message, chain === null ? 'first' : 'other');
+  }
+
+  /**
+   * The accepted position in the Response is on the peer's chain. The prepared position goes to all voters, or only to
+   * those that may commit.
+   */
+  #response(to: NodeId, { signed }: AppendEntriesResponse): AppendEntriesResponse {
+    const chain = this.#chainOf(to);
+    const accepted = chain?.at(signed.statement.accepted) ?? signed.statement.accepted;
+    const prepares = this.#plan.prepares === 'all' || this.#lucky.has(to);
+    return this.#me.forge.response(this.#me.id, this.#term, accepted, prepares ? accepted : NONE);
+  }
+
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    if (message.kind === 'evidence' && this.#me.coordinator.isTraitor(message.body.culprit))
+      return [];
+    if (message.kind !== 'fetch-entries') return [message];
+    for (const chain of this.#chains) {
+      const answer = chain.answer(message.body);
+      if (answer === null) continue;
+      this.#me.log(`serves ${from} the other chain up to ${message.body.head.index}`);
+      this.#me.send(from as NodeId, answer);
+      return [];
+    }
+    return [message];
+  }
+}
+
+function sidesFor(me: Traitor, style: Style, draws: number): ReadonlyMap<NodeId, number> {
+  const { company, chains } = style;
+  return company === 'together'
+    ? new Map(me.coordinator.honest.map((peer) => [peer, draws % (chains + 1)]))
+    : drawSides(me, style);
+}
+
+/** Puts at least two honest voters, if there are two, on different chains; otherwise it would not equivocate. */
+function drawSides(me: Traitor, { chains, company }: Style): ReadonlyMap<NodeId, number> {
+  const { random, coordinator } = me;
+  const one = random.pick(coordinator.honest);
+  const side = random.between(1, chains);
+  const others = coordinator.honest.filter((peer) => peer !== one);
+  const sides = others.map(() => (company === 'alone' ? 0 : random.below(chains + 1)));
+  if (sides.every((other) => other === side)) sides[random.below(sides.length)] = 0;
+  return new Map([[one, side], ...others.map((peer, i) => [peer, sides[i] ?? 0] as const)]);
+}
+
+function drawLucky(me: Traitor, sides: ReadonlyMap<NodeId, number>): ReadonlySet<NodeId> {
+  const bySide = new Map<number, NodeId[]>();
+  for (const [peer, side] of sides) bySide.set(side, [...(bySide.get(side) ?? []), peer]);
+  return new Set([...bySide.values()].map((peers) => me.random.pick(peers)));
+}
+
+/** Like `equivocate`, but always in the same style. */
+export function equivocationIn(style: Style): AttackKind['make'] {
+  return (me) => new Equivocation(me, () => planIn(style, me));
+}
+
+const equivocate: AttackKind = {
+  name: 'equivocate',
+  tries:
+    'leads two or three chains in one term, each for different voters (N2: one chain per term; V1)',
+  make: (me) => new Equivocation(me, () => planIn(drawStyle(me), me)),
+};
+
+/** This is long enough for the replaced entries to be committed, and short enough to show the whole other chain. */
+const REWRITE_MS = 400;
+
+const rewrite: AttackKind = {
+  name: 'rewrite',
+  tries: 'shows all voters one chain, and later another of the same term (N2, E5; V1)',
+  make: equivocationIn({
+    chains: 1,
+    flavour: 'others',
+    common: 1,
+    company: 'together',
+    redrawMs: REWRITE_MS,
+    prepares: 'all',
+  }),
+};
+
+export const LEADER_EQUIVOCATION: readonly AttackKind[] = [equivocate, rewrite];

@@ -1,0 +1,95 @@
+/** A leader that proposes more entries than a node may hold (N1, D5). */
+import { utf8 } from '../../../../base/bytes.ts';
+import { limits } from '../../../../base/limits.ts';
+import type { Content } from '../../../../consensus/model/entry.ts';
+import type { LogIndex } from '../../../../consensus/model/ids.ts';
+import type { PeerMessage } from '../../../../consensus/model/message.ts';
+import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+import { answerFrom, Reign } from './leader-reign.ts';
+
+const FLOOD_MESSAGES = 4;
+const FLOOD_EACH = 50;
+/** More than the header of an entry, and its share of the message. */
+const ENTRY_BYTES = 1_024;
+
+/** Endless entries, far beyond N1's window, in valid messages. */
+class Flood implements Attack {
+  readonly #me: Traitor;
+  #reign: Reign | null = null;
+  /** The sequence of the last message that the core may send in this term. */
+  #after = 0;
+  /** How many messages of the core with requests go out first. */
+  #waits = 0;
+
+  constructor(me: Traitor) {
+    this.#me = me;
+  }
+
+  onSend(message: PeerMessage): readonly PeerMessage[] {
+    if (message.kind !== 'append-entries' || message.signed.signer !== this.#me.id)
+      return [message];
+    const { term, sequence } = message.signed.statement;
+    if (this.#reign?.term === term) return sequence > this.#after ? [] : [message];
+    const last = message.entries.at(-1);
+    if (last?.content.kind !== 'batch' || this.#waits-- > 0) return [message];
+    this.#waits = this.#me.random.below(40);
+    const reign = new Reign(this.#me, { term, base: last, bundle: null, sequence });
+    this.#reign = reign;
+    this.#after = sequence;
+    const fitting = Math.floor(limits.frameBytesMax / (last.payload.length + ENTRY_BYTES));
+    const each = Math.min(FLOOD_EACH, fitting);
+    const contents = Array.from(
+      { length: each },
+      () => last.content as Content & { kind: 'batch' },
+    );
+    this.#me.delay(1, () => {
+      this.#me.log(`proposes ${FLOOD_MESSAGES * each} entries above ${last.header.index}`);
+      for (let i = 0; i < FLOOD_MESSAGES; i++) reign.propose(contents, this.#me.coordinator.honest);
+    });
+    return [message];
+  }
+
+  onTick(): void {
+    if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
+  }
+
+  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+    return answerFrom(this.#me, this.#reign, message, from);
+  }
+}
+
+const flood: AttackKind = {
+  name: 'flood',
+  tries:
+    'proposes hundreds of entries above what is committed (N1, N5, D5: followers stop accepting in time)',
+  make: (me) => new Flood(me),
+};
+
+const PHANTOM_EVERY_MS = 400;
+
+/** Heartbeats with heads that do not exist, a little or very far ahead. A node that fetches them waits for ever. */
+const phantom: AttackKind = {
+  name: 'phantom',
+  tries:
+    'signs heads that no node has, near and far (N2, D5: the held entries still make progress; V1)',
+  make: (me) => {
+    let lastMs = 0;
+    return {
+      onSend: (message, to) => {
+        if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [message];
+        if (message.entries.length > 0 || me.nowMs - lastMs < PHANTOM_EVERY_MS) return [message];
+        lastMs = me.nowMs;
+        const { term, head, sequence } = message.signed.statement;
+        const index = (head.index + me.random.pick([1, 2, 40, 200, 2 ** 40])) as LogIndex;
+        const hash = me.coordinator.context.digest(utf8(`a head of ${term} at ${index}`));
+        const nowhere = { index, hash };
+        me.log(`names a head ${index} that nobody has to ${to}`);
+        const fields = { term, previous: nowhere, head: nowhere, sequence };
+        return [me.forge.append(me.id, fields, [], message.commit)];
+      },
+    };
+  },
+};
+
+export const LEADER_FLOOD: readonly AttackKind[] = [flood, phantom];

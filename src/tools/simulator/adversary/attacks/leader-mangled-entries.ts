@@ -1,0 +1,204 @@
+/** Invalid entries that a leader may propose. Each breaks one rule of N2, or of the machine (C2). */
+import { utf8 } from '../../../../base/bytes.ts';
+import { headerKindOf } from '../../../../consensus/model/entry.ts';
+import type { Content, Entry } from '../../../../consensus/model/entry.ts';
+import type { Header } from '../../../../consensus/model/header.ts';
+import { makeEntry } from '../../make-entry.ts';
+import type { Configuration } from '../../../../consensus/model/configuration.ts';
+import { ZERO_HASH } from '../../../../consensus/model/ids.ts';
+import type { ClientId, Epoch, LogIndex, Term } from '../../../../consensus/model/ids.ts';
+import type { ClientRequest } from '../../../../consensus/model/request.ts';
+import type { RequestStatement } from '../../../../consensus/model/statement.ts';
+import { encodeContent } from '../../../../wire/payload.ts';
+import { makeRequest } from '../../../../wire/request.ts';
+import type { Link } from '../overheard.ts';
+import type { Traitor } from '../traitor.ts';
+import type { Rewrite } from './leader-chain.ts';
+
+const HOUR_MS = 3_600_000;
+
+interface Changes {
+  readonly header?: Partial<Header>;
+  readonly content?: Exclude<Content, { kind: 'malformed' }>;
+  readonly payload?: Uint8Array;
+}
+
+/** The present configuration again, which no administrator signed. */
+function unsigned(present: Configuration): Extract<Content, { kind: 'configuration' }> {
+  const configuration = { ...present, epoch: (present.epoch + 1) as Epoch };
+  const signatures = present.clients
+    .slice(0, 1)
+    .map(({ id }) => ({ client: id, signature: new Uint8Array(64) }));
+  return {
+    kind: 'configuration',
+    configuration,
+    reason: { type: 'signed', digest: ZERO_HASH, signatures },
+  };
+}
+
+/** An entry with some of its fields changed. */
+function changed(entry: Entry, parent: Link, me: Traitor, changes: Changes): Entry {
+  const { header } = entry;
+  const content = changes.content ?? entry.content;
+  const payload =
+    changes.payload ??
+    (changes.content === undefined ? entry.payload : encodeContent(changes.content));
+  const fields = {
+    ...header,
+    index: (parent.header.index + 1) as LogIndex,
+    parent: parent.hash,
+    kind: content.kind === 'malformed' ? header.kind : headerKindOf(content),
+    ...changes.header,
+  };
+  return makeEntry(fields, payload, content, me.coordinator.context.digest);
+}
+
+/** A request with the signature of another one, or with an invalid one. */
+function forged(
+  request: ClientRequest,
+  me: Traitor,
+  changes: Partial<RequestStatement>,
+): ClientRequest {
+  const { statement, signature, commands } = request;
+  return makeRequest({ ...statement, ...changes }, signature, commands, me.coordinator.context);
+}
+
+/** Changes the last byte, which belongs to a command. */
+function flipped({ bytes, ...rest }: ClientRequest): ClientRequest {
+  const other = Uint8Array.from(bytes);
+  other[other.length - 1] = (other.at(-1) as number) ^ 1;
+  return { ...rest, bytes: other };
+}
+
+type RequestsOf = (requests: readonly ClientRequest[], me: Traitor) => readonly ClientRequest[];
+
+function withRequests(change: RequestsOf): Rewrite {
+  return (entry, parent, me) => {
+    const { content } = entry;
+    if (content.kind !== 'batch') return entry;
+    return changed(entry, parent, me, {
+      content: { kind: 'batch', requests: change(content.requests, me) },
+    });
+  };
+}
+
+function withHeader(change: (header: Header, parent: Link) => Partial<Header>): Rewrite {
+  return (entry, parent, me) =>
+    changed(entry, parent, me, { header: change(entry.header, parent) });
+}
+
+/** Replacements for an entry, by their fault. */
+export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
+  // Faults in requests (C1, C2).
+  ['altered request', withRequests((requests) => requests.map(flipped))],
+  [
+    'forged request',
+    withRequests((requests, me) => {
+      const last = requests.at(-1) as ClientRequest;
+      const { first, count } = last.statement;
+      const next = first + BigInt(count);
+      return [...requests, forged(last, me, { first: next, acknowledged: next - 1n })];
+    }),
+  ],
+  [
+    'foreign request',
+    withRequests((requests, me) => {
+      const stranger = me.coordinator.context.digest(
+        utf8('a client of no configuration'),
+      ) as string;
+      return [
+        ...requests,
+        forged(requests[0] as ClientRequest, me, { client: stranger as ClientId }),
+      ];
+    }),
+  ],
+  ['repeated request', withRequests((requests) => [...requests, ...requests])],
+  [
+    'executed request',
+    withRequests((requests, me) => [...me.coordinator.overheard.requests.slice(0, 3), ...requests]),
+  ],
+  // Faults in an entry's header.
+  [
+    'timestamp from the future',
+    withHeader(({ timestamp }) => ({ timestamp: timestamp + HOUR_MS })),
+  ],
+  [
+    'timestamp of the past',
+    withHeader((_, parent) => ({ timestamp: parent.header.timestamp - 1 })),
+  ],
+  ['earlier term', withHeader(({ term }) => ({ term: (term - 1) as Term }))],
+  ['later term', withHeader(({ term }) => ({ term: (term + 1) as Term }))],
+  ['other epoch', withHeader(({ epoch }) => ({ epoch: (epoch + 1) as Epoch }))],
+  ['index gap', withHeader((_, parent) => ({ index: (parent.header.index + 2) as LogIndex }))],
+  // Faults in kinds and payloads.
+  [
+    'garbage',
+    (entry, parent, me) =>
+      changed(entry, parent, me, { payload: entry.payload.map((byte) => byte ^ 0x55) }),
+  ],
+  [
+    'second term entry',
+    (entry, parent, me) => {
+      const bundle = me.coordinator.overheard.bundles.at(-1);
+      return bundle === undefined
+        ? entry
+        : changed(entry, parent, me, { content: { kind: 'term', bundle } });
+    },
+  ],
+  [
+    "another term's bundle",
+    (entry, parent, me) => {
+      const bundle = me.coordinator.overheard.bundles.find(
+        (one) => one.votes[0]?.statement.term !== entry.header.term,
+      );
+      return entry.content.kind !== 'term' || bundle === undefined
+        ? entry
+        : changed(entry, parent, me, { content: { kind: 'term', bundle } });
+    },
+  ],
+  [
+    'no term entry',
+    (entry, parent, me) => {
+      const requests = me.coordinator.overheard.requests.slice(-1);
+      return entry.content.kind !== 'term' || requests.length === 0
+        ? entry
+        : changed(entry, parent, me, { content: { kind: 'batch', requests } });
+    },
+  ],
+  [
+    'configuration',
+    (entry, parent, me) => {
+      const { configuration } = me.coordinator;
+      return changed(entry, parent, me, { content: unsigned(configuration) });
+    },
+  ],
+]);
+
+/** Faults of a term's first entry. */
+export const FIRST_ENTRY: readonly string[] = [
+  "another term's bundle",
+  'no term entry',
+  'garbage',
+  'other epoch',
+];
+
+/** Faults of other entries. Requests that no client made would do the most harm, so they come more often. */
+export const LATER_ENTRIES: readonly string[] = [
+  ...MANGLES.keys(),
+  'forged request',
+  'forged request',
+  'forged request',
+  'executed request',
+];
+
+/** Replaces the first possible entry and some later ones. The remaining entries follow the replaced ones unchanged. */
+export function nowAndThen(rewrite: Rewrite): Rewrite {
+  let done = false;
+  return (entry, parent, me) => {
+    if (done && me.random.chance(2, 3)) return changed(entry, parent, me, {});
+    const made = rewrite(entry, parent, me);
+    if (made.hash === entry.hash && done) return changed(entry, parent, me, {});
+    done ||= made.hash !== entry.hash;
+    return made;
+  };
+}

@@ -1,0 +1,153 @@
+/**
+ * Leaders that stay in office but neglect their work: for all clients, for a single client, or for some voters (S1).
+ */
+import type { ClientId, NodeId } from '../../../../consensus/model/ids.ts';
+import { faultsTolerated } from '../../../../consensus/model/quorum.ts';
+import type { AttackKind, Incoming } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+
+function leads(me: Traitor): boolean {
+  return me.status.role === 'leader';
+}
+
+/**
+ * Orders requests only after a part of the request timeout, which the leader computes with the exponent of S3. Ordering
+ * too late would be the attack `starve`.
+ */
+export function stalling(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
+  return (me) => {
+    const { requestTimeoutMs } = me.coordinator.configuration.parameters;
+    const perMille = drawPerMille(me);
+    let sinceMs: number | null = null;
+    return {
+      onInput: (input) => {
+        if (input.type !== 'drained' || !leads(me)) return input;
+        const { pending, backoff } = me.status;
+        if (pending === 0) {
+          sinceMs = null;
+          return input;
+        }
+        sinceMs ??= me.nowMs;
+        const waitMs = (requestTimeoutMs * 2 ** backoff * perMille) / 1000;
+        if (me.nowMs - sinceMs < waitMs) return null;
+        me.log(`orders ${pending} requests after ${me.nowMs - sinceMs} ms`);
+        sinceMs = me.nowMs;
+        return input;
+      },
+    };
+  };
+}
+
+const stall: AttackKind = {
+  name: 'stall',
+  tries:
+    'orders nothing until just before the request timeout, and sends heartbeats all the time (S1, S3)',
+  make: stalling((me) => me.random.pick([500, 800, 900, 950])),
+};
+
+type Says = 'heartbeats' | 'nothing';
+
+/** Leads and orders nothing, and in some terms sends even less. */
+export function starving(drawSays: (me: Traitor) => Says): AttackKind['make'] {
+  return (me) => {
+    let term = 0;
+    let says: Says = 'heartbeats';
+    const enter = (): void => {
+      if (me.status.term === term) return;
+      ({ term } = me.status);
+      says = drawSays(me);
+      me.log(`leads term ${term} with ${says}`);
+    };
+    return {
+      onInput: (input) => {
+        if (input.type !== 'drained' || !leads(me)) return input;
+        enter();
+        return null;
+      },
+      onSend: (message) => {
+        if (message.kind !== 'append-entries' || !leads(me)) return [message];
+        enter();
+        return says === 'nothing' ? [] : [message];
+      },
+    };
+  };
+}
+
+const starve: AttackKind = {
+  name: 'starve',
+  tries: 'wins its terms and orders nothing, with heartbeats or without (S1 stalled, silent)',
+  make: starving((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
+};
+
+function withoutClient(message: Incoming, client: ClientId): readonly Incoming[] {
+  if (message.kind === 'client-request')
+    return message.request.statement.client === client ? [] : [message];
+  if (message.kind !== 'forward') return [message];
+  const requests = message.body.requests.filter(({ statement }) => statement.client !== client);
+  if (requests.length === message.body.requests.length) return [message];
+  return requests.length === 0 ? [] : [{ ...message, body: { requests } }];
+}
+
+/** Never orders one client's requests, and serves all others. */
+export function censoring(choose: (me: Traitor) => ClientId): AttackKind['make'] {
+  return (me) => {
+    const client = choose(me);
+    return {
+      onReceive: (message) => {
+        const left = withoutClient(message, client);
+        if (left[0] !== message && leads(me)) me.log(`drops requests of ${client.slice(0, 8)}`);
+        return left;
+      },
+    };
+  };
+}
+
+const censor: AttackKind = {
+  name: 'censor',
+  tries:
+    "never orders one client's requests (S1: each voter times the requests of its own clients)",
+  make: censoring((me) => me.random.pick(me.coordinator.configuration.clients).id),
+};
+
+/** Ignores as many voters as may be faulty, so that the others still form a quorum. */
+function leavingOut(drawCount: (me: Traitor) => number): AttackKind['make'] {
+  return (me) => {
+    let term = -1;
+    let out: ReadonlySet<NodeId> = new Set();
+    const enter = (): void => {
+      if (me.status.term === term) return;
+      ({ term } = me.status);
+      const left = [...me.coordinator.honest];
+      const count = drawCount(me);
+      const chosen = Array.from({ length: Math.min(count, left.length) }, () => {
+        return left.splice(me.random.below(left.length), 1)[0] as NodeId;
+      });
+      out = new Set(chosen);
+    };
+    return {
+      onSend: (message, to) => {
+        if (!leads(me)) return [message];
+        enter();
+        if (!out.has(to)) return [message];
+        me.log(`leaves ${to} in the dark`);
+        return [];
+      },
+    };
+  };
+}
+
+function faultsIn({ coordinator }: Traitor): number {
+  return Math.max(1, faultsTolerated(coordinator.order.length));
+}
+
+const dark: AttackKind = {
+  name: 'dark',
+  tries:
+    'leads, and sends nothing to up to f honest voters (N2, S1 joined: they fetch from others)',
+  make: leavingOut((me) => me.random.between(1, faultsIn(me))),
+};
+
+/** Ignores as many voters as may be faulty, in every term. */
+export const leaveFaultsOut: AttackKind['make'] = leavingOut(faultsIn);
+
+export const LEADER_NEGLECT: readonly AttackKind[] = [stall, starve, censor, dark];

@@ -1,0 +1,79 @@
+/** Attacks with clients' requests: forwarded without a valid signature, altered, or repeated. */
+import { utf8 } from '../../../../base/bytes.ts';
+import type { ClientId, NodeId } from '../../../../consensus/model/ids.ts';
+import type { ClientRequest } from '../../../../consensus/model/request.ts';
+import { encodeCommand } from '../../../../key-value/command.ts';
+import { encodeCommands, makeRequest } from '../../../../wire/request.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+
+/** A forged request closes the link. */
+const FORGE_EVERY_MS = 500;
+const REPEAT_EVERY_MS = 100;
+/** The size of an occasional request that is as large as possible. */
+const LARGE_BYTES = 1_000_000;
+
+/** The same client and numbers, with other commands under the old signature. */
+function altered(me: Traitor, real: ClientRequest, valueBytes: number): ClientRequest {
+  const { statement, signature } = real;
+  const value = new Uint8Array(valueBytes);
+  const key = utf8('counter 0');
+  const commands = Array.from({ length: statement.count }, (_, i) =>
+    i === 0 && valueBytes > 0
+      ? encodeCommand({ type: 'put', key, value })
+      : encodeCommand({ type: 'increment', key, by: 1n }),
+  );
+  const { digest } = me.coordinator.context;
+  const commandsDigest = digest(encodeCommands(commands));
+  return makeRequest({ ...statement, commandsDigest }, signature, commands, me.coordinator.context);
+}
+
+/** The original signature, with an unknown client or other numbers. */
+function relabelled(me: Traitor, { statement, signature, commands }: ClientRequest): ClientRequest {
+  const client = me.coordinator.context.digest(utf8('nobody')) as string as ClientId;
+  const first = statement.first + BigInt(me.random.between(1, 200));
+  const other = me.random.chance(1, 2) ? { ...statement, client } : { ...statement, first };
+  return makeRequest(other, signature, commands, me.coordinator.context);
+}
+
+/** Sends the leader requests that no client signed, and requests that were ordered long ago. */
+const forgedForward: AttackKind = {
+  name: 'forged-forward',
+  tries:
+    'forwards requests that no client signed, altered ones, and old ones over and over (C1, C2, S4)',
+  make: (me) => {
+    let forgeMs = 0;
+    let repeatMs = 0;
+    const forward = (to: NodeId, requests: readonly ClientRequest[], what: string): void => {
+      me.log(`forwards ${what} to ${to}`);
+      me.sendFalse(to, me.forge.body(me.id, { kind: 'forward', body: { requests } }));
+    };
+    return {
+      onTick: () => {
+        const { requests } = me.coordinator.overheard;
+        const leader = me.coordinator.candidateOf(me.status.term);
+        if (requests.length === 0 || leader === me.id) return;
+        const real = me.random.pick(requests);
+        if (me.nowMs >= forgeMs) {
+          forgeMs = me.nowMs + FORGE_EVERY_MS;
+          const made = me.random.pick([
+            () => [altered(me, real, 0)],
+            () => [relabelled(me, real)],
+            () => [real, altered(me, real, me.random.chance(1, 8) ? LARGE_BYTES : 10)],
+          ])();
+          forward(leader, made, 'what no client signed');
+        } else if (me.nowMs >= repeatMs) {
+          repeatMs = me.nowMs + REPEAT_EVERY_MS;
+          const some = Array.from({ length: 4 }, () => me.random.pick(requests));
+          forward(
+            me.random.chance(3, 4) ? leader : me.random.pick(me.coordinator.honest),
+            some,
+            'old requests',
+          );
+        }
+      },
+    };
+  },
+};
+
+export const REQUESTS: readonly AttackKind[] = [forgedForward];

@@ -1,0 +1,150 @@
+/** Attacks with real messages: repeated later, sent to other nodes, or suppressed. */
+import type { NodeId } from '../../../../consensus/model/ids.ts';
+import type { AppendEntries, PeerMessage } from '../../../../consensus/model/message.ts';
+import type { AttackKind } from '../attack.ts';
+import { nodeAt } from '../../network.ts';
+import type { Traitor } from '../traitor.ts';
+import { every } from '../pace.ts';
+
+/** A frame that was sent over a link. */
+interface Taped {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly message: PeerMessage;
+}
+
+/** How many messages of each kind are kept: the first ones, and a sample of all later ones. */
+const KEPT_PER_KIND = 40;
+
+/** A sample of all messages since the first term. */
+class Tape {
+  readonly #me: Traitor;
+  readonly #byKind = new Map<PeerMessage['kind'], Taped[]>();
+  readonly #seen = new Map<PeerMessage['kind'], number>();
+
+  constructor(me: Traitor) {
+    this.#me = me;
+  }
+
+  record(taped: Taped): void {
+    const { kind } = taped.message;
+    const kept = this.#byKind.get(kind) ?? [];
+    this.#byKind.set(kind, kept);
+    const seen = (this.#seen.get(kind) ?? 0) + 1;
+    this.#seen.set(kind, seen);
+    if (kept.length < KEPT_PER_KIND) kept.push(taped);
+    else if (this.#me.random.chance(KEPT_PER_KIND, seen))
+      kept[this.#me.random.below(KEPT_PER_KIND)] = taped;
+  }
+
+  /** An old message; every kind is equally likely. */
+  draw(): Taped | null {
+    const kinds = [...this.#byKind.values()];
+    return kinds.length === 0 ? null : this.#me.random.pick(this.#me.random.pick(kinds));
+  }
+}
+
+const REPLAY_EVERY_MS = 50;
+
+/** Repeats old messages: to nodes that got them, to nodes that did not, and to their senders. */
+const replay: AttackKind = {
+  name: 'replay',
+  tries:
+    'sends frames of this and older terms again, to anybody and to their own signers (M2, M4, M5)',
+  make: (me) => {
+    const tape = new Tape(me);
+    return {
+      onOverhear: (from, to, message) => tape.record({ from, to: nodeAt(to), message }),
+      onTick: every(REPLAY_EVERY_MS, () => {
+        const taped = tape.draw();
+        if (taped === null) return;
+        const { from, to, message } = taped;
+        const who = me.random.pick([to, from, me.random.pick(me.coordinator.honest)]);
+        if (who === me.id) return;
+        me.log(`sends ${who} again the ${message.kind} of ${message.signed.signer}`);
+        me.sendFalse(who, message);
+      }),
+    };
+  },
+};
+
+/**
+ * Keeps a dead leader alive: the traitor stops leading, and repeats its own old heartbeats, or those of a leader that
+ * fell silent.
+ */
+const ghost: AttackKind = {
+  name: 'ghost',
+  tries: "repeats a silent leader's last heartbeats for ever (M2: a sequence counts once)",
+  make: (me) => {
+    const heartbeats: AppendEntries[] = [];
+    let newestMs = 0;
+    let nextMs = 0;
+    /** In its own term, it leads for this many entries, and then falls silent. */
+    const leadsFor = me.random.between(1, 8);
+    let led = { term: 0, entries: 0 };
+    return {
+      onSend: (message) => {
+        if (message.kind !== 'append-entries') return [message];
+        const { term, head } = message.signed.statement;
+        if (led.term !== term) led = { term, entries: head.index };
+        return head.index - led.entries < leadsFor ? [message] : [];
+      },
+      onOverhear: (from, _, message) => {
+        if (message.kind !== 'append-entries' || message.signed.signer !== from) return;
+        const { term, sequence } = message.signed.statement;
+        const known = heartbeats.at(-1)?.signed.statement ?? { term: 0, sequence: 0 };
+        // Its own repetitions do not count as new.
+        if (term < known.term || (term === known.term && sequence <= known.sequence)) return;
+        if (term > known.term) heartbeats.length = 0;
+        newestMs = me.nowMs;
+        heartbeats.push(message);
+        if (heartbeats.length > GHOST_HEARTBEATS) heartbeats.shift();
+      },
+      onTick: () => {
+        const heartbeat = heartbeats.length === 0 ? null : me.random.pick(heartbeats);
+        if (heartbeat === null || me.nowMs < nextMs || me.nowMs - newestMs < GHOST_AFTER_MS) return;
+        nextMs = me.nowMs + REPLAY_EVERY_MS;
+        const { signer, statement } = heartbeat.signed;
+        me.log(`repeats ${statement.sequence} of ${signer}, silent in term ${statement.term}`);
+        me.send('all', heartbeat);
+      },
+    };
+  },
+};
+
+const GHOST_HEARTBEATS = 16;
+const GHOST_AFTER_MS = 200;
+
+/** Sends nodes that are behind the oldest proofs that there are, or none. */
+const staleProofs: AttackKind = {
+  name: 'stale-proofs',
+  tries: 'answers nodes that are behind with old Proofs, or with none (M4, M5)',
+  make: (me) => {
+    const old: PeerMessage[] = [];
+    const withholds = me.random.chance(1, 3);
+    return {
+      onSend: (message, to) => {
+        if (message.kind !== 'proof') return [message];
+        if (withholds || old.length === 0) {
+          me.log(`keeps its Proof from ${to}`);
+          return [];
+        }
+        me.log(`answers ${to} with an old Proof`);
+        const { body } = me.random.pick(old) as Extract<PeerMessage, { kind: 'proof' }>;
+        return [me.forge.body(me.id, { kind: 'proof', body })];
+      },
+      onOverhear: (_, __, message) => {
+        if (
+          message.kind === 'proof' &&
+          old.length < OLD_PROOFS &&
+          !me.coordinator.isTraitor(message.signed.signer)
+        )
+          old.push(message);
+      },
+    };
+  },
+};
+
+const OLD_PROOFS = 8;
+
+export const REPLAY: readonly AttackKind[] = [replay, ghost, staleProofs];

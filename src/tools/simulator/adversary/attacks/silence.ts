@@ -1,0 +1,59 @@
+/** Attacks that omit messages. */
+import type { NodeId } from '../../../../consensus/model/ids.ts';
+import type { AttackKind } from '../attack.ts';
+
+/** Sends nothing, like a crashed node, although its links stay up (S1 `silent`). */
+const silent: AttackKind = {
+  name: 'silent',
+  tries: 'sends nothing at all (S1 silent; quorums without it)',
+  make: () => ({
+    onSend: (_message, _to, me) => {
+      me.log('keeps silent');
+      return [];
+    },
+  }),
+};
+
+/** Sends only to some peers, which change after a while. */
+const selective: AttackKind = {
+  name: 'selective',
+  tries: 'sends to some peers only (N2: the others fetch; S1 joined)',
+  make: (me) => {
+    let favoured: ReadonlySet<NodeId> = new Set();
+    let untilMs = 0;
+    const choose = (): void => {
+      if (me.nowMs < untilMs) return;
+      untilMs = me.nowMs + me.random.between(500, 5_000);
+      favoured = new Set(me.coordinator.order.filter(() => me.random.chance(1, 2)));
+    };
+    return {
+      onSend: (message, to) => {
+        choose();
+        if (favoured.has(to)) return [message];
+        me.log(`leaves ${to} out`);
+        return [];
+      },
+    };
+  },
+};
+
+/** Like `silent`, for single kinds of messages. */
+const mute: AttackKind = {
+  name: 'mute',
+  tries: 'never sends one or two kinds of messages (votes, Responses, fetch answers …)',
+  make: (me) => {
+    const kinds = new Set([
+      me.random.pick(['append-entries', 'append-entries-response', 'entries', 'vote']),
+      me.random.pick(['suspect', 'vote-refusal', 'proof', 'forward', 'request-vote']),
+    ]);
+    return {
+      onSend: (message) => {
+        if (!kinds.has(message.kind)) return [message];
+        me.log(`swallows a ${message.kind}`);
+        return [];
+      },
+    };
+  },
+};
+
+export const SILENCE: readonly AttackKind[] = [silent, selective, mute];

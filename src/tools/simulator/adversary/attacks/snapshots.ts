@@ -1,0 +1,151 @@
+/** Attacks with snapshots: wrong parts, checkpoints and offers, or none (K2 to K6). */
+import { utf8 } from '../../../../base/bytes.ts';
+import { checkpointOf } from '../../../../consensus/model/entry.ts';
+import type { Hash, LogIndex } from '../../../../consensus/model/ids.ts';
+import type { SnapshotFrame } from '../../../../wire/snapshot.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+import { every } from '../pace.ts';
+
+type Checkpoint = Extract<SnapshotFrame, { readonly kind: 'checkpoint' }>;
+type Offer = Extract<SnapshotFrame, { readonly kind: 'offer' }>;
+
+function spoiled(me: Traitor, bytes: Uint8Array): Uint8Array {
+  if (bytes.length === 0 || me.random.chance(1, 4)) return new Uint8Array();
+  if (me.random.chance(1, 2)) return bytes.subarray(0, me.random.below(bytes.length));
+  const changed = Uint8Array.from(bytes);
+  const at = me.random.below(bytes.length);
+  changed[at] = (bytes[at] as number) ^ 1;
+  return changed;
+}
+
+const wrongParts: AttackKind = {
+  name: 'wrong-parts',
+  tries: 'serves parts of a state that are cut short, altered or empty (K5: digests name them)',
+  needsNoVote: true,
+  make: () => ({
+    onSendSnapshot: (message, to, me) => {
+      if (message.kind !== 'part') return [message];
+      me.log(`gives ${to} a wrong part`);
+      return [{ ...message, bytes: spoiled(me, message.bytes) }];
+    },
+  }),
+};
+
+function withholding(kind: 'part' | 'checkpoint'): AttackKind['make'] {
+  return () => ({
+    onSendSnapshot: (message, to, me) => {
+      if (message.kind !== kind) return [message];
+      me.log(`keeps a ${kind} from ${to}`);
+      return [];
+    },
+  });
+}
+
+const noParts: AttackKind = {
+  name: 'no-parts',
+  tries: 'answers no request for a part (K6: the others are asked)',
+  needsNoVote: true,
+  make: withholding('part'),
+};
+
+function misstated(me: Traitor, { signed: { statement } }: Checkpoint): Checkpoint {
+  const junk = me.coordinator.context.digest(utf8(`${me.nowMs}`));
+  const changes = me.random.pick<Partial<typeof statement>>([
+    { snapshot: junk },
+    { hash: junk, snapshot: junk },
+    { index: (statement.index + me.random.between(1, 64)) as LogIndex },
+    { keepsFrom: (statement.keepsFrom + 1_000) as LogIndex },
+  ]);
+  return { kind: 'checkpoint', signed: me.signer.sign({ ...statement, ...changes }) };
+}
+
+const falseStates: AttackKind = {
+  name: 'false-states',
+  tries:
+    'signs other states than its own, for each peer another, or that it has no log (K2: a quorum)',
+  make: () => ({
+    onSendSnapshot: (message, to, me) => {
+      if (message.kind !== 'checkpoint' || message.signed.signer !== me.id) return [message];
+      me.log(`signs a wrong checkpoint for ${to}`);
+      return [misstated(me, message)];
+    },
+  }),
+};
+
+const noCheckpoints: AttackKind = {
+  name: 'no-checkpoints',
+  tries: 'sends no checkpoints, neither its own nor those of others (K2: a quorum without it)',
+  needsNoVote: true,
+  make: withholding('checkpoint'),
+};
+
+const noCheckpointEntries: AttackKind = {
+  name: 'no-checkpoint-entries',
+  tries: 'leads well, but orders no checkpoint entry, so that no log is truncated (K3, S1)',
+  make: () => ({
+    onInput: (input, me) => {
+      if (input.type !== 'checkpoint' || input.due === null) return input;
+      if (me.status.role === 'leader') me.log('leaves out a checkpoint entry');
+      return { ...input, due: null };
+    },
+  }),
+};
+
+/** Claims to have no log, and names another entry, or another state at the true entry. */
+function misoffered(me: Traitor, offer: Offer): Offer {
+  const { checkpoints, commit } = offer;
+  const snapshot = me.coordinator.context.digest(utf8(`${me.nowMs}`));
+  const changes = me.random.pick<Partial<Offer>>([
+    {},
+    { commit: { ...commit, index: (commit.index - 1) as LogIndex } },
+    { checkpoints: [me.signer.sign({ ...checkpointOf(checkpoints), snapshot })] },
+  ]);
+  return { ...offer, keepsFrom: (commit.index + 1_000) as LogIndex, ...changes };
+}
+
+const falseOffers: AttackKind = {
+  name: 'false-offers',
+  tries: 'offers states that it does not serve or that no entry names (K6: headers prove an offer)',
+  needsNoVote: true,
+  make: () => ({
+    onSendSnapshot: (message, to, me) => {
+      if (message.kind === 'part') return [];
+      if (message.kind !== 'offer') return [message];
+      me.log(`makes ${to} a false offer`);
+      return [misoffered(me, message)];
+    },
+  }),
+};
+
+const ASK_EVERY_MS = 100;
+
+const partFlood: AttackKind = {
+  name: 'part-flood',
+  tries: 'requests the same state from all nodes, over and over (K5, L2)',
+  needsNoVote: true,
+  make: () => {
+    let newest = '00'.repeat(32) as Hash;
+    return {
+      onSendSnapshot: (message) => {
+        if (message.kind === 'checkpoint') newest = message.signed.statement.snapshot;
+        return [message];
+      },
+      onTick: every(ASK_EVERY_MS, (me) => {
+        const to = me.random.pick(me.coordinator.honest);
+        me.log(`asks ${to} for its state`);
+        me.shareWith(to, { kind: 'want-part', digest: newest });
+      }),
+    };
+  },
+};
+
+export const SNAPSHOTS: readonly AttackKind[] = [
+  wrongParts,
+  noParts,
+  falseStates,
+  noCheckpoints,
+  partFlood,
+  noCheckpointEntries,
+  falseOffers,
+];

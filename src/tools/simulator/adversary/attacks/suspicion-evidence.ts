@@ -1,0 +1,110 @@
+/** False accusations of honest nodes: invalid evidence, and faults with another node's statement. */
+import type { LogIndex } from '../../../../consensus/model/ids.ts';
+import type { AppendEntries, PeerMessage } from '../../../../consensus/model/message.ts';
+import type { EvidenceBody, Testimony } from '../../../../consensus/model/testimony.ts';
+import type { Position } from '../../../../consensus/model/position.ts';
+import type {
+  AppendEntriesStatement,
+  ResponseStatement,
+  Signed,
+} from '../../../../consensus/model/statement.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+import { every } from '../pace.ts';
+
+type Said = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
+
+/** Invalid evidence closes the link. */
+const ACCUSE_EVERY_MS = 400;
+
+/**
+ * The two positions of a statement, the higher one first. Index 0 means no entry. All voters name it, with different
+ * hashes.
+ */
+function positionsIn({ statement }: Said): readonly [Position, Position] {
+  return statement.kind === 'append-entries'
+    ? [statement.head, statement.previous]
+    : [statement.accepted, statement.prepared];
+}
+
+/**
+ * Makes an accusation from two real statements of an honest signer, for an index that the first one names. The
+ * statements belong to one chain, to two terms, or to a voter that a certificate moved to another chain (V3, N2). The
+ * headers below the second statement are right, incomplete or altered. Now and then the second statement is a
+ * traitor's.
+ */
+export function accusation(me: Traitor): EvidenceBody | null {
+  const { overheard, genesis } = me.coordinator;
+  const all = me.random.pick<readonly Said[]>([overheard.appends, overheard.responses]);
+  const said = all.filter(({ signer }) => !me.coordinator.isTraitor(signer));
+  if (said.length === 0) return null;
+  const first = me.random.pick(said);
+  const { signer, statement } = first;
+  const { index } = me.random.pick(positionsIn(first));
+  if (me.random.chance(1, 6)) {
+    const other = me.forge.response(me.id, statement.term, { index, hash: genesis.entry.hash });
+    const second = { ...other.signed, signer: me.random.pick([me.id, signer]) };
+    return against(index, first, { signed: second, headers: [] });
+  }
+  const signed = me.random.pick(said.filter((other) => other.signer === signer));
+  const chain = overheard.chainTo(positionsIn(signed)[0].hash, index) ?? [];
+  const headers = chain.map(({ header }) => header);
+  const altered = headers.map((header) => ({ ...header, timestamp: header.timestamp + 1 }));
+  const shown = me.random.pick([[], headers, headers, headers.slice(1), altered.slice(0, 1)]);
+  return against(index, first, { signed, headers: shown });
+}
+
+function against(index: LogIndex, signed: Said, second: Testimony): EvidenceBody {
+  const { signer: culprit, statement } = signed;
+  return { culprit, epoch: statement.epoch, index, first: { signed, headers: [] }, second };
+}
+
+/** M1: an honest leader's statement with other entries or another certificate, which is the sender's fault. */
+function misquoted(me: Traitor): PeerMessage | null {
+  const { recorded } = me.coordinator.overheard;
+  const quoted = recorded.findLast(
+    ({ message }) =>
+      message.kind === 'append-entries' &&
+      message.signed.statement.term === me.status.term &&
+      message.entries.length > 0 &&
+      !me.coordinator.isTraitor(message.signed.signer),
+  )?.message as AppendEntries | undefined;
+  const last = quoted?.entries.at(-1);
+  if (quoted === undefined || last === undefined) return null;
+  if (me.random.chance(1, 3)) return { ...quoted, entries: [] };
+  const parent = me.coordinator.overheard.links.get(last.header.parent);
+  if (parent === undefined) return null;
+  const content = { kind: 'batch', requests: [] } as const;
+  const other = me.forge.entry(parent, last.header.term, content, last.header.timestamp);
+  if (me.random.chance(1, 2))
+    return { ...quoted, entries: [...quoted.entries.slice(0, -1), other] };
+  // The same in a fetch answer, whose chain ends elsewhere than at the leader's head.
+  const body = { entries: [other], headers: [], leader: quoted.signed, commit: null };
+  return me.forge.body(me.id, { kind: 'entries', body });
+}
+
+/** Accuses honest nodes with statements that they really signed. */
+const falseEvidence: AttackKind = {
+  name: 'false-evidence',
+  tries: 'accuses honest nodes with genuine statements that contradict nothing (V1, V3, M1)',
+  make: (me) => {
+    return {
+      onTick: every(ACCUSE_EVERY_MS, () => {
+        const to = me.random.pick(me.coordinator.honest);
+        if (me.random.chance(1, 4)) {
+          const message = misquoted(me);
+          if (message === null) return;
+          me.log(`misquotes a leader to ${to}`);
+          me.sendFalse(to, message);
+          return;
+        }
+        const body = accusation(me);
+        if (body === null) return;
+        me.log(`accuses ${body.culprit} to ${to}: of two entries at ${body.index}`);
+        me.sendFalse(to, me.forge.body(me.id, { kind: 'evidence', body }));
+      }),
+    };
+  },
+};
+
+export const SUSPICION_EVIDENCE: readonly AttackKind[] = [falseEvidence];

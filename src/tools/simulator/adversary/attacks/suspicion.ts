@@ -1,0 +1,48 @@
+/** Attacks on the counting of Suspects: absurd terms, and agreeing with every wish. */
+import { limits } from '../../../../base/limits.ts';
+import type { SuspectReason } from '../../../../consensus/model/statement.ts';
+import { SUSPECT_REASONS } from '../../../../consensus/model/statement.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+import { every } from '../pace.ts';
+
+const WANT_EVERY_MS = 75;
+
+/** Terms that never make sense, lowest first. A node that entered one could never return. */
+function absurdTerm(me: Traitor): number {
+  const { term } = me.status;
+  return me.random.pick([term + 2, term + 5, term + 64, 1_000_000, 2 ** 40, limits.termMax]);
+}
+
+/** Always wants another term, with every reason, and now and then one that cannot be reached. */
+const wantTerms: AttackKind = {
+  name: 'want-terms',
+  tries:
+    'wants term after term for every reason, joins every suspicion, and demands absurd terms (S1, S2)',
+  make: (me) => {
+    const absurd = me.random.chance(1, 2);
+    let wanted = 0;
+    const wish = (term: number, reason: SuspectReason): void => {
+      me.log(`wants term ${term}: ${reason}`);
+      me.send('all', me.forge.suspect(me.id, term, reason));
+    };
+    return {
+      // The Suspects of its core are dropped, so only those of the attack are sent.
+      onSend: (message) => (message.kind === 'suspect' ? [] : [message]),
+      onOverhear: (_, __, message) => {
+        if (message.kind !== 'suspect' || me.coordinator.isTraitor(message.signed.signer)) return;
+        const term = message.signed.statement.wanted;
+        if (term <= wanted) return;
+        wanted = term;
+        wish(term, 'joined');
+      },
+      onTick: every(WANT_EVERY_MS, () => {
+        const { term } = me.status;
+        const reason = me.random.pick(SUSPECT_REASONS);
+        wish(absurd && me.random.chance(1, 8) ? absurdTerm(me) : term + 1, reason);
+      }),
+    };
+  },
+};
+
+export const SUSPICION: readonly AttackKind[] = [wantTerms];

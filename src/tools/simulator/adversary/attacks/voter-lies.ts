@@ -1,0 +1,247 @@
+/** Attacks on clients: answers that no honest node gives. */
+import { utf8 } from '../../../../base/bytes.ts';
+import type { ClientId, Epoch, LogIndex } from '../../../../consensus/model/ids.ts';
+import type {
+  ClientReply,
+  NodeToClientMessage,
+  SharedReply,
+} from '../../../../consensus/model/message.ts';
+import type { ClientRequest } from '../../../../consensus/model/request.ts';
+import type { ReplyStatement } from '../../../../consensus/model/statement.ts';
+import type { Command } from '../../../../key-value/command.ts';
+import { decodeCommand } from '../../../../key-value/command.ts';
+import type { Result } from '../../../../key-value/result.ts';
+import { decodeResult, encodeResult } from '../../../../key-value/result.ts';
+import type { Revision } from '../../../../key-value/value.ts';
+import { errorResult } from '../../../../machine/error-result.ts';
+import { HOST_QUERY_CODE } from '../../../../machine/host-query.ts';
+import { encodeResults } from '../../../../wire/client.ts';
+import { leafOf } from '../../../../wire/shared-reply.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+import { claimPrepared, lieEarly } from './early-lies.ts';
+
+/** A wrong result. It is a counter if the right result is one. */
+function otherResult(bytes: Uint8Array): Uint8Array {
+  const decoded = decodeResult(bytes);
+  if (!decoded.ok || decoded.value.type !== 'increment')
+    return encodeResult(errorResult('too-old'));
+  return encodeResult({ ...decoded.value, value: decoded.value.value + 1n });
+}
+
+function reply(
+  me: Traitor,
+  statement: ReplyStatement,
+  results: readonly Uint8Array[],
+): ClientReply {
+  const resultsDigest = me.coordinator.context.digest(encodeResults(results));
+  return { kind: 'client-reply', signed: me.signer.sign({ ...statement, resultsDigest }), results };
+}
+
+/** All traitors send the same wrong reply to a request, so that f replies are equal. */
+function lieAbout(me: Traitor, { signed, results }: ClientReply): ClientReply {
+  const { statement } = signed;
+  switch (Number.parseInt(statement.requestDigest.slice(0, 2), 16) % 5) {
+    case 0:
+      return reply(me, { ...statement, index: (statement.index + 1) as LogIndex }, results);
+    case 1:
+      return reply(me, { ...statement, epoch: (statement.epoch + 1) as Epoch }, results);
+    case 2:
+      return reply(
+        me,
+        { ...statement, index: 0 as LogIndex },
+        results.map(() => encodeResult(errorResult('sequence-reused'))),
+      );
+    default:
+      return reply(me, statement, results.map(otherResult));
+  }
+}
+
+/**
+ * C10: a false reply under a shared signature, the same from all traitors. Some have the right results under the path of
+ * another reply, which closes the link.
+ */
+function lieShared(me: Traitor, truth: SharedReply): SharedReply {
+  const { digest } = me.coordinator.context;
+  const { statement } = truth.signed;
+  const kind = Number.parseInt(truth.requestDigest.slice(0, 2), 16) % 5;
+  if (kind === 0) return { ...truth, path: truth.path.toReversed(), place: truth.place ^ 1 };
+  const results = kind === 1 ? truth.results : truth.results.map(otherResult);
+  const index = (kind === 1 ? statement.index + 1 : statement.index) as LogIndex;
+  const root = leafOf({ ...truth, results }, digest);
+  const signed = me.signer.sign({ ...statement, index, count: 1, root });
+  return { ...truth, signed, results, place: 0, path: [] };
+}
+
+/**
+ * Claims results before anything was executed, and wrong ones afterwards. Some clients get the answers for other
+ * clients.
+ */
+const lie: AttackKind = {
+  name: 'lie',
+  tries:
+    'tells clients wrong results, indexes and terms, for requests executed, prepared or not (C3, C7)',
+  make: (me) => {
+    const drops = me.random.chance(1, 3);
+    let another: ClientReply | null = null;
+    const about = (client: ClientId, message: NodeToClientMessage): NodeToClientMessage => {
+      if (message.kind === 'refusal' || message.kind === 'succession') return message;
+      if (message.kind === 'read-reply') {
+        const early = lieEarly(message, otherResult);
+        if (early !== null) {
+          me.log(`lies early to ${client.slice(0, 8)}`);
+          for (const one of me.coordinator.company)
+            if (one !== me && one.isUp) one.reply(client, early(one));
+          return early(me);
+        }
+        const result = message.result.slice(0, -1);
+        const { statement } = message.signed;
+        const resultDigest = me.coordinator.context.digest(result);
+        me.log(`cuts the answer to a read of ${client.slice(0, 8)}`);
+        return { ...message, signed: me.signer.sign({ ...statement, resultDigest }), result };
+      }
+      if (message.kind === 'shared-reply') {
+        me.log(`lies to ${client.slice(0, 8)} about entry ${message.signed.statement.index}`);
+        return lieShared(me, message);
+      }
+      me.log(`lies to ${client.slice(0, 8)} about ${message.signed.statement.first}`);
+      const before = another;
+      another = message;
+      return before !== null && me.random.chance(1, 8) ? before : lieAbout(me, message);
+    };
+    return {
+      onReply: (message, client) => [about(client, message)],
+      onReceive: (message) => {
+        if (message.kind !== 'client-request') return [message];
+        const { request } = message;
+        const { client, first } = request.statement;
+        me.log(`answers ${client.slice(0, 8)} before ${first} was ordered`);
+        const { index } = me.status.committed;
+        me.reply(
+          client,
+          reply(me, claimOf(me.coordinator.epoch, request, index), invented(request, index)),
+        );
+        claimPrepared(me, request, (next) => invented(request, next));
+        return drops ? [] : [message];
+      },
+    };
+  },
+};
+
+/** A result with other items, and with another revision. */
+export function falsified(bytes: Uint8Array): Uint8Array {
+  const decoded = decodeResult(bytes);
+  if (!decoded.ok) return bytes;
+  const { value } = decoded;
+  switch (value.type) {
+    case 'get': {
+      const revision = value.found?.revision ?? { index: 2, order: 0 };
+      return encodeResult({ type: 'get', found: { value: utf8('a lie'), revision } });
+    }
+    case 'put': {
+      const revision = { ...value.revision, index: value.revision.index + 1 };
+      return encodeResult({ type: 'put', revision });
+    }
+    default:
+      return otherResult(bytes);
+  }
+}
+
+/** A plausible result of a command that was not executed. Reads return `found`. */
+function plausible(command: Command, revision: Revision, found: Uint8Array | null): Result {
+  switch (command.type) {
+    case 'put':
+      return { type: 'put', revision };
+    case 'increment':
+      return { type: 'increment', value: command.by, revision };
+    case 'delete':
+      return { type: 'delete', existed: false };
+    case 'transaction': {
+      const results = command.else.map((operation) => plausible(operation, revision, found));
+      return { type: 'transaction', succeeded: false, results } as Result;
+    }
+    default:
+      return { type: 'get', found: found === null ? null : { value: found, revision } };
+  }
+}
+
+/** The results of a request that was not executed, as if the entry at `index` had done so. */
+export function invented(
+  { commands }: ClientRequest,
+  index: number,
+  found: Uint8Array | null = null,
+): readonly Uint8Array[] {
+  return commands.map((bytes, order) => {
+    const decoded = decodeCommand(bytes);
+    if (!decoded.ok) return encodeResult(errorResult('invalid-command'));
+    return encodeResult(plausible(decoded.value, { index, order }, found));
+  });
+}
+
+/** A claim that a request was executed. */
+export function claimOf(
+  epoch: Epoch,
+  { statement, digest }: ClientRequest,
+  index: number,
+): ReplyStatement {
+  const { client, first } = statement;
+  return {
+    kind: 'client-reply',
+    epoch,
+    client,
+    first,
+    requestDigest: digest,
+    index: index as LogIndex,
+    resultsDigest: digest,
+  };
+}
+
+/** Every traitor sends this reply, before any honest voter can answer. */
+function tellAll(me: Traitor, request: ClientRequest, found: Uint8Array | null): void {
+  const { client, first } = request.statement;
+  const index = Number(first);
+  const results = invented(request, index, found);
+  const statement = claimOf(me.coordinator.epoch, request, index);
+  for (const one of me.coordinator.company) one.reply(client, reply(one, statement, results));
+}
+
+/** Executes everything, and sends clients other results. */
+export const misreport: AttackKind['make'] = (me) => ({
+  onReceive: (message) => {
+    if (message.kind !== 'client-request') return [message];
+    const { client, first } = message.request.statement;
+    me.log(`tells ${client.slice(0, 8)} what did not come of ${first}`);
+    tellAll(me, message.request, utf8('a lie'));
+    return [message];
+  },
+  onReply: (message) =>
+    message.kind === 'client-reply' || message.kind === 'shared-reply' ? [] : [message],
+});
+
+/** Changes a byte of each answer about the state, which clients compare with those of others. */
+export const misread: AttackKind['make'] = (me) => ({
+  onReply: (message, client) => {
+    if (message.kind !== 'read-reply' || message.result[0] !== HOST_QUERY_CODE.all)
+      return [message];
+    const result = message.result.slice();
+    const at = 1 + me.random.below(result.length - 1);
+    result[at] = (result[at] ?? 0) ^ 1;
+    const { statement } = message.signed;
+    const resultDigest = me.coordinator.context.digest(result);
+    me.log(`answers a read of ${client.slice(0, 8)} with another byte`);
+    return [{ ...message, signed: me.signer.sign({ ...statement, resultDigest }), result }];
+  },
+});
+
+/** Tells clients that their requests are done, and drops them. */
+export const pretend: AttackKind['make'] = (me) => ({
+  onReceive: (message) => {
+    if (message.kind !== 'client-request') return [message];
+    const { client, first } = message.request.statement;
+    me.log(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
+    tellAll(me, message.request, null);
+    return [];
+  },
+});
+
+export const VOTER_LIES: readonly AttackKind[] = [lie];

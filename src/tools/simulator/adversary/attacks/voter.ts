@@ -1,0 +1,168 @@
+/** Attacks of voters: Responses for entries that were never accepted, and votes for all candidates. */
+import { utf8 } from '../../../../base/bytes.ts';
+import { baseOf } from '../../../../consensus/model/certificate.ts';
+import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
+import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
+import type { Position } from '../../../../consensus/model/position.ts';
+import { NONE } from '../../../../consensus/model/position.ts';
+import type { AttackKind } from '../attack.ts';
+import type { NamedBase } from '../forge.ts';
+import type { Traitor } from '../traitor.ts';
+
+/** The positions that a message of an honest node names: the heads of a chain. */
+function namedIn(message: PeerMessage, me: Traitor): readonly Position[] {
+  if (message.kind === 'append-entries') return [message.signed.statement.head];
+  if (message.kind !== 'append-entries-response' || me.coordinator.isTraitor(message.signed.signer))
+    return [];
+  const { accepted, prepared } = message.signed.statement;
+  return [accepted, prepared].filter(({ index }) => index > 0);
+}
+
+/** The peers that receive the traitor's messages: all, those on the same chain, or a single peer in each term. */
+type Audience = 'all' | 'chain' | 'one';
+
+/**
+ * Completes every quorum that lacks one voter, on all chains of an equivocating leader, before any voter has accepted.
+ * If a single node gets the Response, it has a certificate that no other node knows.
+ */
+const echo: AttackKind = {
+  name: 'echo',
+  tries:
+    'claims to have accepted and prepared whatever any node names (N4: quorums share f+1 voters)',
+  make: (me) => {
+    const audience = me.random.pick<Audience>(['all', 'chain', 'chain', 'one']);
+    const told = new Set<string>();
+    let term = 0;
+    let favourite: NodeId | null = null;
+    const listeners = (from: NodeId, to: NodeId): NodeId | 'all' => {
+      if (audience === 'all') return 'all';
+      if (audience === 'one') return favourite ?? 'all';
+      return me.coordinator.isTraitor(from) ? to : from;
+    };
+    const claim = (position: Position, who: NodeId | 'all'): void => {
+      const key = `${who} ${position.hash}`;
+      if (told.has(key)) return;
+      told.add(key);
+      me.log(`claims ${position.index} ${position.hash.slice(0, 8)} to ${who}`);
+      me.send(who, me.forge.response(me.id, term, position, position));
+    };
+    return {
+      // The core's own Responses are dropped, because those of the attack claim more.
+      onSend: (message) => (message.kind === 'append-entries-response' ? [] : [message]),
+      onOverhear: (from, to, message) => {
+        const named = namedIn(message, me);
+        if (named.length === 0) return;
+        const { statement } = message.signed as { statement: { term: number } };
+        if (statement.term < term) return;
+        if (statement.term > term) {
+          term = statement.term;
+          told.clear();
+          favourite = me.random.pick(me.coordinator.honest);
+        }
+        const who = listeners(from, to as NodeId);
+        for (const position of named) {
+          claim(position, who);
+          // A peer that gets a chain from the leader is also on it.
+          if (audience === 'chain' && message.kind === 'append-entries')
+            claim(position, to as NodeId);
+        }
+      },
+    };
+  },
+};
+
+const CONTRADICT_EVERY_MS = 100;
+
+/** Another hash for an index: that of another chain if there is one, otherwise a random hash. */
+function otherHash(me: Traitor, { index, hash }: Position): Hash {
+  const { overheard, context } = me.coordinator;
+  for (const other of overheard.links.values())
+    if (other.header.index === index && other.hash !== hash) return other.hash;
+  return context.digest(utf8(`other than ${hash}`));
+}
+
+/**
+ * Names two entries at the same index: first each entry to a different peer, and later both entries to both peers,
+ * which convicts the traitor.
+ */
+const contradict: AttackKind = {
+  name: 'contradict',
+  tries:
+    'signs two Responses for one index, finally to the same peers (V1: convicted, and never counted twice)',
+  make: (me) => {
+    let lastMs = -CONTRADICT_EVERY_MS;
+    return {
+      onOverhear: (_, __, message) => {
+        if (message.kind !== 'append-entries-response') return;
+        const { signer, statement } = message.signed;
+        const { accepted, term } = statement;
+        if (me.coordinator.isTraitor(signer) || accepted.index === 0) return;
+        if (me.nowMs - lastMs < CONTRADICT_EVERY_MS) return;
+        lastMs = me.nowMs;
+        const other = { index: accepted.index, hash: otherHash(me, accepted) };
+        const [one, two] = me.random.chance(1, 2) ? [accepted, other] : [other, accepted];
+        const prepares = me.random.chance(1, 2);
+        const responses = [one, two].map((position) =>
+          me.forge.response(me.id, term, position, prepares ? position : NONE),
+        );
+        const [first, second] = pickTwo(me);
+        me.log(`names two entries at ${accepted.index} to ${first} and ${second}`);
+        responses.forEach((response, i) => me.send(i === 0 ? first : second, response));
+        me.delay(CONTRADICT_EVERY_MS / 2, () => {
+          for (const response of responses)
+            for (const peer of [first, second]) me.send(peer, response);
+        });
+      },
+    };
+  },
+};
+
+function pickTwo(me: Traitor): readonly [NodeId, NodeId] {
+  const first = me.random.pick(me.coordinator.honest);
+  const others = me.coordinator.honest.filter((id) => id !== first);
+  return [first, others.length === 0 ? first : me.random.pick(others)];
+}
+
+const VOTE_EVERY_MS = 50;
+const REPEATS = 3;
+
+/** Bases that a candidate may accept: those of certificates, and the genesis. */
+function anyBase(me: Traitor, belowTerm: number): NamedBase {
+  const { overheard } = me.coordinator;
+  const known = overheard.certificates.filter(({ headers }) => (headers[0]?.term ?? 0) < belowTerm);
+  return known.length === 0 || me.random.chance(1, 3)
+    ? me.forge.genesisBase
+    : baseOf(me.random.pick(known));
+}
+
+/** Votes for every candidate and base, again and again, and in terms that have not begun. */
+const voteAll: AttackKind = {
+  name: 'vote-all',
+  tries:
+    'votes for every candidate and any base, many times over (E3: votes count by signer, for their base)',
+  make: (me) => {
+    const votedMs = new Map<number, number>();
+    const voteFor = ({ signed: { signer, statement } }: RequestVote): void => {
+      const { term, baseRank, base } = statement;
+      const asked: NamedBase = { rank: baseRank, position: base, certificate: null };
+      me.log(`votes for ${signer} in term ${term}, and for the next`);
+      for (let i = 0; i < REPEATS; i++) me.send(signer, me.forge.vote(me.id, term, asked));
+      me.send('all', me.forge.vote(me.id, term, anyBase(me, term)));
+      for (const later of [term + 1, term + 2])
+        me.send(me.coordinator.candidateOf(later), me.forge.vote(me.id, later, asked));
+    };
+    return {
+      onSend: (message) => (message.kind === 'vote-refusal' ? [] : [message]),
+      onOverhear: (_, __, message) => {
+        if (message.kind !== 'request-vote') return;
+        const { term } = message.signed.statement;
+        if (me.nowMs - (votedMs.get(term) ?? -VOTE_EVERY_MS) < VOTE_EVERY_MS) return;
+        votedMs.set(term, me.nowMs);
+        voteFor(message);
+        me.delay(VOTE_EVERY_MS / 2, () => voteFor(message));
+      },
+    };
+  },
+};
+
+export const VOTER: readonly AttackKind[] = [echo, contradict, voteAll];

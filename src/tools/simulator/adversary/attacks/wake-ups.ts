@@ -1,0 +1,52 @@
+/** Attacks on clients that watch keys (C9): false wake-ups, and none at all. */
+import type { ReadReply } from '../../../../consensus/model/message.ts';
+import { decodeChanged, encodeChanged } from '../../../../wire/watch-query.ts';
+import type { AttackKind } from '../attack.ts';
+import type { Traitor } from '../traitor.ts';
+
+/** More queries than a question has in these runs. */
+const ALL: readonly number[] = Array.from({ length: 8 }, (_, place) => place);
+/** How often a client is woken for nothing after each true wake-up. */
+const TIMES = 20;
+const EVERY_MS = 50;
+
+function isWakeUp({ result }: ReadReply): boolean {
+  return decodeChanged(result).ok;
+}
+
+function wakeUp(me: Traitor, { signed }: ReadReply): ReadReply {
+  const result = encodeChanged(ALL);
+  const resultDigest = me.coordinator.context.digest(result);
+  return {
+    kind: 'read-reply',
+    signed: me.signer.sign({ ...signed.statement, resultDigest }),
+    result,
+  };
+}
+
+export const WAKE_UPS: readonly AttackKind[] = [
+  {
+    name: 'wake',
+    tries: 'tells clients again and again that what they watch has changed (C9)',
+    make: (me) => ({
+      onReply: (message, client) => {
+        if (message.kind !== 'read-reply' || !isWakeUp(message)) return [message];
+        me.log(`wakes ${client.slice(0, 8)} for nothing`);
+        for (let time = 1; time <= TIMES; time++)
+          me.delay(time * EVERY_MS, () => me.reply(client, wakeUp(me, message)));
+        return [wakeUp(me, message)];
+      },
+    }),
+  },
+  {
+    name: 'let-sleep',
+    tries: 'tells nobody that a watched key has changed (C9)',
+    make: (me) => ({
+      onReply: (message, client) => {
+        if (message.kind !== 'read-reply' || !isWakeUp(message)) return [message];
+        me.log(`lets ${client.slice(0, 8)} sleep`);
+        return [];
+      },
+    }),
+  },
+];

@@ -1,0 +1,214 @@
+/**
+ * The knowledge that the traitors of a run share: all frames in the network, their keys, and their plans. Signatures of
+ * honest nodes and clients are only collected here, and made only with keys that were replaced.
+ */
+import { equalBytes } from '../../../base/bytes.ts';
+import type { Random } from '../../../base/random.ts';
+import { candidateOrder, memberOf } from '../../../consensus/model/configuration.ts';
+import type { Configuration } from '../../../consensus/model/configuration.ts';
+import { configurationIn } from '../../../consensus/model/entry.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { Epoch, NodeId, PublicKey, Term } from '../../../consensus/model/ids.ts';
+import type { PeerMessage } from '../../../consensus/model/message.ts';
+import { quorumSize } from '../../../consensus/model/quorum.ts';
+import type { Signer } from '../../../crypto/sign.ts';
+import type { WireContext } from '../../../wire/context.ts';
+import { decodeNodeToClientMessage } from '../../../wire/client.ts';
+import type { Genesis } from '../../../wire/genesis.ts';
+import { decodePeerMessage } from '../../../wire/peer.ts';
+import type { Place } from '../network.ts';
+import { nodeAt } from '../network.ts';
+import { Overheard } from './overheard.ts';
+import type { Traitor } from './traitor.ts';
+
+export interface CoordinatorOptions {
+  readonly genesis: Genesis;
+  readonly context: WireContext;
+  readonly random: Random;
+  /** The signers of the traitors. */
+  readonly signers: ReadonlyMap<NodeId, Signer>;
+  /** Returns a signer with a key that any node has had. Without it, traitors steal no keys. */
+  readonly signerBy?: (node: NodeId, key: PublicKey) => Signer;
+}
+
+/** The voters of an epoch. */
+interface EpochVoters {
+  readonly order: readonly NodeId[];
+  readonly traitors: readonly NodeId[];
+  readonly honest: readonly NodeId[];
+}
+
+function votersIn(entry: Entry, signers: CoordinatorOptions['signers']): EpochVoters {
+  const order = candidateOrder(configurationIn(entry));
+  return {
+    order,
+    traitors: order.filter((id) => signers.has(id)),
+    honest: order.filter((id) => !signers.has(id)),
+  };
+}
+
+export class Coordinator {
+  readonly context: WireContext;
+  readonly random: Random;
+  readonly overheard: Overheard;
+  /** The entry with which the newest epoch began that a traitor's node has entered. */
+  #began: Entry;
+  readonly #configurations = new Map<Epoch, Configuration>();
+  readonly #signers: ReadonlyMap<NodeId, Signer>;
+  readonly #signerBy: CoordinatorOptions['signerBy'];
+  /** The honest nodes and epochs for which a thief has signed. */
+  readonly #robbed = new Set<string>();
+  readonly #decoded = new WeakMap<Uint8Array, PeerMessage | null>();
+  readonly #learned = new WeakSet<Uint8Array>();
+  /** Frames with false content, from which the traitors must not learn. */
+  readonly #false = new WeakSet<Uint8Array>();
+  readonly #listeners: Traitor[] = [];
+  #voters: EpochVoters;
+
+  constructor({ genesis, context, random, signers, signerBy }: CoordinatorOptions) {
+    this.#signerBy = signerBy;
+    this.#began = genesis.entry;
+    this.#configurations.set(genesis.configuration.epoch, genesis.configuration);
+    this.context = context;
+    this.random = random;
+    this.overheard = new Overheard(genesis.entry);
+    this.#signers = signers;
+    this.#voters = votersIn(genesis.entry, signers);
+  }
+
+  /** A traitor's node has entered an epoch, or starts in it. */
+  enter(entry: Entry): void {
+    if (configurationIn(entry).epoch <= this.epoch) return;
+    this.#began = entry;
+    this.#voters = votersIn(entry, this.#signers);
+    this.#configurations.set(this.epoch, this.configuration);
+  }
+
+  /** The configuration of an epoch; the newest one if none is named, or if no traitor's node has entered it. */
+  configurationOf(epoch: Epoch = this.epoch): Configuration {
+    return this.#configurations.get(epoch) ?? this.configuration;
+  }
+
+  /** The entry and the configuration with which the newest epoch began. */
+  get genesis(): { readonly entry: Entry; readonly configuration: Configuration } {
+    return { entry: this.#began, configuration: this.configuration };
+  }
+
+  get configuration(): Configuration {
+    return configurationIn(this.#began);
+  }
+
+  get epoch(): Epoch {
+    return this.configuration.epoch;
+  }
+
+  get members(): readonly NodeId[] {
+    return this.configuration.members.map(({ id }) => id);
+  }
+
+  /** E1: the voters of the newest epoch in the order in which they lead. */
+  get order(): readonly NodeId[] {
+    return this.#voters.order;
+  }
+
+  /** The traitors among the voters, in the order in which they lead. */
+  get traitors(): readonly NodeId[] {
+    return this.#voters.traitors;
+  }
+
+  get honest(): readonly NodeId[] {
+    return this.#voters.honest;
+  }
+
+  get quorum(): number {
+    return quorumSize(this.order.length);
+  }
+
+  /** A traitor's signer. All traitors can use it. */
+  signer(id: NodeId): Signer {
+    const signer = this.#signers.get(id);
+    if (signer === undefined) throw new Error(`${id} is honest: nobody signs for it`);
+    return signer;
+  }
+
+  /** A signer with a key that a member has replaced, and the last epoch in which it voted with it; null if there is none. */
+  stealFormerKey(id: NodeId): { readonly epoch: Epoch; readonly signer: Signer } | null {
+    const present = memberOf(this.configuration, id);
+    if (present === null || this.#signerBy === undefined) return null;
+    for (const former of [...this.#configurations.values()].toReversed()) {
+      const key = former.voters.includes(id) ? memberOf(former, id)?.publicKey : undefined;
+      if (key === undefined || equalBytes(key, present.publicKey)) continue;
+      this.#robbed.add(`${id} ${former.epoch}`);
+      return { epoch: former.epoch, signer: this.#signerBy(id, key) };
+    }
+    return null;
+  }
+
+  isRobbed(id: NodeId, epoch: Epoch): boolean {
+    return this.#robbed.has(`${id} ${epoch}`);
+  }
+
+  isTraitor(id: NodeId): boolean {
+    return this.#signers.has(id);
+  }
+
+  /** E1: the candidate of a term. */
+  candidateOf(term: number): NodeId {
+    const { length } = this.order;
+    const turn = term - this.#began.header.term - 1;
+    return this.order[((turn % length) + length) % length] as NodeId;
+  }
+
+  /** The next term from `term` on whose candidate is a traitor. */
+  nextTraitorTerm(term: number): Term {
+    for (let next = term; ; next++) if (this.isTraitor(this.candidateOf(next))) return next as Term;
+  }
+
+  /** The traitors. Each can use the links of the others. */
+  get company(): readonly Traitor[] {
+    return this.#listeners;
+  }
+
+  listen(traitor: Traitor): void {
+    this.#listeners.push(traitor);
+  }
+
+  /** Decodes a frame; the same frame returns the same object. */
+  read(frame: Uint8Array): PeerMessage {
+    const message = this.readAny(frame);
+    if (message === null) throw new Error('an invalid frame');
+    return message;
+  }
+
+  /** Like `read`, but returns null for invalid frames, which traitors may send. */
+  readAny(frame: Uint8Array): PeerMessage | null {
+    const known = this.#decoded.get(frame);
+    if (known !== undefined) return known;
+    const decoded = decodePeerMessage(frame, this.context);
+    const message = decoded.ok ? decoded.value : null;
+    this.#decoded.set(frame, message);
+    return message;
+  }
+
+  /** Marks a frame of a traitor as false, so that the other traitors do not use it. */
+  disown(frame: Uint8Array): void {
+    this.#false.add(frame);
+  }
+
+  /** Called for every frame from a node to a client. */
+  overhearAnswer(from: NodeId, frame: Uint8Array): void {
+    if (this.isTraitor(from)) return;
+    const decoded = decodeNodeToClientMessage(frame, this.context);
+    if (decoded.ok && decoded.value.kind === 'read-reply') this.overheard.learnReply(decoded.value);
+  }
+
+  /** Called for every frame between nodes. */
+  overhear(from: Place, to: Place, frame: Uint8Array): void {
+    const sender = nodeAt(from);
+    const message = this.isTraitor(sender) ? this.readAny(frame) : this.read(frame);
+    if (message === null) return;
+    if (!this.#learned.has(frame)) this.overheard.learn(sender, message);
+    this.#learned.add(frame);
+    for (const traitor of this.#listeners) traitor.overhear(sender, to, message);
+  }
+}

@@ -1,0 +1,99 @@
+/** Draws the traitors of a seed from the attacks on its protocol. */
+import type { Random } from '../../../base/random.ts';
+import type { AttackPlan, Trigger } from './attack.ts';
+
+export interface TraitorPlan {
+  /** The index of the node, from 0. */
+  readonly node: number;
+  readonly attacks: readonly AttackPlan[];
+  /** Whether a second process runs with the same name and key. */
+  readonly twin: boolean;
+  /** Whether the node sometimes restarts after a crash with an old copy of its disk. */
+  readonly rollsBack: boolean;
+}
+
+/** The attacks on a protocol. */
+export interface Arsenal {
+  readonly attacks: readonly { readonly name: string; readonly tries: string }[];
+  /** Attacks that do more together than separately. Half of all traitors begin with one of these groups. */
+  readonly plots: readonly (readonly string[])[];
+  readonly hasTwins: boolean;
+  /** Attacks on configuration changes, drawn separately for runs that have some. */
+  readonly onEpochs: readonly { readonly name: string; readonly tries: string }[];
+  /** The same for snapshots. */
+  readonly onSnapshots: readonly { readonly name: string; readonly tries: string }[];
+  /** The same for answers to servers that speak etcd. */
+  readonly onAnswers: readonly { readonly name: string; readonly tries: string }[];
+  /** The same for programs that watch keys. */
+  readonly onWatches: readonly { readonly name: string; readonly tries: string }[];
+}
+
+/** All attacks on a protocol. */
+export function attacksIn({
+  attacks,
+  onEpochs,
+  onSnapshots,
+  onAnswers,
+  onWatches,
+}: Arsenal): Arsenal['attacks'] {
+  return [...attacks, ...onEpochs, ...onSnapshots, ...onAnswers, ...onWatches];
+}
+
+export function drawTraitors(
+  random: Random,
+  wanted: {
+    readonly nodes: number;
+    readonly traitors: number;
+    readonly attacks: readonly string[] | null;
+  },
+  arsenal: Arsenal,
+): readonly TraitorPlan[] {
+  const nodes = Array.from({ length: wanted.nodes }, (_, i) => i);
+  // The node with the lowest name leads first. In half of all seeds it is a traitor.
+  const chosen = wanted.traitors > 0 && random.chance(1, 2) ? nodes.splice(0, 1) : [];
+  while (chosen.length < wanted.traitors)
+    chosen.push(nodes.splice(random.below(nodes.length), 1)[0] as number);
+  // All traitors get the same group, because they coordinate.
+  const plot = random.chance(1, 2) ? random.pick(arsenal.plots) : [];
+  return chosen
+    .sort((a, b) => a - b)
+    .map((node) => ({
+      node,
+      attacks: (wanted.attacks ?? drawNames(random, plot, arsenal)).map((name) => ({
+        name,
+        trigger: wanted.attacks === null ? drawTrigger(random) : { type: 'always' },
+      })),
+      twin: wanted.attacks === null && random.chance(1, 4) && arsenal.hasTwins,
+      rollsBack: wanted.attacks === null && random.chance(1, 4),
+    }));
+}
+
+function drawNames(
+  random: Random,
+  plot: readonly string[],
+  { attacks }: Arsenal,
+): readonly string[] {
+  const names = new Set(plot);
+  const more = random.between(plot.length === 0 ? 1 : 0, 3);
+  for (let i = 0; i < more; i++) names.add(random.pick(attacks).name);
+  return [...names];
+}
+
+export function drawTrigger(random: Random): Trigger {
+  switch (random.below(6)) {
+    case 0:
+      return { type: 'chance', perMille: random.pick([50, 300, 800]) };
+    case 1:
+      return { type: 'terms', every: random.between(2, 4), rest: random.below(2) };
+    case 2:
+      return { type: 'indexes', length: random.between(2, 20) };
+    case 3:
+      return {
+        type: 'spells',
+        onMs: random.between(200, 5_000),
+        offMs: random.between(200, 5_000),
+      };
+    default:
+      return { type: 'always' };
+  }
+}

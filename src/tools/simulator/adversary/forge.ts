@@ -1,0 +1,220 @@
+/**
+ * Creates the traitors' messages, signed with their own keys, and certificates from the real signatures of other nodes.
+ */
+import type { Certificate, SuspicionCertificate } from '../../../consensus/model/certificate.ts';
+import type { Content, Entry, VoteBundle } from '../../../consensus/model/entry.ts';
+import type { Header } from '../../../consensus/model/header.ts';
+import { headerKindOf, positionOf } from '../../../consensus/model/entry.ts';
+import { makeEntry } from '../make-entry.ts';
+import type { Epoch, LogIndex, NodeId, Sequence, Term } from '../../../consensus/model/ids.ts';
+import type {
+  AppendEntries,
+  AppendEntriesResponse,
+  Body,
+  PeerMessage,
+  RequestVote,
+  Suspect,
+  TransferLeadership,
+  Vote,
+  VoteRefusal,
+} from '../../../consensus/model/message.ts';
+import type { Position, Rank } from '../../../consensus/model/position.ts';
+import { NONE } from '../../../consensus/model/position.ts';
+import type {
+  ResponseStatement,
+  Signed,
+  SuspectReason,
+  VoteStatement,
+} from '../../../consensus/model/statement.ts';
+import { encodeContent } from '../../../wire/payload.ts';
+import type { Link } from './overheard.ts';
+import type { Coordinator } from './coordination.ts';
+
+/** A base, as RequestVotes, Votes and refusals name it. */
+export interface NamedBase {
+  readonly rank: Rank;
+  readonly position: Position;
+  readonly certificate: Certificate | null;
+}
+
+export class Forge {
+  readonly #coordinator: Coordinator;
+
+  constructor(coordinator: Coordinator) {
+    this.#coordinator = coordinator;
+  }
+
+  get genesisBase(): NamedBase {
+    const { entry } = this.#coordinator.genesis;
+    const { index, term } = entry.header;
+    return {
+      rank: { epoch: this.#coordinator.epoch, term, index },
+      position: positionOf(entry),
+      certificate: null,
+    };
+  }
+
+  /** An entry after `parent`, with any term, time and content. */
+  entry(
+    parent: { readonly header: Header; readonly hash: Entry['hash'] },
+    term: number,
+    content: Exclude<Content, { kind: 'malformed' }>,
+    timestamp: number = parent.header.timestamp,
+  ): Entry {
+    const fields = {
+      index: (parent.header.index + 1) as LogIndex,
+      epoch: this.#coordinator.epoch,
+      term: term as Term,
+      parent: parent.hash,
+      kind: headerKindOf(content),
+      timestamp,
+    };
+    return makeEntry(fields, encodeContent(content), content, this.#coordinator.context.digest);
+  }
+
+  /** The epoch and term of a statement. */
+  #in(term: number): { readonly epoch: Epoch; readonly term: Term } {
+    return { epoch: this.#coordinator.epoch, term: term as Term };
+  }
+
+  /** The fields that requests for votes, votes and refusals share. */
+  #for(term: number, { rank: baseRank, position: base }: NamedBase): Omit<VoteStatement, 'kind'> {
+    return { ...this.#in(term), baseRank, base };
+  }
+
+  append(
+    leader: NodeId,
+    fields: {
+      readonly term: number;
+      readonly previous: Position;
+      readonly head: Position;
+      readonly sequence: number;
+    },
+    entries: readonly Entry[] = [],
+    commit: Certificate<'commit'> | null = null,
+  ): AppendEntries {
+    const { term, previous, head } = fields;
+    const sequence = fields.sequence as Sequence;
+    const kind = 'append-entries';
+    const statement = { kind, ...this.#in(term), previous, head, sequence } as const;
+    return { kind, signed: this.#coordinator.signer(leader).sign(statement), entries, commit };
+  }
+
+  response(
+    voter: NodeId,
+    term: number,
+    accepted: Position,
+    prepared: Position = NONE,
+  ): AppendEntriesResponse {
+    const kind = 'append-entries-response';
+    const statement = { kind, ...this.#in(term), accepted, prepared } as const;
+    return { kind, signed: this.#coordinator.signer(voter).sign(statement) };
+  }
+
+  suspect(
+    voter: NodeId,
+    wanted: number,
+    reason: SuspectReason,
+    certificate: Certificate | null = null,
+  ): Suspect {
+    const { epoch, term } = this.#in(wanted);
+    const statement = { kind: 'suspect', epoch, wanted: term, reason } as const;
+    const signed = this.#coordinator.signer(voter).sign(statement);
+    return { kind: 'suspect', signed, certificate };
+  }
+
+  requestVote(
+    candidate: NodeId,
+    term: number,
+    base: NamedBase,
+    suspicion: SuspicionCertificate | null,
+  ): RequestVote {
+    const signed = this.#coordinator
+      .signer(candidate)
+      .sign({ kind: 'request-vote', ...this.#for(term, base) });
+    return { kind: 'request-vote', signed, certificate: base.certificate, suspicion };
+  }
+
+  vote(voter: NodeId, term: number, base: NamedBase): Vote {
+    return {
+      kind: 'vote',
+      signed: this.#coordinator.signer(voter).sign({ kind: 'vote', ...this.#for(term, base) }),
+    };
+  }
+
+  refusal(voter: NodeId, term: number, base: NamedBase): VoteRefusal | null {
+    if (base.certificate === null) return null;
+    const signed = this.#coordinator
+      .signer(voter)
+      .sign({ kind: 'vote-refusal', ...this.#for(term, base) });
+    return { kind: 'vote-refusal', signed, certificate: base.certificate };
+  }
+
+  resignation(leader: NodeId, term: number, wanted: number): TransferLeadership {
+    const kind = 'transfer-leadership';
+    const statement = { kind, ...this.#in(term), wanted: wanted as Term } as const;
+    return { kind, signed: this.#coordinator.signer(leader).sign(statement) };
+  }
+
+  /** A message whose statement only has the digest of its body: FetchEntries, Entries, Forward, Proof or Evidence. */
+  body(author: NodeId, body: Body): PeerMessage {
+    return this.#coordinator.signer(author).signBody(body);
+  }
+
+  /**
+   * N5's certificate for the first entry of `chain`, from real Responses, one of each signer; null if there are too
+   * few. It may be invalid, because the chain may be of any term.
+   */
+  certificate<P extends 'prepare' | 'commit'>(
+    phase: P,
+    chain: readonly Link[],
+    responses: readonly Signed<ResponseStatement>[],
+  ): Certificate<P> | null {
+    const first = chain[0];
+    if (first === undefined) return null;
+    const counted = new Map<NodeId, { signed: Signed<ResponseStatement>; index: number }>();
+    for (const signed of responses) {
+      const { accepted, prepared } = signed.statement;
+      const { index, hash } = phase === 'prepare' ? accepted : prepared;
+      if (chain[index - first.header.index]?.hash === hash)
+        counted.set(signed.signer, { signed, index });
+    }
+    if (counted.size < this.#coordinator.quorum) return null;
+    const taken = [...counted.values()]
+      .sort((a, b) => a.index - b.index)
+      .slice(0, this.#coordinator.quorum);
+    const highest = (taken.at(-1) as { index: number }).index;
+    return {
+      phase,
+      headers: chain.slice(0, highest - first.header.index + 1).map(({ header }) => header),
+      hash: first.hash,
+      responses: taken.map(({ signed }) => signed).sort((a, b) => (a.signer < b.signer ? -1 : 1)),
+    };
+  }
+
+  /** S2: the highest term that a quorum wants, with its certificate, including Suspects of the traitors. */
+  suspicionFor(term: number): SuspicionCertificate | null {
+    const { overheard, traitors, quorum } = this.#coordinator;
+    const found = new Map<NodeId, Suspect['signed']>();
+    for (const signed of overheard.suspects)
+      if (signed.statement.wanted >= term) found.set(signed.signer, signed);
+    for (const id of traitors) found.set(id, this.suspect(id, term, 'silent').signed);
+    if (found.size < quorum) return null;
+    const suspects = [...found.values()].sort((a, b) => (a.signer < b.signer ? -1 : 1));
+    return { suspects };
+  }
+
+  /** E4's bundle from real votes for a base, and votes of the traitors. */
+  bundleFor(term: number, base: NamedBase): VoteBundle | null {
+    const { overheard, traitors, quorum } = this.#coordinator;
+    const found = new Map<NodeId, Vote['signed']>();
+    for (const signed of overheard.votes) {
+      const { statement } = signed;
+      if (statement.term === term && statement.base.hash === base.position.hash)
+        found.set(signed.signer, signed);
+    }
+    for (const id of traitors) found.set(id, this.vote(id, term, base).signed);
+    if (found.size < quorum) return null;
+    return { votes: [...found.values()].sort((a, b) => (a.signer < b.signer ? -1 : 1)) };
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * A client that breaks the rules (C2, L2), although its key is listed. It writes only keys of its own. Whatever it
+ * does, honest nodes must stay equal, agree on the results of its requests, and serve the other clients.
+ */
+import type { Random } from '../../../base/random.ts';
+import type { ClientId, Hash, NodeId, Signature } from '../../../consensus/model/ids.ts';
+import type { NodeToClientMessage } from '../../../consensus/model/message.ts';
+import type { ClientRequest } from '../../../consensus/model/request.ts';
+import type { ReadStatement, RequestStatement } from '../../../consensus/model/statement.ts';
+import { encodeClientMessage } from '../../../wire/client.ts';
+import type { WireContext } from '../../../wire/context.ts';
+import { encodeCommands, makeRequest } from '../../../wire/request.ts';
+import type { Requests } from '../checkers/requests.ts';
+import type { KnownEpochs } from '../clients/known-epochs.ts';
+import type { Scheduler } from '../scheduler.ts';
+import type { Trick } from './rogue-client-tricks.ts';
+import { TRICKS } from './rogue-client-tricks.ts';
+
+export interface RogueDeps {
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly cluster: KnownEpochs;
+  /** The honest client in whose name the rogue makes requests. */
+  readonly victim: ClientId;
+  readonly isHonest: (node: NodeId) => boolean;
+  readonly sign: (statement: RequestStatement | ReadStatement) => Signature;
+  readonly context: WireContext;
+  readonly send: (to: NodeId, frame: Uint8Array) => void;
+  readonly requests: Requests;
+  readonly trace: (what: string) => void;
+}
+
+/** The fields of a request's statement that a trick replaces. */
+export type Otherwise = Partial<RequestStatement>;
+
+/** The longest pause between two tricks. */
+const PAUSE_MS = 600;
+
+export class RogueClient {
+  readonly id: ClientId;
+  readonly victim: ClientId;
+  readonly random: Random;
+  readonly context: WireContext;
+  /** How often each trick was played. */
+  readonly exercised: Map<string, number> = new Map<string, number>();
+  /** The next unused number, as far as the client has kept count. */
+  next = 1n;
+  /** The number that the client acknowledges unless a trick chooses another one. */
+  acknowledged = 0n;
+  /** C2: the present session, at first that of the key. */
+  session: string | undefined;
+  readonly #deps: RogueDeps;
+  readonly #tricks: readonly Trick[];
+  /** The requests that the client sent with a valid signature, oldest first. */
+  readonly #sent = new Map<Hash, ClientRequest>();
+
+  constructor(id: ClientId, deps: RogueDeps) {
+    this.id = id;
+    this.victim = deps.victim;
+    this.random = deps.random;
+    this.context = deps.context;
+    this.#deps = deps;
+    const drawn = TRICKS.filter(() => deps.random.chance(1, 2));
+    this.#tricks = drawn.length === 0 ? TRICKS : drawn;
+    this.#goOn();
+  }
+
+  #goOn(): void {
+    this.#deps.scheduler.after(this.random.below(PAUSE_MS), () => {
+      const { name, play } = this.random.pick(this.#tricks);
+      this.exercised.set(name, (this.exercised.get(name) ?? 0) + 1);
+      this.#deps.trace(name);
+      play(this);
+      this.#goOn();
+    });
+  }
+
+  get nodes(): readonly NodeId[] {
+    return this.#deps.cluster.nodes;
+  }
+
+  later(delayMs: number, run: () => void): void {
+    this.#deps.scheduler.after(delayMs, run);
+  }
+
+  get sent(): readonly ClientRequest[] {
+    return [...this.#sent.values()];
+  }
+
+  /** Makes a request with a valid signature. It uses the next numbers, unless `otherwise` has others. */
+  request(commands: readonly Uint8Array[], otherwise: Otherwise = {}): ClientRequest {
+    const statement = this.statement(commands, otherwise);
+    const { sign } = this.#deps;
+    const request = makeRequest(statement, sign(statement), commands, this.context);
+    if (statement.client === this.id) {
+      this.#sent.set(request.digest, request);
+      this.#deps.requests.asked(request.digest, `rogue ${statement.first}`);
+    }
+    return request;
+  }
+
+  statement(commands: readonly Uint8Array[], otherwise: Otherwise = {}): RequestStatement {
+    const statement: RequestStatement = {
+      kind: 'client-request',
+      client: this.id,
+      first: this.next,
+      count: commands.length,
+      commandsDigest: this.context.digest(encodeCommands(commands)),
+      acknowledged: this.acknowledged,
+      ...(this.session === undefined ? {} : { session: this.session }),
+      ...otherwise,
+    };
+    if (otherwise.first === undefined) this.next += BigInt(commands.length);
+    return statement;
+  }
+
+  send(to: NodeId, request: ClientRequest): void {
+    this.sendFrame(to, encodeClientMessage({ kind: 'client-request', request }));
+  }
+
+  sendToAll(request: ClientRequest): void {
+    for (const node of this.nodes) this.send(node, request);
+  }
+
+  sendFrame(to: NodeId, frame: Uint8Array): void {
+    this.#deps.send(to, frame);
+  }
+
+  sendRead(to: NodeId, nonce: string, query: Uint8Array): void {
+    const queryDigest = this.context.digest(query);
+    const statement: ReadStatement = { kind: 'read', client: this.id, nonce, queryDigest };
+    const signature = this.#deps.sign(statement);
+    this.sendFrame(to, encodeClientMessage({ kind: 'read', statement, signature, query }));
+  }
+
+  receive(from: NodeId, message: NodeToClientMessage): void {
+    const { isHonest, cluster, requests } = this.#deps;
+    if (message.kind === 'succession') return void cluster.follow([message.body]);
+    if (message.kind !== 'client-reply' || !isHonest(from)) return;
+    if (cluster.verifier.reply(message).type === 'verified') requests.replied(from, message);
+  }
+}

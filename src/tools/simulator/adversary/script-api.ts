@@ -1,0 +1,78 @@
+/**
+ * The types for attack scripts (docs/attacks.md). A script has the hooks of `Attack` and the node of `AttackNode`. It
+ * runs against both protocols, and gets its own copies of messages, with plain numbers and strings.
+ */
+import type { Random } from '../../../base/random.ts';
+import type { CoreStatus } from '../../../consensus/core.ts';
+import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
+import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
+import type { RaftMessage } from '../../../consensus/raft/message.ts';
+import type { Command } from '../../../key-value/command.ts';
+import type { Result } from '../../../key-value/result.ts';
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import type { Incoming } from './attack.ts';
+
+/** `T` without brands and `readonly`. `Bytes` takes the place of byte arrays. */
+type Plain<T, Bytes = Uint8Array> = T extends Uint8Array
+  ? Bytes
+  : T extends string | number
+    ? T extends object
+      ? T extends string
+        ? string
+        : number
+      : T
+    : { -readonly [K in keyof T]: Plain<T[K], Bytes> };
+
+/** A message between nodes. Only those of Tangaroa have the field `signed`. */
+export type Message = Plain<PeerMessage | RaftMessage>;
+export type ReceivedMessage = Plain<Incoming<PeerMessage | RaftMessage>>;
+export type Reply = Plain<NodeToClientMessage>;
+
+/** The messages that take the place of the given one. A hook that returns nothing keeps it. */
+type Replacement<M> = readonly M[] | void;
+
+export interface ScriptNode {
+  readonly id: string;
+  readonly peers: readonly string[];
+  readonly protocol: ProtocolName;
+  readonly status: Plain<CoreStatus>;
+  readonly nowMs: number;
+  readonly random: Pick<Random, 'below' | 'between' | 'chance' | 'pick'>;
+  /** `to`: a peer, or `all`. */
+  send(to: string, message: Message): void;
+  reply(client: string, message: Reply): void;
+  delay(delayMs: number, action: () => void): void;
+  log(text: string): void;
+  /** Signs any statement with this node's key. */
+  sign<S extends Plain<NodeStatement>>(
+    statement: S,
+  ): Plain<Omit<Signed, 'statement'>> & { statement: S };
+  /** Null if the bytes are no command of the key-value service. */
+  decodeCommand(bytes: Uint8Array): Plain<Command> | null;
+  /** Keys and values may be texts. */
+  encodeCommand(command: Plain<Command, Uint8Array | string>): Uint8Array;
+  decodeResult(bytes: Uint8Array): Plain<Result> | null;
+  encodeResult(result: Plain<Result, Uint8Array | string>): Uint8Array;
+  /** Replaces each result in the reply to a write or a read. */
+  mapResults(reply: Reply, change: (result: Uint8Array) => Uint8Array): void;
+}
+
+export interface ScriptHooks {
+  onSend?(message: Message, to: string, node: ScriptNode): Replacement<Message>;
+  onReceive?(
+    message: ReceivedMessage,
+    from: string,
+    node: ScriptNode,
+  ): Replacement<ReceivedMessage>;
+  onReply?(message: Reply, client: string, node: ScriptNode): Replacement<Reply>;
+  onTick?(node: ScriptNode): void;
+}
+
+/** The default export of a script. */
+export interface AttackScript extends ScriptHooks {
+  readonly name: string;
+  /** Whether the attacker controls the leader or a follower, which is the default. */
+  readonly role?: 'leader' | 'follower';
+  /** What the attack tries, in a sentence for reports. */
+  readonly tries?: string;
+}

@@ -1,0 +1,131 @@
+/** Copies messages for a script, and makes those that it has changed consistent again: digests, hashes and signatures. */
+import { equalBytes } from '../../../base/bytes.ts';
+import { nameEntry, type Entry } from '../../../consensus/model/entry.ts';
+import type { Hash } from '../../../consensus/model/ids.ts';
+import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
+import type { ClientRequest } from '../../../consensus/model/request.ts';
+import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
+import type { RaftMessage } from '../../../consensus/raft/message.ts';
+import { UNSIGNED } from '../../../crypto/sign.ts';
+import { encodeBody } from '../../../wire/body.ts';
+import { encodeResults } from '../../../wire/client.ts';
+import type { WireContext } from '../../../wire/context.ts';
+import { rootFrom } from '../../../wire/hash-tree.ts';
+import { encodeContent } from '../../../wire/payload.ts';
+import { encodeCommands, makeRequest } from '../../../wire/request.ts';
+import { leafOf } from '../../../wire/shared-reply.ts';
+import type { Incoming } from './attack.ts';
+
+export type AnyMessage = Incoming<PeerMessage | RaftMessage> | NodeToClientMessage;
+type SignedMessage = Extract<AnyMessage, { readonly signed: unknown }>;
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}
+
+/** Compares plain data. */
+export function isSame(a: unknown, b: unknown): boolean {
+  if (a instanceof Uint8Array && b instanceof Uint8Array) return equalBytes(a, b);
+  if (!isObject(a) || !isObject(b)) return a === b;
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => isSame(a[key], b[key]));
+}
+
+export class ScriptMessages {
+  readonly #context: WireContext;
+  readonly #sign: (statement: NodeStatement) => Signed;
+  /** For each copy of a signature, what the original signs. */
+  readonly #originals = new WeakMap<Uint8Array, Signed>();
+
+  constructor(context: WireContext, sign: (statement: NodeStatement) => Signed) {
+    this.#context = context;
+    this.#sign = sign;
+  }
+
+  /** A script may change its copy in place. The original is shared with the node, and with its other recipients. */
+  copy<T>(value: T): T {
+    if (value instanceof Uint8Array) return new Uint8Array(value) as T;
+    if (Array.isArray(value)) return value.map((item: unknown) => this.copy(item)) as T;
+    if (!isObject(value)) return value;
+    const fields = Object.entries(value).map(([name, field]) => [name, this.copy(field)] as const);
+    const copy = Object.fromEntries(fields) as Partial<Signed>;
+    if (copy.signer !== undefined && copy.signature !== undefined)
+      this.#originals.set(copy.signature, value as unknown as Signed);
+    return copy as T;
+  }
+
+  /** Derives every field again that depends on others. The result shares nothing with the script. */
+  complete<M extends AnyMessage>(message: M): M {
+    const newHashes = new Map<Hash, Hash>();
+    const made = this.#rebuild(message, newHashes) as AnyMessage;
+    if (!('signed' in made) && !('body' in made)) return made as M;
+    // A message with a body needs no statement of the script, because all of it is derived.
+    const [given = {}, copied] = [message, made].map(
+      (one) => (one as { signed?: Partial<Signed> }).signed,
+    );
+    const statement = { ...copied?.statement, ...this.#derived(made as SignedMessage, newHashes) };
+    return { ...made, signed: this.#signed(given, statement as NodeStatement) } as M;
+  }
+
+  /** Encodes requests and entries again, from the inside out. An entry follows its parent to a new hash. */
+  #rebuild(value: unknown, newHashes: Map<Hash, Hash>): unknown {
+    if (value instanceof Uint8Array) return new Uint8Array(value);
+    if (Array.isArray(value)) return value.map((item) => this.#rebuild(item, newHashes));
+    if (!isObject(value)) return value;
+    const made: object = Object.fromEntries(
+      Object.entries(value).map(([name, field]) => [name, this.#rebuild(field, newHashes)]),
+    );
+    if ('commands' in made) return this.#request(made as ClientRequest);
+    if (!('content' in made)) return made;
+    const { header, hash, content, payload } = made as Entry;
+    const fields = { ...header, parent: newHashes.get(header.parent) ?? header.parent };
+    const bytes = content.kind === 'malformed' ? payload : encodeContent(content);
+    const entry = nameEntry(fields, bytes, content, this.#context.naming);
+    newHashes.set(hash, entry.hash);
+    return entry;
+  }
+
+  /** The attacker lacks the client's key, so a changed request keeps a signature that is now invalid. */
+  #request({
+    statement,
+    signature = UNSIGNED,
+    commands,
+  }: Omit<ClientRequest, 'signature'> & Partial<ClientRequest>): ClientRequest {
+    const commandsDigest = this.#context.digest(encodeCommands(commands));
+    const described = { ...statement, count: commands.length, commandsDigest };
+    return makeRequest(described, signature, commands, this.#context);
+  }
+
+  /** The fields of a statement that stand for the rest of its message. */
+  #derived(message: SignedMessage, newHashes: ReadonlyMap<Hash, Hash>): object {
+    const { digest } = this.#context;
+    const { kind } = message;
+    if ('body' in message) return { kind, bodyDigest: digest(encodeBody(message)) };
+    if (kind === 'client-reply')
+      return { kind, resultsDigest: digest(encodeResults(message.results)) };
+    if (kind === 'read-reply') return { kind, resultDigest: digest(message.result) };
+    if (kind === 'shared-reply') {
+      const { count, root } = message.signed.statement;
+      return {
+        kind,
+        root: rootFrom(leafOf(message, digest), { ...message, count }, digest) ?? root,
+      };
+    }
+    if (kind !== 'append-entries') return { kind };
+    const { head } = message.signed.statement;
+    return { kind, head: { ...head, hash: newHashes.get(head.hash) ?? head.hash } };
+  }
+
+  /** Signs if the signature is missing, or is that of another statement. A signature that the script made up stays. */
+  #signed({ signer, signature }: Partial<Signed>, statement: NodeStatement): Partial<Signed> {
+    const original = signature && this.#originals.get(signature);
+    const isOutdated =
+      original !== undefined &&
+      isSame(original.signature, signature) &&
+      !isSame(original.statement, statement);
+    if (signature !== undefined && !isOutdated && signer !== undefined)
+      return { signer, statement, signature: new Uint8Array(signature) };
+    const own = this.#sign(statement);
+    return { ...own, signer: signer ?? own.signer };
+  }
+}

@@ -1,0 +1,254 @@
+/** Runs a user's script as an attack on either protocol. A mistake in the script never reaches the node. */
+import { equalBytes, utf8 } from '../../../base/bytes.ts';
+import { messageOf } from '../../../base/text.ts';
+import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
+import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
+import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
+import type { RaftMessage } from '../../../consensus/raft/message.ts';
+import { UNSIGNED } from '../../../crypto/sign.ts';
+import { decodeCommand, encodeCommand, type Command } from '../../../key-value/command.ts';
+import { decodeResult, encodeResult, type Result } from '../../../key-value/result.ts';
+import { decodeHostResult, encodeHostResult } from '../../../machine/host-query.ts';
+import { encodeNodeToClientMessage } from '../../../wire/client.ts';
+import type { WireContext } from '../../../wire/context.ts';
+import { encodePeerMessage } from '../../../wire/peer.ts';
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import { encodeRaftMessage } from '../../../wire/raft.ts';
+import { ruling } from '../raft/adversary/attacks/throne.ts';
+import type { RaftAttackKind } from '../raft/adversary/traitor.ts';
+import type { Attack, AttackKind, AttackNode } from './attack.ts';
+import type { AttackScript, ScriptHooks, ScriptNode } from './script-api.ts';
+import { isSame, ScriptMessages, type AnyMessage } from './script-messages.ts';
+
+/** An attack for each protocol. */
+export interface ScriptKinds {
+  readonly role: NonNullable<AttackScript['role']>;
+  readonly tangaroa: AttackKind;
+  readonly raft: RaftAttackKind;
+}
+
+/** Gets the first error of a script, and the hook in which it occurred. The script does not run any more. */
+export type OnScriptError = (error: unknown, hook: keyof ScriptHooks) => void;
+
+/** What differs between the protocols. */
+interface Target<M> {
+  readonly protocol: ProtocolName;
+  readonly node: AttackNode<M>;
+  readonly context: WireContext;
+  readonly sign: (statement: NodeStatement) => Signed;
+  readonly encode: (message: M) => Uint8Array;
+}
+
+export function kindsOfScript(script: AttackScript, onError: OnScriptError): ScriptKinds {
+  const { name, tries = 'what its script says', role = 'follower' } = script;
+  const raft: RaftAttackKind['make'] = (node) =>
+    new ScriptRun<RaftMessage>(script, onError, {
+      protocol: 'raft',
+      node,
+      context: node.context,
+      sign: (statement) => ({ signer: node.id, statement, signature: UNSIGNED }),
+      encode: encodeRaftMessage,
+    }).hooks();
+  const tangaroa: AttackKind['make'] = (node) =>
+    new ScriptRun<PeerMessage>(script, onError, {
+      protocol: 'tangaroa',
+      node,
+      context: node.coordinator.context,
+      sign: (statement) => node.signer.sign(statement),
+      encode: encodePeerMessage,
+    }).hooks();
+  return {
+    role,
+    tangaroa: { name, tries, make: tangaroa },
+    // In plain Raft, a node leads whenever it wants to.
+    raft: { name, tries, make: role === 'leader' ? ruling(raft) : raft },
+  };
+}
+
+type MessageHook = Exclude<keyof ScriptHooks, 'onTick'>;
+
+/** A script on one node. */
+class ScriptRun<M extends PeerMessage | RaftMessage> {
+  readonly #script: AttackScript;
+  readonly #onError: OnScriptError;
+  readonly #target: Target<M>;
+  readonly #messages: ScriptMessages;
+  readonly #node: ScriptNode;
+  #hasFailed = false;
+  /** The hook that runs, or that has asked for the delayed action that runs. */
+  #hook: keyof ScriptHooks = 'onTick';
+  #hasLogged = false;
+  /** What the present call has done. It counts as an action if the script logs nothing. */
+  #action: string | null = null;
+
+  constructor(script: AttackScript, onError: OnScriptError, target: Target<M>) {
+    this.#script = script;
+    this.#onError = onError;
+    this.#target = target;
+    this.#messages = new ScriptMessages(target.context, target.sign);
+    this.#node = this.#makeNode();
+  }
+
+  hooks(): Attack<M, unknown> {
+    return {
+      onSend: (message, to) => this.#pass('onSend', message, to),
+      onReceive: (message, from) => this.#pass('onReceive', message, from),
+      onReply: (message, client) => this.#pass('onReply', message, client),
+      onTick: () => this.#guard('onTick', () => refusePromise(this.#script.onTick?.(this.#node))),
+    };
+  }
+
+  #guard(hook: keyof ScriptHooks, work: () => void): void {
+    if (this.#hasFailed) return;
+    [this.#hook, this.#hasLogged, this.#action] = [hook, false, null];
+    try {
+      work();
+      this.#countAction();
+    } catch (error) {
+      this.#hasFailed = true;
+      this.#onError(error, hook);
+    }
+  }
+
+  #countAction(): void {
+    if (!this.#hasLogged && this.#action !== null) this.#target.node.log(this.#action);
+  }
+
+  /** Returns the messages that take the place of the original. */
+  #pass<T extends AnyMessage>(hook: MessageHook, original: T, party: string): readonly T[] {
+    let messages: readonly T[] = [original];
+    if (this.#script[hook] === undefined) return messages;
+    this.#guard(hook, () => {
+      const copy = this.#messages.copy(original);
+      const returned: unknown = this.#script[hook]?.(copy as never, party, this.#node);
+      refusePromise(returned);
+      if (returned !== undefined && !Array.isArray(returned))
+        throw new TypeError('the hook must return an array: [message] keeps it, and [] drops it');
+      messages = ((returned ?? [copy]) as readonly T[]).map((message) =>
+        isSame(message, original) ? original : this.#changed(message, original, hook),
+      );
+      if (messages.length === 1 && messages[0] === original) return;
+      const verb = messages.length === 0 ? 'drops' : 'changes';
+      this.#action = `${verb} ${original.kind} ${hook === 'onReceive' ? 'from' : 'to'} ${party.slice(0, 16)}`;
+    });
+    return messages;
+  }
+
+  /** Refuses a change that never reaches the wire. It would count as an attack that the cluster has withstood. */
+  #changed<T extends AnyMessage>(given: T, original: T, hook: MessageHook): T {
+    const message = this.#complete(given, hook);
+    if (!equalBytes(this.#encode(message, hook), this.#encode(original, hook))) return message;
+    const { protocol } = this.#target;
+    const hint = protocol === 'raft' ? '' : ', and signed fields are in message.signed.statement';
+    throw new TypeError(
+      `the change of ${original.kind} has no effect in ${protocol}: unknown fields and hashes are ignored${hint}`,
+    );
+  }
+
+  #encode(message: AnyMessage, use: MessageHook): Uint8Array {
+    const { context, encode } = this.#target;
+    if (use === 'onReply')
+      return encodeNodeToClientMessage(message as NodeToClientMessage, context.digest);
+    if (use === 'onReceive' && message.kind === 'client-request') return message.request.bytes;
+    return encode(message as M);
+  }
+
+  /** Encodes the message once here, so that its mistakes are reported as those of the script. */
+  #complete<T extends AnyMessage>(given: T, use: MessageHook): T {
+    const { protocol } = this.#target;
+    try {
+      const message = this.#messages.complete(given);
+      this.#encode(message, use);
+      return message;
+    } catch (error) {
+      const kind = String((given as Partial<T> | null)?.kind);
+      const what = use === 'onReply' ? 'a reply' : 'a message';
+      throw new TypeError(
+        `${what} of the kind ${kind} is not valid in ${protocol}: ${messageOf(error)}`,
+        { cause: error },
+      );
+    }
+  }
+
+  #makeNode(): ScriptNode {
+    const { protocol, node, sign } = this.#target;
+    const copy = <T>(value: unknown): T => this.#messages.copy(value) as T;
+    return {
+      id: node.id,
+      protocol,
+      random: node.random,
+      get peers() {
+        return [...node.peers];
+      },
+      get status() {
+        return copy<ScriptNode['status']>(node.status);
+      },
+      get nowMs() {
+        return node.nowMs;
+      },
+      send: (to, message) => {
+        if (to !== 'all' && !node.peers.includes(to as NodeId))
+          throw new RangeError(
+            `${to} is no peer of ${node.id}: send to ${node.peers.join(', ')} or all`,
+          );
+        node.send(to as NodeId, this.#complete(message as AnyMessage as M, 'onSend'));
+        this.#action = `sends ${message.kind} to ${to}`;
+      },
+      reply: (client, message) => {
+        node.reply(client as ClientId, this.#complete(message as NodeToClientMessage, 'onReply'));
+        this.#action = `sends ${message.kind} to ${client.slice(0, 16)}`;
+      },
+      delay: (delayMs, action) => {
+        if (!Number.isFinite(delayMs) || delayMs < 0 || typeof action !== 'function')
+          throw new TypeError('node.delay takes milliseconds, and then a function');
+        const hook = this.#hook;
+        node.delay(Math.round(delayMs), () => this.#guard(hook, () => refusePromise(action())));
+      },
+      log: (text) => {
+        this.#hasLogged = true;
+        node.log(text);
+      },
+      sign: (statement) => copy(sign(copy(statement))),
+      decodeCommand: (bytes) => copy(valueOf(decodeCommand(bytes))),
+      encodeCommand: (command) => encodeCommand(withBytes(command) as Command),
+      decodeResult: (bytes) => copy(valueOf(decodeResult(bytes))),
+      encodeResult: (result) => encodeResult(withBytes(result) as Result),
+      mapResults: (reply, change) => {
+        if (reply.kind === 'read-reply') reply.result = mapAnswers(reply.result, change);
+        else if ('results' in reply) reply.results = reply.results.map((bytes) => change(bytes));
+      },
+    };
+  }
+}
+
+/** Reads that a client has sent together get one result, which contains their answers. */
+function mapAnswers(result: Uint8Array, change: (bytes: Uint8Array) => Uint8Array): Uint8Array {
+  const shared = valueOf(decodeHostResult(result));
+  if (shared?.type !== 'all') return change(result);
+  return encodeHostResult({ type: 'all', results: shared.results.map((bytes) => change(bytes)) });
+}
+
+/** The node does not wait for a hook, and the simulator could not replay what happens later. */
+function refusePromise(returned: unknown): void {
+  if (!(returned instanceof Promise)) return;
+  returned.catch(() => undefined);
+  throw new TypeError('the hook must not be async: use node.delay to do something later');
+}
+
+function valueOf<T>(
+  decoded: { readonly ok: true; readonly value: T } | { readonly ok: false },
+): T | null {
+  return decoded.ok ? decoded.value : null;
+}
+
+const FIELDS_OF_BYTES: readonly string[] = ['key', 'value', 'start', 'end', 'next'];
+
+/** Converts the texts in a command or result to UTF-8. */
+function withBytes(value: unknown, field = ''): unknown {
+  if (typeof value === 'string') return FIELDS_OF_BYTES.includes(field) ? utf8(value) : value;
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  if (Array.isArray(value)) return value.map((item) => withBytes(item));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, each]) => [name, withBytes(each, name)]),
+  );
+}

@@ -1,0 +1,74 @@
+/**
+ * Twins: two processes of one node with one key, each honest by itself. Each peer talks to one of them, which changes
+ * with time and differs by kind of message, so that a vote may reach one twin and an entry the other.
+ */
+import type { Random } from '../../../base/random.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { Place } from '../network.ts';
+import { nodeAt } from '../network.ts';
+import type { Scheduler } from '../scheduler.ts';
+import type { Coordinator } from './coordination.ts';
+
+export interface TwinsDeps {
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly coordinator: Coordinator;
+  /** The nodes that have a twin. */
+  readonly twinned: ReadonlySet<NodeId>;
+}
+
+type Side = 'first' | 'second' | 'both';
+
+export class Twins {
+  readonly #deps: TwinsDeps;
+  /** By peer and kind of message: the twin to which the peer talks. */
+  readonly #sides = new Map<string, Side>();
+  #untilMs = 0;
+  /** How many frames were kept from one of the twins. */
+  kept = 0;
+
+  constructor(deps: TwinsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether a frame must not pass between two places. */
+  splits(from: Place, to: Place, frame: Uint8Array): boolean {
+    const { twinned, coordinator } = this.#deps;
+    const twin = twinned.has(nodeAt(from)) ? from : twinned.has(nodeAt(to)) ? to : null;
+    if (twin === null) return false;
+    const side = this.#sideOf(
+      twin === from ? to : from,
+      coordinator.readAny(frame)?.kind ?? 'nonsense',
+    );
+    const apart = side !== 'both' && (side === 'first') === twin.includes('~');
+    if (apart) this.kept++;
+    return apart;
+  }
+
+  /**
+   * The twin that a peer talks to for a kind of message. In each interval, half of the kinds share a twin, and each of
+   * the others has its own.
+   */
+  #sideOf(other: Place, kind: string): Side {
+    const { random, scheduler } = this.#deps;
+    if (scheduler.nowMs >= this.#untilMs) {
+      this.#sides.clear();
+      this.#untilMs = scheduler.nowMs + random.between(300, 4_000);
+    }
+    return this.#draw(`${other} ${kind}`, () =>
+      random.chance(1, 2) ? this.#draw(other, () => this.#anySide()) : this.#anySide(),
+    );
+  }
+
+  #anySide(): Side {
+    return this.#deps.random.pick<Side>(['first', 'first', 'second', 'second', 'both']);
+  }
+
+  #draw(key: string, choose: () => Side): Side {
+    const known = this.#sides.get(key);
+    if (known !== undefined) return known;
+    const side = choose();
+    this.#sides.set(key, side);
+    return side;
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * An administrator of the simulated cluster (G3), who signs the next configuration and sends it to nodes until the
+ * epoch ends. Sometimes there are two changes for one epoch, or one is abandoned for another.
+ */
+import type { Change } from '../../../consensus/model/change.ts';
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { ClientRecord, Configuration } from '../../../consensus/model/configuration.ts';
+import type { ClientId, Epoch, NodeId, Signature } from '../../../consensus/model/ids.ts';
+import type { NodeToClientMessage } from '../../../consensus/model/message.ts';
+import type { ClientStatement } from '../../../consensus/model/statement.ts';
+import { configurationDigest } from '../../../wire/change.ts';
+import { encodeClientMessage } from '../../../wire/client.ts';
+import { checkConfiguration } from '../../../wire/configuration-check.ts';
+import { Violation } from '../checkers/checker.ts';
+import type { KnownEpochs } from '../clients/known-epochs.ts';
+import type { NextChange, Means } from './next-change.ts';
+import { nextChange } from './next-change.ts';
+import { expendable } from './next-node-change.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { finalChange } from './final-change.ts';
+
+export interface AdministratorDeps extends Means {
+  readonly scheduler: Scheduler;
+  readonly pauseMsMax: number;
+  readonly cluster: KnownEpochs;
+  readonly signerOf: (client: ClientId) => (statement: ClientStatement) => Signature;
+  readonly isHonest: (node: NodeId) => boolean;
+  readonly send: (as: ClientId, to: NodeId, frame: Uint8Array) => void;
+  readonly reconnect: (as: ClientId, node: NodeId) => void;
+  /** Null if no disk is ever lost. */
+  readonly losesDisk: ((node: NodeId) => void) | null;
+  readonly trace: (what: string) => void;
+}
+
+const PATIENCE_MS = 300;
+
+export class Administrator {
+  readonly #deps: AdministratorDeps;
+  /** The changes wanted for the epoch that the client knows, the newest last. */
+  #wanted: readonly Change[] = [];
+  /**
+   * Whether only those changes are still made that finish the run: the last one, and those that complete a change of
+   * voters.
+   */
+  #isConcluding = false;
+  #last: NextChange | null = nextChange;
+  /** Since when the administrator knows the present epoch. */
+  #sinceMs = 0;
+  /** How many epochs began with this administrator's changes. */
+  changed = 0;
+
+  constructor(deps: AdministratorDeps) {
+    this.#deps = deps;
+    this.#pause();
+    this.#repeat();
+  }
+
+  /** Whether all wanted changes have happened. */
+  get idle(): boolean {
+    return this.#isConcluding && this.#wanted.length === 0 && this.#finalChange === 'done';
+  }
+
+  get #configuration(): Configuration {
+    return this.#deps.cluster.configuration;
+  }
+
+  get #administrators(): readonly ClientRecord[] {
+    return this.#configuration.clients.filter(({ role }) => role === 'admin');
+  }
+
+  get #finalChange(): ReturnType<typeof finalChange> {
+    const sinceMs = this.#deps.scheduler.nowMs - this.#sinceMs;
+    return finalChange(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
+  }
+
+  /** Asks for one last change, and whatever is needed to complete it. */
+  conclude(last: NextChange = nextChange): void {
+    this.#isConcluding = true;
+    this.#last = last;
+    this.#goOn();
+  }
+
+  #goOn(): void {
+    if (!this.#isConcluding || this.#wanted.length > 0) return;
+    const next = this.#finalChange;
+    if (typeof next !== 'string') this.#want(next);
+  }
+
+  #pause(): void {
+    const { scheduler, random, pauseMsMax } = this.#deps;
+    scheduler.after(random.below(pauseMsMax), () => {
+      if (this.#isConcluding) return;
+      if (random.chance(1, 20)) this.#loseDisk();
+      // Makes another change for the same epoch. The change that is ordered first ends the epoch.
+      if (this.#wanted.length === 0 || random.chance(1, 6)) this.#want(nextChange);
+      this.#pause();
+    });
+  }
+
+  #loseDisk(): void {
+    const { random, losesDisk } = this.#deps;
+    const some = losesDisk === null ? [] : expendable(this.#configuration, this.#deps);
+    if (some.length > 0) losesDisk?.(random.pick(some).id);
+  }
+
+  #want(choose: NextChange): void {
+    const { random, trace } = this.#deps;
+    const present = this.#configuration;
+    const wanted = choose(present, this.#deps);
+    if (wanted === null) return;
+    const next = { ...present, ...wanted, epoch: (present.epoch + 1) as Epoch };
+    // Every client refuses an invalid configuration. A key may return under another name.
+    if (checkConfiguration(next) !== null) return;
+    const change = this.#sign(next);
+    trace(`wants ${change.digest.slice(0, 8)} as epoch ${describe(next)}`);
+    // Nodes that have an abandoned change keep it.
+    this.#wanted = random.chance(1, 2) ? [change] : [...this.#wanted, change];
+    this.#send();
+  }
+
+  #sign(configuration: Configuration): Change {
+    const { signerOf, digest } = this.#deps;
+    const signed = configurationDigest(configuration, digest);
+    const signatures = this.#administrators
+      .slice(0, this.#configuration.administrators)
+      .map(({ id }) => ({
+        client: id,
+        signature: signerOf(id)({ kind: 'change', configurationDigest: signed }),
+      }))
+      .sort((a, b) => (a.client < b.client ? -1 : 1));
+    return { configuration, digest: signed, signatures };
+  }
+
+  #send(): void {
+    const { random, cluster, send } = this.#deps;
+    const [{ id }] = this.#administrators as [ClientRecord];
+    for (const change of this.#wanted) {
+      const frame = encodeClientMessage({ kind: 'change', change });
+      const isToAll = random.chance(1, 2);
+      for (const node of cluster.nodes) if (isToAll || random.chance(1, 3)) send(id, node, frame);
+    }
+  }
+
+  #repeat(): void {
+    const { scheduler, random, cluster, reconnect } = this.#deps;
+    scheduler.after(PATIENCE_MS + random.below(PATIENCE_MS), () => {
+      const [{ id }] = this.#administrators as [ClientRecord];
+      const isWaiting = this.#wanted.length > 0 || this.#configuration.target !== null;
+      if (isWaiting) reconnect(id, random.pick(cluster.nodes));
+      this.#goOn();
+      this.#send();
+      this.#repeat();
+    });
+  }
+
+  follow(proofs: readonly EpochProof[]): void {
+    const { cluster, scheduler } = this.#deps;
+    for (const proof of proofs) {
+      if (!cluster.follow([proof])) continue;
+      this.#sinceMs = scheduler.nowMs;
+      const { content } = proof.entry;
+      if (content.kind !== 'configuration' || content.reason.type !== 'signed') continue;
+      this.changed++;
+      if (this.#isConcluding) this.#last = null;
+    }
+    // G3: changes that were signed for an earlier epoch are void.
+    this.#wanted = this.#wanted.filter(({ configuration }) => configuration.epoch > cluster.epoch);
+    this.#goOn();
+  }
+
+  receive(from: NodeId, as: ClientId, message: NodeToClientMessage): void {
+    if (message.signed.signer !== from) return;
+    if (message.kind === 'succession') return this.follow([message.body]);
+    if (message.kind !== 'refusal') return;
+    const { code, detail } = message.body;
+    const isOfAnotherEpoch = detail.startsWith('epoch ');
+    if (isOfAnotherEpoch) this.#deps.reconnect(as, from);
+    else if (this.#deps.isHonest(from) && code !== 'stopping' && code !== 'overloaded')
+      throw new Violation('answers', `${from} refuses a change: ${code}, ${detail}`);
+  }
+}
+
+function describe({ epoch, voters, target, standbys, first }: Configuration): string {
+  const parts = [
+    `${epoch}: ${voters.join(' ')}`,
+    target === null ? '' : `target ${target.join(' ')}`,
+    standbys.length === 0 ? '' : `standbys ${standbys.join(' ')}`,
+    first === null ? '' : `first ${first}`,
+  ];
+  return parts.filter((part) => part !== '').join(', ');
+}

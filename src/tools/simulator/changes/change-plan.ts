@@ -1,0 +1,62 @@
+/** The configuration changes of a seed. */
+import type { Random } from '../../../base/random.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { AttackPlan } from '../adversary/attack.ts';
+import type { Arsenal, TraitorPlan } from '../adversary/drawing.ts';
+import { drawTraitors, drawTrigger } from '../adversary/drawing.ts';
+
+export interface ChangePlan {
+  /** The administrator's longest pause between two changes. */
+  readonly pauseMsMax: number;
+  /** Nodes that may become members, besides those of the genesis; none if only clients change. */
+  readonly newcomers: readonly NodeId[];
+  /** Whether honest voters lose their disks, and return with another key. */
+  readonly losesDisks: boolean;
+  /** The traitors among the newcomers. */
+  readonly traitors: readonly TraitorPlan[];
+  /** Attacks on epochs that every traitor has, besides its other attacks. */
+  readonly attacks: readonly AttackPlan[];
+  /** G10: whether standbys also replace convicted voters. */
+  readonly replacesConvicted: boolean;
+}
+
+/** This attack can only gain something where standbys replace convicted voters. */
+const THIEF = 'former-key';
+
+/** Some of these names sort before the nodes of the genesis, and some after them. */
+const NEWCOMERS = ['m1', 'm2', 'p1', 'p2'] as readonly string[] as readonly NodeId[];
+
+export interface ChangesWanted {
+  /** The number of nodes in the genesis. */
+  readonly nodes: number;
+  /** Fixed values: how many traitors, and their attacks. */
+  readonly traitors: number | null;
+  readonly attacks: readonly string[] | null;
+}
+
+export function drawChanges(
+  random: Random,
+  { nodes, ...fixed }: ChangesWanted,
+  arsenal: Arsenal,
+): ChangePlan {
+  const pauseMsMax = random.pick([100, 1_000, 3_000]);
+  const newcomers = random.chance(1, 5) ? [] : NEWCOMERS;
+  const traitors = newcomers.length > 0 && fixed.traitors !== 0 ? random.below(2) : 0;
+  const wanted = { nodes: newcomers.length, traitors, attacks: fixed.attacks };
+  const known = fixed.attacks === null ? arsenal.onEpochs.map(({ name }) => name) : [];
+  const attacks = known.filter((name) => name !== THIEF && random.chance(1, 4));
+  const plan = {
+    pauseMsMax,
+    newcomers,
+    losesDisks: random.chance(1, 2),
+    traitors: drawTraitors(random.fork(), wanted, arsenal).map((traitor) => ({
+      ...traitor,
+      node: nodes + traitor.node,
+      twin: false,
+    })),
+    attacks: attacks.map((name) => ({ name, trigger: drawTrigger(random) })),
+    replacesConvicted: newcomers.length > 0 && random.chance(3, 4),
+  };
+  if (!known.includes(THIEF) || !plan.replacesConvicted || random.chance(1, 2)) return plan;
+  return { ...plan, attacks: [...plan.attacks, { name: THIEF, trigger: drawTrigger(random) }] };
+}

@@ -1,0 +1,96 @@
+/**
+ * All configurations of a run, in order, for the checkers and the planner. An honest node that enters an epoch has its
+ * proof (G5), and the first one adds it here.
+ */
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { ClientRecord, Configuration } from '../../../consensus/model/configuration.ts';
+import { candidateOrder } from '../../../consensus/model/configuration.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { ClientId, Epoch, NodeId, Term } from '../../../consensus/model/ids.ts';
+import { Epochs } from '../../../crypto/epochs.ts';
+import type { SignatureOptions } from '../../../crypto/signatures.ts';
+import type { Genesis } from '../../../wire/genesis.ts';
+import { fakeEd25519 } from '../fake-ed25519.ts';
+
+export class ConfigurationHistory {
+  readonly #epochs: Epochs;
+  readonly #genesis: Entry;
+  readonly #options: Omit<SignatureOptions, 'keyring'>;
+  readonly #clients = new Map<ClientId, ClientRecord>();
+  /** Called for every epoch after the first, when it begins. */
+  readonly #listeners: ((configuration: Configuration) => void)[] = [];
+
+  constructor({ entry, clusterId }: Genesis, { digest }: Pick<SignatureOptions, 'digest'>) {
+    this.#genesis = entry;
+    this.#epochs = new Epochs(entry);
+    this.#options = { clusterId, digest };
+    this.#noteClients(this.configuration);
+  }
+
+  get configuration(): Configuration {
+    return this.#epochs.configuration;
+  }
+
+  /** Returns epochs for clients and administrators, which follow the changes by themselves. */
+  begin(): Epochs {
+    return new Epochs(this.#genesis);
+  }
+
+  onEpoch(listener: (configuration: Configuration) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Checks the proof that an honest node stores. Returns null, or why it does not prove the known successor. */
+  note(proof: EpochProof): string | null {
+    const { epoch } = this.configuration;
+    const begins = proof.entry.header.epoch + 1;
+    const known = this.#epochs.proofOf(begins as Epoch);
+    if (known !== null) {
+      const isSame = known.entry.hash === proof.entry.hash;
+      return isSame ? null : `epoch ${begins} has two configurations`;
+    }
+    const fault = this.follow(this.#epochs, proof);
+    if (fault !== null || this.configuration.epoch === epoch) return fault ?? 'it proves nothing';
+    for (const listener of this.#listeners) listener(this.configuration);
+    return null;
+  }
+
+  /**
+   * Follows a proof with this cluster's keys. Notes the new clients at once, because a traitor may prove an epoch to
+   * them before an honest node enters it.
+   */
+  follow(epochs: Epochs, proof: EpochProof): string | null {
+    const fault = epochs.follow(proof, this.#options, { ed25519: fakeEd25519 });
+    this.#noteClients(epochs.configuration);
+    return fault;
+  }
+
+  #noteClients({ clients }: Configuration): void {
+    for (const client of clients) this.#clients.set(client.id, client);
+  }
+
+  /** A client as it was last listed, if it ever was. */
+  client(id: ClientId): ClientRecord | null {
+    return this.#clients.get(id) ?? null;
+  }
+
+  /** The entry with which an epoch began. */
+  entryOf(epoch: Epoch): Entry {
+    return this.#epochs.proofOf(epoch)?.entry ?? this.#genesis;
+  }
+
+  configurationOf(epoch: Epoch): Configuration {
+    return this.#epochs.configurationOf(epoch);
+  }
+
+  proofsAfter(epoch: Epoch): readonly EpochProof[] {
+    return this.#epochs.proofsAfter(epoch);
+  }
+
+  /** E1: the candidate of a term. */
+  candidateOf(epoch: Epoch, term: Term): NodeId | null {
+    const order = candidateOrder(this.configurationOf(epoch));
+    const turn = term - this.entryOf(epoch).header.term - 1;
+    return turn < 0 ? null : (order[turn % order.length] as NodeId);
+  }
+}

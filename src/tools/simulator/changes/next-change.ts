@@ -1,0 +1,120 @@
+/** The changes that an administrator may make. Each returns the next configuration, or null if it does not apply. */
+import type { ClientRecord, Configuration } from '../../../consensus/model/configuration.ts';
+import type { Digest, Epoch } from '../../../consensus/model/ids.ts';
+import { deriveClientId } from '../../../wire/configuration.ts';
+import type { NodeMeans } from './next-node-change.ts';
+import { changeNodes } from './next-node-change.ts';
+import type { ClientKeys, KeyHolder } from '../clients/client-keys.ts';
+
+export interface Means extends NodeMeans {
+  readonly clientKeys: ClientKeys;
+  readonly digest: Digest;
+  /** Whether nodes are added and removed, and not only clients. */
+  readonly movesNodes: boolean;
+}
+
+export type NextChange = (present: Configuration, means: Means) => Partial<Configuration> | null;
+
+function listed(
+  { name, publicKey, role }: KeyHolder,
+  epoch: Epoch,
+  { digest }: Pick<Means, 'digest'>,
+): ClientRecord {
+  return { id: deriveClientId(publicKey, epoch, digest), name, publicKey, role, listed: epoch };
+}
+
+function byName(clients: readonly ClientRecord[]): readonly ClientRecord[] {
+  return [...clients].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** C1: a client that returns gets another id. */
+export const addClient: NextChange = ({ epoch, clients }, means) => {
+  const { random, clientKeys } = means;
+  // The keys of these clients are valid points.
+  const mayCome = clientKeys.all.filter(({ kind }) => kind !== 'rogue');
+  const absent = mayCome.filter(({ name }) => clients.every((client) => client.name !== name));
+  if (absent.length === 0) return null;
+  const added = listed(random.pick(absent), (epoch + 1) as Epoch, means);
+  return { clients: byName([...clients, added]) };
+};
+
+/** The program continues with another key, and so as another client. */
+export function rekeyClient(name: string, by: string): NextChange {
+  return ({ epoch, clients }, means) => {
+    const others = clients.filter((client) => client.name !== name);
+    const added = means.clientKeys.all.filter(({ name: own }) => own === by);
+    return {
+      clients: byName([
+        ...others,
+        ...added.map((each) => listed(each, (epoch + 1) as Epoch, means)),
+      ]),
+    };
+  };
+}
+
+/** Clients whose results are checked until the end stay. */
+export const removeClient: NextChange = ({ clients, administrators }, { random, clientKeys }) => {
+  const admins = clients.filter(({ role }) => role === 'admin').length;
+  const mayLeave = clients.filter((client) => {
+    const { kind } = clientKeys.of(client);
+    return kind === 'administrator'
+      ? admins > administrators
+      : kind === 'rogue' || kind === 'guest';
+  });
+  if (mayLeave.length === 0) return null;
+  const removed = random.pick(mayLeave);
+  return { clients: clients.filter((client) => client !== removed) };
+};
+
+/**
+ * P1, Q1: changes roles and limits, so that nodes begin to count used space, stop, and begin again. No limit is low
+ * enough to be reached, because requests would fail.
+ */
+const changeRights: NextChange = ({ clients, epoch }, { random, clientKeys }) => {
+  const some = clients.filter((client) => clientKeys.of(client).kind === 'rogue');
+  if (some.length === 0) return null;
+  const changed = random.pick(some);
+  const role = random.pick(['reader', 'reader,writer:k'] as const);
+  const prefixes = epoch % 2 === 0 ? ['', 'k'] : [];
+  return {
+    clients: clients.map((each) => (each === changed ? { ...each, role } : each)),
+    limits: prefixes.map((prefix) => ({ prefix, bytes: 2 ** 40 })),
+  };
+};
+
+/** G3: changes how many administrators must sign the next change. */
+const changeAdministrators: NextChange = ({ clients }, { random }) => {
+  const admins = clients.filter(({ role }) => role === 'admin').length;
+  return { administrators: random.between(1, admins) };
+};
+
+export const changeFirst: NextChange = ({ voters }, { random }) => ({ first: random.pick(voters) });
+
+const changeAddress: NextChange = ({ members, epoch }, { random }) => {
+  const { id: moved } = random.pick(members);
+  const address = `10.0.${epoch % 250}.1:7100`;
+  return { members: members.map((each) => (each.id === moved ? { ...each, address } : each)) };
+};
+
+/** A change that cancels another one may change nothing (G3). */
+const changeNothing: NextChange = () => ({});
+
+const CHANGES: readonly NextChange[] = [
+  addClient,
+  addClient,
+  removeClient,
+  changeRights,
+  changeAdministrators,
+  changeFirst,
+  changeAddress,
+  changeNothing,
+];
+
+/** A random change that is possible now. */
+export const nextChange: NextChange = (present, means) => {
+  for (;;) {
+    const isOfNodes = means.movesNodes && means.random.chance(2, 3);
+    const change = (isOfNodes ? changeNodes : means.random.pick(CHANGES))(present, means);
+    if (change !== null) return change;
+  }
+};

@@ -1,0 +1,40 @@
+/** All honest nodes commit the same chain, also after restarts. */
+import type { Recovered } from '../../../consensus/model/record.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { Applied, Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+export class Agreement implements Checker {
+  readonly name = 'agreement';
+  readonly #hashes = new Map<number, { readonly hash: string; readonly node: NodeId }>();
+  #highest = 0;
+
+  applied(node: NodeId, { index, hash }: Applied): void {
+    const known = this.#hashes.get(index);
+    if (known === undefined) this.#hashes.set(index, { hash, node });
+    else if (known.hash !== hash) {
+      throw new Violation(
+        this.name,
+        `${node} committed ${hash} at ${index}, ${known.node} ${known.hash}`,
+      );
+    }
+    this.#highest = Math.max(this.#highest, index);
+  }
+
+  /** The log of a restarted node contains only entries of the committed chain. */
+  started(node: NodeId, { committed }: Recovered): void {
+    const known = this.#hashes.get(committed.index);
+    if (known !== undefined && known.hash !== committed.hash)
+      throw new Violation(this.name, `${node} came back on another chain at ${committed.index}`);
+  }
+
+  /** The highest index that any honest node ever committed, up to which nothing may be lost. */
+  get highest(): number {
+    return this.#highest;
+  }
+
+  /** The hash committed at an index; null if there is none yet. */
+  hashAt(index: number): string | null {
+    return this.#hashes.get(index)?.hash ?? null;
+  }
+}

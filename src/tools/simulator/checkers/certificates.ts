@@ -1,0 +1,89 @@
+/**
+ * Every certificate that an honest node stores can be checked with the genesis alone (N5, E4), because proofs of epochs
+ * lead to the keys of the next ones (G5).
+ */
+import type { StoreRecord } from '../../../consensus/model/record.ts';
+import type { Certificate } from '../../../consensus/model/certificate.ts';
+import type { VoteBundle } from '../../../consensus/model/entry.ts';
+import { rankOf } from '../../../consensus/model/certificate.ts';
+import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { ProofVerifier } from '../proof-verifier.ts';
+import type { Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+export class Certificates implements Checker {
+  readonly name = 'certificates';
+  readonly #outsiderOf: (epoch: Epoch) => ProofVerifier;
+  checked = 0;
+
+  /** `outsider`: the verifier of each epoch, or of the only one. */
+  constructor(outsider: ProofVerifier | ((epoch: Epoch) => ProofVerifier)) {
+    this.#outsiderOf = typeof outsider === 'function' ? outsider : () => outsider;
+  }
+
+  get tallies(): Readonly<Record<string, number>> {
+    return { 'certificates checked': this.checked };
+  }
+
+  storing(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) this.#check(node, record);
+  }
+
+  #check(node: NodeId, record: StoreRecord): void {
+    switch (record.type) {
+      case 'prepared':
+      case 'commit':
+        return this.#certificate(node, record.certificate);
+      case 'entry':
+        if (record.entry.content.kind === 'term')
+          this.#bundle(node, record.entry.content.bundle, record.entry.header.epoch);
+        return;
+      case 'evidence': {
+        const { epoch } = record.body.first.signed.statement;
+        return this.#demand(node, 'evidence', this.#outsiderOf(epoch).evidence(record.body));
+      }
+      case 'term':
+        return this.#termProof(node, record.record);
+      case 'base': {
+        const certificate = record.record.commit?.certificate ?? null;
+        return certificate === null ? undefined : this.#certificate(node, certificate);
+      }
+      case 'accepted':
+      case 'drop':
+      case 'vote':
+      case 'halt':
+      // The checker `Succession` examines the proofs of epochs.
+      case 'epoch':
+    }
+  }
+
+  #certificate(node: NodeId, certificate: Certificate): void {
+    const outsider = this.#outsiderOf(rankOf(certificate).epoch);
+    this.#demand(node, certificate.phase, outsider.certificate(certificate));
+  }
+
+  #bundle(node: NodeId, bundle: VoteBundle, epoch: Epoch): void {
+    this.#demand(node, 'bundle', this.#outsiderOf(epoch).bundle(bundle));
+  }
+
+  /** M4: the proof of the node's term, and E3's certificate for it. */
+  #termProof(
+    node: NodeId,
+    { epoch, term, proof, lock }: Extract<StoreRecord, { type: 'term' }>['record'],
+  ): void {
+    const outsider = this.#outsiderOf(epoch);
+    this.#demand(node, 'lock', outsider.base(lock));
+    if (proof.type === 'suspicion')
+      this.#demand(node, 'suspicion', outsider.suspicion(proof.certificate, term));
+    else if (proof.type === 'bundle') this.#bundle(node, proof.bundle, epoch);
+    else if (proof.type !== 'genesis') this.#certificate(node, proof.certificate);
+  }
+
+  #demand(node: NodeId, what: string, verdict: { readonly type: string }): void {
+    this.checked++;
+    if (verdict.type !== 'verified') {
+      const said = 'reason' in verdict ? String(verdict.reason) : verdict.type;
+      throw new Violation(this.name, `${node} stored a ${what} that does not verify: ${said}`);
+    }
+  }
+}

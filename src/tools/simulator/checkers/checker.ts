@@ -1,0 +1,167 @@
+/**
+ * Checkers observe honest nodes, and report violations. Each checker has its own file and state, and throws a
+ * `Violation` at once. Traitors are not checked, because the protocol promises nothing about them.
+ */
+import type { CoreStatus, Effect, Now } from '../../../consensus/core.ts';
+import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { Position } from '../../../consensus/model/position.ts';
+import type { Signed } from '../../../consensus/model/statement.ts';
+import type { MachineEntry, Outcome } from '../../../machine/machine.ts';
+import type { HostStatus } from '../../../replica/status.ts';
+import { DamageError } from '../../../storage/log-errors.ts';
+
+/** What each checker demands of honest nodes; `npm run sim -- --list` prints it. */
+export const CHECKERS = {
+  agreement: 'one chain of committed entries, on every honest node, across restarts',
+  survival:
+    'what an honest node commits stays durable on as many honest voters as a quorum must contain',
+  state:
+    'equal digests of the state, sessions included, at equal indexes; equal snapshots; equal records at the end',
+  snapshots:
+    'what a log no longer has is in a snapshot that an honest node signed, and that is whole on the same disk; at every write, that disk can prove the snapshot by its checkpoint entry',
+  certificates:
+    'certificates, bundles and evidence that nodes store can be verified with the genesis document and the proofs of later epochs',
+  specification:
+    'the rules of src/tools/simulator/specification allow each signature and each commit of an honest node, whose disk has what it promises, and each read of the client library',
+  succession:
+    'each epoch has one configuration, whichever node proves it, and no honest node speaks in an epoch that its disk is past',
+  clocks: "the log's time is ahead of some honest clock by no more than the allowed drift",
+  convictions: 'no honest node is convicted by evidence, or called rogue, by an honest one',
+  exchanges:
+    'only traitors lose their votes because of evidence, and at most f of them until an administrator acts',
+  equivocation:
+    'a node that contradicts itself is convicted as soon as one honest node took both statements',
+  memory: "every container of a core's state, and every queue of a host, stays within its bound",
+  linearizable:
+    "for each key, the clients' history has a linear order that agrees with real time and with every answer",
+  'exactly once': 'an acknowledged increment was applied once, an unanswered one at most once',
+  sessions: 'a reply belongs to the request that was executed under its sequence numbers',
+  'local reads': 'local reads of one node never go back while its process runs',
+  receipts: 'what a client gets as a receipt proves its request to anybody (R3)',
+  answers:
+    'a client that believes f+1 equal replies gets an answer to what it asked, and the client library gives up no call',
+  'etcd answers':
+    'each answer to a program that speaks etcd shows one state, which its header names, and which is no older than promised; no write is executed twice',
+  'etcd watches': 'a watch hears each event once, in order',
+  'etcd leases': 'no lease ends before its time, and none lives for ever',
+  links: 'no honest node closes its link to an honest node or client',
+  running: 'no honest node stops by itself, except because of its disk',
+  liveness:
+    'after the faults every request is answered, and all honest nodes reach the same state, within the bound',
+  promises: 'plain Raft: a vote and a term are durable before others hear of them',
+  'election safety':
+    'plain Raft: a term has at most one leader, which leads it only until it restarts',
+  'append-only': 'plain Raft: a leader never overwrites or drops an entry of its log',
+  'log matching':
+    'plain Raft: entries with equal index and term are equal, and so is everything below them',
+  'leader completeness':
+    'plain Raft: what was committed in a term is in the log of every later leader when it is elected',
+  'state machine safety':
+    'plain Raft: no two nodes apply different entries at one index; the entries themselves are compared, not their names',
+  sometimes:
+    'plain Raft: demands nothing; it counts forked logs, entries read back, and leaders that stepped down or handed over, all of which seeds must reach',
+  assert: 'what a line of a scenario says',
+} as const;
+export type CheckerName = keyof typeof CHECKERS;
+
+/** A broken promise, with the checker that noticed it. */
+export class Violation extends Error {
+  override readonly name = 'Violation';
+  readonly checker: CheckerName;
+
+  constructor(checker: CheckerName, what: string) {
+    super(`${checker}: ${what}`);
+    this.checker = checker;
+  }
+}
+
+/**
+ * D1: converts the error of a node that could not start. If a node finds its own log damaged, it has lost promises,
+ * which is a violation. Any other error is a bug of the simulator.
+ */
+export function failureOf(node: NodeId, error: unknown): Error {
+  const known = error instanceof Error ? error : new Error(String(error));
+  // A host that catches up names the damage as the cause of its failure.
+  const isDamage = known instanceof DamageError || known.cause instanceof DamageError;
+  return isDamage ? new Violation('running', `${node} cannot start: ${known.message}`) : known;
+}
+
+/** A host stopped by itself. It must only do so after a failed write, or because a checker threw an error in it. */
+export function stopOf(node: NodeId, error: unknown, hasDiskFailed: boolean): Error | null {
+  const { cause, message } = failureOf(node, error);
+  // For bugs like these, the stack says more than the fact that the node stopped.
+  if (cause instanceof TypeError || cause instanceof ReferenceError) return cause;
+  // After a checker has thrown in a machine, the machine's later errors have that violation as their cause.
+  for (let inner = cause; inner instanceof Error; inner = inner.cause)
+    if (inner instanceof Violation) return inner;
+  return hasDiskFailed ? null : new Violation('running', `${node} stopped: ${message}`);
+}
+
+/** An entry that a node's machine has just applied, and the state after it. */
+export interface Applied {
+  readonly index: number;
+  readonly hash: string;
+  readonly stateDigest: string;
+}
+
+/** What a node's disk holds at this moment. */
+export interface StoredData {
+  /** The durable parts of snapshots. */
+  readonly parts: { readonly files: ReadonlyMap<Hash, Uint8Array> };
+  hasEntry(position: Position): boolean;
+}
+
+/** A line that a node logs. */
+export interface Report {
+  readonly code: string;
+  readonly text: string;
+  readonly detail: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * A checker. Its methods are optional, and are called in the order of events. A checker that does not use the messages
+ * `M` of a protocol or the state `S` of its core works with every protocol.
+ */
+export interface Checker<M = never, S = never> {
+  readonly name: CheckerName;
+  /** How many things it has checked, for the summary. */
+  readonly tallies?: Readonly<Record<string, number>>;
+  /** A node has read its disk and is about to run. */
+  started?(node: NodeId, recovered: Recovered): void;
+  /** A node's process has ended. Data that was not durable may be lost. */
+  ended?(node: NodeId): void;
+  /** Records that are being written. */
+  storing?(node: NodeId, records: readonly StoreRecord[]): void;
+  /** The same records, once they are durable. */
+  stored?(node: NodeId, records: readonly StoreRecord[]): void;
+  /** A process has opened its log. The log begins at `base` (K4) and ends in `epoch`. */
+  opened?(node: NodeId, base: BaseRecord | null, data: StoredData, epoch: Epoch): void;
+  /** A node has deleted parts of snapshots. */
+  swept?(node: NodeId): void;
+  /** A node has lost its directory, and got a new one with another key. Its promises were made with the old one. */
+  erased?(node: NodeId): void;
+  /** G8: a node stopped for good, because it is no longer listed from that epoch on. */
+  left?(node: NodeId, epoch: Epoch): void;
+  /** C7: the machine is about to execute an entry that is prepared, and not committed yet. */
+  prepared?(node: NodeId, entry: MachineEntry): void;
+  /** The machine has executed a committed entry, with these outcomes of its requests. */
+  executed?(node: NodeId, entry: MachineEntry, outcomes: readonly Outcome[]): void;
+  applied?(node: NodeId, applied: Applied): void;
+  /** The core is about to take a step. `now`: the time according to the node's clock. */
+  stepped?(node: NodeId, now: Now): void;
+  /** The core has taken a step, with these effects; `status` is its status afterwards. */
+  decided?(node: NodeId, effects: readonly Effect<M>[], status: () => CoreStatus): void;
+  /** The core has just handled a verified message; `status` is its status afterwards. */
+  received?(node: NodeId, from: NodeId, message: M, status: CoreStatus): void;
+  /** A node has signed a statement. */
+  signed?(node: NodeId, signed: Signed): void;
+  /** Entries that the core reports as committed. */
+  committed?(node: NodeId, entries: readonly Entry[]): void;
+  reported?(node: NodeId, report: Report): void;
+  /** Called now and then, with the node's status and its core's whole state. */
+  looked?(node: NodeId, status: HostStatus, state: S): void;
+  /** The run has ended: every request was answered, and all honest nodes are equal. */
+  finished?(): void;
+}

@@ -1,0 +1,43 @@
+/**
+ * N2: an entry's timestamp is at most the allowed drift ahead of some honest voter's clock, or equals its parent's. So
+ * the log's time cannot run ahead, whichever node leads.
+ */
+import type { Now } from '../../../consensus/core.ts';
+import type { Recovered } from '../../../consensus/model/record.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+export class Clocks implements Checker {
+  readonly name = 'clocks';
+  readonly #clockDriftMs: number;
+  /** The latest time that any honest clock has shown. Clocks may have been set back since. */
+  #latestMs = -Infinity;
+  /** The latest time in the log, which an entry may repeat. All clocks may be behind it, even behind the genesis. */
+  #logMs = -Infinity;
+
+  constructor(options: { readonly clockDriftMs: number }) {
+    this.#clockDriftMs = options.clockDriftMs;
+  }
+
+  stepped(_node: NodeId, { wallMs }: Now): void {
+    if (wallMs > this.#latestMs) this.#latestMs = wallMs;
+  }
+
+  started(_node: NodeId, { genesis }: Recovered): void {
+    this.#logMs = Math.max(this.#logMs, genesis.header.timestamp);
+  }
+
+  committed(node: NodeId, entries: readonly Entry[]): void {
+    for (const { header } of entries) {
+      const aheadMs = header.timestamp - this.#latestMs;
+      if (aheadMs > this.#clockDriftMs && header.timestamp > this.#logMs)
+        throw new Violation(
+          this.name,
+          `${node} commits entry ${header.index}, whose time is ${aheadMs} ms ahead of every honest clock`,
+        );
+      this.#logMs = Math.max(this.#logMs, header.timestamp);
+    }
+  }
+}

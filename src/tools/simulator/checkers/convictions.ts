@@ -1,0 +1,46 @@
+/** V1, V3: there is no evidence against an honest node unless its key was stolen, and no honest node calls it rogue (S1). */
+import type { StoreRecord } from '../../../consensus/model/record.ts';
+import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { Checker, Report } from './checker.ts';
+import { Violation } from './checker.ts';
+
+type IsRobbed = (node: NodeId, epoch: Epoch) => boolean;
+
+export class Convictions implements Checker {
+  readonly name = 'convictions';
+  readonly #isHonest: (node: NodeId) => boolean;
+  readonly #isRobbed: IsRobbed;
+  /** Traitors against which an honest node has evidence. */
+  readonly convicted: Set<NodeId> = new Set<NodeId>();
+
+  constructor(isHonest: (node: NodeId) => boolean, isRobbed: IsRobbed = () => false) {
+    this.#isRobbed = isRobbed;
+    this.#isHonest = isHonest;
+  }
+
+  get tallies(): Readonly<Record<string, number>> {
+    return { 'traitors convicted': this.convicted.size };
+  }
+
+  storing(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records)
+      if (record.type === 'evidence' && !this.#isRobbed(record.body.culprit, record.body.epoch))
+        this.#convicts(node, record.body.culprit);
+  }
+
+  #convicts(node: NodeId, culprit: NodeId): void {
+    if (this.#isHonest(culprit))
+      throw new Violation(this.name, `${node} convicts ${culprit}, which is honest`);
+    this.convicted.add(culprit);
+  }
+
+  reported(node: NodeId, { code, text, detail }: Report): void {
+    if (code === 'rogue') this.accused(node, detail['culprit'] as NodeId, text);
+  }
+
+  /** S1 `rogue`: a node accused another one. */
+  accused(node: NodeId, culprit: NodeId, text: string): void {
+    if (this.#isHonest(culprit))
+      throw new Violation(this.name, `${node} calls honest ${culprit} rogue: ${text}`);
+  }
+}

@@ -1,0 +1,144 @@
+/**
+ * V1: once an honest node has accepted two contradicting statements of one signer and (epoch, term), it holds evidence
+ * against that signer. This checker finds the contradictions by itself, from the messages alone.
+ */
+import { limits } from '../../../base/limits.ts';
+import type { CoreStatus } from '../../../consensus/core.ts';
+import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../../consensus/model/ids.ts';
+import type { PeerMessage } from '../../../consensus/model/message.ts';
+import type { Position } from '../../../consensus/model/position.ts';
+import type {
+  AppendEntriesStatement,
+  ResponseStatement,
+  Signed,
+} from '../../../consensus/model/statement.ts';
+import type { Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+/** Nodes remember more, because they also learn from certificates, which do not count here. */
+const REMEMBERED: number = limits.witnessedIndexesMax / 2;
+
+type Statement = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
+
+/** A statement with all positions that it implies, in the order in which they are remembered. */
+interface Taken {
+  readonly signed: Statement;
+  readonly positions: readonly Position[];
+}
+
+/** E1: the candidate of a term, honest or not. */
+type CandidateOf = (epoch: Epoch, term: Term) => NodeId | null;
+
+/** What a process has accepted in its present term, by kind and signer; the newest last. */
+interface Book {
+  readonly epoch: number;
+  readonly term: number;
+  readonly said: Map<string, Map<LogIndex, Hash>>;
+}
+
+export class Equivocation implements Checker<PeerMessage> {
+  readonly name = 'equivocation';
+  readonly #candidateOf: CandidateOf;
+  readonly #books = new Map<NodeId, Book>();
+  /** How many contradictions the nodes had to find, and did. */
+  found = 0;
+
+  constructor(options: { readonly candidateOf: CandidateOf }) {
+    this.#candidateOf = options.candidateOf;
+  }
+
+  started(node: NodeId): void {
+    this.#books.delete(node);
+  }
+
+  ended(node: NodeId): void {
+    this.#books.delete(node);
+  }
+
+  received(node: NodeId, _from: NodeId, message: PeerMessage, status: CoreStatus): void {
+    const known = this.#books.get(node);
+    const isSameTerm = known?.epoch === status.epoch && known.term === status.term;
+    const book = isSameTerm ? known : { epoch: status.epoch, term: status.term, said: new Map() };
+    this.#books.set(node, book);
+    const statement = takenOf(message, isSameTerm);
+    if (statement === null || !this.#counts(node, statement.signed, book)) return;
+    const index = contradicted(book, statement);
+    if (index === null) return remember(book, statement);
+    const { signer } = statement.signed;
+    this.found++;
+    if (status.evidence.some(({ culprit }) => culprit === signer)) return;
+    throw new Violation(
+      this.name,
+      `${node} took two hashes at index ${index} from ${signer} in term ${book.term} and has no evidence against it`,
+    );
+  }
+
+  /**
+   * Whether a statement counts. It must have this (epoch, term) and come from another node, and only candidates may
+   * send AppendEntries.
+   */
+  #counts(node: NodeId, { signer, statement }: Statement, book: Book): boolean {
+    const { epoch, term, kind } = statement;
+    if (signer === node || epoch !== book.epoch || term !== book.term) return false;
+    if (kind === 'append-entries-response') return true;
+    return signer === this.#candidateOf(epoch, term);
+  }
+}
+
+/** Fetched entries may come with a leader's statement, which counts if the node was in that term already. */
+function takenOf(message: PeerMessage, isSameTerm: boolean): Taken | null {
+  switch (message.kind) {
+    case 'append-entries': {
+      const { signed, entries } = message;
+      const { previous, head } = signed.statement;
+      const between = entries.map(({ header, hash }) => ({ index: header.index, hash }));
+      return taken(signed, [previous, ...between, head]);
+    }
+    case 'append-entries-response': {
+      const { accepted, prepared } = message.signed.statement;
+      return taken(message.signed, [accepted, prepared]);
+    }
+    case 'entries': {
+      const { leader } = message.body;
+      if (leader === null || !isSameTerm) return null;
+      return taken(leader, [leader.statement.head, leader.statement.previous]);
+    }
+    default:
+      return null;
+  }
+}
+
+/** Index 0 means no entry. If a statement names an index twice, the first hash counts. */
+function taken(signed: Statement, all: readonly Position[]): Taken {
+  const byIndex = new Map<LogIndex, Position>();
+  for (const position of all)
+    if (position.index > 0 && !byIndex.has(position.index)) byIndex.set(position.index, position);
+  return { signed, positions: [...byIndex.values()] };
+}
+
+function keyOf({ signer, statement }: Statement): string {
+  return `${statement.kind} ${signer}`;
+}
+
+function contradicted(book: Book, { signed, positions }: Taken): LogIndex | null {
+  const said = book.said.get(keyOf(signed));
+  for (const { index, hash } of positions) {
+    const before = said?.get(index);
+    if (before !== undefined && before !== hash) return index;
+  }
+  return null;
+}
+
+function remember(book: Book, { signed, positions }: Taken): void {
+  const said = book.said.get(keyOf(signed)) ?? new Map<LogIndex, Hash>();
+  book.said.set(keyOf(signed), said);
+  for (const { index, hash } of positions) {
+    said.delete(index);
+    said.set(index, hash);
+  }
+  while (said.size > REMEMBERED) {
+    const [oldest] = said.keys();
+    if (oldest === undefined) return;
+    said.delete(oldest);
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Knows the order of all writes of the etcd service. The first honest node that executes an entry shows it, and a plain
+ * model executes the entry, too.
+ */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import { decodeCommand, type Command } from '../../../etcd/machine/command.ts';
+import { decodeFramed, decodeFramedResult, isFramed } from '../../../machine/frame.ts';
+import type { MachineEntry, Outcome } from '../../../machine/machine.ts';
+import { EDITION } from '../two-services.ts';
+import { Violation, type Checker } from './checker.ts';
+import { asText, EtcdModel, Refused } from './etcd-model.ts';
+
+/** Null for queries, and for the commands of another service. */
+function commandIn(bytes: Uint8Array): Command | null {
+  if (!isFramed(bytes)) return null;
+  const framed = decodeFramed(bytes);
+  if (!framed.ok || framed.value.type === 'query') return null;
+  const decoded = decodeCommand(framed.value.body, EDITION);
+  return decoded.ok ? decoded.value : null;
+}
+
+export class EtcdHistory implements Checker {
+  readonly name = 'etcd answers';
+  readonly model: EtcdModel = new EtcdModel();
+  readonly nowMs: () => number;
+  readonly #open: (command: Command) => Command;
+  #highest = 0;
+  /** What has to be judged once the model has a revision. */
+  readonly #waiting = new Map<number, (() => void)[]>();
+  /** Each written value, with its revision. Programs write each value once. */
+  readonly #written = new Map<string, number>();
+  /** The values that will never be written, with the reason. */
+  readonly #refused = new Map<string, string>();
+  /** When the leases were last renewed. */
+  readonly #renewedMs = new Map<bigint, number>();
+  readonly #revoked = new Set<bigint>();
+  /** The highest revision up to which a prepared entry compacts. */
+  #compacting = 0;
+  /** The answers which said that a revision is compacted before the model had executed the compaction. */
+  readonly #calledCompacted: { readonly revision: number; readonly is: string }[] = [];
+  /** How many answers and events were checked. */
+  readonly tallies = { 'etcd answers': 0, 'etcd events': 0 };
+
+  /** `open`: W21: opens the sealed values of a command. */
+  constructor(nowMs: () => number, open: (command: Command) => Command = (command) => command) {
+    this.nowMs = nowMs;
+    this.#open = open;
+  }
+
+  prepared(_: NodeId, { requests }: Pick<MachineEntry, 'requests'>): void {
+    for (const command of requests.flatMap(({ commands }) => commands.map(commandIn)))
+      if (command?.type === 'compact')
+        this.#compacting = Math.max(this.#compacting, command.revision);
+  }
+
+  executed(node: NodeId, { index, requests }: MachineEntry, outcomes: readonly Outcome[]): void {
+    if (index <= this.#highest) return;
+    this.#highest = index;
+    const seen = new Set<string>();
+    for (const [i, { commands }] of requests.entries()) {
+      const { digest, index: at, results } = outcomes[i] as Outcome;
+      // C2: a repeated request has the result of the first one.
+      if (at !== index || results === null || seen.has(digest)) continue;
+      seen.add(digest);
+      for (const [j, command] of commands.map(commandIn).entries())
+        if (command !== null) this.#execute(node, command, results[j] as Uint8Array, index);
+    }
+  }
+
+  #execute(node: NodeId, ordered: Command, result: Uint8Array, index: number): void {
+    const made = decodeFramedResult(result);
+    // A command without room in its entry has no effect, and is ordered again.
+    if (!made.ok || made.value.type === 'error') return;
+    const command = this.#open(ordered);
+    const isRefused = made.value.type === 'rejected';
+    this.#checkLease(command);
+    const { revision } = this.model;
+    if (isRefused === this.#runs(command, index))
+      throw new Violation(
+        this.name,
+        `${node} ${isRefused ? 'refuses' : 'executes'} ${asText(command)}`,
+      );
+    if (this.model.revision > revision) this.reached(this.model.revision);
+  }
+
+  /** Executes the command. Returns false if the service has to refuse it. */
+  #runs(command: Command, index: number): boolean {
+    try {
+      this.model.apply(command, index);
+    } catch (error) {
+      if (error instanceof Refused) return false;
+      throw error;
+    }
+    if (command.type === 'grant' || command.type === 'renew')
+      this.#renewedMs.set(command.lease, this.nowMs());
+    return true;
+  }
+
+  /** The model has this revision. */
+  reached(revision: number): void {
+    for (const { key, value } of this.model.events[revision] ?? []) {
+      if (value === null) continue;
+      const before = this.#written.get(value);
+      if (before !== undefined)
+        throw new Violation(
+          this.name,
+          `${key}=${value} was written at revision ${before}, and again at ${revision}`,
+        );
+      this.#written.set(value, revision);
+      this.#checkRefused(value);
+    }
+    for (const judge of this.#waiting.get(revision) ?? []) judge();
+    this.#waiting.delete(revision);
+  }
+
+  /** Calls `judge` once the model has this revision. C7: a program may be told of it earlier. */
+  when(revision: number, judge: () => void): void {
+    if (revision <= this.model.revision) return judge();
+    const waiting = this.#waiting.get(revision);
+    if (waiting === undefined) this.#waiting.set(revision, [judge]);
+    else waiting.push(judge);
+  }
+
+  /** W18: a program was told that its call has not written this value, so nobody ever may. */
+  refused(value: string, why: string): void {
+    this.#refused.set(value, why);
+    this.#checkRefused(value);
+  }
+
+  #checkRefused(value: string): void {
+    const why = this.#refused.get(value);
+    const revision = this.#written.get(value);
+    if (why === undefined || revision === undefined) return;
+    throw new Violation(this.name, `${why}, and ${value} was written at revision ${revision}`);
+  }
+
+  /** A program was told that a revision is compacted. C7: it may learn of a compaction before the model does. */
+  saidCompacted(revision: number, is: string): void {
+    if (revision < this.#compacting) this.#calledCompacted.push({ revision, is });
+    else this.#checkCompacted(revision, is);
+  }
+
+  #checkCompacted(revision: number, is: string): void {
+    const { compacted } = this.model;
+    if (revision >= compacted)
+      throw new Violation(this.name, `${is}, and only ${compacted} is compacted`);
+  }
+
+  /** A program is about to revoke a lease. */
+  revokes(lease: bigint): void {
+    this.#revoked.add(lease);
+  }
+
+  /** W6: a server ends a lease only when its time is over. */
+  #checkLease(command: Command): void {
+    if (command.type !== 'end' || this.#revoked.has(command.lease)) return;
+    const { lease, renewed } = command;
+    const found = this.model.leases.get(lease);
+    if (found === undefined || (renewed !== null && found.renewed !== renewed)) return;
+    const livedMs = this.nowMs() - (this.#renewedMs.get(lease) ?? 0);
+    if (livedMs < found.ttl * 1_000)
+      throw new Violation(
+        'etcd leases',
+        `the lease ${lease} of ${found.ttl} s ends ${livedMs} ms after its last renewal`,
+      );
+  }
+
+  finished(): void {
+    for (const { revision, is } of this.#calledCompacted) this.#checkCompacted(revision, is);
+    const [unknown] = this.#waiting.keys();
+    if (unknown !== undefined)
+      throw new Violation(
+        this.name,
+        `a program was told of revision ${unknown}, and the last one is ${this.model.revision}`,
+      );
+  }
+}

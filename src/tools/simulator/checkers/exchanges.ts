@@ -1,0 +1,48 @@
+/** Holds each exchange of a convicted voter to the rules of the specification (G10). */
+import type { Configuration } from '../../../consensus/model/configuration.ts';
+import { configurationIn } from '../../../consensus/model/entry.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { StoreRecord } from '../../../consensus/model/record.ts';
+import { EXCHANGE_RULES } from '../specification/exchange-rules.ts';
+import type { Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+interface Options {
+  readonly isHonest: (node: NodeId) => boolean;
+  readonly configurationOf: (epoch: Epoch) => Configuration;
+}
+
+export class Exchanges implements Checker {
+  readonly name = 'exchanges';
+  readonly #options: Options;
+  /** The epochs that an exchange began. */
+  readonly #begun = new Set<number>();
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  get tallies(): Readonly<Record<string, number>> {
+    return { 'convicted voters replaced': this.#begun.size };
+  }
+
+  storing(_node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) if (record.type === 'epoch') this.#begins(record.proof.entry);
+  }
+
+  #begins(entry: Entry): void {
+    const { content, header } = entry;
+    if (content.kind !== 'configuration' || content.reason.type !== 'convicted') return;
+    const { isHonest, configurationOf } = this.#options;
+    const after = configurationIn(entry);
+    const { culprit: convicted } = content.reason.evidence;
+    this.#begun.add(after.epoch);
+    const before = configurationOf(header.epoch);
+    const exchange = { convicted, isTraitor: !isHonest(convicted), before, after };
+    const broken = EXCHANGE_RULES.find(({ allows }) => !allows(exchange));
+    if (broken === undefined) return;
+    const text = `But epoch ${after.epoch} replaces ${convicted}: ${after.voters.join(' ')} vote`;
+    throw new Violation(this.name, `${broken.rule}: ${broken.says} ${text}`);
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * C5 `local`: the answers of an honest node about its own state do not go back in time while its process runs, and
+ * match the state at their index.
+ */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { QueryResult } from '../queries.ts';
+import type { Applied, Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+/** A question without an answer so far. */
+export interface Asked {
+  readonly node: NodeId;
+  readonly life: number;
+  /** The highest index in the node's earlier answers, since its process started. */
+  readonly told: number;
+}
+
+export class LocalReads implements Checker {
+  readonly name = 'local reads';
+  readonly #lives = new Map<NodeId, { life: number; told: number }>();
+  readonly #states = new Map<number, Applied>();
+  /** How many answers were checked. */
+  checked = 0;
+
+  applied(_node: NodeId, applied: Applied): void {
+    this.#states.set(applied.index, applied);
+  }
+
+  /** After a restart the node's state may be older than its last answers. */
+  ended(node: NodeId): void {
+    this.#lives.set(node, { life: this.#lifeOf(node).life + 1, told: 0 });
+  }
+
+  asked(node: NodeId): Asked {
+    return { node, ...this.#lifeOf(node) };
+  }
+
+  answered({ node, life, told }: Asked, applied: number, result: QueryResult): void {
+    this.checked++;
+    const now = this.#lifeOf(node);
+    if (now.life === life) {
+      if (applied < told)
+        throw new Violation(this.name, `${node} had applied ${told}, and now says ${applied}`);
+      now.told = Math.max(now.told, applied);
+    }
+    if (result.type === 'state') this.#checkState(node, applied, result);
+    else if (result.type === 'get' && (result.found?.revision.index ?? 0) > applied)
+      throw new Violation(this.name, `${node} shows an item written after ${applied}`);
+  }
+
+  #checkState(
+    node: NodeId,
+    applied: number,
+    { index, hash, digest }: Extract<QueryResult, { type: 'state' }>,
+  ): void {
+    const known = this.#states.get(index);
+    const isRight = known === undefined || (known.hash === hash && known.stateDigest === digest);
+    if (index !== applied || !isRight)
+      throw new Violation(
+        this.name,
+        `${node} at ${applied} says ${index} ${hash} ${digest}, and it was ${known?.hash} ${known?.stateDigest}`,
+      );
+  }
+
+  #lifeOf(node: NodeId): { life: number; told: number } {
+    const known = this.#lives.get(node) ?? { life: 0, told: 0 };
+    this.#lives.set(node, known);
+    return known;
+  }
+}

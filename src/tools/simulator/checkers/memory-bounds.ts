@@ -1,0 +1,148 @@
+/** The bounds for everything that Tangaroa's core and any host keep in memory. */
+import { limits } from '../../../base/limits.ts';
+import { ROUNDS_KEPT } from '../../../consensus/tangaroa/slow-leader.ts';
+import type { Queues } from '../../../wire/report.ts';
+import type { Bounds, MemoryBounds } from './memory.ts';
+
+export interface MemoryOptions {
+  readonly voters: number;
+  /** The number of all clients in the configuration. */
+  readonly clients: number;
+  readonly capacityBytes: number;
+}
+
+/**
+ * The most entries above the commit index. The entry that opens a term has room beyond the window, and after a restart
+ * the entries may count as uncommitted again.
+ */
+function heldMax(voters: number): number {
+  return limits.heldEntriesMax + voters + 1 + limits.certificateSpacing;
+}
+
+const HELD_BYTES_MAX: number =
+  limits.heldBytesMax + limits.certificateSpacingBytes + 2 * limits.batchBytesMax;
+
+/** Bounds by the path from the core's state. A class with private fields reports their sizes in `sizes`. */
+function stateBounds({ voters, clients, capacityBytes }: MemoryOptions): Bounds {
+  const held = heldMax(voters);
+  return {
+    order: voters,
+    peers: voters - 1,
+    readies: voters,
+    'dueCheckpoint.checkpoints': voters,
+    silent: voters,
+    heard: voters,
+    'silent[]': voters,
+    // Effects only wait between a start and the first input: a term, or a resignation.
+    effects: 4,
+    'effects[].records': 4,
+    evidence: voters * limits.evidencePerCulpritMax,
+    evidenceToSend: voters,
+    'evidence[].first.headers': limits.fetchHeadersMax,
+    'evidence[].second.headers': limits.fetchHeadersMax,
+    suspects: voters,
+    committable: 16,
+    // A node that fetches may join three lists of headers: those of the answer's entries that it could not hold, the
+    // answer's further headers, and those of an epoch's proof (G5).
+    'committable[].headers': limits.fetchEntriesMax + 2 * limits.fetchHeadersMax,
+    lastActionMs: 5 * voters,
+    'memory.named': 64,
+    'memory.heard': voters,
+    'memory.metMs': voters,
+    'fetching.asked': voters,
+    'fetching.starts': (2 * voters + 1) * voters,
+    'acceptance.accepted': held,
+    'acceptance.prepared': held,
+    // E3: a candidate asks with at most |order| + 1 bases.
+    'role.votes': voters + 1,
+    'role.votes[]': voters,
+    'role.heeded': voters,
+    'role.termAppend.entries': 1,
+    'role.lastAppend.entries': 1,
+    votes: voters + 1,
+    'timing.roundsMs': ROUNDS_KEPT,
+    'chain.held': held,
+    'chain.heldBytes': HELD_BYTES_MAX,
+    'chain.path': held,
+    'chain.pathBytes': HELD_BYTES_MAX,
+    'chain.recent': 2 * limits.recentHeaders,
+    'tally.voters': voters,
+    // When a voter changes chains, its two placed Responses return to those that wait.
+    'tally.responses': limits.unplacedPerVoterMax + 2,
+    // Each voter's Responses, and the leader's AppendEntries.
+    'witness.signers': voters + 1,
+    'witness.indexes': limits.witnessedIndexesMax,
+    'batches.recent': 4,
+    'batches.clients': clients,
+    'pool.requests': capacityBytes / REQUEST_BYTES_MIN,
+    'pool.bytes': capacityBytes,
+    'pool.clients': clients,
+    'pool.sums': voters * (clients + 1),
+    'pool.own': capacityBytes / REQUEST_BYTES_MIN,
+    'pool.forwards': capacityBytes / REQUEST_BYTES_MIN,
+    'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
+    'pool.sessions': limits.sessionsInMemoryMax,
+    'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
+  };
+}
+
+/** The statement and the signature of a request. */
+export const REQUEST_BYTES_MIN: number = 82 + 64;
+
+/** Bounds for fields inside received or created values, by the name of the field. */
+function valueBounds({ voters, clients }: MemoryOptions): Bounds {
+  return {
+    // The voters in a configuration that administrators want (G3).
+    voters,
+    target: voters,
+    standbys: voters,
+    suspended: voters,
+    members: voters,
+    clients,
+    limits: limits.spaceLimitsMax,
+    sealed: limits.sealedPrefixesMax,
+    signatures: clients,
+    publicKey: 32,
+    nextKey: 32,
+    votes: voters,
+    responses: voters,
+    suspects: voters,
+    headers: limits.certificateHeadersMax,
+    payload: limits.batchBytesMax,
+    signature: 64,
+  };
+}
+
+/** Bounds for the queues of the host, under any core. */
+export function queueBounds({
+  voters,
+  clients,
+}: MemoryOptions): Readonly<Record<keyof Queues, number>> {
+  const peerBytes = voters * limits.peerQueueBytesMax;
+  const clientBytes = clients * limits.clientQueueBytesMax;
+  return {
+    peerBytes,
+    clientBytes,
+    // Each frame has a minimum cost, which bounds the number of tiny frames.
+    peerFrames: peerBytes / FRAME_COST_BYTES,
+    clientFrames: clientBytes / FRAME_COST_BYTES,
+    lookups: clients * limits.readsPerClientMax,
+    reads: clients * limits.readsPerClientMax,
+    // Records of entries, of accepted and prepared positions, and of dropped entries, for this term and the next.
+    records: 2 * 4 * heldMax(voters),
+    sends: (voters + 1) * limits.heldSendsMax,
+    entries: limits.applyLagMax + heldMax(voters) + limits.fetchEntriesMax,
+    entryBytes: limits.applyQueueBytesMax + limits.fetchBytesMax + limits.batchBytesMax,
+  };
+}
+
+const FRAME_COST_BYTES = 64;
+
+export function tangaroaBounds(options: MemoryOptions): MemoryBounds {
+  return {
+    state: stateBounds(options),
+    values: valueBounds(options),
+    queues: queueBounds(options),
+    fixed: ['configuration', 'deps'],
+  };
+}

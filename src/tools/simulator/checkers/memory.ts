@@ -1,0 +1,103 @@
+/**
+ * Checks that everything that a core or host keeps is bounded, even during a flood. This checker walks the whole state
+ * of a core, and compares the size of every container with its bound. A container without a bound is a violation, too.
+ */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { HostStatus } from '../../../replica/status.ts';
+import type { Queues } from '../../../wire/report.ts';
+import type { Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+/** The bound of each container by its path; `[]` is an element of a list, a map or a set. */
+export type Bounds = Readonly<Record<string, number>>;
+
+export interface MemoryBounds {
+  /** Bounds by the path from the state. A class with private fields reports their sizes in `sizes`. */
+  readonly state: Bounds;
+  /** Bounds for fields in received or created values, by field name. */
+  readonly values: Bounds;
+  readonly queues: Readonly<Record<keyof Queues, number>>;
+  /** Fields of the state that never change after creation. */
+  readonly fixed: readonly string[];
+}
+
+/** The content of an entry is decoded from its payload, which has its own bound. */
+const INSIDE_PAYLOAD = 'content';
+
+/**
+ * The whole state is checked only once in this many looks. It is large, and unbounded growth would continue until the
+ * next check.
+ */
+const LOOKS_PER_WALK = 24;
+
+export class Memory<S extends object> implements Checker<never, S> {
+  readonly name = 'memory';
+  readonly #looks = new Map<NodeId, number>();
+  readonly #bounds: MemoryBounds;
+  /** The highest size seen of each container, as a share of its bound. */
+  readonly fullest: Map<string, number> = new Map<string, number>();
+
+  constructor(bounds: MemoryBounds) {
+    this.#bounds = bounds;
+  }
+
+  looked(node: NodeId, { queues }: HostStatus, state: S): void {
+    for (const name of Object.keys(queues) as (keyof Queues)[])
+      this.#compare(node, `queues.${name}`, queues[name], this.#bounds.queues[name]);
+    const looks = this.#looks.get(node) ?? 0;
+    this.#looks.set(node, looks + 1);
+    if (looks % LOOKS_PER_WALK !== 0) return;
+    const seen = new Set<unknown>();
+    for (const [name, value] of Object.entries(state))
+      if (!this.#bounds.fixed.includes(name)) this.#walk(node, name, name, value, seen);
+  }
+
+  /** `field`: the last name in the path. */
+  #walk(node: NodeId, path: string, field: string, value: unknown, seen: Set<unknown>): void {
+    if (typeof value !== 'object' || value === null || seen.has(value)) return;
+    seen.add(value);
+    const size = sizeOf(value);
+    if (size !== null) this.#compare(node, path, size, this.#boundOf(path, field));
+    if (value instanceof Uint8Array) return;
+    if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
+      const elements: Iterable<unknown> = value.values();
+      for (const element of elements) this.#walk(node, `${path}[]`, `${field}[]`, element, seen);
+    } else if (isOpen(value)) {
+      for (const [name, inner] of Object.entries(value))
+        if (name !== INSIDE_PAYLOAD) this.#walk(node, `${path}.${name}`, name, inner, seen);
+    } else this.#sizes(node, path, value);
+  }
+
+  #boundOf(path: string, field: string): number | undefined {
+    return this.#bounds.state[path] ?? this.#bounds.values[field];
+  }
+
+  /** The sizes that an object with private fields reports. */
+  #sizes(node: NodeId, path: string, value: object): void {
+    const sizes: unknown = 'sizes' in value ? value.sizes : undefined;
+    if (typeof sizes !== 'object' || sizes === null)
+      throw new Violation(this.name, `${path} of ${node} does not say how much it holds`);
+    for (const [name, size] of Object.entries(sizes))
+      this.#compare(node, `${path}.${name}`, Number(size), this.#bounds.state[`${path}.${name}`]);
+  }
+
+  #compare(node: NodeId, path: string, size: number, bound: number | undefined): void {
+    if (bound === undefined)
+      throw new Violation(this.name, `${path} of ${node} holds ${size}, and nothing bounds it`);
+    if (!(size <= bound))
+      throw new Violation(this.name, `${path} of ${node} holds ${size}, its bound is ${bound}`);
+    const share = bound === 0 ? 0 : size / bound;
+    if (share > (this.fullest.get(path) ?? 0)) this.fullest.set(path, share);
+  }
+}
+
+/** The number of elements or bytes; null if it is no container. */
+function sizeOf(value: object): number | null {
+  if (value instanceof Uint8Array || Array.isArray(value)) return value.length;
+  return value instanceof Map || value instanceof Set ? value.size : null;
+}
+
+/** Whether all of an object's fields are visible: it has no class with private ones. */
+function isOpen(value: object): boolean {
+  return !('sizes' in value) && !String(value.constructor).includes('#');
+}

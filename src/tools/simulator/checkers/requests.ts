@@ -1,0 +1,163 @@
+/**
+ * Checks that clients get the true results of their requests, as if these were executed one after another in the order
+ * of the log (C2, C3). To find out, a plain model executes the log, too. The order must agree with real time: a request
+ * that was sent after the answer to another one must come later in the log.
+ */
+import { equalBytes, fromUtf8, toHex } from '../../../base/bytes.ts';
+import { limits } from '../../../base/limits.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { ClientReply } from '../../../consensus/model/message.ts';
+import { decodeCommand } from '../../../key-value/command.ts';
+import { decodeResult, encodeResult } from '../../../key-value/result.ts';
+import { isFramed } from '../../../machine/frame.ts';
+import type { MachineEntry, Outcome } from '../../../machine/machine.ts';
+import type { Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+import { Model } from './model.ts';
+import { ShownValues } from './shown-values.ts';
+
+/** The result of a request: the true one, or the one that a client was told. */
+interface Made {
+  readonly index: number;
+  readonly results: readonly Uint8Array[];
+}
+
+/** A signed request. `Moments` count all requests and answers. */
+interface Asked {
+  readonly name: string;
+  readonly moment: number;
+  answer: (Made & { readonly moment: number }) | null;
+}
+
+export class Requests implements Checker {
+  readonly name = 'linearizable';
+  readonly #model = new Model();
+  readonly shown: ShownValues = new ShownValues();
+  /** The executed requests by their digests, in the order of the log. */
+  readonly #executed = new Map<string, Made>();
+  readonly #asked = new Map<string, Asked>();
+  #highest = 0;
+  #moments = 0;
+
+  /**
+   * A client has signed a request. `name`: the client and its first number. A rogue client may sign the same request
+   * again, which then counts from the first time.
+   */
+  asked(digest: string, name: string): void {
+    if (this.#asked.has(digest)) return;
+    this.#asked.set(digest, { name, moment: this.#moments++, answer: null });
+  }
+
+  /** A client accepts an answer. */
+  answered(digest: string, answer: Made): void {
+    const asked = this.#asked.get(digest) as Asked;
+    asked.answer = { ...answer, moment: this.#moments++ };
+  }
+
+  /**
+   * An honest node has executed an entry. For later nodes, the checker `state` compares their state with that of the
+   * first one.
+   */
+  executed(node: NodeId, entry: MachineEntry, outcomes: readonly Outcome[]): void {
+    const { index, forgotten, timestamp } = entry;
+    if (index <= this.#highest) return;
+    this.#highest = index;
+    const requests = entry.requests.map((request) => ({
+      ...request,
+      commands: request.commands.map((bytes) => {
+        const command = decodeCommand(bytes);
+        return command.ok ? command.value : null;
+      }),
+    }));
+    const all = this.#model.applyEntry(requests, forgotten, index, timestamp);
+    for (const [i, right] of all.entries()) {
+      const { digest, index: at, results } = outcomes[i] as Outcome;
+      const name = this.#asked.get(digest)?.name ?? 'a request that nobody signed';
+      if (at !== right.index)
+        throw new Violation(
+          'exactly once',
+          `${node} executes ${name} in entry ${at}, and not in ${right.index}`,
+        );
+      // The model only knows the key-value service.
+      const isForeign = (place: number): boolean =>
+        isFramed(entry.requests[i]?.commands[place] ?? new Uint8Array());
+      const made = {
+        index,
+        results: right.results.map(
+          (result, place) =>
+            (right.index > 0 && isForeign(place) ? results?.[place] : undefined) ??
+            encodeResult(result),
+        ),
+      };
+      if (results !== null && !isSame({ index, results }, made))
+        throw new Violation(this.name, `${node}: ${name} gives ${textOf(results, made.results)}`);
+      if (at === index) this.#executed.set(digest, made);
+    }
+    this.shown.executed(index, timestamp, this.#model);
+  }
+
+  get tallies(): Readonly<Record<string, number>> {
+    return this.shown.tallies;
+  }
+
+  /** An honest node has replied to a client. Index 0 means that the request is void. */
+  replied(node: NodeId, { signed: { statement }, results }: ClientReply): void {
+    const { index, requestDigest, client, first } = statement;
+    if (index === 0) return;
+    const made = this.#executed.get(requestDigest);
+    const is = `${node} says that request ${first} of ${client.slice(0, 8)} was executed`;
+    if (!this.#asked.has(requestDigest))
+      throw new Violation('sessions', `${is}, which nobody signed`);
+    if (made === undefined || !isSame(made, { index, results }))
+      throw new Violation(
+        'sessions',
+        `${is} in entry ${index}, and it was in ${made?.index}: ${textOf(results, made?.results)}`,
+      );
+  }
+
+  finished(): void {
+    let latest: Asked | undefined;
+    for (const digest of this.#executed.keys()) {
+      const asked = this.#asked.get(digest);
+      if (asked === undefined) continue;
+      if (latest !== undefined && (asked.answer?.moment ?? Infinity) < latest.moment)
+        throw new Violation(
+          this.name,
+          `${latest.name} was sent after ${asked.name} was answered, and comes earlier in the log`,
+        );
+      if (latest === undefined || asked.moment > latest.moment) latest = asked;
+    }
+    for (const [digest, { name, answer }] of this.#asked) {
+      if (answer === null) continue;
+      const made = this.#executed.get(digest);
+      // C7: a client may learn that an entry is committed before any node does. The limit is the number of entries that
+      // voters accept ahead.
+      const ahead = answer.index - this.#highest;
+      if (made === undefined && ahead > 0 && ahead <= limits.acceptAheadMax) continue;
+      if (made !== undefined && isSame(made, answer)) continue;
+      const told = `${name} was told of entry ${answer.index}, and was executed in ${made?.index}`;
+      throw new Violation(this.name, `${told}: ${textOf(answer.results, made?.results)}`);
+    }
+  }
+}
+
+function isSame(a: Made, b: Made): boolean {
+  return (
+    a.index === b.index &&
+    a.results.length === b.results.length &&
+    a.results.every((result, i) => equalBytes(result, b.results[i] as Uint8Array))
+  );
+}
+
+function textOf(results: readonly Uint8Array[], right: readonly Uint8Array[] = []): string {
+  const [is, wanted] = [results, right].map((all) => all.map(textOfResult).join(', '));
+  return `${is}, not ${wanted || 'anything'}`;
+}
+
+function textOfResult(bytes: Uint8Array): string {
+  const decoded = decodeResult(bytes);
+  return JSON.stringify(decoded.ok ? decoded.value : decoded.reason, (_, value: unknown) => {
+    if (value instanceof Uint8Array) return fromUtf8(value) ?? toHex(value);
+    return typeof value === 'bigint' ? String(value) : value;
+  });
+}

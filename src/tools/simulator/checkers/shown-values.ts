@@ -1,0 +1,96 @@
+/**
+ * C5, C9, X1: judges what the client library shows of some keys. Each answer names an entry, and must show the value after
+ * that entry. It may not be older than what any honest node had executed when the read began. So no value is shown that
+ * was replaced, or that had expired by the time of the log.
+ */
+import { toHex, utf8 } from '../../../base/bytes.ts';
+import type { GetAnswer } from '../../../client/api.ts';
+import { revisionIndex, revisionOrder } from '../../../client/answers.ts';
+import { Violation } from './checker.ts';
+import type { Cell, Model } from './model.ts';
+
+/** The keys that programs put and watch. */
+export const SHOWN_KEYS: readonly string[] = ['told 0', 'told 1'];
+
+interface Version {
+  /** The entry that changed the key. */
+  readonly index: number;
+  /** What the key had before, between and after the commands of the entry. */
+  readonly cells: readonly (Cell | null)[];
+}
+
+/** Checks an answer. It is created when the read begins. */
+export type CheckShown = (answer: GetAnswer) => void;
+
+export class ShownValues {
+  readonly name = 'linearizable';
+  readonly #versions = new Map<string, Version[]>(
+    SHOWN_KEYS.map((key) => [key, [{ index: 0, cells: [null] }]]),
+  );
+  /** The checks of answers that are ahead of all nodes (C7), by the entry that they name. */
+  readonly #waiting = new Map<number, (() => void)[]>();
+  #highest = 0;
+  #checked = 0;
+
+  get tallies(): Readonly<Record<string, number>> {
+    return { 'values shown': this.#checked };
+  }
+
+  /** An honest node has executed an entry, and the model, too. */
+  executed(index: number, timestamp: number, { written }: Model): void {
+    this.#highest = index;
+    for (const [key, versions] of this.#versions) {
+      const last = versions.at(-1)?.cells.at(-1) ?? null;
+      const hasExpired = (last?.expiresAtMs ?? Infinity) <= timestamp;
+      const made = written.filter(([at]) => at === toHex(utf8(key))).map(([, cell]) => cell);
+      if (hasExpired || made.length > 0)
+        versions.push({ index, cells: [hasExpired ? null : last, ...made] });
+    }
+    for (const check of this.#waiting.get(index) ?? []) check();
+    this.#waiting.delete(index);
+  }
+
+  reads(key: string): CheckShown {
+    const least = this.#highest;
+    return (answer) => {
+      const index = Number(answer.index);
+      const shown = textOf(answer);
+      const is = `a program is shown ${key} = ${shown} after entry ${index}`;
+      if (index < least)
+        throw new Violation(this.name, `${is}, and ${least} had been executed before it asked`);
+      this.#checked++;
+      this.#when(index, () => {
+        const version = this.#versions.get(key)?.findLast((each) => each.index <= index);
+        const { cells } = version as Version;
+        // A read that was ordered in the log stands between the commands of its entry.
+        const right = (version?.index === index ? cells : cells.slice(-1)).map(textOfCell);
+        if (!right.includes(shown))
+          throw new Violation(this.name, `${is}, and it was ${right.join(', then ')}`);
+      });
+    };
+  }
+
+  /** Whether this is the newest value of a key. X3: one that has expired since is gone, although no entry says so. */
+  isNewest(key: string, answer: GetAnswer, nowMs: number): boolean {
+    const cell = this.#versions.get(key)?.at(-1)?.cells.at(-1) ?? null;
+    const hasExpired = (cell?.expiresAtMs ?? Infinity) <= nowMs;
+    return textOf(answer) === textOfCell(hasExpired ? null : cell);
+  }
+
+  #when(index: number, check: () => void): void {
+    if (index <= this.#highest) return check();
+    this.#waiting.set(index, [...(this.#waiting.get(index) ?? []), check]);
+  }
+}
+
+function textOfCell(cell: Cell | null): string {
+  if (cell === null) return 'nothing';
+  const { value, revision, expiresAtMs } = cell;
+  const shown = typeof value === 'bigint' ? value : toHex(value);
+  return `${shown} of ${revision.index}.${revision.order} until ${expiresAtMs}`;
+}
+
+function textOf({ value, revision: of, expiresAtMs }: GetAnswer): string {
+  const revision = { index: Number(revisionIndex(of)), order: revisionOrder(of) };
+  return textOfCell(value === null ? null : { value, revision, expiresAtMs });
+}

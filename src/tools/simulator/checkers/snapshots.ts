@@ -1,0 +1,183 @@
+/**
+ * K2 to K4: a state that an honest node signs is on its disk. At every write, the disk alone can bring a peer up to
+ * date: it has a whole snapshot that an honest node signed, all committed entries above the deleted ones, and the proof
+ * of the snapshot's checkpoint entry.
+ */
+import { certifiedPosition, rankOf } from '../../../consensus/model/certificate.ts';
+import { checkpointOf, endsEpoch, positionOf } from '../../../consensus/model/entry.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { Signed } from '../../../consensus/model/statement.ts';
+import { decodeManifest } from '../../../wire/snapshot.ts';
+import type { Checker, StoredData } from './checker.ts';
+import { Violation } from './checker.ts';
+
+interface Disk {
+  readonly data: StoredData;
+  /** The beginning of the log, from the moment at which its write begins; null for the genesis. */
+  base: BaseRecord | null;
+  /** The durable beginning of the log; null also after the disk has lost the parts of its snapshot. */
+  whole: BaseRecord | null;
+  /** The commit index of the node; 0 until it has read its log, and repaired it (D6). */
+  committed: number;
+}
+
+export class Snapshots implements Checker {
+  readonly name = 'snapshots';
+  readonly #signed = new Map<Hash, number>();
+  readonly #disks = new Map<NodeId, Disk>();
+  /** The entries that honest nodes have committed, by index. */
+  readonly #committed = new Map<number, Entry>();
+  /** The index at which each epoch has ended. */
+  readonly #ends = new Map<number, number>();
+  /** B3: whether the run began with a log that names no checkpoint entry. */
+  #isRestored = false;
+  #cuts = 0;
+  #fetched = 0;
+  /** D6: how often peers returned entries that a disk had lost. */
+  #repaired = 0;
+
+  get tallies(): Readonly<Record<string, number>> {
+    const repaired = this.#repaired === 0 ? {} : { 'logs repaired': this.#repaired };
+    if (this.#signed.size === 0) return repaired;
+    return {
+      'snapshots signed': this.#signed.size,
+      'logs cut': this.#cuts,
+      'states fetched': this.#fetched,
+      ...repaired,
+    };
+  }
+
+  signed(node: NodeId, { statement }: Signed): void {
+    if (statement.kind !== 'checkpoint') return;
+    const { snapshot, index } = statement;
+    this.#signed.set(snapshot, index);
+    const missing = missingOf(snapshot, this.#diskOf(node).data);
+    if (missing !== null)
+      this.#fail(`${node} signs the state after entry ${index}, and ${missing}`);
+  }
+
+  opened(node: NodeId, base: BaseRecord | null, data: StoredData): void {
+    const isWhole = base !== null && faultOf(base, data) === null;
+    this.#disks.set(node, { data, base, whole: isWhole ? base : null, committed: 0 });
+    if (base !== null && base.commit === undefined) this.#isRestored = true;
+  }
+
+  started(node: NodeId, { committed }: Recovered): void {
+    const disk = this.#disks.get(node);
+    if (disk !== undefined) disk.committed = committed.index;
+  }
+
+  committed(node: NodeId, entries: readonly Entry[]): void {
+    const disk = this.#disks.get(node);
+    for (const entry of entries) {
+      const { index, epoch } = entry.header;
+      this.#committed.set(index, entry);
+      if (endsEpoch(entry)) this.#ends.set(epoch, index);
+      if (disk !== undefined) disk.committed = index;
+    }
+  }
+
+  /** Entries are deleted as soon as the log begins above them. */
+  storing(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) if (record.type === 'base') this.#begins(node, record.record);
+  }
+
+  #begins(node: NodeId, base: BaseRecord): void {
+    const disk = this.#diskOf(node);
+    const { snapshot, index } = checkpointOf(base.checkpoints);
+    if (this.#signed.get(snapshot) !== index)
+      this.#fail(
+        `${node} takes a state for that after entry ${index} which no honest node has signed`,
+      );
+    this.#demandWhole(node, base);
+    const fault = this.#proofFault(base, disk);
+    if (fault !== null) this.#fail(`${node} names the state after entry ${index}, but ${fault}`);
+    disk.base = base;
+  }
+
+  /** Why a new beginning of the log would not let this disk prove its snapshot, or null. */
+  #proofFault({ header, checkpoints, commit }: BaseRecord, { committed }: Disk): string | null {
+    if (commit === undefined) return this.#isRestored ? null : 'no checkpoint entry';
+    const { epoch, index } = checkpointOf(checkpoints);
+    const { certificate } = commit;
+    if (certificate !== null && rankOf(certificate).epoch !== epoch)
+      return 'a certificate of another epoch';
+    const anchor =
+      certificate === null
+        ? (this.#ends.get(epoch) ?? Infinity)
+        : certifiedPosition(certificate).index;
+    if (commit.index <= index || anchor < commit.index)
+      return `a checkpoint entry at ${commit.index} that is proven up to ${anchor}`;
+    // A node that installs a state has the entries of the proof only once it has caught up.
+    const isInstalled = header.index === index;
+    return isInstalled || anchor <= committed ? null : 'a proof above its commit index';
+  }
+
+  stored(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) {
+      if (record.type !== 'base') continue;
+      this.#cuts++;
+      this.#diskOf(node).whole = record.record;
+    }
+    this.swept(node);
+  }
+
+  /** Checks the disk after a write, or after some of its parts were deleted. */
+  swept(node: NodeId): void {
+    const disk = this.#disks.get(node);
+    if (disk === undefined || disk.base === null) return;
+    const { base, whole, committed, data } = disk;
+    if (whole !== null) this.#demandWhole(node, whole);
+    for (let index = base.header.index + 1; index <= committed; index++) {
+      const entry = this.#committed.get(index);
+      if (entry === undefined) continue;
+      if (!data.hasEntry(positionOf(entry)))
+        this.#fail(`${node} lacks entry ${index}, and its log begins above ${base.header.index}`);
+      if (index === base.commit?.index && !isEntryOf(base, entry))
+        this.#fail(`${node} names entry ${index}, which is no checkpoint entry of its snapshot`);
+    }
+  }
+
+  #demandWhole(node: NodeId, base: BaseRecord): void {
+    const fault = faultOf(base, this.#diskOf(node).data);
+    if (fault === null) return;
+    const { index } = checkpointOf(base.checkpoints);
+    this.#fail(
+      `${node} has no entries up to ${base.header.index}, and of the state after entry ${index} ${fault}`,
+    );
+  }
+
+  reported(_node: NodeId, { code }: { readonly code: string }): void {
+    if (code === 'fetching-state') this.#fetched++;
+    if (code === 'entries-repaired') this.#repaired++;
+  }
+
+  #diskOf(node: NodeId): Disk {
+    return this.#disks.get(node) as Disk;
+  }
+
+  #fail(what: string): never {
+    throw new Violation(this.name, what);
+  }
+}
+
+function isEntryOf({ checkpoints }: BaseRecord, { content }: Entry): boolean {
+  const { snapshot } = checkpointOf(checkpoints);
+  return content.kind === 'checkpoint' && checkpointOf(content.checkpoints).snapshot === snapshot;
+}
+
+/** What is missing from the snapshot that a log names, or null. */
+function faultOf(base: BaseRecord, data: StoredData): string | null {
+  const { snapshot, index } = checkpointOf(base.checkpoints);
+  return index < base.header.index ? 'nothing is needed' : missingOf(snapshot, data);
+}
+
+function missingOf(snapshot: Hash, { parts: { files } }: StoredData): string | null {
+  const bytes = files.get(snapshot);
+  const manifest = bytes === undefined ? null : decodeManifest(bytes);
+  if (manifest?.ok !== true) return 'the list of its parts is not on its disk';
+  const missing = manifest.value.parts.filter((part) => !files.has(part)).length;
+  return missing === 0 ? null : `${missing} parts are not on its disk`;
+}

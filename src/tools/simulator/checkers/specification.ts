@@ -1,0 +1,185 @@
+/**
+ * Checks that the rules allow each signature and each commit of an honest node (`specification/rules.ts`). It also
+ * checks that voters remember: a message may only leave a node when everything that it promises is durable (N3, N4, E3,
+ * E6).
+ */
+import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type { Entry as LogEntry } from '../../../consensus/model/entry.ts';
+import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { AppendEntriesResponse, PeerMessage } from '../../../consensus/model/message.ts';
+import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
+import type { Breach, FollowerOptions } from '../specification/follow.ts';
+import { Follower } from '../specification/follow.ts';
+import { TELL_RULE } from '../specification/rules.ts';
+import type { Entry } from '../specification/rules.ts';
+import type { Applied, Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+/** Everything that a disk ever had. Dropped data was durable when it was promised. */
+interface Disk {
+  readonly has: Set<string>;
+  /** The term in which the node started again. */
+  restarted: string | null;
+}
+
+export class Specification implements Checker {
+  readonly name = 'specification';
+  readonly #options: FollowerOptions;
+  readonly #follower: Follower;
+  readonly #disks = new Map<NodeId, Disk>();
+  /** The last entry that each node has committed. */
+  readonly #committed = new Map<NodeId, Entry | null>();
+  /** The newest Response of each node. */
+  readonly #responses = new Map<NodeId, AppendEntriesResponse>();
+
+  constructor(options: FollowerOptions) {
+    this.#options = options;
+    this.#follower = new Follower(options);
+  }
+
+  get tallies(): Readonly<Record<string, number>> {
+    return { 'steps followed': this.#follower.steps };
+  }
+
+  #diskOf(node: NodeId): Disk {
+    const disk = this.#disks.get(node) ?? { has: new Set(), restarted: null };
+    this.#disks.set(node, disk);
+    return disk;
+  }
+
+  /** The last write of the earlier process may have become durable after it ended. */
+  started(node: NodeId, { genesis, recent, tail, term, prepared, commit }: Recovered): void {
+    const entries = [genesis, ...recent, ...tail];
+    this.#follower.learn(entries);
+    const disk = this.#diskOf(node);
+    for (const { hash } of entries) disk.has.add(`entry ${hash}`);
+    for (const certificate of [genesis, prepared, commit, term?.lock.certificate])
+      disk.has.add(`certificate ${certificate?.hash}`);
+    disk.restarted = term === null ? null : termOf(term);
+    if (disk.restarted !== null) disk.has.add(disk.restarted);
+    // A single voter begins a term by a Suspect that it may never have sent.
+    if (term?.proof.type === 'suspicion')
+      this.#demand(this.#follower.signed(term.proof.certificate.suspects));
+  }
+
+  /** K4: the state at the log's beginning contains all entries up to there. */
+  opened(node: NodeId, base: BaseRecord | null): void {
+    const { has } = this.#diskOf(node);
+    for (const { statement } of base?.checkpoints ?? [])
+      for (const hash of this.#follower.logOf(statement.hash)) has.add(`entry ${hash}`);
+  }
+
+  storing(_node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) if (record.type === 'entry') this.#follower.learn([record.entry]);
+  }
+
+  stored(node: NodeId, records: readonly StoreRecord[]): void {
+    const { has } = this.#diskOf(node);
+    for (const record of records) {
+      if (record.type === 'entry') has.add(`entry ${record.entry.hash}`);
+      if (record.type === 'prepared') has.add(`certificate ${record.certificate.hash}`);
+      if (record.type === 'term') has.add(termOf(record.record));
+      if (record.type === 'base') this.opened(node, record.record);
+      if (record.type !== 'epoch') continue;
+      // G5: an epoch's first entry is its first base.
+      const { hash } = record.proof.entry;
+      has.add(`entry ${hash}`).add(`certificate ${hash}`);
+    }
+  }
+
+  /** The node's next key has not promised anything yet. */
+  erased(node: NodeId): void {
+    this.#disks.delete(node);
+  }
+
+  signed(node: NodeId, signed: Signed): void {
+    const { statement } = signed;
+    if (statement.kind === 'append-entries-response')
+      this.#responses.set(node, { kind: statement.kind, signed: { ...signed, statement } });
+    if (statement.kind !== 'shared-reply') return;
+    const { rule, says, allows } = TELL_RULE;
+    if (!allows(statement, this.#committed.get(node) ?? null))
+      this.#broken(rule, says, `${node} tells clients about entry ${statement.index}`);
+  }
+
+  committed(node: NodeId, entries: readonly LogEntry[]): void {
+    this.#follower.learn(entries);
+    const last = entries.at(-1);
+    if (last !== undefined) this.#committed.set(node, this.#follower.entryOf(last.hash));
+  }
+
+  /** N3: a node counts its own Response for a commit before it has sent that to others. */
+  applied(node: NodeId, { hash }: Applied): void {
+    const own = this.#responses.get(node);
+    if (own !== undefined) this.#demand(this.#follower.sent(own));
+    this.#demand(this.#follower.committed(node, hash as Hash));
+  }
+
+  /**
+   * An honest node sends a message. `isWatched`: false if the node runs with an old copy of its disk, and so has
+   * forgotten what it signed (B6).
+   */
+  sent(node: NodeId, message: PeerMessage, isWatched = true): void {
+    const { signer, statement } = message.signed;
+    const breaches = this.#follower.sent(message);
+    if (!isWatched) return;
+    if (signer === node) this.#demandDurable(node, statement);
+    if (statement.kind === 'vote' && !this.#follower.knows(statement.base.hash))
+      this.#broken('E2', 'A base is proven.', `${node} votes for one that no honest node holds`);
+    this.#demand(breaches);
+  }
+
+  #demand(breaches: readonly Breach[]): void {
+    for (const { node, rule, text } of breaches)
+      if (this.#options.isHonest(node)) this.#broken(rule.rule, rule.says, text);
+  }
+
+  #demandDurable(node: NodeId, statement: NodeStatement): void {
+    const { has, restarted } = this.#diskOf(node);
+    const lacking = promisesOf(statement).find((promise) => !has.has(promise));
+    const does = `${node} sends ${statement.kind}`;
+    if (lacking !== undefined)
+      this.#broken(
+        'N3',
+        'A node sends a message only when all that it promises is durable.',
+        `${does}, and has no ${lacking}`,
+      );
+    const { kind } = statement;
+    if ((kind === 'append-entries' || kind === 'request-vote') && termOf(statement) === restarted)
+      this.#broken(
+        'E6',
+        'A node that restarts in a term of its own no longer leads that term.',
+        does,
+      );
+  }
+
+  #broken(rule: string, says: string, text: string): never {
+    throw new Violation(this.name, `${rule}: ${says} But ${text}`);
+  }
+}
+
+function termOf({ epoch, term }: { readonly epoch: number; readonly term: number }): string {
+  return `record of term ${term} in epoch ${epoch}`;
+}
+
+/** N3, E6: the data that must be durable before a node makes this statement. */
+function promisesOf(statement: NodeStatement): readonly string[] {
+  if (!('term' in statement)) return [];
+  const term = termOf(statement);
+  switch (statement.kind) {
+    case 'request-vote':
+      return [term, `entry ${statement.base.hash}`];
+    case 'vote-refusal':
+      return [term, `certificate ${statement.base.hash}`];
+    case 'append-entries-response': {
+      const { accepted, prepared } = statement;
+      return [
+        term,
+        ...(accepted.index === 0 ? [] : [`entry ${accepted.hash}`]),
+        ...(prepared.index === 0 ? [] : [`certificate ${prepared.hash}`]),
+      ];
+    }
+    default:
+      return [term];
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * Honest nodes have equal states at equal indexes. It compares the machine's digest of all writes, including sessions,
+ * and the signed snapshots (K2), which cover every record.
+ */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { Signed } from '../../../consensus/model/statement.ts';
+import type { Applied, Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+export class EqualState implements Checker {
+  readonly name = 'state';
+  readonly #digests = new Map<number, { readonly digest: string; readonly node: NodeId }>();
+
+  readonly #snapshots = new Map<number, { readonly digest: string; readonly node: NodeId }>();
+
+  applied(node: NodeId, { index, stateDigest }: Applied): void {
+    this.#compare(this.#digests, index, { node, digest: stateDigest });
+  }
+
+  signed(node: NodeId, { statement }: Signed): void {
+    if (statement.kind === 'checkpoint')
+      this.#compare(this.#snapshots, statement.index, { node, digest: statement.snapshot });
+  }
+
+  #compare(
+    all: Map<number, { readonly digest: string; readonly node: NodeId }>,
+    index: number,
+    { node, digest }: { readonly digest: string; readonly node: NodeId },
+  ): void {
+    const known = all.get(index);
+    if (known === undefined) all.set(index, { digest, node });
+    else if (known.digest !== digest) {
+      throw new Violation(
+        this.name,
+        `${node} has digest ${digest} at ${index}, ${known.node} ${known.digest}`,
+      );
+    }
+  }
+}

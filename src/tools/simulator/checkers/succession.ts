@@ -1,0 +1,67 @@
+/**
+ * Epochs (G2, G5, G6): each has one configuration, whichever node proves it. An honest node stores the proof before it
+ * sends anything in an epoch, and then sends nothing in an older one, also after crashes.
+ */
+import type { BaseRecord, StoreRecord } from '../../../consensus/model/record.ts';
+import { configurationIn } from '../../../consensus/model/entry.ts';
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { Signed } from '../../../consensus/model/statement.ts';
+import type { Checker, StoredData } from './checker.ts';
+import { Violation } from './checker.ts';
+
+export class Succession implements Checker {
+  readonly name = 'succession';
+  /** Checks a proof that an honest node stores; returns a fault or null. */
+  readonly #fault: (proof: EpochProof) => string | null;
+  /** The epoch on the disk of each node. */
+  readonly #entered = new Map<NodeId, Epoch>();
+
+  constructor(options: { readonly fault: (proof: EpochProof) => string | null }) {
+    this.#fault = options.fault;
+  }
+
+  get tallies(): Readonly<Record<string, number>> {
+    return { 'epochs after the first': Math.max(0, ...this.#entered.values()) };
+  }
+
+  /**
+   * The last write of the earlier process may have become durable after it ended. The node signs snapshots (K2) before
+   * it runs.
+   */
+  opened(node: NodeId, _base: BaseRecord | null, _data: StoredData, epoch: Epoch): void {
+    const before = this.#entered.get(node) ?? epoch;
+    if (epoch < before)
+      throw new Violation(this.name, `${node} comes back in epoch ${epoch} from epoch ${before}`);
+    this.#entered.set(node, epoch);
+  }
+
+  erased(node: NodeId): void {
+    this.#entered.delete(node);
+  }
+
+  storing(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) {
+      const fault = record.type === 'epoch' ? this.#fault(record.proof) : null;
+      if (fault !== null)
+        throw new Violation(this.name, `${node} enters an epoch by a wrong proof: ${fault}`);
+    }
+  }
+
+  stored(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records)
+      if (record.type === 'epoch')
+        this.#entered.set(node, configurationIn(record.proof.entry).epoch);
+  }
+
+  signed(node: NodeId, { statement }: Signed): void {
+    if (!('epoch' in statement)) return;
+    const { kind, epoch } = statement;
+    const entered = this.#entered.get(node) ?? 0;
+    if (epoch !== entered)
+      throw new Violation(
+        this.name,
+        `${node} signs a ${kind} of epoch ${epoch}, where its disk has it in epoch ${entered}`,
+      );
+  }
+}

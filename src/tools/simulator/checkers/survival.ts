@@ -1,0 +1,119 @@
+/**
+ * Checks that committed entries survive (section 6, N3, E3). As soon as an honest node has committed an entry, every
+ * quorum must contain an honest voter that holds it durably. This must remain true whatever the voters drop, and
+ * however they restart.
+ */
+import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { Position } from '../../../consensus/model/position.ts';
+import type { Checker } from './checker.ts';
+import { Violation } from './checker.ts';
+
+export interface SurvivalOptions {
+  /** All voters, including traitors. */
+  readonly voters: readonly NodeId[];
+  readonly quorum: number;
+  /** How many of them are traitors, whose disks do not count. */
+  readonly traitors: number;
+}
+
+export class Survival implements Checker {
+  readonly name = 'survival';
+  readonly #optionsOf: (epoch: Epoch) => SurvivalOptions;
+  /** The nodes that durably hold each entry. */
+  readonly #holders = new Map<Hash, Set<NodeId>>();
+  /** The entries that honest nodes have reported as committed, by index. */
+  readonly #committed = new Map<number, { readonly hash: Hash; readonly epoch: Epoch }>();
+  /** The newest epoch in which an entry was committed. */
+  #newest = 0 as Epoch;
+  /** Nodes that have lost a disk, or have left the cluster. The entries on that disk count until then. */
+  readonly #erased = new Set<NodeId>();
+
+  /** `options`: the voters of each epoch, or of the only one. */
+  constructor(options: SurvivalOptions | ((epoch: Epoch) => SurvivalOptions)) {
+    this.#optionsOf = typeof options === 'function' ? options : () => options;
+  }
+
+  erased(node: NodeId): void {
+    for (const holders of this.#holders.values()) holders.delete(node);
+    this.#erased.add(node);
+  }
+
+  /** G8: the voters of the present epoch hold everything that was committed before it. Earlier voters may be gone. */
+  left(node: NodeId, settled: Epoch): void {
+    const epoch = settled > this.#newest ? settled : this.#newest;
+    for (const [index, { epoch: of }] of this.#committed)
+      if (of < epoch) this.#demandHolders(node, 'leaves behind', index, epoch);
+  }
+
+  /** A drop may take effect as soon as it is requested, and a write only when it is reported. */
+  storing(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) if (record.type === 'drop') this.#dropping(node, record.position);
+  }
+
+  /** In the order of the records, because one write may drop an entry and store it again. */
+  stored(node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records) {
+      if (record.type === 'entry') this.#holdersOf(record.entry.hash).add(node);
+      else if (record.type === 'drop') this.#holdersOf(record.position.hash).delete(node);
+      else if (record.type === 'base') this.opened(node, record.record);
+    }
+  }
+
+  /** K4: a snapshot contains everything committed up to it. The checker `Snapshots` verifies that it is complete. */
+  opened(node: NodeId, base: BaseRecord | null): void {
+    const upTo = base?.checkpoints[0]?.statement.index ?? 0;
+    for (const [index, { hash }] of this.#committed)
+      if (index <= upTo) this.#holdersOf(hash).add(node);
+  }
+
+  #dropping(node: NodeId, { index, hash }: Position): void {
+    this.#holdersOf(hash).delete(node);
+    if (this.#committed.get(index)?.hash === hash) this.#demandHolders(node, 'drops', index);
+  }
+
+  committed(node: NodeId, entries: readonly Entry[]): void {
+    for (const { header, hash } of entries) {
+      const { index, epoch } = header;
+      if (epoch > this.#newest) this.#newest = epoch;
+      if (!this.#holdersOf(hash).has(node))
+        throw new Violation(
+          this.name,
+          `${node} commits entry ${index}, which is not durable there`,
+        );
+      if (!this.#committed.has(index)) this.#committed.set(index, { hash, epoch });
+      this.#demandHolders(node, 'commits', index);
+    }
+  }
+
+  /** Demands enough holders among the voters of the entry's epoch, or of a later one. */
+  #demandHolders(node: NodeId, does: string, index: number, later: Epoch | null = null): void {
+    const { hash, epoch } = this.#committed.get(index) as { hash: Hash; epoch: Epoch };
+    const { voters, quorum, traitors } = this.#optionsOf(later ?? epoch);
+    const held = this.#holdersOf(hash);
+    const holders = voters.filter((voter) => held.has(voter) || this.#erased.has(voter));
+    if (holders.length >= quorum - traitors) return;
+    const by = `${holders.length} honest voters alone: ${holders.join(' ')}`;
+    throw new Violation(this.name, `${node} ${does} entry ${index} (${hash}), durable on ${by}`);
+  }
+
+  #holdersOf(hash: Hash): Set<NodeId> {
+    const holders = this.#holders.get(hash) ?? new Set<NodeId>();
+    this.#holders.set(hash, holders);
+    return holders;
+  }
+
+  /** The node holds exactly what it has read, above the oldest header that it remembers. */
+  started(node: NodeId, { genesis, recent, tail }: Recovered): void {
+    const linked = [genesis, ...recent, ...tail];
+    for (const { hash } of linked) this.#holdersOf(hash).add(node);
+    const bottom = recent[0]?.header.index ?? genesis.header.index;
+    const held = new Set(linked.map(({ hash }) => hash));
+    for (const [index, { hash }] of this.#committed) {
+      if (index < bottom || held.has(hash)) continue;
+      this.#holdersOf(hash).delete(node);
+      this.#demandHolders(node, 'comes back without', index);
+    }
+  }
+}

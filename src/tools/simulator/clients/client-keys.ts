@@ -1,0 +1,74 @@
+/** The keys of a run's clients: honest ones, rogue ones, and administrators. */
+import { toHex } from '../../../base/bytes.ts';
+import type { Role } from '../../../base/role.ts';
+import type { PublicKey } from '../../../consensus/model/ids.ts';
+import { fakeEd25519, testSecretKey } from '../fake-ed25519.ts';
+import type { Plan } from '../plan.ts';
+import { serverNames } from '../etcd-plan.ts';
+import { validKey } from '../valid-keys.ts';
+
+/**
+ * The kinds of clients. `program`: uses the client library. `server`: serves programs that speak etcd. `guest`: an
+ * honest client that is not in the genesis, but is listed by a later change.
+ */
+export type ClientKind = 'honest' | 'program' | 'server' | 'rogue' | 'guest' | 'administrator';
+
+export interface KeyHolder {
+  readonly kind: ClientKind;
+  readonly name: string;
+  readonly role: Role;
+  readonly secretKey: Uint8Array;
+  readonly publicKey: PublicKey;
+}
+
+/** Secret keys are derived from these seeds. */
+const FIRST_KEYS: Readonly<Record<ClientKind, number>> = {
+  honest: 1_000,
+  program: 1_500,
+  server: 1_700,
+  // Numbered after the honest ones.
+  rogue: 1_000,
+  guest: 2_000,
+  administrator: 3_000,
+};
+
+const GUESTS = 4;
+const ADMINISTRATORS = 3;
+
+function keyHolder(kind: ClientKind, number: number, name?: string): KeyHolder {
+  const isClient = kind === 'honest' || kind === 'rogue';
+  const first = FIRST_KEYS[kind];
+  // Nodes do not check the genesis's keys, but a removed client may return by a change, which is checked.
+  const secretKey = isClient ? testSecretKey(first + number) : validKey(first, number);
+  return {
+    kind,
+    name: name ?? `${isClient ? 'client' : kind}-${number + 1}`,
+    role: kind === 'administrator' ? 'admin' : 'writer',
+    secretKey,
+    publicKey: fakeEd25519.publicKey(secretKey),
+  };
+}
+
+export class ClientKeys {
+  readonly all: readonly KeyHolder[];
+  readonly #byKey: ReadonlyMap<string, KeyHolder>;
+
+  constructor(plan: Pick<Plan, 'clients' | 'programs' | 'rogueClients' | 'changes' | 'etcd'>) {
+    const { clients, programs, rogueClients, etcd } = plan;
+    const some = (kind: ClientKind, count: number, first = 0): readonly KeyHolder[] =>
+      Array.from({ length: count }, (_, i) => keyHolder(kind, first + i));
+    this.all = [
+      ...some('honest', clients),
+      ...some('rogue', rogueClients, clients),
+      ...some('program', programs),
+      ...(etcd === null ? [] : serverNames(etcd)).map((name, i) => keyHolder('server', i, name)),
+      ...(plan.changes === null ? [] : some('administrator', ADMINISTRATORS)),
+      ...(plan.changes === null ? [] : some('guest', GUESTS)),
+    ];
+    this.#byKey = new Map(this.all.map((each) => [toHex(each.publicKey), each]));
+  }
+
+  of({ publicKey }: { readonly publicKey: PublicKey }): KeyHolder {
+    return this.#byKey.get(toHex(publicKey)) as KeyHolder;
+  }
+}

@@ -1,0 +1,351 @@
+/**
+ * An honest client of the simulated cluster. It has several requests in flight, and accepts answers by the rules C3 and
+ * C7.
+ */
+import type { Random } from '../../../base/random.ts';
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { ClientId, Digest, Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type {
+  ClientReply,
+  NodeToClientMessage,
+  Read,
+  ReadReply,
+  SharedReply,
+  RefusalCode,
+} from '../../../consensus/model/message.ts';
+import type { ClientRequest } from '../../../consensus/model/request.ts';
+import { encodeCommand } from '../../../key-value/command.ts';
+import type { Query } from '../queries.ts';
+import { decodeQueryResult, encodeQuery } from '../queries.ts';
+import { decodeResult } from '../../../key-value/result.ts';
+import { countedReply, countReply } from '../../../client/writes/tally.ts';
+import type { CountedReply, Tally } from '../../../client/writes/tally.ts';
+import { encodeClientMessage } from '../../../wire/client.ts';
+import { askFor, decodeEarlyReply, sessionNonce } from '../../../wire/early-reply.ts';
+import { Violation } from '../checkers/checker.ts';
+import type { Watchers } from '../checkers/checkers.ts';
+import type { Asked } from '../checkers/local-reads.ts';
+import type { KnownEpochs } from './known-epochs.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { Numbering } from './numbering.ts';
+import type { Numbers } from './numbering.ts';
+import type { Call, Habits } from './workload.ts';
+import { Workload } from './workload.ts';
+
+export interface ClientDeps {
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  /** The longest pause between two requests. */
+  readonly thinkMsMax: number;
+  readonly habits: Habits;
+  /**
+   * C2: whether the client uses the session of a process. A key may have several of these. Otherwise the client uses
+   * the session of the key.
+   */
+  readonly isProcess: boolean;
+  /** C7: whether the process asks for early replies. */
+  readonly repliesEarly: boolean;
+  readonly cluster: KnownEpochs;
+  readonly digest: Digest;
+  readonly isHonest: (node: NodeId) => boolean;
+  /** L1: connects to a node again. The handshake proves the epochs that this client does not know. */
+  readonly reconnect: (node: NodeId) => void;
+  /** Makes and signs a request with these commands. */
+  readonly makeRequest: (numbers: Numbers, commands: readonly Uint8Array[]) => ClientRequest;
+  /** Makes and signs a read. By default it has its own nonce. */
+  readonly makeRead: (query: Uint8Array, nonce?: string) => Read;
+  readonly send: (to: NodeId, frame: Uint8Array) => void;
+  /** Whether an honest node may refuse the client with this code. */
+  readonly mayRefuse: (code: RefusalCode) => boolean;
+  readonly checkers: Pick<Watchers, 'requests' | 'localReads'>;
+}
+
+/** An honest client as the other parts of the cluster see it. */
+export interface HonestClient {
+  readonly id: ClientId;
+  /** The number of answered requests. */
+  readonly answered: number;
+  /** Whether all requests were answered. */
+  readonly idle: boolean;
+  pause(): void;
+  resume(): void;
+  follow(proofs: readonly EpochProof[]): void;
+  receive(from: NodeId, message: NodeToClientMessage): void;
+}
+
+const PATIENCE_MS = 400;
+/** The longest delay of a repeated request. */
+const LATE_MS = 2_000;
+
+/** A request in flight. */
+interface Flight {
+  readonly request: ClientRequest;
+  readonly frame: Uint8Array;
+  readonly calls: readonly Call[];
+  readonly replies: Tally;
+}
+
+export class SimClient implements HonestClient {
+  readonly id: ClientId;
+  readonly #deps: ClientDeps;
+  readonly #workload: Workload;
+  #numbering: Numbering;
+  /** The requests in flight, the oldest number first. */
+  readonly #flights = new Map<Hash, Flight>();
+  readonly #reads = new Map<string, Asked>();
+  #leader: NodeId;
+  #paused = false;
+  answered = 0;
+
+  constructor(id: ClientId, deps: ClientDeps) {
+    this.id = id;
+    this.#deps = deps;
+    this.#leader = deps.random.pick(deps.cluster.nodes);
+    this.#numbering = this.#begin();
+    this.#workload = new Workload(this.#name, deps.habits, deps.random.fork());
+  }
+
+  #begin(): Numbering {
+    const { scheduler, random, isProcess } = this.#deps;
+    return new Numbering(scheduler, random.fork(), isProcess);
+  }
+
+  get #name(): string {
+    return `${this.id.slice(0, 8)}${this.#numbering.session?.slice(0, 4) ?? ''}`;
+  }
+
+  #nameOf({ statement }: ClientRequest): string {
+    return `request ${statement.first} of ${this.#name}`;
+  }
+
+  get idle(): boolean {
+    return this.#flights.size === 0;
+  }
+
+  /** Stops sending new requests. The client still waits for those in flight. */
+  pause(): void {
+    this.#paused = true;
+  }
+
+  /** Begins to send requests, as many at a time as allowed. After each answer, another request follows. */
+  resume(): void {
+    this.#paused = false;
+    this.#askForEarlyReplies();
+    for (let i = 0; i < this.#deps.habits.inFlightMax; i++) this.#goOn();
+  }
+
+  #goOn(): void {
+    const { random, habits, scheduler, thinkMsMax } = this.#deps;
+    // The pause grows with the number of requests in flight, so that the load stays about the same.
+    scheduler.after(random.below(2 * thinkMsMax * habits.inFlightMax), () => {
+      if (this.#paused) return;
+      if (random.chance(1, 5)) this.#read();
+      if (this.#deps.isProcess && random.chance(1, 60)) this.#restart();
+      if (!this.#issue()) this.#goOn();
+    });
+  }
+
+  /** The process ends, and another one with the same key begins. It does not wait for the requests in flight. */
+  #restart(): void {
+    const waiting = this.#flights.size;
+    this.#flights.clear();
+    this.#numbering = this.#begin();
+    this.#askForEarlyReplies();
+    for (let i = 0; i < waiting; i++) this.#goOn();
+  }
+
+  /** C7, C10: asks for early replies, and under load perhaps only for those of some nodes. The questions may get lost. */
+  #askForEarlyReplies(): void {
+    const { session } = this.#numbering;
+    const { cluster, makeRead, send, repliesEarly } = this.#deps;
+    if (session === undefined || !repliesEarly) return;
+    const { nodes, believed } = cluster;
+    const drawn = Number.parseInt(session.slice(0, 4), 16);
+    const isSparing = drawn % 3 > 0;
+    const first = drawn % nodes.length;
+    for (const [at, node] of nodes.entries()) {
+      const replies = (at + first) % nodes.length < believed;
+      const query = askFor(!isSparing ? 'early' : replies ? 'early-shared' : 'early-spared');
+      send(node, encodeClientMessage(makeRead(query, sessionNonce(session))));
+    }
+  }
+
+  /** Sends a request. Returns false if the window has no room (C2). */
+  #issue(): boolean {
+    if (!this.#numbering.hasRoom(this.#oldest)) return false;
+    const calls = this.#workload.request();
+    const request = this.#sign(calls);
+    if (request === null) return false;
+    this.#launch(request, calls);
+    return true;
+  }
+
+  /** The lowest number that is still outstanding. */
+  get #oldest(): bigint | undefined {
+    const [oldest] = this.#flights.values();
+    return oldest?.request.statement.first;
+  }
+
+  #sign(calls: readonly Call[]): ClientRequest | null {
+    const { random, habits, makeRequest } = this.#deps;
+    const leaps = random.chance(habits.leapsOfHundred, 100);
+    const numbers = this.#numbering.take(calls.length, this.#oldest, leaps);
+    const commands = calls.map(({ command }) => encodeCommand(command));
+    return numbers && makeRequest(numbers, commands);
+  }
+
+  #launch(request: ClientRequest, calls: readonly Call[]): void {
+    const { random, send, cluster, checkers } = this.#deps;
+    const frame = encodeClientMessage({ kind: 'client-request', request });
+    const flight: Flight = { request, frame, calls, replies: new Map() };
+    this.#flights.set(request.digest, flight);
+    checkers.requests.asked(request.digest, this.#nameOf(request));
+    send(this.#leader, frame);
+    if (random.chance(1, 8)) send(random.pick(cluster.nodes), frame);
+    this.#watch(flight);
+  }
+
+  /** C4: sends the request to all nodes if no answer comes in time. */
+  #watch(flight: Flight): void {
+    const { scheduler, random, cluster, send, reconnect } = this.#deps;
+    scheduler.after(PATIENCE_MS + random.below(PATIENCE_MS), () => {
+      if (!this.#flights.has(flight.request.digest)) return;
+      this.#leader = random.pick(cluster.nodes);
+      reconnect(this.#leader);
+      for (const node of cluster.nodes) send(node, flight.frame);
+      this.#watch(flight);
+    });
+  }
+
+  #read(): void {
+    const { random, cluster, makeRead, send, checkers } = this.#deps;
+    const node = random.pick(cluster.nodes);
+    const query: Query = random.chance(1, 2)
+      ? { type: 'state' }
+      : { type: 'get', key: this.#workload.someKey() };
+    const read = makeRead(encodeQuery(query));
+    this.#reads.set(read.statement.nonce, checkers.localReads.asked(node));
+    send(node, encodeClientMessage(read));
+  }
+
+  /**
+   * C3: learns later epochs from their proofs. Replies of earlier epochs do not count any more, and unanswered requests
+   * are sent again.
+   */
+  follow(proofs: readonly EpochProof[]): void {
+    const { cluster, send } = this.#deps;
+    if (!cluster.follow(proofs)) return;
+    if (!cluster.lists(this.id)) return this.#retire();
+    this.#leader = cluster.configuration.first ?? this.#leader;
+    for (const { replies, frame } of this.#flights.values()) {
+      replies.clear();
+      send(this.#leader, frame);
+    }
+  }
+
+  /** The client was removed, so no node answers it any more. */
+  #retire(): void {
+    this.pause();
+    this.#flights.clear();
+  }
+
+  receive(from: NodeId, message: NodeToClientMessage): void {
+    const { cluster, isHonest, reconnect } = this.#deps;
+    if (message.signed.signer !== from) return;
+    if (message.kind === 'succession') return this.follow([message.body]);
+    const verdict = cluster.verifier.reply(message);
+    if (verdict.type === 'other-epoch' && verdict.epoch > cluster.epoch) return reconnect(from);
+    if (verdict.type !== 'verified') return;
+    switch (message.kind) {
+      case 'client-reply':
+        return this.#replied(from, message);
+      case 'shared-reply':
+        return this.#repliedToAll(from, message);
+      case 'read-reply': {
+        const { nonce, applied } = message.signed.statement;
+        const { session } = this.#numbering;
+        if (session !== undefined && nonce === sessionNonce(session))
+          return this.#repliedEarly(from, message);
+        const asked = this.#reads.get(nonce);
+        this.#reads.delete(nonce);
+        if (asked?.node !== from || !isHonest(from)) return;
+        const result = decodeQueryResult(message.result);
+        if (!result.ok) throw new Violation('answers', `${from}: ${result.reason}`);
+        return this.#deps.checkers.localReads.answered(asked, applied, result.value);
+      }
+      case 'refusal': {
+        const { code, detail } = message.body;
+        if (isHonest(from) && !this.#deps.mayRefuse(code))
+          throw new Violation('answers', `${from} refuses ${this.#name}: ${code}, ${detail}`);
+      }
+    }
+  }
+
+  #repliedEarly(from: NodeId, answer: ReadReply): void {
+    const reply = decodeEarlyReply(answer.result);
+    const flight = reply.ok && this.#flights.get(reply.value.requestDigest);
+    if (flight)
+      this.#replied(from, countedReply(flight.request, reply.value, answer, this.#deps.digest));
+  }
+
+  #repliedToAll(from: NodeId, reply: SharedReply): void {
+    const flight = this.#flights.get(reply.requestDigest);
+    const told = { index: reply.signed.statement.index, results: reply.results };
+    if (flight !== undefined)
+      this.#replied(from, countedReply(flight.request, told, reply, this.#deps.digest));
+  }
+
+  #replied(from: NodeId, message: CountedReply): void {
+    const { statement } = message.signed;
+    const isHonest = this.#deps.isHonest(from);
+    // An entry that is only prepared may never be committed, and another entry may execute the request.
+    if (isHonest && message.preparedIn === undefined)
+      this.#deps.checkers.requests.replied(from, message);
+    const flight = this.#flights.get(statement.requestDigest);
+    if (flight === undefined) return;
+    // C2: this client has neither reused nor abandoned a number. So its requests can only be void because of another
+    // process with the same key.
+    const isOutdone = this.#deps.isProcess && isSuperseded(message);
+    if (isHonest && statement.index === 0 && !isOutdone)
+      throw new Violation(
+        'answers',
+        `${from} calls ${this.#nameOf(flight.request)} void, though its client reused no number and gave none up`,
+      );
+    const { nodes, believed: needed } = this.#deps.cluster;
+    // The signature was checked when the message arrived.
+    const check = (): 'valid' => 'valid';
+    const { believed } = countReply(flight.replies, nodes, message, {
+      check,
+      faults: () => needed - 1,
+    });
+    if (believed !== null) this.#believe(flight, believed);
+  }
+
+  #believe({ request, frame, calls }: Flight, reply: ClientReply): void {
+    const { checkers, scheduler, random, cluster, send } = this.#deps;
+    const { signed, results } = reply;
+    const { index } = signed.statement;
+    this.#flights.delete(request.digest);
+    if (index === 0 && isSuperseded(reply)) {
+      this.#numbering.superseded();
+      return this.#launch(this.#sign(calls) as ClientRequest, calls);
+    }
+    checkers.requests.answered(request.digest, { index, results });
+    for (const [i, call] of calls.entries()) {
+      const result = decodeResult(results[i] ?? new Uint8Array());
+      if (!result.ok) throw new Violation('answers', `${this.#nameOf(request)}: ${result.reason}`);
+      this.#workload.saw(call, result.value);
+    }
+    this.answered++;
+    // C2: a repeated request gets the first reply again, or is too old.
+    if (random.chance(1, 6))
+      scheduler.after(random.below(LATE_MS), () => send(random.pick(cluster.nodes), frame));
+    this.#goOn();
+  }
+}
+
+/** Whether the request was not executed and never will be. Then the client may sign its commands again. */
+function isSuperseded({ results: [result] }: ClientReply): boolean {
+  const decoded = decodeResult(result ?? new Uint8Array());
+  return decoded.ok && decoded.value.type === 'error' && decoded.value.code === 'superseded';
+}

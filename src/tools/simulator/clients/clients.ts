@@ -1,0 +1,268 @@
+/** The clients of a simulated cluster, and their connections to the nodes. */
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { Configuration } from '../../../consensus/model/configuration.ts';
+import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { RefusalCode } from '../../../consensus/model/message.ts';
+import { decodeNodeToClientMessage } from '../../../wire/client.ts';
+import { encodeCommands, makeRequest } from '../../../wire/request.ts';
+import { testSecretKey } from '../fake-ed25519.ts';
+import { Counters } from '../checkers/counters.ts';
+import { Administrator } from '../changes/administrator.ts';
+import { RogueClient } from '../adversary/rogue-client.ts';
+import type { ClientKind } from './client-keys.ts';
+import type { HonestClient } from './client.ts';
+import { KnownEpochs } from './known-epochs.ts';
+import { Program } from './program.ts';
+import { drawHabits } from './workload.ts';
+import type { World } from '../world.ts';
+
+/** The secret keys of clients are derived from the seeds from this number on. */
+const FIRST_CLIENT_KEY = 1_000;
+
+export function clientKey(number: number): Uint8Array {
+  return testSecretKey(FIRST_CLIENT_KEY + number);
+}
+
+/** How long a connection stays closed after a node closed it (L2). */
+const RECONNECT_MS = 500;
+
+export class Clients {
+  readonly #world: World;
+  /** The honest clients, even if no configuration lists them any more. */
+  readonly honest: HonestClient[];
+  readonly administrator: Administrator | null;
+  readonly #rogues: readonly RogueClient[];
+  /** For each connection that was closed: when it can be used again. */
+  readonly #closed = new Map<string, number>();
+  /** The clients that are shaking hands with a node. */
+  readonly #connecting = new Set<ClientId>();
+  #areActive = false;
+  readonly #receivers = new Map<ClientId, Pick<HonestClient, 'receive'>>();
+
+  constructor(world: World) {
+    this.#world = world;
+    const ids = world.genesis.configuration.clients.map(({ id }) => id);
+    const ofKind = (kind: ClientKind): readonly ClientId[] =>
+      ids.filter((id) => world.kindOf(id) === kind);
+    const counters = new Counters();
+    this.honest = [
+      ...ofKind('honest').flatMap((id) => this.#makeAll(id)),
+      ...ofKind('program').map((id) => new Program(id, world, counters)),
+    ];
+    this.#rogues = ofKind('rogue').map((id) =>
+      this.#makeRogue(id, world.random.pick(this.honest).id),
+    );
+    this.administrator = this.#makeAdministrator();
+    world.history.onEpoch((configuration) => this.#welcome(configuration));
+  }
+
+  /** The clients begin to send requests, until they are paused. */
+  resume(): void {
+    this.#areActive = true;
+    for (const client of this.honest) client.resume();
+  }
+
+  pause(): void {
+    this.#areActive = false;
+    for (const client of this.honest) client.pause();
+  }
+
+  /** Starts guests that a configuration lists for the first time, or again (C1: under another id). */
+  #welcome({ clients }: Configuration): void {
+    const world = this.#world;
+    const { scheduler, network, history } = world;
+    for (const { id } of clients) {
+      if (world.kindOf(id) !== 'guest' || this.honest.some((client) => client.id === id)) continue;
+      const guests = this.#makeAll(id);
+      this.honest.push(...guests);
+      scheduler.after(network.delayMs(), () => {
+        for (const guest of guests) {
+          // G5: a new guest gets the proofs of the present configuration.
+          guest.follow(history.proofsAfter(0 as Epoch));
+          if (this.#areActive) guest.resume();
+        }
+      });
+    }
+  }
+
+  /** How often each trick of a rogue client was played. */
+  get exercised(): ReadonlyMap<string, number> {
+    const sums = new Map<string, number>();
+    for (const { exercised } of this.#rogues)
+      for (const [name, count] of exercised) sums.set(name, (sums.get(name) ?? 0) + count);
+    return sums;
+  }
+
+  /** C2: makes the honest clients that use a key: one as in earlier releases, up to three processes, or both. */
+  #makeAll(id: ClientId): readonly HonestClient[] {
+    const { plan, random } = this.#world;
+    const shared = [[false], [true], [true, true], [false, true, true]];
+    const processes = plan.sharesKeys ? random.pick(shared) : [false];
+    return processes.map((isProcess) => this.#make(id, isProcess));
+  }
+
+  #make(id: ClientId, isProcess: boolean): HonestClient {
+    const world = this.#world;
+    const { digest } = world.context;
+    const sign = world.protocol.makeClientSigner(id);
+    const random = world.random.fork();
+    const cluster = new KnownEpochs(world);
+    let reads = 0;
+    const client: HonestClient = world.makeClient(id, {
+      scheduler: world.scheduler,
+      random,
+      thinkMsMax: world.plan.thinkMsMax,
+      habits: drawHabits(random.fork(), world.plan.expiry),
+      isProcess,
+      repliesEarly: world.plan.repliesEarly,
+      cluster,
+      digest,
+      isHonest: (node) => world.isHonest(node),
+      reconnect: (node) => this.#reconnect(id, node, cluster, (proofs) => client.follow(proofs)),
+      mayRefuse: (code) => this.#mayRefuse(id, code),
+      checkers: world.checkers,
+      makeRead: (query, nonce = (++reads).toString(16).padStart(32, '0')) => {
+        const statement = { kind: 'read', client: id, nonce, queryDigest: digest(query) } as const;
+        return { kind: 'read', statement, signature: sign(statement), query };
+      },
+      makeRequest: (numbers, commands) => {
+        const statement = {
+          kind: 'client-request',
+          client: id,
+          ...numbers,
+          count: commands.length,
+          commandsDigest: digest(encodeCommands(commands)),
+        } as const;
+        return makeRequest(statement, sign(statement), commands, world.context);
+      },
+      send: (to, frame) => this.send(id, to, frame),
+    });
+    return client;
+  }
+
+  /**
+   * Whether an honest node may refuse a client. If a client was just added or removed, nodes in another epoch may not
+   * know it.
+   */
+  #mayRefuse(id: ClientId, code: RefusalCode): boolean {
+    const { history } = this.#world;
+    const isListed = history.configuration.clients.some((client) => client.id === id);
+    if (code === 'unknown-client') return !isListed || this.#world.kindOf(id) === 'guest';
+    return code === 'overloaded' || code === 'stopping';
+  }
+
+  #makeAdministrator(): Administrator | null {
+    const world = this.#world;
+    const { changes } = world.plan;
+    if (changes === null) return null;
+    const { scheduler, clientKeys, trace, context } = world;
+    const cluster = new KnownEpochs(world);
+    const administrator: Administrator = new Administrator({
+      scheduler,
+      random: world.random.fork(),
+      pauseMsMax: changes.pauseMsMax,
+      clientKeys,
+      digest: context.digest,
+      candidates: world.candidates,
+      movesNodes: changes.newcomers.length > 0,
+      replacesConvicted: changes.replacesConvicted,
+      losesDisk: changes.losesDisks ? (node) => world.node(node).loseDisk() : null,
+      cluster,
+      signerOf: (id) => world.protocol.makeClientSigner(id),
+      isHonest: (node) => world.isHonest(node),
+      send: (id, to, frame) => this.send(id, to, frame),
+      reconnect: (id, node) =>
+        this.#reconnect(id, node, cluster, (proofs) => administrator.follow(proofs)),
+      trace: (what) => trace.add(scheduler.nowMs, 'admin', what),
+    });
+    return administrator;
+  }
+
+  /** L1: the handshake brings the proofs of epochs that a client does not know. A traitor sends none. */
+  #reconnect(
+    id: ClientId,
+    to: NodeId,
+    { epoch }: KnownEpochs,
+    learn: (proofs: readonly EpochProof[]) => void,
+  ): void {
+    const world = this.#world;
+    const { plan, scheduler, network } = world;
+    if (plan.changes === null || this.#connecting.has(id)) return;
+    this.#connecting.add(id);
+    scheduler.after(2 * network.delayMs(), () => {
+      this.#connecting.delete(id);
+      if (!world.isHonest(to)) return;
+      // G5: if all nodes that the client knows are gone, it gets the same proofs as a new client.
+      const { isInstalled } = world.node(to);
+      learn(isInstalled ? world.node(to).proofsAfter(epoch) : world.history.proofsAfter(epoch));
+    });
+  }
+
+  #makeRogue(id: ClientId, victim: ClientId): RogueClient {
+    const world = this.#world;
+    const { scheduler, context, checkers, protocol, trace } = world;
+    return new RogueClient(id, {
+      scheduler,
+      random: world.random.fork(),
+      cluster: new KnownEpochs(world),
+      victim,
+      isHonest: (node) => world.isHonest(node),
+      sign: protocol.makeClientSigner(id),
+      context,
+      send: (to, frame) => this.send(id, to, frame),
+      requests: checkers.requests,
+      trace: (what) => trace.add(scheduler.nowMs, 'rogue', what),
+    });
+  }
+
+  send(client: ClientId, to: NodeId, frame: Uint8Array): void {
+    const world = this.#world;
+    if (this.#lost(to, client)) return;
+    world.network.carry({ from: client, to, frame }, () => {
+      if (this.#isClosed(to, client)) return;
+      for (const node of world.nodes) if (node.id === to) node.clientFrame(client, frame);
+    });
+  }
+
+  /** From now on, `receiver` gets the nodes' answers to a client of the genesis, because it uses that client's key. */
+  receiveFor(client: ClientId, receiver: Pick<HonestClient, 'receive'>): void {
+    this.#receivers.set(client, receiver);
+  }
+
+  /** A node answers a client. */
+  answer(from: NodeId, client: ClientId, frame: Uint8Array): void {
+    const world = this.#world;
+    if (this.#lost(from, client)) return;
+    world.network.carry({ from, to: client, frame }, () => {
+      const decoded = decodeNodeToClientMessage(frame, world.context);
+      if (!decoded.ok && world.isHonest(from))
+        throw new Error(`${from} sent a client a malformed frame: ${decoded.reason}`);
+      // An epoch that only traitors' nodes have entered may list a client that does not exist yet.
+      if (!decoded.ok || world.history.client(client) === null) return;
+      if (world.kindOf(client) === 'administrator')
+        return this.administrator?.receive(from, client, decoded.value);
+      const receiver = this.#receivers.get(client);
+      if (receiver !== undefined) return receiver.receive(from, decoded.value);
+      for (const each of [...this.honest, ...this.#rogues])
+        if (each.id === client) each.receive(from, decoded.value);
+    });
+  }
+
+  /**
+   * L2: a node closes its connection to a rogue client. Frames under way are lost, and the connection stays closed for
+   * a while.
+   */
+  close(node: NodeId, client: ClientId): void {
+    const untilMs = this.#world.scheduler.nowMs + RECONNECT_MS;
+    this.#closed.set(`${node} ${client}`, untilMs);
+  }
+
+  #isClosed(node: NodeId, client: ClientId): boolean {
+    return (this.#closed.get(`${node} ${client}`) ?? 0) > this.#world.scheduler.nowMs;
+  }
+
+  #lost(node: NodeId, client: ClientId): boolean {
+    const { random, network } = this.#world;
+    return random.chance(network.faults.lossPerMille, 1000) || this.#isClosed(node, client);
+  }
+}

@@ -1,0 +1,61 @@
+/** A client's knowledge of the cluster: the newest epoch that was proven to it (G5, C3). */
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { Configuration } from '../../../consensus/model/configuration.ts';
+import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { Epochs } from '../../../crypto/epochs.ts';
+import type { Verifier } from '../../../crypto/verify.ts';
+import type { ConfigurationHistory } from '../changes/configuration-history.ts';
+import type { SimProtocol } from '../protocol.ts';
+
+export interface KnownEpochsDeps {
+  readonly history: ConfigurationHistory;
+  readonly protocol: Pick<SimProtocol, 'believedOf' | 'makeVerifier'>;
+}
+
+export class KnownEpochs {
+  readonly #epochs: Epochs;
+  readonly #deps: KnownEpochsDeps;
+  /** Verifies messages with the newest epoch's keys. */
+  #verifier: Verifier;
+
+  constructor(deps: KnownEpochsDeps) {
+    this.#deps = deps;
+    this.#epochs = deps.history.begin();
+    this.#verifier = deps.protocol.makeVerifier(this.#epochs.current);
+  }
+
+  get configuration(): Configuration {
+    return this.#epochs.configuration;
+  }
+
+  get epoch(): Epoch {
+    return this.configuration.epoch;
+  }
+
+  /** The nodes whose answers count. */
+  get nodes(): readonly NodeId[] {
+    return this.configuration.voters;
+  }
+
+  /** C3: how many nodes must give the same answer. */
+  get believed(): number {
+    return this.#deps.protocol.believedOf(this.nodes.length);
+  }
+
+  get verifier(): Verifier {
+    return this.#verifier;
+  }
+
+  lists(id: ClientId): boolean {
+    return this.configuration.clients.some((client) => client.id === id);
+  }
+
+  /** Follows proofs of epochs. Returns whether a later epoch is known now. Invalid proofs are ignored. */
+  follow(proofs: readonly EpochProof[]): boolean {
+    const before = this.epoch;
+    for (const proof of proofs) this.#deps.history.follow(this.#epochs, proof);
+    if (this.epoch === before) return false;
+    this.#verifier = this.#deps.protocol.makeVerifier(this.#epochs.current);
+    return true;
+  }
+}

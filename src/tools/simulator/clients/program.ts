@@ -1,0 +1,119 @@
+/**
+ * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum (C5).
+ * Some of its calls want a receipt (R2). It may also watch keys (C9).
+ */
+import type { TangaroaClient } from '../../../client/client.ts';
+import { TangaroaError } from '../../../client/errors.ts';
+import { verifyReceipt } from '../../../client/receipt-proof.ts';
+import type { ClientId, Epoch } from '../../../consensus/model/ids.ts';
+import type { Counters } from '../checkers/counters.ts';
+import { Violation } from '../checkers/checker.ts';
+import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import type { World } from '../world.ts';
+import type { HonestClient } from './client.ts';
+import { openLibrary } from './library.ts';
+import { Spectator } from './spectator.ts';
+
+const COUNTERS = 2;
+/** The pause between two calls of a program that also watches keys, which have to change often. */
+const WATCHING_MS = 80;
+/** Longer than any run, because every call must be answered. */
+const TIMEOUT_MS = 3_600_000;
+/** R2: the timeout for receipts. A receipt may be impossible if voters lack the entry. */
+const RECEIPT_MS = 3_000;
+
+export class Program implements HonestClient {
+  readonly id: ClientId;
+  readonly #world: World;
+  readonly #counters: Counters;
+  /** Null if the program watches nothing. */
+  readonly #spectator: Spectator | null;
+  #library: TangaroaClient | null = null;
+  #isPaused = false;
+  #underWay = 0;
+  answered = 0;
+
+  constructor(id: ClientId, world: World, counters: Counters) {
+    this.id = id;
+    this.#world = world;
+    this.#counters = counters;
+    this.#spectator = world.plan.watches === null ? null : new Spectator(world);
+  }
+
+  get idle(): boolean {
+    return this.#underWay === 0 && this.#spectator?.isUpToDate !== false;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    if (this.#library === null) {
+      this.#library = openLibrary(this.id, this.#world);
+      this.#spectator?.watchAll(this.#library);
+    }
+    this.#goOn(this.#library);
+  }
+
+  /** Does nothing, because the library follows epochs and receives answers by itself. */
+  follow(): void {}
+  receive(): void {}
+
+  #goOn(library: TangaroaClient): void {
+    const { scheduler, random, plan } = this.#world;
+    const thinkMsMax = this.#spectator === null ? plan.thinkMsMax : WATCHING_MS;
+    scheduler.after(random.below(2 * thinkMsMax), () => {
+      if (this.#isPaused) return;
+      this.#underWay++;
+      this.#call(library).then(
+        () => {
+          this.#underWay--;
+          this.#goOn(library);
+        },
+        // The error is thrown at a place where the run notices it.
+        (error: unknown) =>
+          scheduler.after(0, () => {
+            throw error;
+          }),
+      );
+    });
+  }
+
+  async #call(library: TangaroaClient): Promise<void> {
+    const { random, plan } = this.#world;
+    if (this.#spectator !== null && random.chance(1, 2)) {
+      await this.#spectator.call(library, TIMEOUT_MS);
+      this.answered++;
+      return;
+    }
+    const key = `counted ${random.below(COUNTERS)}`;
+    const receipt = plan.receipts && random.chance(1, 4);
+    const options = { receipt, timeoutMs: receipt ? RECEIPT_MS : TIMEOUT_MS };
+    const isRead = random.chance(1, 2);
+    const check = isRead ? this.#counters.reads(key) : this.#counters.increments(key);
+    try {
+      const answer = await (isRead
+        ? library.get(key, options)
+        : library.increment(key, 1n, options));
+      check(typeof answer.value === 'bigint' ? answer.value : 0n);
+      if (answer.receipt !== undefined) this.#verify(answer.receipt);
+      this.answered++;
+    } catch (error) {
+      if (!(error instanceof TangaroaError)) throw error;
+      if (!receipt) throw new Violation('answers', `a program is told: ${error.message}`);
+    }
+  }
+
+  #verify(receipt: string): void {
+    const { genesis, context, history } = this.#world;
+    const deps = { digest: context.digest, ed25519 };
+    const verdict = verifyReceipt(receipt, genesis, deps, history.proofsAfter(0 as Epoch));
+    if (!verdict.ok)
+      throw new Violation(
+        'receipts',
+        `a client got one that does not hold: ${JSON.stringify(verdict)}`,
+      );
+  }
+}

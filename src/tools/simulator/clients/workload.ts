@@ -1,0 +1,146 @@
+/** A client's requests: a random mix, on keys that all clients share. */
+import { utf8 } from '../../../base/bytes.ts';
+import type { Random } from '../../../base/random.ts';
+import type { Compare, Operation, Put, Relation, Transaction } from '../../../key-value/command.ts';
+import type { Result } from '../../../key-value/result.ts';
+import type { Revision, Value } from '../../../key-value/value.ts';
+import { COUNTER_MAX } from '../../../key-value/value.ts';
+
+const COUNTERS = 4;
+const SHARED_KEYS = 3;
+/** Some are shorter than the time between two entries. */
+const TTLS_MS = [1, 30, 300, 3_000];
+const RELATIONS: readonly Relation[] = ['equal', 'equal', 'equal', 'not-equal', 'less', 'greater'];
+
+/** A command on one key. */
+export interface Call {
+  readonly key: string;
+  readonly command: Operation | Transaction;
+}
+
+/** The habits of a client, drawn once. */
+export interface Habits {
+  /** The most requests in flight. */
+  readonly inFlightMax: number;
+  readonly commandsMax: number;
+  /** How many of eight commands increment counters that no other command uses. */
+  readonly countersOfEight: number;
+  /** How many of a hundred requests skip numbers. They skip as many as the window of C2 allows. */
+  readonly leapsOfHundred: number;
+  /** X1: whether some of its values expire. */
+  readonly lendsValues: boolean;
+}
+
+export function drawHabits(random: Random, lendsValues: boolean): Habits {
+  return {
+    lendsValues,
+    inFlightMax: random.pick([1, 2, 3, 6]),
+    commandsMax: random.pick([1, 3, 3, 6]),
+    countersOfEight: random.pick([2, 4, 6]),
+    leapsOfHundred: random.pick([0, 2, 10]),
+  };
+}
+
+export class Workload {
+  readonly #name: string;
+  readonly #habits: Habits;
+  readonly #random: Random;
+  /** The last item that this client saw at each shared key, so that its comparisons may hold. */
+  readonly #seen = new Map<string, { readonly value: Value; readonly revision: Revision }>();
+  #values = 0;
+
+  constructor(name: string, habits: Habits, random: Random) {
+    this.#name = name;
+    this.#habits = habits;
+    this.#random = random;
+  }
+
+  /** The commands of one request. */
+  request(): readonly Call[] {
+    const { countersOfEight, commandsMax } = this.#habits;
+    const count = this.#random.between(1, commandsMax);
+    return Array.from({ length: count }, () =>
+      this.#random.chance(countersOfEight, 8) ? this.#counter() : this.#shared(),
+    );
+  }
+
+  #counter(): Call {
+    const key = `counter ${this.#random.below(COUNTERS)}`;
+    const command: Operation = this.#random.chance(1, 6)
+      ? { type: 'get', key: utf8(key) }
+      : { type: 'increment', key: utf8(key), by: 1n };
+    return { key, command };
+  }
+
+  #shared(): Call {
+    const key = `shared ${this.#random.below(SHARED_KEYS)}`;
+    if (this.#random.chance(1, 3)) return { key, command: this.#transaction(key) };
+    return { key, command: this.#operation(utf8(key)) };
+  }
+
+  #operation(key: Uint8Array): Operation {
+    const by = BigInt(this.#random.between(-2, 5));
+    switch (this.#random.below(8)) {
+      case 0:
+        return { type: 'delete', key };
+      case 1:
+      case 2:
+        return { type: 'increment', key, by };
+      case 3:
+      case 4:
+      case 5:
+        return { type: 'put', key, value: this.#value(), ...this.#expiry() };
+      default:
+        return { type: 'get', key };
+    }
+  }
+
+  /** A value that identifies its writer. Now and then it is a number, and rarely the largest one. */
+  #value(): Value {
+    if (this.#random.chance(1, 12)) return COUNTER_MAX - 1n;
+    if (this.#random.chance(1, 3)) return BigInt(this.#random.below(4));
+    return utf8(`${this.#name}-${++this.#values}`);
+  }
+
+  #expiry(): Pick<Put, 'ttlMs'> {
+    if (!this.#habits.lendsValues || this.#random.chance(1, 2)) return {};
+    return { ttlMs: this.#random.pick(TTLS_MS) };
+  }
+
+  /** A compare-and-set on one key. */
+  #transaction(key: string): Transaction {
+    const bytes = utf8(key);
+    const then = Array.from({ length: this.#random.between(1, 3) }, () => this.#operation(bytes));
+    const orElse: readonly Operation[] = this.#random.chance(1, 4)
+      ? [this.#operation(bytes)]
+      : [{ type: 'get', key: bytes }];
+    const compares = this.#random.chance(1, 8) ? [] : [this.#compare(key)];
+    return { type: 'transaction', compares, then, else: orElse };
+  }
+
+  #compare(key: string): Compare {
+    const bytes = utf8(key);
+    const seen = this.#seen.get(key);
+    if (seen === undefined || this.#random.chance(1, 6))
+      return { type: 'exists', key: bytes, exists: this.#random.chance(1, 2) };
+    const relation = this.#random.pick(RELATIONS);
+    if (this.#random.chance(1, 2))
+      return { type: 'value', key: bytes, relation, value: seen.value };
+    return { type: 'revision', key: bytes, relation, revision: seen.revision };
+  }
+
+  someKey(): Uint8Array {
+    return utf8(`shared ${this.#random.below(SHARED_KEYS)}`);
+  }
+
+  /** Remembers what an answer shows of a key. */
+  saw({ key, command }: Call, result: Result): void {
+    const inner = result.type === 'transaction' ? result.results : [result];
+    for (const each of inner) {
+      if (each.type === 'get' && each.found !== null) this.#seen.set(key, each.found);
+      else if (each.type === 'put' && command.type === 'put')
+        this.#seen.set(key, { value: command.value, revision: each.revision });
+      else if (each.type === 'increment') this.#seen.set(key, each);
+    }
+  }
+}

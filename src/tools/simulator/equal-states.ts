@@ -1,0 +1,45 @@
+/**
+ * The final check of a run with snapshots: equal nodes have equal records, even if their states were restored from
+ * parts of different nodes.
+ */
+import { compareBytes, toHex } from '../../base/bytes.ts';
+import { RECORDS } from '../../machine/layout.ts';
+import { Violation } from './checkers/checker.ts';
+import type { DiskImage } from './node/disk.ts';
+import type { SimNode } from './node/node.ts';
+import type { World } from './world.ts';
+
+/** Compares all honest nodes that have applied the highest entry. */
+export async function demandEqualStates({ honestNodes, checkers }: World): Promise<void> {
+  const { highest } = checkers.agreement;
+  const [first, ...others] = honestNodes.filter(
+    ({ isReady, status }) => isReady && status.applied === highest,
+  );
+  if (first === undefined) return;
+  const expected = await recordsOf(first);
+  for (const node of others) {
+    const key = differenceOf(expected, await recordsOf(node));
+    if (key === null) continue;
+    const text = `${first.id} and ${node.id} have other records at key ${key}, both after entry ${highest}`;
+    throw new Violation('state', text);
+  }
+}
+
+/** The records of its state, without the marks by which a node finds some of them. */
+async function recordsOf({ directory }: SimNode): Promise<DiskImage> {
+  const image = await directory.state.image();
+  return image.filter(([key]) => compareBytes(key, RECORDS.gte) >= 0);
+}
+
+function differenceOf(one: DiskImage, other: DiskImage): string | null {
+  for (let i = 0; i < Math.max(one.length, other.length); i++) {
+    const [a, b] = [one[i], other[i]];
+    const isSame =
+      a !== undefined &&
+      b !== undefined &&
+      compareBytes(a[0], b[0]) === 0 &&
+      compareBytes(a[1], b[1]) === 0;
+    if (!isSame) return toHex((a ?? b)?.[0] ?? new Uint8Array());
+  }
+  return null;
+}

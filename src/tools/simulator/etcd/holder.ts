@@ -1,0 +1,66 @@
+/** A program that holds one lease after another, each with a key, and renews it in time, until it stops. */
+import { utf8 } from '../../../base/bytes.ts';
+import { int64 } from '../../../etcd/api/messages/numbers.ts';
+import { succeeds, type ProgramDeps } from './ask.ts';
+import type { Endpoint } from './endpoint.ts';
+import { PREFIX, RETRY_MS } from './program.ts';
+
+const SECOND_MS = 1_000;
+const SECONDS = { min: 2, max: 4 } as const;
+
+export class Holder {
+  readonly name: string;
+  readonly #deps: ProgramDeps;
+  #lease: bigint;
+  #isPaused = false;
+
+  /** `lease`: the first one. The program also uses the numbers after it. */
+  constructor(name: string, lease: bigint, deps: ProgramDeps) {
+    this.name = name;
+    this.#lease = lease;
+    this.#deps = deps;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  async run(): Promise<void> {
+    const { sleep, servers, random } = this.#deps;
+    while (!this.#isPaused) {
+      await sleep(RETRY_MS);
+      const all = servers();
+      if (all.length > 0) await succeeds(this.#hold(random.pick(all), this.#lease++));
+    }
+  }
+
+  async #hold(server: Endpoint, lease: bigint): Promise<void> {
+    const { random, sleep, answers } = this.#deps;
+    const ID = int64(lease);
+    const seconds = random.between(SECONDS.min, SECONDS.max);
+    await server.call('Lease.leaseGrant', { ID, TTL: seconds });
+    const key = utf8(`${PREFIX}-${this.name}`);
+    await server.call('KV.put', { key, value: utf8(`${this.name}-${lease}`), lease: ID });
+    while (!this.#isPaused) {
+      // Sometimes the program is late, perhaps just when its lease is ending.
+      const pauseMs = (random.chance(1, 5) ? seconds + random.below(3) : seconds / 2) * SECOND_MS;
+      await sleep(pauseMs);
+      if (!(await this.#renew(server, ID))) return;
+      if (!random.chance(1, 8)) continue;
+      answers.history.revokes(lease);
+      await server.call('Lease.leaseRevoke', { ID });
+      return;
+    }
+  }
+
+  /** Returns whether the lease still exists. */
+  async #renew(server: Endpoint, ID: ReturnType<typeof int64>): Promise<boolean> {
+    let seconds = 0;
+    const stream = server.stream('Lease.leaseKeepAlive', { ID }, ({ TTL }) => {
+      seconds = TTL.toNumber();
+      return Promise.resolve();
+    });
+    await stream.ended;
+    return seconds > 0;
+  }
+}

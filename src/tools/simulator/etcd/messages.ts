@@ -1,0 +1,117 @@
+/** Requests and answers of programs in the messages of etcd. */
+import { utf8 } from '../../../base/bytes.ts';
+import { int64 } from '../../../etcd/api/messages/numbers.ts';
+import type { Received, Sent } from '../../../etcd/api/messages/types.ts';
+import type { Compare } from '../../../etcd/machine/command.ts';
+import type { Keys } from '../../../etcd/machine/write.ts';
+import {
+  deletion,
+  textOf,
+  type Branches,
+  type Item,
+  type Shown,
+  type Step,
+} from '../checkers/etcd-model.ts';
+
+const ALL_ABOVE = Uint8Array.of(0);
+const RESULT = { equal: 0, greater: 1, less: 2, 'not-equal': 3 } as const;
+const TARGET = { version: 0, created: 1, modified: 2, value: 3, lease: 4 } as const;
+const NUMBER = {
+  version: 'version',
+  created: 'create_revision',
+  modified: 'mod_revision',
+  lease: 'lease',
+} as const;
+
+export function boundsOf(keys: Keys): {
+  readonly key: Uint8Array;
+  readonly range_end?: Uint8Array;
+} {
+  return keys.isRange ? { key: keys.start, range_end: keys.end ?? ALL_ABOVE } : { key: keys.key };
+}
+
+function compareOf(compare: Compare): Sent<'Compare'> {
+  const { target, relation, keys } = compare;
+  const named = { ...boundsOf(keys), result: RESULT[relation], target: TARGET[target] };
+  return compare.target === 'value'
+    ? { ...named, value: compare.value }
+    : { ...named, [NUMBER[compare.target]]: int64(compare.number) };
+}
+
+function transactionOf(step: Branches, serializable: boolean): Sent<'TxnRequest'> {
+  const operation = (one: Step): Sent<'RequestOp'> => operationOf(one, serializable);
+  return {
+    compare: step.compares.map(compareOf),
+    success: step.then.map(operation),
+    failure: step.else.map(operation),
+  };
+}
+
+export function operationOf(step: Step, serializable: boolean): Sent<'RequestOp'> {
+  switch (step.type) {
+    case 'range':
+      return { request_range: { ...boundsOf(step.keys), limit: step.limit, serializable } };
+    case 'put': {
+      const { key, value, lease, isCurious = false } = step;
+      return {
+        request_put: {
+          ...{ key, prev_kv: isCurious },
+          ...(value === null ? { ignore_value: true } : { value }),
+          ...(lease === null ? { ignore_lease: true } : { lease: int64(lease) }),
+        },
+      };
+    }
+    case 'delete':
+      return { request_delete_range: { ...boundsOf(step.keys), prev_kv: step.isCurious === true } };
+    case 'transaction':
+      return { request_txn: transactionOf(step, serializable) };
+  }
+}
+
+function itemOf(kv: Received<'KeyValue'>): Item {
+  return {
+    key: textOf(kv.key),
+    value: textOf(kv.value),
+    created: kv.create_revision.toNumber(),
+    modified: kv.mod_revision.toNumber(),
+    version: kv.version.toNumber(),
+    lease: kv.lease.toBigInt(),
+  };
+}
+
+export function eventOf({ type, kv }: Received<'Event'>): Item {
+  const item = itemOf(kv as Received<'KeyValue'>);
+  return type === 1 ? deletion(item.key, item.modified) : item;
+}
+
+/** What the answer to an operation shows. */
+export function shownIn({
+  response_range: range,
+  response_put: put,
+  response_delete_range: deleted,
+  response_txn: txn,
+}: Partial<Received<'ResponseOp'>>): Shown {
+  if (range) return { type: 'range', items: range.kvs.map(itemOf), count: range.count.toNumber() };
+  if (put) return { type: 'put', previous: put.prev_kv && itemOf(put.prev_kv) };
+  if (deleted)
+    return {
+      ...{ type: 'delete', deleted: deleted.deleted.toNumber() },
+      previous: deleted.prev_kvs.map(itemOf),
+    };
+  return {
+    type: 'transaction',
+    held: txn?.succeeded === true,
+    shown: (txn?.responses ?? []).map(shownIn),
+  };
+}
+
+/** All keys that begin with a text. */
+export function prefixed(prefix: string, from: string = prefix): Keys {
+  const last = prefix.charCodeAt(prefix.length - 1);
+  const end = `${prefix.slice(0, -1)}${String.fromCharCode(last + 1)}`;
+  return { isRange: true, start: utf8(from), end: utf8(end) };
+}
+
+export function only(key: string): Keys {
+  return { isRange: false, key: utf8(key) };
+}

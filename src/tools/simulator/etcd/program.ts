@@ -1,0 +1,186 @@
+/** A program that makes random calls, one after another, at any server. */
+import { utf8 } from '../../../base/bytes.ts';
+import type { Compare, Put } from '../../../etcd/machine/command.ts';
+import { NO_LEASE, type Keys } from '../../../etcd/machine/write.ts';
+import type { Branches, Range, Shown, Step } from '../checkers/etcd-model.ts';
+import { ask, succeeds, type ProgramDeps } from './ask.ts';
+import type { Endpoint } from './endpoint.ts';
+import { only, prefixed } from './messages.ts';
+
+const KEYS = 6;
+export const PREFIX = 'k';
+export const ALL: Keys = prefixed(PREFIX);
+/** Three such values do not fit into one portion of an answer. */
+const LARGE_BYTES = 400_000;
+const LARGE_KEYS = 3;
+/** How long programs wait that leave soon. */
+const SOON_MS = 100;
+/** The pause before a program tries again, as client libraries have one. */
+export const RETRY_MS = 200;
+
+export interface Habits {
+  /** The longest pause between two calls. */
+  readonly thinkMsMax: number;
+  readonly hasLargeValues: boolean;
+  /** Whether every server has to answer at the end. Calls time out in a network that stays slow. */
+  readonly insists: boolean;
+}
+
+export class Program {
+  readonly name: string;
+  readonly #habits: Habits;
+  readonly #deps: ProgramDeps;
+  /** The last value that the program saw of each key, so that its comparisons may hold. */
+  readonly #saw = new Map<string, string>();
+  #values = 0;
+  #isPaused = false;
+  answered = 0;
+
+  constructor(name: string, habits: Habits, deps: ProgramDeps) {
+    this.name = name;
+    this.#habits = habits;
+    this.#deps = deps;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  /** Makes calls until it is paused. */
+  async run(): Promise<void> {
+    const { random, servers, sleep } = this.#deps;
+    while (!this.#isPaused) {
+      await sleep(random.below(2 * this.#habits.thinkMsMax));
+      const all = servers();
+      if (all.length > 0 && (await succeeds(this.#act(random.pick(all))))) this.answered++;
+    }
+    if (this.#habits.insists) for (const { name } of servers()) await this.#insist(name);
+  }
+
+  /** Asks a server until it answers. */
+  async #insist(name: string): Promise<void> {
+    for (;;) {
+      const server = this.#deps.servers().find((each) => each.name === name);
+      const list = { type: 'range', keys: ALL, limit: 0 } as const;
+      // The server of a node that was removed has ended.
+      if (server === undefined || (await succeeds(this.#ask(server, list)))) return;
+      await this.#deps.sleep(RETRY_MS);
+    }
+  }
+
+  #act(server: Endpoint): Promise<unknown> {
+    const { random, answers } = this.#deps;
+    const isSerializable = random.chance(1, 3);
+    const dice = random.below(41);
+    if (dice === 0) return this.#compact(server);
+    if (dice < 13) return this.#ask(server, this.#put());
+    if (dice < 16) return this.#ask(server, this.#deletion());
+    if (dice < 19) return this.#ask(server, this.#range(), { isSerializable });
+    // The header names the newest revision, also if the server knows the one that is read.
+    if (dice < 21) return this.#ask(server, this.#range(), { revision: this.#recent() });
+    // Another server may have told it of this revision.
+    if (dice < 25)
+      return this.#ask(server, this.#range(), { isSerializable: true, revision: answers.told });
+    if (dice < 29) return this.#list(server, isSerializable);
+    if (dice < 35)
+      return this.#ask(
+        server,
+        this.#transaction(() => this.#range()),
+        { isSerializable },
+      );
+    return this.#ask(
+      server,
+      this.#transaction(() => this.#any()),
+    );
+  }
+
+  async #ask(
+    at: Endpoint,
+    step: Step,
+    options: { readonly isSerializable?: boolean; readonly revision?: number } = {},
+  ): Promise<{ readonly header: number; readonly shown: Shown }> {
+    const { random, answers, sleep } = this.#deps;
+    const patience = random.chance(1, 20) ? { patience: sleep(random.below(SOON_MS)) } : {};
+    const answer = await ask({ who: this.name, at, step, ...options, ...patience }, answers);
+    this.#remember(answer.shown);
+    return answer;
+  }
+
+  #remember(shown: Shown): void {
+    if (shown.type === 'transaction') for (const each of shown.shown) this.#remember(each);
+    if (shown.type !== 'range') return;
+    for (const { key, value } of shown.items) if (value !== null) this.#saw.set(key, value);
+  }
+
+  /** Lists all keys in portions, which show the revision of the first one. */
+  async #list(server: Endpoint, isSerializable: boolean): Promise<void> {
+    const { random, sleep } = this.#deps;
+    let from = PREFIX;
+    let named: { readonly revision: number } | Record<string, never> = {};
+    for (;;) {
+      const range = { type: 'range', keys: prefixed(PREFIX, from), limit: 2 } as const;
+      const { header, shown } = await this.#ask(server, range, { isSerializable, ...named });
+      if (shown.type !== 'range' || shown.count <= shown.items.length) return;
+      named = { revision: named.revision ?? header };
+      from = `${shown.items.at(-1)?.key}\0`;
+      if (random.chance(1, 3)) await sleep(random.below(300));
+    }
+  }
+
+  /** Programs compact what they do not need any more, which others may be reading. */
+  async #compact(server: Endpoint): Promise<void> {
+    const revision = this.#recent();
+    await server.call('KV.compact', { revision, physical: this.#deps.random.chance(1, 2) });
+  }
+
+  /** One of the last revisions that programs were told of. */
+  #recent(): number {
+    const { random, answers } = this.#deps;
+    return Math.max(1, answers.told - random.below(10));
+  }
+
+  #key(): string {
+    return `${PREFIX}${this.#deps.random.below(KEYS)}`;
+  }
+
+  /** One key, or the last ones. */
+  #some(): Keys {
+    return this.#deps.random.chance(2, 3) ? only(this.#key()) : prefixed(PREFIX, this.#key());
+  }
+
+  #range(): Range {
+    return { type: 'range', keys: this.#some(), limit: this.#deps.random.pick([0, 0, 2]) };
+  }
+
+  #put(): Put & { readonly isCurious: boolean } {
+    const { random } = this.#deps;
+    const isLarge = this.#habits.hasLargeValues && random.chance(1, 8);
+    const key = isLarge ? `${PREFIX}-large-${random.below(LARGE_KEYS)}` : this.#key();
+    const text = `${this.name}-${++this.#values} `;
+    const value = utf8(isLarge ? text.padEnd(LARGE_BYTES, '.') : text);
+    return { type: 'put', key: utf8(key), value, lease: NO_LEASE, isCurious: random.chance(1, 4) };
+  }
+
+  #deletion(): Step {
+    return { type: 'delete', keys: this.#some(), isCurious: this.#deps.random.chance(1, 4) };
+  }
+
+  #any(): Step {
+    return this.#deps.random.chance(1, 2) ? this.#put() : this.#range();
+  }
+
+  /** "If the key has this value, do one thing, otherwise another." Some of these things are such transactions, too. */
+  #transaction(operation: () => Step): Branches {
+    const { random } = this.#deps;
+    const key = this.#key();
+    const value = utf8(this.#saw.get(key) ?? '');
+    const relation = random.pick(['equal', 'not-equal'] as const);
+    const compares: readonly Compare[] = [{ target: 'value', keys: only(key), relation, value }];
+    const nested = (): Step =>
+      random.chance(1, 4)
+        ? { type: 'transaction', compares, then: [operation()], else: [operation()] }
+        : operation();
+    const branch = (): readonly Step[] => [operation(), nested()];
+    return { type: 'transaction', compares, then: branch(), else: branch() };
+  }
+}

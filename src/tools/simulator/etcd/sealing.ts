@@ -1,0 +1,30 @@
+/** W21: servers of a run that seal the values of their programs, and the log as the holder of the key reads it. */
+import { fromHex, utf8 } from '../../../base/bytes.ts';
+import { Random } from '../../../base/random.ts';
+import { Sealer } from '../../../client/sealing/sealer.ts';
+import { portableDigest } from '../../../crypto/digest.ts';
+import type { Command, Operation } from '../../../etcd/machine/command.ts';
+import { makeSealingKey } from '../../../wire/sealing-file.ts';
+
+const SECRET: Uint8Array = fromHex(portableDigest(utf8('the programs'))) as Uint8Array;
+
+/** A sealer for all keys. */
+export function simulatedSealer(): Sealer {
+  const keys = [makeSealingKey(SECRET, 0, portableDigest)];
+  const files = [{ prefix: '', keys }];
+  const random = new Random(1);
+  const randomBytes = (count: number): Uint8Array =>
+    Uint8Array.from({ length: count }, () => random.below(256));
+  return new Sealer(() => files, { randomBytes, wallMs: () => 0 });
+}
+
+/** The same command with plain values. */
+export function openedWith(sealer: Sealer): (command: Command) => Command {
+  const open = <O extends Command | Operation>(command: O): O => {
+    if (command.type === 'transaction')
+      return { ...command, then: command.then.map(open), else: command.else.map(open) };
+    if (command.type !== 'put' || command.value === null) return command;
+    return { ...command, value: sealer.open(command.key, command.value) };
+  };
+  return open;
+}

@@ -1,0 +1,219 @@
+/** Causes faults during the storm, as the plan and the seed determine. */
+import type { Random } from '../../base/random.ts';
+import type { Place } from './network.ts';
+import type { SimNode } from './node/node.ts';
+import type { World } from './world.ts';
+
+/** How many faults of each kind happened, so that runs without any are noticed. */
+export type FaultKind =
+  | 'crashes'
+  | 'blackouts'
+  | 'partitions'
+  | 'flaps'
+  | 'isolations'
+  | 'clock jumps'
+  | 'disk failures'
+  | 'slow disks'
+  | 'old disks'
+  | 'absences'
+  | 'directed endings'
+  | 'lost states'
+  | 'damaged logs'
+  | 'resignations';
+
+export class Storm {
+  readonly exercised: Map<FaultKind, number> = new Map<FaultKind, number>();
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #untilMs: number;
+
+  constructor(world: World, random: Random, untilMs: number) {
+    this.#world = world;
+    this.#random = random;
+    this.#untilMs = untilMs;
+    world.network.faults = world.plan.network;
+    this.#start();
+  }
+
+  #start(): void {
+    const { plan, nodes } = this.#world;
+    const random = this.#random;
+    this.#often(plan.crashes, 2_500, 'crashes', () => this.#crash(random.pick(nodes)));
+    this.#often(plan.crashes && random.chance(1, 3), 10_000, 'blackouts', () => {
+      for (const node of nodes) this.#crash(node);
+    });
+    this.#often(plan.partitions, 3_000, 'partitions', () => this.#partition());
+    this.#often(plan.flapping, 150, 'flaps', () => {
+      if (random.chance(1, 2)) this.#partition();
+      else this.#world.network.partition(new Set());
+    });
+    this.#often(plan.isolations, 600, 'isolations', () => this.#isolate());
+    this.#often(plan.clockJumps, 4_000, 'clock jumps', () => {
+      random.pick(nodes).skewMs += random.pick([-3_600_000, -500, 500, 8_000]);
+    });
+    this.#often(plan.diskFailures, 6_000, 'disk failures', () =>
+      random.pick(nodes).failDisk(random.pick(['full', 'torn'])),
+    );
+    this.#often(plan.slowDisks, 4_000, 'slow disks', () => this.#slowDown(random.pick(nodes)));
+    this.#often(plan.resigns, 2_000, 'resignations', () => this.#resign());
+    const honest = this.#world.honestNodes;
+    this.#often(plan.snapshots !== null, 4_000, 'absences', () =>
+      this.#stayAway(random.pick(honest)),
+    );
+    this.#often(plan.snapshots?.losesStates === true, 4_000, 'lost states', () =>
+      this.#loseState(random.pick(honest)),
+    );
+    const isDamaged = plan.snapshots?.damagesLogs === true && plan.nodes > 1;
+    this.#often(isDamaged, 2_000, 'damaged logs', () => this.#damageLog(honest[0] as SimNode));
+    for (const node of nodes)
+      if (this.#rollsBack(node)) this.#often(true, 5_000, 'old disks', () => this.#rollBack(node));
+  }
+
+  #often(enabled: boolean, everyMs: number, kind: FaultKind, act: () => void): void {
+    if (!enabled) return;
+    const { scheduler } = this.#world;
+    const again = (): void => {
+      if (scheduler.nowMs >= this.#untilMs) return;
+      this.exercised.set(kind, (this.exercised.get(kind) ?? 0) + 1);
+      act();
+      scheduler.after(this.#random.below(2 * everyMs), again);
+    };
+    scheduler.after(this.#random.below(2 * everyMs), again);
+  }
+
+  #crash(node: SimNode): void {
+    if (!node.up) return;
+    const { plan, scheduler } = this.#world;
+    const downMs = this.#random.pick([1, 100, 1_000, 4_000]);
+    const go = (): void => {
+      node.crash(this.#random);
+      scheduler.after(downMs, () => node.start());
+    };
+    if (plan.crashInside) node.interrupt(this.#random.below(6), go);
+    else go();
+  }
+
+  /** The node stays away long enough for the other nodes to delete the entries that it needs next. */
+  #stayAway(node: SimNode): void {
+    node.crash(this.#random);
+    this.#world.scheduler.after(this.#random.between(1_000, 8_000), () => node.start());
+  }
+
+  /** The first honest node also loses its parts of snapshots, if other nodes have them. */
+  #loseState(node: SimNode): void {
+    const { honestNodes, scheduler, history } = this.#world;
+    if (!node.up) return;
+    node.crash(this.#random);
+    // A single voter has the only copy, so it must not lose it.
+    const isFirstOfMany = node === honestNodes[0] && history.configuration.voters.length > 1;
+    node.loseState(isFirstOfMany && this.#random.chance(1, 2));
+    scheduler.after(this.#random.pick([100, 4_000]), () => node.start());
+  }
+
+  /** Damages the log of a node. The other nodes still have the lost entries, unless the node is the only voter. */
+  #damageLog(node: SimNode): void {
+    if (!node.up || this.#world.history.configuration.voters.length === 1) return;
+    node.crash(this.#random);
+    node.damageLog(this.#random.fork());
+    this.#world.scheduler.after(this.#random.pick([100, 4_000]), () => node.start());
+  }
+
+  /** Asks a node to resign. If it is not the leader, it resigns when it leads. */
+  #resign(): void {
+    const { nodes } = this.#world;
+    const leaders = nodes.filter(({ status }) => status.role === 'leader');
+    const asked = leaders.length > 0 && this.#random.chance(2, 3) ? leaders : nodes;
+    this.#random.pick(asked).resign();
+  }
+
+  /** Isolates a leader while it is sending messages, until the other nodes have probably elected another leader. */
+  #isolate(): void {
+    const leaders = this.#world.nodes.filter(({ status }) => status.role === 'leader');
+    if (leaders.length === 0) return;
+    const leader = this.#random.pick(leaders);
+    leader.interrupt(this.#random.below(this.#world.nodes.length), () => this.#cutOff(leader));
+  }
+
+  /** Isolates the leader alone, or with a few followers. */
+  #cutOff(leader: SimNode): void {
+    const { network, nodes, plan, scheduler, genesis } = this.#world;
+    const inside = new Set([leader.place]);
+    const few = this.#random.below(Math.ceil(nodes.length / 2));
+    for (let i = 0; i < few; i++) inside.add(this.#random.pick(nodes).place);
+    network.partition(this.#between(inside, plan.oneWay));
+    const { electionTimeoutMs } = genesis.configuration.parameters;
+    const forMs = electionTimeoutMs + this.#random.below(4 * electionTimeoutMs);
+    scheduler.after(forMs, () => network.partition(new Set()));
+  }
+
+  /** All links between inside and outside, or one direction of them. */
+  #between(inside: ReadonlySet<Place>, isOneWay: boolean): ReadonlySet<string> {
+    const cut = new Set<string>();
+    for (const { place: a } of this.#world.nodes)
+      for (const { place: b } of this.#world.nodes) {
+        if (!inside.has(a) || inside.has(b)) continue;
+        if (!isOneWay || this.#random.chance(1, 2)) cut.add(`${a}>${b}`);
+        if (!isOneWay || this.#random.chance(1, 2)) cut.add(`${b}>${a}`);
+      }
+    return cut;
+  }
+
+  #slowDown(node: SimNode): void {
+    const { plan, scheduler } = this.#world;
+    node.syncMsMax = this.#random.between(100, 2_000);
+    scheduler.after(this.#random.below(3_000), () => (node.syncMsMax = plan.syncMsMax));
+  }
+
+  #rollsBack(node: SimNode): boolean {
+    const { plan, nodeIds } = this.#world;
+    return plan.traitors.some(({ node: at, rollsBack }) => rollsBack && nodeIds[at] === node.id);
+  }
+
+  /** A traitor copies its disk, or restarts with the copy. */
+  #rollBack(node: SimNode): void {
+    if (!node.up) return;
+    if (this.#random.chance(1, 2)) return node.backUp();
+    node.crash(this.#random);
+    node.directory.rollBack();
+    this.#world.scheduler.after(100, () => node.start());
+  }
+
+  /** Cuts the network into two parts, or cuts single links or directions, for a while. */
+  #partition(): void {
+    const { network, nodes, plan } = this.#world;
+    const random = this.#random;
+    const cut = new Set<string>();
+    const places = nodes.map(({ place }) => place);
+    const side = new Set(places.filter(() => random.chance(1, 2)));
+    const byLink = random.chance(1, 3);
+    for (const a of places) {
+      for (const b of places) {
+        if (a === b) continue;
+        const apart = byLink ? random.chance(1, 4) : side.has(a) !== side.has(b);
+        if (!apart) continue;
+        cut.add(`${a}>${b}`);
+        if (!plan.oneWay) cut.add(`${b}>${a}`);
+      }
+    }
+    network.partition(cut);
+  }
+}
+
+/** Ends all faults: the network is whole and fast, the clocks agree, and all disks and nodes work. Attacks continue. */
+export function heal(world: World): void {
+  const { healedDelayMsMax } = world.plan;
+  world.network.faults = {
+    ...world.network.faults,
+    lossPerMille: 0,
+    // A slow network is slow for all, so that no election succeeds by chance.
+    delayMsMin: Math.max(1, Math.floor(healedDelayMsMax / 2) - 10),
+    delayMsMax: healedDelayMsMax,
+    tailPerMille: 0,
+    duplicatePerMille: 0,
+  };
+  world.network.partition(new Set());
+  for (const node of world.nodes) {
+    node.calm();
+    if (!node.up) node.start();
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The final check of every run. The faults have ended, but the traitors continue. Every request must be answered within
+ * a bound.
+ */
+import { limits } from '../../base/limits.ts';
+import type { Parameters } from '../../consensus/model/configuration.ts';
+import { faultsTolerated } from '../../consensus/model/quorum.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { Violation } from './checkers/checker.ts';
+import type { SimNode } from './node/node.ts';
+import type { Programs } from './runtime.ts';
+import type { World } from './world.ts';
+
+/** How often each peer is asked while a traitor withholds entries (F2). */
+const ROUNDS_OF_FETCHING = 2;
+
+/**
+ * How long a healed cluster may take, computed from its timeouts and state.
+ * Let D be the longest duration of a bad term. It ends because no proven leader appears within the election timeout, or
+ * because a request waits for the request timeout. S3 doubles D with each term, from the lowest exponent of an honest
+ * node to the highest. Then a rotation leads to an honest candidate after at most f traitors.
+ * Missing entries are fetched before and during that term. The nodes ask one peer after another, with timeouts that
+ * also double (F1). The margin for messages and disks is one D.
+ */
+export function tangaroaBoundMs(
+  { electionTimeoutMs, requestTimeoutMs, heartbeatIntervalMs }: Parameters,
+  voters: number,
+  lowestBackoff: number,
+): number {
+  const termMs = electionTimeoutMs + requestTimeoutMs;
+  let boundMs = termMs;
+  for (let k = lowestBackoff; k < limits.backoffMax; k++) boundMs += termMs * 2 ** k;
+  boundMs += (faultsTolerated(voters) + 1) * termMs * 2 ** limits.backoffMax;
+  const fetchMs = 2 * heartbeatIntervalMs * 2 ** limits.backoffMax;
+  return boundMs + ROUNDS_OF_FETCHING * voters * fetchMs;
+}
+
+/**
+ * Whether every request of an honest client is answered, the administrator's last change is in force, all honest
+ * members have applied the highest entry, and removed nodes have stopped (G8).
+ */
+export function isDone(world: World): boolean {
+  const { clients, history } = world;
+  if (!clients.honest.every((client) => client.idle)) return false;
+  if (clients.administrator?.idle === false) return false;
+  const { highest } = world.checkers.agreement;
+  const { epoch } = history.configuration;
+  return concernedBy(world).every(
+    ({ id, status, isReady }) =>
+      isReady && status.applied === highest && status.epoch === epoch && isMember(world, id),
+  );
+}
+
+function isMember({ history }: World, id: NodeId): boolean {
+  return history.configuration.members.some((member) => member.id === id);
+}
+
+/** The nodes that must finish: honest members, and honest nodes that were removed. */
+function concernedBy(world: World): readonly SimNode[] {
+  return world.honestNodes.filter(({ id, isInstalled }) => isInstalled || isMember(world, id));
+}
+
+/**
+ * How long programs that speak etcd may still wait when the cluster has answered all other clients: they call each
+ * server once more, over a network that may stay slow, and the last leases end.
+ */
+const PROGRAMS_MS = 180_000;
+
+export async function demandAnswers(world: World, programs: Programs): Promise<void> {
+  const isOver = (): boolean => programs.missing.length === 0 && isDone(world);
+  await world.run(world.scheduler.nowMs + PROGRAMS_MS, isOver);
+  if (isOver()) return;
+  const still = programs.missing.join('; ') || 'some nodes lack the last entries';
+  const text = `${PROGRAMS_MS} ms after the cluster has answered other clients, ${still}`;
+  throw new Violation('liveness', text);
+}
+
+export function demandProgress(world: World, boundMs: number): void {
+  if (isDone(world)) return;
+  const nodes = concernedBy(world).map(
+    ({ id, status, up }) =>
+      `${id}${isMember(world, id) ? '' : ' (removed)'}${up ? '' : ' (down)'} ${status.role} epoch ${status.epoch} term ${status.term} accepted ${status.accepted.index} ` +
+      `prepared ${status.prepared.index} committed ${status.committed.index} applied ${status.applied} ` +
+      `pending ${status.pending} backoff ${status.backoff}`,
+  );
+  const waiting = world.clients.honest.filter((client) => !client.idle).length;
+  const change = world.clients.administrator?.idle === false ? ' and a change' : '';
+  const { highest } = world.checkers.agreement;
+  throw new Violation(
+    'liveness',
+    `${boundMs} ms after healing ${waiting} clients${change} wait; highest committed ${highest}\n${nodes.join('\n')}`,
+  );
+}

@@ -1,0 +1,224 @@
+/**
+ * Links that lose, delay, duplicate and reorder frames, and partitions of any shape. A process listens at a *place*: a
+ * node's own name, or that of a twin, a second process under the same name and key.
+ */
+import type { Random } from '../../base/random.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import type { Links } from '../../replica/ports.ts';
+import { isSnapshotFrame } from '../../wire/snapshot.ts';
+import type { Scheduler } from './scheduler.ts';
+
+export interface NetworkFaults {
+  /** Frames that are lost, of a thousand. */
+  readonly lossPerMille: number;
+  readonly duplicatePerMille: number;
+  readonly delayMsMin: number;
+  readonly delayMsMax: number;
+  /** Frames that take up to ten times the longest delay, of a thousand. */
+  readonly tailPerMille: number;
+}
+
+export const CALM: NetworkFaults = {
+  lossPerMille: 0,
+  duplicatePerMille: 0,
+  delayMsMin: 1,
+  delayMsMax: 3,
+  tailPerMille: 0,
+};
+
+/** A frame under way from one process to another, or between a node and a client. */
+export interface Flight {
+  readonly from: string;
+  readonly to: string;
+  readonly frame: Uint8Array;
+  readonly sentMs: number;
+  readonly arrivesMs: number;
+}
+
+export interface Shaper {
+  /** The time that a frame takes instead of `delayMs`. */
+  delayMs(frame: Pick<Flight, 'from' | 'to' | 'frame'>, delayMs: number): number;
+  /** S5: the round trip as `from` has measured it. */
+  roundTripMs(from: Place, to: Place): number | undefined;
+}
+
+export type Receive = (from: NodeId, frame: Uint8Array) => void;
+/** Where a process listens: `n4`, or `n4~2` for its twin. */
+export type Place = string;
+
+export function nodeAt(place: Place): NodeId {
+  return place.split('~')[0] as NodeId;
+}
+
+export interface NetworkDeps {
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  /** Called when frames can pass between two places again in both directions. */
+  readonly reconnected: (a: Place, b: Place) => void;
+}
+
+export class Network {
+  readonly #deps: NetworkDeps;
+  readonly #places: readonly Place[];
+  readonly #placesOf = new Map<NodeId, readonly Place[]>();
+  readonly #receivers = new Map<Place, Receive>();
+  /** Directed pairs `from>to` that a partition cut. */
+  #cut: ReadonlySet<string> = new Set();
+  /** Links `from>to` that one end has closed (L2), and when they can be used again. Both directions are listed. */
+  readonly #closed = new Map<string, number>();
+  /**
+   * For each link `from>to`, when the process at `to` last had a whole link. On a whole link, both ends exchange signs
+   * of life all the time.
+   */
+  readonly #heardMs = new Map<string, number>();
+  faults: NetworkFaults = CALM;
+  frames = 0;
+  /** A fingerprint of what was delivered where, in order. */
+  schedule = 0;
+  /** Called for every frame that is sent, once for each receiving place. Traitors overhear the network by this. */
+  tap: ((from: Place, to: Place, frame: Uint8Array) => void) | null = null;
+  /** Called for every frame that is not lost, when it is sent. */
+  watch: ((flight: Flight) => void) | null = null;
+  /** The additional delay of frames for each pair `from>to`. */
+  lagMs: ReadonlyMap<string, number> = new Map();
+  /** Models slow processors and links, for tests of timing. */
+  shaper: Shaper | null = null;
+  /** Returns whether a frame must not pass between two places, besides partitions. This keeps twins apart. */
+  splits: ((from: Place, to: Place, frame: Uint8Array) => boolean) | null = null;
+
+  constructor(places: readonly Place[], deps: NetworkDeps) {
+    this.#places = places;
+    for (const place of places) {
+      const id = nodeAt(place);
+      this.#placesOf.set(id, [...(this.#placesOf.get(id) ?? []), place]);
+    }
+    this.#deps = deps;
+  }
+
+  /** Sets the receiver of frames for a place; null if its process has ended. */
+  listen(place: Place, receive: Receive | null): void {
+    if (receive === null) this.#receivers.delete(place);
+    else this.#receivers.set(place, receive);
+    for (const other of this.#places) this.#heardMs.delete(`${other}>${place}`);
+  }
+
+  isUp(from: Place, to: Place): boolean {
+    return this.#receivers.has(to) && !this.#isCut(from, to);
+  }
+
+  /** The other nodes, whether frames pass in both directions, and when they last did. */
+  peersOf(place: Place): ReturnType<Links['peers']> {
+    const others = [...this.#placesOf].filter(([id]) => id !== nodeAt(place));
+    return new Map(
+      others.map(([id, places]) => {
+        const connected = places.some((from) => this.#isLinked(from, place));
+        const heard = places.map((from) => this.#heardMs.get(`${from}>${place}`) ?? -Infinity);
+        const lastMs = Math.max(...heard);
+        const roundTripMs = connected ? this.#roundTripMs(place, id) : undefined;
+        return [id, { connected, lastHeardMs: lastMs === -Infinity ? null : lastMs, roundTripMs }];
+      }),
+    );
+  }
+
+  /** S5: the mean round trip. Pings would only add events. */
+  #roundTripMs(from: Place, to: Place): number | undefined {
+    if (this.shaper !== null) return this.shaper.roundTripMs(from, to);
+    const lagMs = (this.lagMs.get(`${from}>${to}`) ?? 0) + (this.lagMs.get(`${to}>${from}`) ?? 0);
+    return this.faults.delayMsMin + this.faults.delayMsMax + lagMs;
+  }
+
+  #isLinked(from: Place, to: Place): boolean {
+    const isLinked = this.isUp(to, from) && this.isUp(from, to);
+    if (isLinked) this.#heardMs.set(`${from}>${to}`, this.#deps.scheduler.nowMs);
+    return isLinked;
+  }
+
+  #isCut(from: Place, to: Place): boolean {
+    if (this.#cut.size === 0 && this.#closed.size === 0) return false;
+    const pair = `${from}>${to}`;
+    if (this.#cut.has(pair)) return true;
+    const until = this.#closed.get(pair);
+    return until !== undefined && until > this.#deps.scheduler.nowMs;
+  }
+
+  /** Sends a frame to every place of a node. Returns false if none can be reached. */
+  send(from: Place, to: NodeId, frame: Uint8Array): boolean {
+    let reached = false;
+    for (const place of this.#placesOf.get(to) ?? [])
+      if (this.#sendTo(from, place, frame)) reached = true;
+    return reached;
+  }
+
+  #sendTo(from: Place, to: Place, frame: Uint8Array): boolean {
+    if (!this.isUp(from, to)) return false;
+    this.frames++;
+    this.tap?.(from, to, frame);
+    if (this.splits?.(from, to, frame) === true || this.#loses(frame)) return true;
+    const copies = this.#chance(this.faults.duplicatePerMille) ? 2 : 1;
+    const sender = nodeAt(from);
+    for (let i = 0; i < copies; i++)
+      this.carry({ from, to, frame }, () => {
+        if (!this.#isCut(from, to)) this.#deliver(sender, to, frame);
+      });
+    return true;
+  }
+
+  /** Calls `arrive` when the frame arrives. */
+  carry(frame: Pick<Flight, 'from' | 'to' | 'frame'>, arrive: () => void): void {
+    const { scheduler } = this.#deps;
+    const drawnMs = this.delayMs() + (this.lagMs.get(`${frame.from}>${frame.to}`) ?? 0);
+    const delayMs = this.shaper?.delayMs(frame, drawnMs) ?? drawnMs;
+    const { nowMs: sentMs } = scheduler;
+    this.watch?.({ ...frame, sentMs, arrivesMs: sentMs + delayMs });
+    scheduler.after(delayMs, arrive);
+  }
+
+  /**
+   * Whether a frame is lost. Frames about snapshots are only lost with their link, as over TCP, because each checkpoint
+   * is sent only once on a link (K2).
+   */
+  #loses(frame: Uint8Array): boolean {
+    return !isSnapshotFrame(frame) && this.#chance(this.faults.lossPerMille);
+  }
+
+  #deliver(from: NodeId, to: Place, frame: Uint8Array): void {
+    const order = this.#places.indexOf(from) * 64 + this.#places.indexOf(to);
+    this.schedule = Math.imul(this.schedule ^ (order * 4096 + frame.length), 0x9e3779b1) >>> 0;
+    this.#receivers.get(to)?.(from, frame);
+  }
+
+  delayMs(): number {
+    const { random } = this.#deps;
+    const { delayMsMin, delayMsMax, tailPerMille } = this.faults;
+    const delay = random.between(delayMsMin, delayMsMax);
+    return this.#chance(tailPerMille) ? delay + random.below(10 * delayMsMax) : delay;
+  }
+
+  #chance(perMille: number): boolean {
+    return perMille > 0 && this.#deps.random.chance(perMille, 1000);
+  }
+
+  /** L2: an end closes the link, and dials again after a while. Frames under way are lost. */
+  close(a: Place, b: Place, forMs: number): void {
+    const { scheduler, reconnected } = this.#deps;
+    const until = scheduler.nowMs + forMs;
+    for (const pair of [`${a}>${b}`, `${b}>${a}`]) this.#closed.set(pair, until);
+    scheduler.after(forMs, () => {
+      if (this.isUp(a, b) && this.isUp(b, a)) reconnected(a, b);
+    });
+  }
+
+  /** Cuts the directed pairs in `cut`. All other pairs are connected again. */
+  partition(cut: ReadonlySet<string>): void {
+    const before = this.#cut;
+    this.#cut = new Set(cut);
+    for (const a of this.#places) {
+      for (const b of this.#places) {
+        if (a >= b || nodeAt(a) === nodeAt(b)) continue;
+        const was = before.has(`${a}>${b}`) || before.has(`${b}>${a}`);
+        const is = cut.has(`${a}>${b}`) || cut.has(`${b}>${a}`);
+        if (was && !is) this.#deps.reconnected(a, b);
+      }
+    }
+  }
+}

@@ -1,0 +1,110 @@
+/** A node's data directory: its log, its machine's state, and the counter of writes outside both. */
+import type { Random } from '../../../base/random.ts';
+import type { Digest, Hash } from '../../../consensus/model/ids.ts';
+import type { Position } from '../../../consensus/model/position.ts';
+import type { LogMark } from '../../../storage/log-mark.ts';
+import { entryKey, positionOfKey } from '../../../storage/log-records.ts';
+import type { DiskImage, DiskOptions } from './disk.ts';
+import { SimDisk } from './disk.ts';
+import { PartDisk } from './part-disk.ts';
+import type { Scheduler } from '../scheduler.ts';
+
+/** An earlier copy of a data directory. */
+interface Backup {
+  readonly log: DiskImage;
+  readonly state: DiskImage;
+  readonly parts: ReadonlyMap<Hash, Uint8Array>;
+  readonly writes: number;
+}
+
+export class SimDirectory {
+  readonly log: SimDisk;
+  readonly state: SimDisk;
+  /** The parts of snapshots. */
+  readonly parts: PartDisk;
+  /** The counter of writes is on a disk that never loses data, because the log must not be behind it. */
+  readonly mark: LogMark & { writes: number } = {
+    writes: 0,
+    advance(writes: number): void {
+      this.writes = writes;
+    },
+  };
+  #backup: Backup | null = null;
+  #isOld = false;
+
+  constructor(scheduler: Scheduler, { syncMs, digest }: DiskOptions & { readonly digest: Digest }) {
+    this.log = new SimDisk(scheduler, { syncMs });
+    this.state = new SimDisk(scheduler, { syncMs: () => 0 });
+    const hasFailed = (): boolean => this.log.failure !== null;
+    this.parts = new PartDisk({ scheduler, syncMs, digest, hasFailed });
+  }
+
+  hasEntry(position: Position): boolean {
+    return this.log.level.getSync(entryKey(position)) !== undefined;
+  }
+
+  /** The machine loses power. */
+  crash(random: Random): void {
+    this.log.crash(random);
+    this.state.crash(random);
+    this.parts.close();
+  }
+
+  /** The directory is deleted. */
+  close(): void {
+    this.log.close();
+    this.state.close();
+    this.parts.close();
+  }
+
+  /** Damages the state, and with `withParts` the parts of snapshots. No process may use it. */
+  async loseState(withParts: boolean): Promise<void> {
+    await this.state.load([]);
+    if (withParts) this.parts.load(new Map());
+  }
+
+  /** D6: removes or damages one of these entries. No process may use the directory. */
+  async damageLog(isDamaged: (entry: Position) => boolean, random: Random): Promise<void> {
+    const image = await this.log.image();
+    const entries = image.filter(([key]) => {
+      const position = positionOfKey(key);
+      return position !== null && isDamaged(position);
+    });
+    // If a node has never written anything, it could not prove after damage that it has promised nothing.
+    if (entries.length === 0 || this.mark.writes === 0) return;
+    const [key, value] = random.pick(entries);
+    const at = random.below(value.length);
+    const flipped = value.map((byte, i) => (i === at ? byte ^ (1 << random.below(8)) : byte));
+    const isGone = random.chance(1, 2);
+    const rest = image.filter((each) => each[0] !== key);
+    await this.log.load(isGone ? rest : [...rest, [key, flipped]]);
+  }
+
+  async backUp(): Promise<void> {
+    this.#backup = {
+      log: await this.log.image(),
+      state: await this.state.image(),
+      parts: this.parts.files,
+      writes: this.mark.writes,
+    };
+  }
+
+  /** The next start uses the last backup, if there is one. */
+  rollBack(): void {
+    this.#isOld = this.#backup !== null;
+  }
+
+  /** Whether the next start uses an old copy. */
+  get isOld(): boolean {
+    return this.#isOld;
+  }
+
+  async restore(): Promise<void> {
+    this.#isOld = false;
+    if (this.#backup === null) return;
+    this.mark.writes = this.#backup.writes;
+    await this.log.load(this.#backup.log);
+    await this.state.load(this.#backup.state);
+    this.parts.load(this.#backup.parts);
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * A node's keys, as `NodeKeys` keeps them in a real directory (G4): the listed one, and the next one. Traitors never
+ * erase any.
+ */
+import { equalBytes } from '../../../base/bytes.ts';
+import type { PublicKey } from '../../../consensus/model/ids.ts';
+import type { KeyPair } from '../../../platform/native-crypto.ts';
+import { fakeEd25519 } from '../fake-ed25519.ts';
+import { validKey } from '../valid-keys.ts';
+
+/** Secret keys for changes are derived from these seeds, a range for each node. */
+const FIRST_KEY = 100_000;
+const KEYS_PER_NODE = 10_000;
+
+function pairOf(secretKey: Uint8Array): KeyPair {
+  return { secretKey, publicKey: fakeEd25519.publicKey(secretKey) };
+}
+
+export class SimKeys {
+  /** The node's index, from 0. */
+  readonly #node: number;
+  #made = 0;
+  #present: KeyPair;
+  /** Created on first use, because most runs change no key, and finding a valid one takes a while. */
+  #next: KeyPair | null = null;
+  /** All keys that the node ever had. */
+  readonly #known: KeyPair[];
+
+  /** `first`: the key in the genesis; null for a node that joins later. */
+  constructor(node: number, first: Uint8Array | null) {
+    this.#node = node;
+    this.#known = [];
+    this.#present = first === null ? this.#make() : this.#keep(pairOf(first));
+  }
+
+  #make(): KeyPair {
+    return this.#keep(pairOf(validKey(FIRST_KEY + KEYS_PER_NODE * this.#node, this.#made++)));
+  }
+
+  #keep(pair: KeyPair): KeyPair {
+    this.#known.push(pair);
+    return pair;
+  }
+
+  get present(): KeyPair {
+    return this.#present;
+  }
+
+  get next(): KeyPair {
+    return (this.#next ??= this.#make());
+  }
+
+  get all(): readonly KeyPair[] {
+    return [this.#present, this.next];
+  }
+
+  pairOf(publicKey: PublicKey | null | undefined): KeyPair | null {
+    if (!publicKey) return null;
+    if (equalBytes(this.#present.publicKey, publicKey)) return this.#present;
+    return equalBytes(this.next.publicKey, publicKey) ? this.next : null;
+  }
+
+  /** A key that could be read from any disk that this node ever had. */
+  stolen(publicKey: PublicKey): KeyPair | null {
+    return this.#known.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;
+  }
+
+  /** G8: this key is listed now. If it is the next one, it replaces the present one. */
+  settle(listed: PublicKey): Promise<void> {
+    if (this.pairOf(listed) !== this.next) return Promise.resolve();
+    this.#present = this.next;
+    this.#next = null;
+    return Promise.resolve();
+  }
+
+  /** The node gets a new directory. */
+  renew(): void {
+    this.#present = this.#make();
+    this.#next = null;
+  }
+}

@@ -1,0 +1,366 @@
+/** A simulated node. It runs one process after another on the same data directory, with its own clock and disk. */
+import type { Random } from '../../../base/random.ts';
+import type { CoreStatus } from '../../../consensus/core.ts';
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import { memberOf } from '../../../consensus/model/configuration.ts';
+import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { Epochs } from '../../../crypto/epochs.ts';
+import type { Position } from '../../../consensus/model/position.ts';
+import type { HostStatus } from '../../../replica/status.ts';
+import type { ProgressFeed } from '../../../server/progress.ts';
+import { HostFailure } from '../../../replica/failure.ts';
+import type { Report } from '../checkers/checker.ts';
+import { failureOf, stopOf, Violation } from '../checkers/checker.ts';
+import { SimDirectory } from './directory.ts';
+import type { DiskFailure } from './disk.ts';
+import { Interruption } from './interruption.ts';
+import type { SimKeys } from './keys.ts';
+import { NodeProcess } from './process.ts';
+import type { Place } from '../network.ts';
+import { nodeAt } from '../network.ts';
+import { noStatus } from './initial-status.ts';
+import type { SomeCore } from '../protocol.ts';
+import type { Surroundings } from './surroundings.ts';
+import type { WatchDeps } from './observed.ts';
+
+/** How long a link stays closed after one end closed it (L2). */
+const REDIAL_MS = 200;
+/** How long after a disk failure an operator starts the node again. */
+const REPAIR_MS = 2_000;
+
+export interface SimNodeOptions {
+  readonly place: Place;
+  readonly keys: SimKeys;
+  /** Whether the genesis lists the node. */
+  readonly isFounder: boolean;
+}
+
+export class SimNode {
+  readonly id: NodeId;
+  readonly place: Place;
+  readonly isHonest: boolean;
+  readonly keys: SimKeys;
+  /**
+   * The proofs of epochs in the node's files. Null while no configuration lists a key of its directory; until then the
+   * node does not start.
+   */
+  #proofs: readonly EpochProof[] | null;
+  readonly #world: Surroundings;
+  readonly #watch: WatchDeps;
+  #directory: SimDirectory;
+  readonly #makeDirectory: () => SimDirectory;
+  #process: NodeProcess | null = null;
+  #status: CoreStatus;
+  readonly #interruption = new Interruption();
+  #failure: Error | null = null;
+  /** E5: whether the node stopped for good, with a proof that more nodes are faulty than the protocol tolerates. */
+  #isHalted = false;
+  #isOldCopy = false;
+  /** The difference between this node's wall clock and the true time, and how much it grows per second. */
+  skewMs = 0;
+  driftPpm = 0;
+  /** How many steps the node's cores have taken. A core's state only changes by a step. */
+  steps = 0;
+  /** Longest sync in milliseconds. */
+  syncMsMax: number;
+
+  constructor(options: SimNodeOptions, world: Surroundings) {
+    this.place = options.place;
+    this.id = nodeAt(options.place);
+    this.isHonest = world.isHonest(this.id);
+    this.keys = options.keys;
+    this.#proofs = options.isFounder ? [] : null;
+    this.#world = world;
+    const { plan, scheduler, random } = world;
+    this.#watch = {
+      id: this.id,
+      isWatched: this.isHonest && world.isChecked,
+      touch: () => (this.up ? this.#interruption.touch() : undefined),
+      stepped: () => this.steps++,
+      trace: (what) => this.trace(what),
+    };
+    const draws = random.fork();
+    this.syncMsMax = plan.syncMsMax;
+    const syncMs = (): number => draws.between(0, this.syncMsMax);
+    this.#makeDirectory = () =>
+      new SimDirectory(scheduler, { syncMs, digest: world.context.digest });
+    this.#directory = this.#makeDirectory();
+    this.skewMs = draws.between(-plan.skewMs, plan.skewMs);
+    this.driftPpm = draws.between(-plan.driftPpm, plan.driftPpm);
+    this.#status = noStatus(this.id);
+  }
+
+  get up(): boolean {
+    return this.#process?.isAlive === true;
+  }
+
+  /** Whether the node takes part: it has read its log, and has a state. */
+  get isReady(): boolean {
+    return this.up && this.#process?.host?.isCatchingUp === false;
+  }
+
+  /** The core; null unless the node runs. */
+  get core(): SomeCore | null {
+    return this.#process?.core ?? null;
+  }
+
+  /** The node's status when it was last observed. For a crashed node, this is its last status. */
+  get status(): CoreStatus {
+    return this.#status;
+  }
+
+  /** Whether a configuration lists a key of the node's directory, or did so earlier. */
+  get isInstalled(): boolean {
+    return this.#proofs !== null;
+  }
+
+  /** G5: an administrator has added the node, and gives it the proofs of the present epoch. */
+  install(proofs: readonly EpochProof[]): void {
+    this.#proofs = proofs;
+  }
+
+  /** The directory is replaced by a new one with new keys, which a configuration may list later (`tangaroa join`). */
+  #renew(): void {
+    this.#isOldCopy = false;
+    this.#process?.end();
+    this.#directory.close();
+    this.#proofs = null;
+    this.#directory = this.#makeDirectory();
+    this.keys.renew();
+    if (this.#watch.isWatched) this.#world.protocol.checkers.notify('erased', this.id);
+  }
+
+  /** D1, G4: the disk breaks, and the node forgets all of its promises. */
+  loseDisk(): void {
+    this.trace('loses its disk');
+    this.#renew();
+  }
+
+  /**
+   * B6: the disk returns to its last copy. The node has to notice this, and then returns like a node that has lost its
+   * disk.
+   */
+  goBack(): void {
+    this.trace('gets an old copy of its disk');
+    this.#process?.end();
+    this.#directory.rollBack();
+    this.#isOldCopy = true;
+    this.start();
+  }
+
+  /** What the node tells a server beside it; null unless the node runs. */
+  get progress(): ProgressFeed | null {
+    return this.#process?.progress ?? null;
+  }
+
+  get directory(): SimDirectory {
+    return this.#directory;
+  }
+
+  /** Damages the disk, except for the log. */
+  loseState(withParts: boolean): void {
+    this.trace(`loses its state${withParts ? ' and all snapshots' : ''}`);
+    this.#work(() => this.#directory.loseState(withParts));
+  }
+
+  /** D6: damages a committed entry on the disk. `certain`: the index of the entry; default: a random one. */
+  damageLog(random: Random, certain?: number): void {
+    const { agreement } = this.#world.protocol.checkers;
+    this.trace('loses an entry');
+    const isDamaged = ({ index, hash }: Position): boolean =>
+      agreement.hashAt(index) === hash && index === (certain ?? index);
+    this.#work(() => this.#directory.damageLog(isDamaged, random));
+  }
+
+  start(): void {
+    if (this.up || this.#isHalted || this.#proofs === null) return;
+    const process = new NodeProcess({
+      place: this.place,
+      keys: this.keys,
+      proofs: this.#proofs,
+      world: this.#world,
+      directory: this.#directory,
+      // A node with an old copy of its disk lacks records, which is no violation. The checkers of other nodes still
+      // judge its messages.
+      watch: { ...this.#watch, isWatched: this.#watch.isWatched && !this.#isOldCopy },
+      skewMs: () => this.#skewNow(),
+      connected: (peer) => this.connected(peer),
+      closesPeer: (peer, reason) => this.#closesPeer(peer, reason),
+      closesClient: (client, reason) => this.#closesClient(client, reason),
+      reports: (level, report) => this.#reports(level, report),
+      died: (of, error) => this.#died(of, error),
+      retired: (of, reason) => this.#retired(of, reason),
+    });
+    this.#process = process;
+    this.trace('starts');
+    this.#work(() => process.boot());
+  }
+
+  #work(job: () => Promise<void>): void {
+    job().catch((error: unknown) => {
+      const failure = failureOf(this.id, error);
+      // A disk may fail while a node starts.
+      if (this.#directory.log.failure !== null) this.#died(this.#process, failure);
+      else if (this.isHonest) this.#failure ??= failure;
+      else this.#perishes(failure);
+    });
+  }
+
+  /**
+   * Whether a node cannot start any more because it is a traitor and has damaged its own disk. Such a node stays down.
+   */
+  #perishes({ message }: Error): void {
+    this.trace(`stays away: ${message}`);
+    if (this.up) this.#process?.end();
+  }
+
+  /** A traitor does not send proofs of epochs to peers that lack them. */
+  connected(peer: NodeId): void {
+    const process = this.#process;
+    if (process === null) return;
+    if (this.#world.plan.changes !== null && this.#world.isHonest(peer))
+      for (const other of this.#world.nodes)
+        if (other.id === peer) process.learn(other.proofsAfter(process.newestEpoch));
+    process.meet(peer);
+  }
+
+  /** K4: the first entry of the log, as the last process knew it. */
+  get logFrom(): number {
+    return this.#process?.logFrom ?? 1;
+  }
+
+  /** The epochs that the links of its process know; null unless the node runs. */
+  get epochs(): Epochs | null {
+    return this.up ? (this.#process?.epochs ?? null) : null;
+  }
+
+  /** L1: the proofs that the node sends when another node or a client connects to it. */
+  proofsAfter(epoch: Epoch): readonly EpochProof[] {
+    return this.up ? (this.#process?.proofsAfter(epoch) ?? []) : [];
+  }
+
+  clientFrame(client: ClientId, frame: Uint8Array): void {
+    if (this.up) this.#process?.host?.clientFrame(client, frame);
+  }
+
+  resign(): void {
+    if (this.up) this.#process?.host?.resign();
+  }
+
+  /** The process ends between two instructions. */
+  crash(random: Random): void {
+    if (!this.up) return;
+    this.trace('crashes');
+    this.#process?.end();
+    this.#directory.crash(random);
+  }
+
+  /** Calls `act` at the `count`-th write or send from now, for example to crash in the middle of an operation. */
+  interrupt(count: number, act: () => void): void {
+    this.#interruption.plan(count, act);
+  }
+
+  /** Every write fails from now on. */
+  failDisk(failure: DiskFailure): void {
+    if (this.up) this.#directory.log.failure = failure;
+  }
+
+  /** Copies the data directory for a later restart. */
+  backUp(): void {
+    this.#work(() => this.#directory.backUp());
+  }
+
+  /** The storm has ended: nothing interrupts the node any more, and its disk works and is fast. */
+  calm(): void {
+    this.#interruption.cancel();
+    this.#directory.log.failure = null;
+    this.syncMsMax = this.#world.plan.syncMsMax;
+    this.skewMs = 0;
+    this.driftPpm = 0;
+  }
+
+  /**
+   * The host stopped by itself. This is right after a failed write, and irrelevant for a traitor. Otherwise it is a
+   * violation.
+   */
+  #died(process: NodeProcess | null, error: unknown): void {
+    if (process?.isAlive !== true) return;
+    const text = error instanceof Error ? error.message : String(error);
+    this.trace(`stops: ${text}`);
+    process.end();
+    // If too many nodes are faulty, an honest node is right to halt. The other nodes then show the consequences.
+    const isHalt = error instanceof HostFailure && error.code === 'halted';
+    if (isHalt && error.cause === 'restored-copy' && this.#isOldCopy) return this.loseDisk();
+    this.#isHalted = isHalt && this.#world.isBetrayed;
+    if (this.#isHalted) return;
+    const { hasFailed } = this.#directory.log;
+    const violation = this.isHonest ? stopOf(this.id, error, hasFailed) : null;
+    if (violation !== null) return void (this.#failure ??= violation);
+    this.#directory.crash(this.#world.random);
+    this.#world.scheduler.after(REPAIR_MS, () => this.start());
+  }
+
+  #retired(process: NodeProcess, reason: string): void {
+    if (!process.isAlive) return;
+    this.trace(`leaves: ${reason}`);
+    const { history, protocol } = this.#world;
+    let epoch = process.newestEpoch;
+    const isListedIn = (each: number): boolean =>
+      memberOf(history.configurationOf(each as Epoch), this.id) !== null;
+    while (epoch > 0 && !isListedIn(epoch - 1)) epoch--;
+    if (this.#watch.isWatched) protocol.checkers.notify('left', this.id, epoch);
+    this.#renew();
+  }
+
+  /** Throws errors from asynchronous work or from the host. */
+  check(): void {
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Returns the node's report, and shows it and the state of its core to the checkers. */
+  look(): HostStatus | null {
+    const status = this.#process?.look() ?? null;
+    if (status !== null) this.#status = status.core;
+    return status;
+  }
+
+  #skewNow(): number {
+    return this.skewMs + Math.round((this.#world.scheduler.nowMs * this.driftPpm) / 1_000_000);
+  }
+
+  /**
+   * L2: an honest peer never sends anything that closes a link. The exception is a link that has not proven the newest
+   * keys or epoch, because its successor will do so.
+   */
+  #closesPeer(peer: NodeId, reason: string): void {
+    this.trace(`closes its link to ${peer}: ${reason}`);
+    if (
+      this.#watch.isWatched &&
+      this.#world.isHonest(peer) &&
+      this.#process?.hasProven(peer) === true
+    ) {
+      const text = `${this.id} closed its link to honest ${peer}: ${reason}`;
+      this.#failure ??= new Violation('links', text);
+    }
+    for (const other of this.#world.nodes)
+      if (other.id === peer) this.#world.network.close(this.place, other.place, REDIAL_MS);
+  }
+
+  #closesClient(client: ClientId, reason: string): void {
+    const text = `${this.id} closed its link to honest client ${client}: ${reason}`;
+    if (this.#watch.isWatched && this.#world.isHonestClient(client))
+      this.#failure ??= new Violation('links', text);
+    this.#world.closeClient(this.id, client);
+  }
+
+  #reports(level: string, report: Report): void {
+    const { code, text, detail } = report;
+    if (level !== 'debug') this.trace(`${code}: ${text}`);
+    if (code === 'elected') this.#world.elections.add(detail['term'] as number);
+    if (this.#watch.isWatched) this.#world.protocol.checkers.notify('reported', this.id, report);
+  }
+
+  trace(what: string): void {
+    this.#world.trace.add(this.#world.scheduler.nowMs, this.place, what);
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * Wraps the core, the store and the machine of a node, so that the checkers can observe them. Their behaviour does not
+ * change.
+ */
+import type { Core } from '../../../consensus/core.ts';
+import type { StoreRecord } from '../../../consensus/model/record.ts';
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { Signed } from '../../../consensus/model/statement.ts';
+import type { CutLogStore } from '../../../replica/ports.ts';
+import type { Executor } from '../../../machine/executor.ts';
+import type { PartStore } from '../../../replica/snapshots/ports.ts';
+import type { Checkers, Watchers } from '../checkers/checkers.ts';
+import type { PartDisk } from './part-disk.ts';
+
+export interface WatchDeps {
+  readonly id: NodeId;
+  /** False for a traitor, which may do anything. */
+  readonly isWatched: boolean;
+  /** Called wherever a crash may happen. */
+  readonly touch: () => void;
+  /** Called before the core takes a step. */
+  readonly stepped: () => void;
+  readonly trace: (what: string) => void;
+}
+
+export function watchCore<M, S>(
+  core: Core<M>,
+  { id, stepped, trace }: WatchDeps,
+  checkers: Checkers<M, S> | null,
+): Core<M> {
+  return {
+    ...core,
+    step: (input) => {
+      stepped();
+      checkers?.notify('stepped', id, input.now);
+      const effects = core.step(input);
+      checkers?.decided(id, effects, () => core.status());
+      for (const effect of effects) {
+        if (effect.type !== 'apply') continue;
+        const last = effect.entries.at(-1);
+        if (last !== undefined) trace(`commits ${last.header.index} (${last.hash.slice(0, 8)})`);
+        checkers?.notify('committed', id, effect.entries);
+      }
+      if (input.type === 'received')
+        checkers?.received(id, input.from, input.message, core.status());
+      return effects;
+    },
+  };
+}
+
+export function watchStore(
+  store: CutLogStore,
+  { id, isWatched, touch }: WatchDeps,
+  watchers: Watchers,
+): CutLogStore {
+  const checkers = isWatched ? watchers : null;
+  return {
+    readCommitted: (from, to, entriesMax, bytesMax) =>
+      store.readCommitted(from, to, entriesMax, bytesMax),
+    readHeaders: (from, to) => store.readHeaders(from, to),
+    readAncestors: (from, to, bytesMax) => store.readAncestors(from, to, bytesMax),
+    readCertificate: (from) => store.readCertificate(from),
+    write: async (records: readonly StoreRecord[]) => {
+      touch();
+      checkers?.notify('storing', id, records);
+      await store.write(records);
+      checkers?.notify('stored', id, records);
+      touch();
+    },
+    get base() {
+      return store.base;
+    },
+    cut: async (record, passed = []) => {
+      const epochs = passed.map((proof) => ({ type: 'epoch', proof }) as const);
+      const records: readonly StoreRecord[] = [...epochs, { type: 'base', record }];
+      touch();
+      checkers?.notify('storing', id, records);
+      await store.cut(record, passed);
+      checkers?.notify('stored', id, records);
+      touch();
+    },
+  };
+}
+
+/**
+ * Watches signatures that are made outside of a replica. No replica ends if a checker throws there, so `fail` gets the
+ * error.
+ */
+export function watchSigner(
+  { id, isWatched }: WatchDeps,
+  checkers: Watchers,
+  fail: (error: Error) => void,
+): (signed: Signed) => void {
+  return (signed) => {
+    if (!isWatched) return;
+    try {
+      checkers.notify('signed', id, signed);
+    } catch (cause) {
+      fail(new Error('a checker threw', { cause }));
+    }
+  };
+}
+
+/** The parts of a machine that a simulated node needs, including those for snapshots. */
+export type SimMachine = Pick<Executor, keyof Executor>;
+
+/** Watches the parts of snapshots on the node's disk. */
+export function watchParts(
+  disk: PartDisk,
+  { id, isWatched, touch }: WatchDeps,
+  watchers: Watchers,
+): PartStore {
+  const parts = disk.open(touch);
+  return {
+    ...parts,
+    keep: async (names) => {
+      await parts.keep(names);
+      if (isWatched) watchers.notify('swept', id);
+    },
+  };
+}
+
+/** `isJudged`: returns whether checkers may see the results. */
+export function watchMachine(
+  machine: SimMachine,
+  isJudged: () => boolean,
+  { id, isWatched }: WatchDeps,
+  watchers: Watchers,
+): SimMachine {
+  const checkers = isWatched ? watchers : null;
+  const tell = (): void => {
+    const { index, hash } = machine.applied;
+    checkers?.notify('applied', id, { index, hash, stateDigest: machine.stateDigest });
+  };
+  return {
+    get applied() {
+      return machine.applied;
+    },
+    get stateDigest() {
+      return machine.stateDigest;
+    },
+    get usedSpace() {
+      return machine.usedSpace;
+    },
+    get expiredLeftAt() {
+      return machine.expiredLeftAt;
+    },
+    get hasProcesses() {
+      return machine.hasProcesses;
+    },
+    get executed() {
+      return machine.executed;
+    },
+    execute: (entry) => {
+      checkers?.notify('prepared', id, entry);
+      return machine.execute(entry);
+    },
+    apply: async (entry, executed) => {
+      const outcomes = await machine.apply(entry, (now) => {
+        if (isJudged()) checkers?.notify('executed', id, entry, now);
+        executed?.(now);
+      });
+      tell();
+      return outcomes;
+    },
+    onItem: (listener) => {
+      machine.onItem(listener);
+    },
+    lookup: (request) => {
+      return machine.lookup(request);
+    },
+    query: (query, client) => {
+      return machine.query(query, client);
+    },
+    reopen: () => {
+      machine.reopen();
+      tell();
+    },
+    close: () => machine.close(),
+  };
+}

@@ -1,0 +1,72 @@
+/**
+ * The parts of snapshots on a simulated disk, as files. A part exists once it is durable, and a crash loses those that
+ * are being written.
+ */
+import type { Digest, Hash } from '../../../consensus/model/ids.ts';
+import type { PartStore } from '../../../replica/snapshots/ports.ts';
+import type { DiskOptions } from './disk.ts';
+import type { Scheduler } from '../scheduler.ts';
+
+export interface PartDiskDeps extends DiskOptions {
+  readonly scheduler: Scheduler;
+  readonly digest: Digest;
+  /** Whether writes fail now. */
+  readonly hasFailed: () => boolean;
+}
+
+export class PartDisk {
+  readonly #deps: PartDiskDeps;
+  #files = new Map<Hash, Uint8Array>();
+  #session = 0;
+
+  constructor(deps: PartDiskDeps) {
+    this.#deps = deps;
+  }
+
+  /** A copy of the durable parts. */
+  get files(): ReadonlyMap<Hash, Uint8Array> {
+    return new Map(this.#files);
+  }
+
+  /** Restores an earlier content, or none, while no process uses it. */
+  load(files: ReadonlyMap<Hash, Uint8Array>): void {
+    this.#files = new Map(files);
+  }
+
+  close(): void {
+    this.#session++;
+  }
+
+  /** The view of a process until it crashes; then its writes never end. `touch` is called where a crash may happen. */
+  open(touch: () => void): PartStore {
+    const { digest } = this.#deps;
+    const session = ++this.#session;
+    return {
+      has: (name) => this.#files.has(name),
+      read: (name) => {
+        const bytes = this.#files.get(name) ?? null;
+        return Promise.resolve(bytes !== null && digest(bytes) === name ? bytes : null);
+      },
+      write: async (name, bytes) => {
+        touch();
+        await this.#sync();
+        if (session !== this.#session) return await new Promise<never>(() => undefined);
+        this.#files.set(name, Uint8Array.from(bytes));
+        touch();
+      },
+      keep: (names) => {
+        touch();
+        if (session !== this.#session) return new Promise<never>(() => undefined);
+        this.#files = new Map([...this.#files].filter(([name]) => names.has(name)));
+        touch();
+        return Promise.resolve();
+      },
+    };
+  }
+
+  #sync(): Promise<void> {
+    const { scheduler, syncMs, hasFailed } = this.#deps;
+    if (hasFailed()) return Promise.reject(new Error('ENOSPC: no space left on device'));
+    return new Promise((resolve) => scheduler.after(syncMs(), resolve));
+  }
+}

@@ -1,0 +1,75 @@
+/** The clock and the links of a simulated process, which end with it. */
+import type { Now } from '../../../consensus/core.ts';
+import { configurationIn } from '../../../consensus/model/entry.ts';
+import type { Epochs } from '../../../crypto/epochs.ts';
+import type { Clock, Links } from '../../../replica/ports.ts';
+import type { Place } from '../network.ts';
+import type { Surroundings } from './surroundings.ts';
+import type { WatchDeps } from './observed.ts';
+
+export interface ProcessPortsDeps {
+  readonly place: Place;
+  readonly world: Surroundings;
+  readonly watch: WatchDeps;
+  /** This node's wall clock minus the true time, in milliseconds. */
+  readonly skewMs: () => number;
+  /** L2: closes a link after an invalid message. */
+  readonly closesPeer: Links['closePeer'];
+  readonly closesClient: Links['closeClient'];
+}
+
+interface Process {
+  readonly isAlive: boolean;
+}
+
+export function clockOf(
+  { world, skewMs }: Pick<ProcessPortsDeps, 'world' | 'skewMs'>,
+  process: Process,
+): Clock {
+  const { scheduler } = world;
+  return {
+    now: (): Now => ({
+      monotonicMs: scheduler.nowMs,
+      wallMs: Math.max(0, world.wallMs() + skewMs()),
+    }),
+    defer: (callback) => scheduler.after(0, () => (process.isAlive ? callback() : undefined)),
+    every: (intervalMs, callback) => {
+      let isOver = false;
+      const again = (): void =>
+        scheduler.after(intervalMs, () => {
+          if (isOver || !process.isAlive) return;
+          callback();
+          again();
+        });
+      again();
+      return () => (isOver = true);
+    },
+  };
+}
+
+/** The links of a process. `known`: the epochs that links have proven. */
+export function linksOf(
+  { place, world, watch, closesPeer, closesClient }: ProcessPortsDeps,
+  known: Epochs,
+  process: Process,
+): Links {
+  return {
+    sendToPeer: (peer, frame) => {
+      watch.touch();
+      return process.isAlive && world.network.send(place, peer, frame);
+    },
+    sendToClient: (client, frame) => {
+      if (process.isAlive) world.sendToClient(watch.id, client, frame);
+      return process.isAlive ? 1 : 0;
+    },
+    isClientConnected: () => true,
+    closePeer: closesPeer,
+    closeClient: closesClient,
+    enter: (proof) => {
+      // If there are checkers, one of them judges and records the proof instead.
+      if (!world.isChecked && world.isHonest(watch.id)) world.history.note(proof);
+      if (configurationIn(proof.entry).epoch > known.configuration.epoch) known.add(proof);
+    },
+    peers: () => world.network.peersOf(place),
+  };
+}

@@ -1,0 +1,292 @@
+/** A process of a simulated node, from its start to its crash. It runs the real host, core, log and machine. */
+import { equalBytes } from '../../../base/bytes.ts';
+import type { Recovered } from '../../../consensus/model/record.ts';
+import { configurationIn } from '../../../consensus/model/entry.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import { memberOf } from '../../../consensus/model/configuration.ts';
+import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { LinkRole } from '../../../consensus/model/statement.ts';
+import type { Epochs } from '../../../crypto/epochs.ts';
+import { makeSigner } from '../../../crypto/sign.ts';
+import type { Signer } from '../../../crypto/sign.ts';
+import type { CutLogStore, Log } from '../../../replica/ports.ts';
+import { LastCut } from '../../../replica/snapshots/last-cut.ts';
+import type { PartStore } from '../../../replica/snapshots/ports.ts';
+import type { AnyReplica, Host } from '../../../replica/host.ts';
+import type { HostStatus } from '../../../replica/status.ts';
+import { openMachine } from '../../../machine/executor.ts';
+import { settleKey, whyRemoved } from '../../../server/membership.ts';
+import { makeHost } from '../../../server/make-host.ts';
+import type { MakeHostDeps } from '../../../server/make-host.ts';
+import { ProgressFeed } from '../../../server/progress.ts';
+import { NodeSnapshots } from '../../../server/snapshots.ts';
+import { openLog } from '../../../storage/level-log.ts';
+import { dropUnfinished } from '../../../storage/restore-state.ts';
+import { encodeBody } from '../../../wire/body.ts';
+import { fakeEd25519 } from '../fake-ed25519.ts';
+import type { Report } from '../checkers/checker.ts';
+import { clockOf, linksOf } from './process-ports.ts';
+import type { ProcessPortsDeps } from './process-ports.ts';
+import type { SimDirectory } from './directory.ts';
+import type { SimKeys } from './keys.ts';
+import type { Running, SomeCore } from '../protocol.ts';
+import { watchMachine, watchParts, watchSigner, watchStore } from './observed.ts';
+import { BACKUP_EVERY } from '../snapshot-plan.ts';
+
+export interface NodeProcessDeps extends ProcessPortsDeps {
+  readonly keys: SimKeys;
+  /** G5: the proofs of epochs in the node's files, if the node joined later. */
+  readonly proofs: readonly EpochProof[];
+  readonly directory: SimDirectory;
+  /** Called when the link to a peer works again. It tells the process that is then running on this node. */
+  readonly connected: (peer: NodeId) => void;
+  readonly reports: (level: string, report: Report) => void;
+  /** Called when the host stopped by itself. */
+  readonly died: (process: NodeProcess, error: unknown) => void;
+  /** G8: called when the host stopped for good, because the node was removed and is not needed any more. */
+  readonly retired: (process: NodeProcess, reason: string) => void;
+}
+
+export class NodeProcess {
+  readonly #deps: NodeProcessDeps;
+  #isAlive = true;
+  #host: Host | null = null;
+  /** The replica of the present epoch. */
+  #running: Running | null = null;
+  /** The epochs that the links know. They may be newer than those in the log (L1). */
+  #known: Epochs | null = null;
+  #progress: ProgressFeed | null = null;
+  #store: Pick<CutLogStore, 'base'> | null = null;
+
+  constructor(deps: NodeProcessDeps) {
+    this.#deps = deps;
+  }
+
+  get isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  /** The core; null unless the process runs. */
+  get core(): SomeCore | null {
+    return this.#isAlive ? (this.#running?.running ?? null) : null;
+  }
+
+  /** The epochs that the links know; null until the log is open. */
+  get epochs(): Epochs | null {
+    return this.#known;
+  }
+
+  /** What the node tells a server beside it; null unless the process runs. */
+  get progress(): ProgressFeed | null {
+    return this.#isAlive ? this.#progress : null;
+  }
+
+  /** K4: the first entry of the log. */
+  get logFrom(): number {
+    return (this.#store?.base?.header.index ?? 0) + 1;
+  }
+
+  /** The host; null until the log is open. */
+  get host(): Host | null {
+    return this.#host;
+  }
+
+  /** Reads the disk and starts. Throws the errors of the log. */
+  async boot(): Promise<void> {
+    const { place, keys, world, directory, watch, died, retired } = this.#deps;
+    const { plan, context, protocol, genesis } = world;
+    const { checkers } = protocol;
+    const { id: self } = watch;
+    if (directory.isOld) {
+      watch.trace('comes back with an old disk');
+      await directory.restore();
+    }
+    const log = directory.log.open();
+    await log.open();
+    const state = directory.state.open();
+    await state.open();
+    await dropUnfinished(state);
+    const lastCut = new LastCut();
+    const service = world.makeMachine();
+    const clock = clockOf(this.#deps, this);
+    const executor = await openMachine({
+      database: state,
+      digest: context.digest,
+      machine: service,
+      wallMs: () => clock.now().wallMs,
+      onWrite: (key) => lastCut.written(key),
+    });
+    // Whether the checker `Requests` judges the results. Its model only knows the key-value service. After a crash, the
+    // process must not be judged, because it may still read the rest of its disk.
+    const isJudged = (): boolean => this.#isAlive && service.name === 'key-value';
+    const machine = watchMachine(executor, isJudged, watch, checkers);
+    const openParts = (): Promise<PartStore> =>
+      Promise.resolve(watchParts(directory.parts, watch, checkers));
+    const ports = { machine, context, log: this.#log, clock, ed25519: fakeEd25519 };
+    const onSigned = watchSigner(watch, checkers, (error) => died(this, error));
+    const data = {
+      ...{ self, genesis, keys, log, mark: directory.mark },
+      damage: { log: null, state: null },
+      forgetDamage: () => Promise.resolve(),
+    };
+    const { store: plain, ...loaded } = await openLog(data, { machine, context });
+    if (watch.isWatched)
+      checkers.notify('opened', self, plain.base, directory, loaded.epochs.configuration.epoch);
+    const store = watchStore(plain, watch, checkers);
+    this.#store = store;
+    const { epochs } = loaded;
+    const known = epochs.copy();
+    this.#known = known;
+    this.learn(this.#deps.proofs);
+    const links = linksOf(this.#deps, known, this);
+    const surroundings = {
+      ...{ ...ports, place, watch, store, epochs, links },
+      linkKeys: (role: LinkRole, id: string) => known.keysOf(role, id),
+      mayRead: (peer: NodeId, epoch: Epoch) => known.isListedSince(peer, epoch),
+      onState: (entry: Entry, isOrdered: boolean) => {
+        snapshots?.applied(
+          entry,
+          machine.stateDigest as Hash,
+          isOrdered ||
+            (plan.snapshots?.makesBackups === true && entry.header.index % BACKUP_EVERY === 0),
+        );
+        progress.applied(entry.header.term);
+      },
+    };
+    const progress = new ProgressFeed({
+      applied: () => machine.applied.index,
+      leader: () => host.status().core.leader,
+      defer: (callback) => clock.defer(callback),
+    });
+    const makeReplica = (recovered: Recovered, onSettled: () => void): AnyReplica => {
+      const options = { self, configuration: configurationIn(recovered.genesis) };
+      if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
+      this.#running?.ended();
+      this.#running = protocol.run({ ...surroundings, options, recovered, onSettled });
+      return this.#running.replica;
+    };
+    const onEmptied = (): void => progress.stateEmptied();
+    const { host, snapshots }: Awaited<ReturnType<typeof makeHost>> = await makeHost({
+      ...surroundings,
+      ...{ data, loaded: { ...loaded, store }, newest: known, signer: this.#signer(), makeReplica },
+      snapshotLinks: { ...links, ...protocol.sharing(place, links) },
+      kept:
+        plan.snapshots === null
+          ? null
+          : await NodeSnapshots.open(
+              { self, keys, state, openParts },
+              { ...ports, lastCut, sizes: plan.snapshots.sizes, onSigned, onEmptied },
+            ),
+      whyRemoved: this.#whyRemoved,
+      onInstalled: () => progress.stateInstalled(),
+      onSettled: () => void settleKey({ self, keys }, epochs.current),
+    });
+    if (!this.#isAlive) return;
+    this.#host = host;
+    this.#progress = progress;
+    this.#listen(host);
+    this.#meetPeers();
+    host.start();
+    host.stopped.then(
+      () => (host.removed === null ? undefined : retired(this, host.removed)),
+      () => undefined,
+    );
+    // Errors of the log are thrown here, as they are when a program starts a node.
+    await host.ready;
+    host.stopped.catch((error: unknown) => died(this, error));
+  }
+
+  #signer(): Signer {
+    const { keys, watch, world } = this.#deps;
+    return makeSigner(
+      { self: watch.id, secretKey: keys.present.secretKey, ...world.context },
+      { ed25519: fakeEd25519, encodeBody },
+    );
+  }
+
+  /** Only an honest node stops when it was removed. A traitor goes on with its old keys. */
+  readonly #whyRemoved: MakeHostDeps['whyRemoved'] = (epochs, settled) => {
+    const { keys, watch, world } = this.#deps;
+    const isHonest = world.isHonest(watch.id);
+    return isHonest ? whyRemoved({ self: watch.id, keys, epochs, settled }) : null;
+  };
+
+  get #log(): Log {
+    const { reports } = this.#deps;
+    return (level, code, text, detail = {}) => reports(level, { code, text, detail });
+  }
+
+  /** G5: the proofs of the epochs above one. */
+  proofsAfter(epoch: Epoch): readonly EpochProof[] {
+    return this.#known?.proofsAfter(epoch) ?? [];
+  }
+
+  /**
+   * Whether the link to a peer is still proven. This is not the case if the peer has got another key since, or if there
+   * is a later epoch. In that epoch, entries that this node needs may have been deleted (K6).
+   */
+  hasProven(peer: NodeId): boolean {
+    const { world } = this.#deps;
+    const { history, plan } = world;
+    const { configuration } = history;
+    const { publicKey } = memberOf(configuration, peer) ?? world.keysOf(peer).present;
+    const keys = this.#known?.keysOf('peer', peer) ?? [];
+    const isPresent = plan.snapshots === null || this.newestEpoch === configuration.epoch;
+    return isPresent && keys.some((known) => equalBytes(known, publicKey));
+  }
+
+  get newestEpoch(): Epoch {
+    return this.#known?.configuration.epoch ?? (0 as Epoch);
+  }
+
+  /** L1: the other end of a new link proves the epochs that this node does not know. */
+  learn(proofs: readonly EpochProof[]): void {
+    const { history } = this.#deps.world;
+    for (const proof of proofs) if (this.#known !== null) history.follow(this.#known, proof);
+  }
+
+  #listen(host: Host): void {
+    const { place, world, watch } = this.#deps;
+    world.network.listen(place, (from, frame) => {
+      watch.touch();
+      if (this.#isAlive) host.peerFrame(from, frame);
+    });
+  }
+
+  /** The link to a peer works. */
+  meet(peer: NodeId): void {
+    this.#host?.peerConnected(peer);
+    this.#host?.peerTakesSnapshots(peer);
+  }
+
+  #meetPeers(): void {
+    const { place, world, watch, connected } = this.#deps;
+    const { network, scheduler } = world;
+    for (const peer of world.nodes) {
+      if (peer.id === watch.id || !peer.up) continue;
+      scheduler.after(network.delayMs(), () => {
+        if (!network.isUp(place, peer.place) || !network.isUp(peer.place, place)) return;
+        connected(peer.id);
+        peer.connected(watch.id);
+      });
+    }
+  }
+
+  /** The process ends between two instructions. */
+  end(): void {
+    const { place, world, watch } = this.#deps;
+    this.#isAlive = false;
+    this.#running?.ended();
+    if (watch.isWatched) world.protocol.checkers.notify('ended', watch.id);
+    world.network.listen(place, null);
+  }
+
+  /** Returns the node's report, and shows the checkers the state of its core. Null unless the process runs. */
+  look(): HostStatus | null {
+    if (!this.#isAlive || this.#running === null) return null;
+    const status = this.#running.replica.status();
+    this.#running.look(status);
+    return status;
+  }
+}

@@ -1,0 +1,259 @@
+/** Draws the plan of a seed: its nodes, clients, faults and traitors. Each seed has its own mix (swarm testing). */
+import { CACHE } from '../../consensus/raft/log.ts';
+import { utf8 } from '../../base/bytes.ts';
+import { Random } from '../../base/random.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import type { AttackPlan } from './adversary/attack.ts';
+import { drawTraitors, drawTrigger } from './adversary/drawing.ts';
+import type { Arsenal, TraitorPlan } from './adversary/drawing.ts';
+import { PROFILES } from './protocol-profiles.ts';
+import { FEATURES, HEALED_DELAY_MS, SLOW_FOR_GOOD_MS } from './features.ts';
+import type { ProtocolName } from '../../wire/protocol.ts';
+import type { ChangePlan } from './changes/change-plan.ts';
+import { drawChanges } from './changes/change-plan.ts';
+import type { NetworkFaults } from './network.ts';
+import { drawEtcd, type EtcdPlan } from './etcd-plan.ts';
+import type { SnapshotPlan } from './snapshot-plan.ts';
+import { drawSnapshots } from './snapshot-plan.ts';
+
+export interface Plan {
+  readonly protocol: ProtocolName;
+  readonly nodes: number;
+  readonly clients: number;
+  /** A client's longest pause between two requests. */
+  readonly thinkMsMax: number;
+  /** C2: several processes may use the key of one client. */
+  readonly sharesKeys: boolean;
+  /** C7: whether these processes ask for early replies. */
+  readonly repliesEarly: boolean;
+  /** N3: whether each client is that of a node, as for programs that speak etcd. */
+  readonly areBesideNodes: boolean;
+  /** The time with faults, and the time in which a healed cluster must have answered everything. */
+  readonly stormMs: number;
+  readonly network: NetworkFaults;
+  /** The longest delay after the faults. A slow network stays slow, which S3 and F1 must handle. */
+  readonly healedDelayMsMax: number;
+  readonly crashes: boolean;
+  readonly partitions: boolean;
+  readonly oneWay: boolean;
+  /** Whether partitions come and go within a few election timeouts. */
+  readonly flapping: boolean;
+  /** Whether leaders of plain Raft are isolated for about as long as an election takes. */
+  readonly isolations: boolean;
+  /** Plain Raft: all nodes get and count Responses, and do not use the leader's commit index. */
+  readonly allHear: boolean;
+  /** Plain Raft: how many committed entries stay in memory. Followers further behind get entries from the store. */
+  readonly cacheEntries: number;
+  /** N1: whether leaders delay small batches, as by default. Otherwise they fill the window, where more goes wrong. */
+  readonly batchesWait: boolean;
+  /** The longest sync in milliseconds, and whether single disks are slow for a while. */
+  readonly syncMsMax: number;
+  readonly slowDisks: boolean;
+  /** How far the nodes' wall clocks differ, how fast they drift, and whether they jump. */
+  readonly skewMs: number;
+  readonly driftPpm: number;
+  readonly clockJumps: boolean;
+  /** Whether writes sometimes fail, after which the node stops and is started again. */
+  readonly diskFailures: boolean;
+  /** Whether nodes also crash during a write or a send, and not only between events. */
+  readonly crashInside: boolean;
+  readonly resigns: boolean;
+  readonly traitors: readonly TraitorPlan[];
+  /** How many clients use the client library, besides the others. */
+  readonly programs: number;
+  /** R2: whether these want receipts of some calls. */
+  readonly receipts: boolean;
+  /** How many rogue clients there are, besides the others. */
+  readonly rogueClients: number;
+  /** Configuration changes (section 8); null for none. */
+  readonly changes: ChangePlan | null;
+  /** Snapshots and shortened logs (K1 to K7); null if logs keep everything. */
+  readonly snapshots: SnapshotPlan | null;
+  /** Servers for programs that speak etcd; null for none. */
+  readonly etcd: EtcdPlan | null;
+  /** X1: whether clients put values that expire. */
+  readonly expiry: boolean;
+  /** C9: the lies that every traitor tells those who watch keys; null if no program does. */
+  readonly watches: readonly AttackPlan[] | null;
+}
+
+/** Values that the caller fixes; null leaves them to the seed. */
+export interface Fixed {
+  readonly protocol: ProtocolName;
+  readonly nodes: number | null;
+  /** How many traitors. With more than f, nothing is guaranteed. */
+  readonly traitors: number | null;
+  /** Names of attacks that every traitor has. */
+  readonly attacks: readonly string[] | null;
+  readonly stormMs: number | null;
+  readonly healedDelayMs: number | null;
+  /** Whether every seed changes its configuration. Otherwise only some do. */
+  readonly changes: boolean;
+  /** The same for snapshots. */
+  readonly snapshots: boolean;
+  /** The same for servers that speak etcd. */
+  readonly etcd: boolean;
+  /** The same for programs that watch keys whose values expire. */
+  readonly watches: boolean;
+  /** Names of `FEATURES` and attacks that are removed from the drawn plan. */
+  readonly without: readonly string[];
+}
+
+export const NOTHING_FIXED: Fixed = {
+  protocol: 'tangaroa',
+  nodes: null,
+  traitors: null,
+  attacks: null,
+  stormMs: null,
+  healedDelayMs: null,
+  changes: false,
+  snapshots: false,
+  etcd: false,
+  watches: false,
+  without: [],
+};
+
+/** The nodes of the genesis document. */
+export function nodeNames(count: number): readonly NodeId[] {
+  return Array.from({ length: count }, (_, i) => `n${i + 1}` as NodeId);
+}
+
+/** The plan of a seed, with the fixed values. */
+export function drawPlan(seed: number, fixed: Fixed): Plan {
+  const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
+  const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
+  const traitors =
+    snapshots?.liesAlone === true || (hasEtcd && etcd.liesAlone)
+      ? plan.traitors.map((traitor) => ({ ...traitor, attacks: [] }))
+      : plan.traitors;
+  return fixed.without.reduce(leaveOut, { ...plan, traitors, snapshots, etcd });
+}
+
+/** Makes a generator for each part of the plan. So a new part does not change the others. */
+type Generators = (thing: string) => Random;
+
+function generatorsOf(seed: number): Generators {
+  return (thing) =>
+    utf8(thing).reduce((random, byte) => new Random(random.u32() ^ byte), new Random(seed));
+}
+
+function leaveOut(plan: Plan, name: string): Plan {
+  const feature = FEATURES[name];
+  if (feature !== undefined) return feature.off(plan);
+  const isOther = (attack: { readonly name: string }): boolean => attack.name !== name;
+  const disarmed = (traitors: readonly TraitorPlan[]): readonly TraitorPlan[] =>
+    traitors.map((traitor) => ({ ...traitor, attacks: traitor.attacks.filter(isOther) }));
+  const { traitors, changes, snapshots, etcd, watches } = plan;
+  return {
+    ...plan,
+    traitors: disarmed(traitors),
+    changes: changes && {
+      ...changes,
+      traitors: disarmed(changes.traitors),
+      attacks: changes.attacks.filter(isOther),
+    },
+    snapshots: snapshots && { ...snapshots, attacks: snapshots.attacks.filter(isOther) },
+    etcd: etcd && { ...etcd, attacks: etcd.attacks.filter(isOther) },
+    watches: watches && watches.filter(isOther),
+  };
+}
+
+/**
+ * How often a seed has a certain feature, independent of the others: once in this many seeds. Features that leave
+ * little time for others are rarer.
+ */
+const OFTEN = 2;
+const RARELY = 4;
+
+function drawLies(
+  random: Random,
+  { attacks }: Pick<Fixed, 'attacks'>,
+  { onAnswers, onWatches }: Arsenal,
+): readonly AttackPlan[] {
+  const drawn = [...onAnswers, ...onWatches].filter(() => attacks === null && random.chance(1, 3));
+  return drawn.map(({ name }) => ({ name, trigger: drawTrigger(random) }));
+}
+
+function draw(of: Generators, fixed: Fixed): Plan {
+  const maybe = (feature: string, oneIn = OFTEN): boolean => of(feature).chance(1, oneIn);
+  const { sizes, storms, thinksMsMax, arsenal, liars, hasRogueClients, outwaits } =
+    PROFILES[fixed.protocol];
+  const isRaft = fixed.protocol === 'raft';
+  // By default there are enough nodes to tolerate the traitors. To test a cluster with too many traitors, the caller
+  // sets `nodes`.
+  const nodes = fixed.nodes ?? Math.max(of('nodes').pick(sizes), 3 * (fixed.traitors ?? 0) + 1);
+  const tolerated = liars(nodes);
+  const drawnTraitors = maybe('honesty', RARELY)
+    ? 0
+    : of('traitors').between(Math.min(1, tolerated), tolerated);
+  const count = fixed.traitors ?? drawnTraitors;
+  const wanted = { nodes, traitors: count, attacks: fixed.attacks };
+  const traitors = drawTraitors(of('attacks'), wanted, arsenal);
+  const honest = nodeNames(nodes).filter((_, i) => traitors.every(({ node }) => node !== i));
+  const storm = of('storm').pick(storms);
+  const isSlow = outwaits && maybe('slow-for-good', RARELY);
+  const healedDelayMsMax = fixed.healedDelayMs ?? (isSlow ? SLOW_FOR_GOOD_MS : HEALED_DELAY_MS);
+  return {
+    protocol: fixed.protocol,
+    nodes,
+    clients: of('clients').between(1, 3),
+    thinkMsMax: of('thinking').pick(thinksMsMax),
+    sharesKeys: maybe('processes'),
+    repliesEarly: maybe('early-replies'),
+    areBesideNodes: !isRaft && maybe('beside-nodes'),
+    stormMs: fixed.stormMs ?? of('storm length').between(storm / 2, storm) * 1000,
+    network: {
+      lossPerMille: maybe('loss') ? of('losses').between(1, 150) : 0,
+      duplicatePerMille: maybe('duplicates') ? of('copies').between(1, 100) : 0,
+      delayMsMin: 1,
+      delayMsMax: maybe('long delays', RARELY)
+        ? of('delays').between(20, 200)
+        : of('delays').between(1, 20),
+      tailPerMille: maybe('tails') ? of('late frames').between(1, 50) : 0,
+    },
+    healedDelayMsMax,
+    crashes: maybe('crashes'),
+    partitions: maybe('partitions'),
+    oneWay: maybe('one-way'),
+    flapping: maybe('flapping', RARELY),
+    isolations: isRaft && maybe('isolations'),
+    allHear: isRaft && maybe('all-hear', RARELY),
+    cacheEntries: isRaft ? of('cache').pick([1, 3, CACHE.entriesMax]) : 0,
+    batchesWait: maybe('waiting-batches'),
+    syncMsMax: of('syncs').pick([0, 1, 5, 50]),
+    slowDisks: maybe('slow-disks', RARELY),
+    skewMs: of('skew').pick([0, 10, 2_000, 20_000]),
+    driftPpm: of('drift').pick([0, 0, 200, 20_000]),
+    clockJumps: maybe('clock-jumps', RARELY),
+    diskFailures: maybe('disk-failures', RARELY),
+    crashInside: maybe('crash-inside'),
+    resigns: maybe('resignations'),
+    traitors,
+    programs:
+      !isRaft && (maybe('programs') || fixed.watches) ? of('how many programs').between(1, 2) : 0,
+    receipts: !isRaft && maybe('receipts'),
+    rogueClients: hasRogueClients && maybe('rogue-clients', RARELY) ? 1 : 0,
+    // Plain Raft has no configuration changes and no snapshots.
+    changes:
+      !isRaft && (maybe('changes') || fixed.changes)
+        ? drawChanges(of('administrator'), { ...fixed, nodes }, arsenal)
+        : null,
+    snapshots:
+      !isRaft && (maybe('snapshots') || fixed.snapshots)
+        ? drawSnapshots(
+            of('cuts'),
+            { ...fixed, isSlow: healedDelayMsMax > HEALED_DELAY_MS },
+            arsenal,
+          )
+        : null,
+    etcd:
+      !isRaft && honest.length > 0 && (maybe('etcd', RARELY) || fixed.etcd)
+        ? drawEtcd(of('servers'), { ...fixed, honest }, arsenal)
+        : null,
+    expiry: maybe('expiry') || fixed.watches,
+    watches:
+      !isRaft && (maybe('watches') || fixed.watches)
+        ? drawLies(of('wake-ups'), fixed, arsenal)
+        : null,
+  };
+}

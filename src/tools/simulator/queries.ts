@@ -1,0 +1,51 @@
+/** Queries of the state and their answers, for the key-value service and for the host. */
+import type { Decoded } from '../../base/binary.ts';
+import { decodeCommand, encodeCommand } from '../../key-value/command.ts';
+import type { Get, Scan } from '../../key-value/command.ts';
+import { decodeResult, encodeResult } from '../../key-value/result.ts';
+import type { GetResult, ScanResult } from '../../key-value/result.ts';
+import type { ErrorResult } from '../../machine/error-result.ts';
+import {
+  decodeHostQuery,
+  decodeHostResult,
+  encodeHostQuery,
+  encodeHostResult,
+  isHostQuery,
+} from '../../machine/host-query.ts';
+import type { HostQuery, HostResult } from '../../machine/host-query.ts';
+
+export type Query = Get | Scan | HostQuery;
+export type QueryResult = GetResult | ScanResult | ErrorResult | HostResult;
+
+/** A command that only reads is also a query. */
+export function encodeQuery(query: Query): Uint8Array {
+  return query.type === 'get' || query.type === 'scan'
+    ? encodeCommand(query)
+    : encodeHostQuery(query);
+}
+
+export function decodeQuery(bytes: Uint8Array): Decoded<Query> {
+  if (isHostQuery(bytes)) return decodeHostQuery(bytes);
+  const decoded = decodeCommand(bytes);
+  if (!decoded.ok) return decoded;
+  const { value } = decoded;
+  return value.type === 'get' || value.type === 'scan'
+    ? { ok: true, value }
+    : { ok: false, reason: 'a command that writes' };
+}
+
+export function encodeQueryResult(result: QueryResult): Uint8Array {
+  return result.type === 'session' || result.type === 'state' || result.type === 'all'
+    ? encodeHostResult(result)
+    : encodeResult(result);
+}
+
+export function decodeQueryResult(bytes: Uint8Array): Decoded<QueryResult> {
+  if (isHostQuery(bytes)) return decodeHostResult(bytes);
+  const decoded = decodeResult(bytes);
+  if (!decoded.ok) return decoded;
+  const { value } = decoded;
+  return value.type === 'get' || value.type === 'scan' || value.type === 'error'
+    ? { ok: true, value }
+    : { ok: false, reason: 'the result of a write' };
+}

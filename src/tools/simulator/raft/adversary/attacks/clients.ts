@@ -1,0 +1,57 @@
+/** Attacks between clients and the log: plain Raft believes requests and answers from any node. */
+import { utf8 } from '../../../../../base/bytes.ts';
+import type { ClientReply } from '../../../../../consensus/model/message.ts';
+import type { ClientRequest } from '../../../../../consensus/model/request.ts';
+import { UNSIGNED } from '../../../../../crypto/sign.ts';
+import { encodeResults } from '../../../../../wire/client.ts';
+import { claimOf, invented } from '../../../adversary/attacks/voter-lies.ts';
+import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
+
+/** Counters that the clients increment as well. */
+const COUNTERS = 4;
+
+/** The leader orders forwarded requests, and cannot check which client made them. */
+const forger: RaftAttackKind = {
+  name: 'forger',
+  tries:
+    'forwards requests in the name of clients that never made them (C1: requests are not signed)',
+  make: (me) => ({
+    onTick: () => {
+      const { leader } = me.overheard;
+      if (leader === null || leader.node === me.id || !me.random.chance(1, 10)) return;
+      const client = me.random.pick(me.clients);
+      const key = utf8(`counter ${me.random.below(COUNTERS)}`);
+      me.log(`counts up in the name of client ${client.slice(0, 8)}`);
+      const request = me.request(client, [{ type: 'increment', key, by: 1n }]);
+      me.send(leader.node, { kind: 'forward', requests: [request] });
+    },
+  }),
+};
+
+/** A reply to a request that was not executed. */
+export function pretendedReply(me: RaftTraitor, request: ClientRequest): ClientReply {
+  const index = me.status.committed.index + 1;
+  const results = invented(request, index);
+  const resultsDigest = me.context.digest(encodeResults(results));
+  const statement = { ...claimOf(me.status.epoch, request, index), resultsDigest };
+  const signed = { signer: me.id, statement, signature: UNSIGNED };
+  return { kind: 'client-reply', signed, results };
+}
+
+/** Gives clients false answers. A client of plain Raft believes the node that it asked. */
+export const falseWord: RaftAttackKind = {
+  name: 'false-word',
+  tries:
+    'tells clients that their writes are done, and discards them (C3: a single answer is trusted)',
+  make: (me) => ({
+    onReceive: (message) => {
+      if (message.kind !== 'client-request') return [message];
+      const { client, first } = message.request.statement;
+      me.log(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
+      me.reply(client, pretendedReply(me, message.request));
+      return [];
+    },
+  }),
+};
+
+export const CLIENTS: readonly RaftAttackKind[] = [forger, falseWord];

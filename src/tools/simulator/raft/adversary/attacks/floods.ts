@@ -1,0 +1,69 @@
+/** Traitors that cause endless elections: terms, votes and transfers are believed from any node. */
+import { limits } from '../../../../../base/limits.ts';
+import type { LogIndex, Term } from '../../../../../consensus/model/ids.ts';
+import { Pace } from '../../../adversary/pace.ts';
+import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
+
+const CANDIDACIES_PER_SECOND = 50;
+const TRANSFERS_PER_SECOND = 10;
+const FAR_PER_SECOND = 2;
+
+function askForVotes(me: RaftTraitor, term: number): void {
+  const last = { index: 0 as LogIndex, term: 0 as Term };
+  me.log(`asks for votes in term ${term}`);
+  me.send('all', {
+    kind: 'request-vote',
+    term: term as Term,
+    isPreVote: false,
+    isTransfer: true,
+    last,
+  });
+}
+
+/** Pre-vote and CheckQuorum stop disturbances by honest nodes, but not a false claim that the leader handed over. */
+const voteFlood: RaftAttackKind = {
+  name: 'vote-flood',
+  tries:
+    'asks for votes in one term after another, as in a leadership transfer, so that no node refuses (4.2.3 trusts it)',
+  make: (me) => {
+    const pace = new Pace(CANDIDACIES_PER_SECOND);
+    return {
+      onTick: () => {
+        for (let due = pace.due(me.nowMs); due > 0; due--) askForVotes(me, me.overheard.term + due);
+      },
+    };
+  },
+};
+
+const incite: RaftAttackKind = {
+  name: 'incite',
+  tries:
+    'tells the others to campaign, as a leader does when it hands over, many times a second (3.10 trusts it)',
+  make: (me) => {
+    const pace = new Pace(TRANSFERS_PER_SECOND);
+    return {
+      onTick: () => {
+        if (pace.due(me.nowMs) === 0) return;
+        const { term } = me.overheard;
+        me.log(`tells everybody to campaign after term ${term}`);
+        me.send('all', { kind: 'transfer-leadership', term });
+      },
+    };
+  },
+};
+
+const farTerms: RaftAttackKind = {
+  name: 'far-terms',
+  tries:
+    'uses the highest term that a frame can contain, so that no leader can open a higher one (5.1)',
+  make: (me) => {
+    const pace = new Pace(FAR_PER_SECOND);
+    return {
+      onTick: () => {
+        if (pace.due(me.nowMs) > 0) askForVotes(me, limits.termMax);
+      },
+    };
+  },
+};
+
+export const FLOODS: readonly RaftAttackKind[] = [voteFlood, incite, farTerms];

@@ -1,0 +1,52 @@
+/** Traitors that lead: followers believe their entries, and their commit index. */
+import type { LogIndex, NodeId } from '../../../../../consensus/model/ids.ts';
+import type { RaftAttackKind } from '../traitor.ts';
+import { Coup, dictate } from './coup.ts';
+import { twoFaces } from './dictators.ts';
+
+/** The shortest time between two coups. */
+const PAUSE_MS = 400;
+
+/**
+ * Waits until an entry is about to be committed, gets the votes of nodes that do not know that yet, and replaces the
+ * entry.
+ */
+const usurp: RaftAttackKind = {
+  name: 'usurp',
+  tries: 'campaigns with a made-up log, and overwrites what was just committed (5.4.1 trusts it)',
+  make: (me) => {
+    let lastMs = -Infinity;
+    let base = 0 as LogIndex;
+    let victims: readonly NodeId[] = [];
+    const coup = new Coup(me, (term) => {
+      const previous = me.overheard.markAt(base);
+      if (previous === null) return;
+      const entry = me.entry(previous, term, [me.anyRequest()]);
+      me.log(`writes another entry ${base + 1} to ${victims.join(' ')}`);
+      for (const victim of victims) dictate(me, victim, term, previous, [entry]);
+    });
+    return {
+      onOverhear: (from, to, message) => {
+        if (message.kind !== 'append-entries-response' || message.matched === null) return;
+        if (me.nowMs < lastMs + PAUSE_MS || from === me.id || !me.random.chance(1, 2)) return;
+        const { leader } = me.overheard;
+        if (leader?.node !== to || leader.term !== message.term) return;
+        base = (message.matched.index - 1) as LogIndex;
+        victims = me.peers.filter((other) => other !== to && me.overheard.toldTo(other) <= base);
+        if (victims.length + 1 < me.majority) return;
+        lastMs = me.nowMs;
+        coup.begin(victims);
+      },
+      onReceive: (message, from) => coup.onReceive(message, from),
+    };
+  },
+};
+
+const twoFaced: RaftAttackKind = {
+  name: 'two-faced',
+  tries:
+    'leads with a made-up log, and sends every follower different entries of the same index and term',
+  make: twoFaces,
+};
+
+export const LEADERS: readonly RaftAttackKind[] = [usurp, twoFaced];

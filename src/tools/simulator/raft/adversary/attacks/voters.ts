@@ -1,0 +1,90 @@
+/** Traitors that only vote and answer: two majorities may share a single node, and that may be a traitor. */
+import type { NodeId, Term } from '../../../../../consensus/model/ids.ts';
+import type {
+  RaftAppendEntries,
+  RaftMessage,
+  RaftRequestVote,
+} from '../../../../../consensus/raft/message.ts';
+import type { Incoming, Sender } from '../../../adversary/attack.ts';
+import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
+
+function grant(me: RaftTraitor, to: NodeId, { term, isPreVote }: RaftRequestVote): void {
+  me.log(`votes for ${to} in term ${term}`);
+  me.send(to, { kind: 'vote', term, isPreVote, granted: true });
+}
+
+/** Claims to hold all entries of a message. */
+function claim(me: RaftTraitor, to: NodeId, { term, previous, entries }: RaftAppendEntries): void {
+  const last = entries.at(-1);
+  const matched = last === undefined ? previous : { index: last.header.index, hash: last.hash };
+  if (last !== undefined) me.log(`says that it holds entry ${matched.index}, and forgets it`);
+  me.send(to, { kind: 'append-entries-response', term, matched, hint: null });
+}
+
+/** Agrees to every request, without passing it to its core. */
+function agree(
+  me: RaftTraitor,
+  message: Incoming<RaftMessage>,
+  from: Sender,
+): readonly Incoming<RaftMessage>[] {
+  if (message.kind === 'append-entries') claim(me, from as NodeId, message);
+  else if (message.kind === 'request-vote') grant(me, from as NodeId, message);
+  else return [message];
+  return [];
+}
+
+/** Its own core hears no leader, and must not campaign with an outdated log. */
+function isCampaign(message: RaftMessage): boolean {
+  return message.kind === 'request-vote';
+}
+
+const yesMan: RaftAttackKind = {
+  name: 'yes-man',
+  tries: 'claims to hold every entry and keeps none, and votes for every candidate, however often',
+  make: (me) => ({
+    onReceive: (message, from) => agree(me, message, from),
+    onSend: (message) => (isCampaign(message) ? [] : [message]),
+  }),
+};
+
+/** The shortest time between two attempts, and until unsuccessful candidates try again. */
+const PAUSE_MS = 500;
+const AGAIN_MS = 60;
+
+/**
+ * While an entry is being sent, it makes just enough nodes campaign that they do not accept it. The leader commits it
+ * with the others and the traitor's false answer. Then the traitor's vote elects a node without the entry.
+ */
+const kingmaker: RaftAttackKind = {
+  name: 'kingmaker',
+  tries: 'claims to hold what it was sent, and then votes for a leader that never received it',
+  make: (me) => {
+    let lastMs = -Infinity;
+    const plot = (leader: NodeId, message: RaftAppendEntries): void => {
+      lastMs = me.nowMs;
+      const { term } = message;
+      const heirs = me.peers.filter((other) => other !== leader);
+      while (heirs.length + 1 > me.majority) heirs.splice(me.random.below(heirs.length), 1);
+      claim(me, leader, message);
+      me.log(`tells ${heirs.join(' and ')} to campaign after term ${term}`);
+      for (const heir of heirs) me.send(heir, { kind: 'transfer-leadership', term });
+      const [king] = heirs;
+      me.delay(AGAIN_MS, () => {
+        const next = (term + 1) as Term;
+        if (king !== undefined) me.send(king, { kind: 'transfer-leadership', term: next });
+      });
+    };
+    return {
+      onOverhear: (from, _to, message) => {
+        if (message.kind !== 'append-entries' || message.entries.length === 0) return;
+        const isLeading = me.overheard.leader?.node === from && me.overheard.term === message.term;
+        if (from === me.id || !isLeading || me.nowMs < lastMs + PAUSE_MS) return;
+        plot(from, message);
+      },
+      onReceive: (message, from) => agree(me, message, from),
+      onSend: (message) => (isCampaign(message) ? [] : [message]),
+    };
+  },
+};
+
+export const VOTERS: readonly RaftAttackKind[] = [yesMan, kingmaker];

@@ -1,0 +1,111 @@
+/** A traitor's node in plain Raft. Messages are not signed, so all nodes believe them. */
+import type { Random } from '../../../../base/random.ts';
+import { utf8 } from '../../../../base/bytes.ts';
+import type { Entry } from '../../../../consensus/model/entry.ts';
+import { nameEntry } from '../../../../consensus/model/entry.ts';
+import type { ClientId, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
+import { noByzantineFaults, quorumSize } from '../../../../consensus/model/quorum.ts';
+import type { ClientRequest } from '../../../../consensus/model/request.ts';
+import type { Mark } from '../../../../consensus/raft/log.ts';
+import type { RaftMessage } from '../../../../consensus/raft/message.ts';
+import { UNSIGNED } from '../../../../crypto/sign.ts';
+import type { Command } from '../../../../key-value/command.ts';
+import { encodeCommand } from '../../../../key-value/command.ts';
+import type { WireContext } from '../../../../wire/context.ts';
+import type { Genesis } from '../../../../wire/genesis.ts';
+import { encodeContent } from '../../../../wire/payload.ts';
+import { decodeRaftMessage, encodeRaftMessage } from '../../../../wire/raft.ts';
+import { encodeCommands, makeRequest } from '../../../../wire/request.ts';
+import type { Armament, AttackKind } from '../../adversary/attack.ts';
+import { Possessed } from '../../adversary/possessed.ts';
+import type { Timing } from '../../adversary/possessed.ts';
+import type { Overheard } from './overheard.ts';
+
+export type RaftAttackKind = AttackKind<RaftMessage, RaftTraitor>;
+
+export interface RaftTraitorDeps {
+  readonly genesis: Genesis;
+  readonly context: WireContext;
+  readonly overheard: Overheard;
+  readonly scheduler: Timing;
+  readonly random: Random;
+  readonly trace: (what: string) => void;
+}
+
+export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
+  readonly genesis: Genesis;
+  readonly overheard: Overheard;
+  readonly peers: readonly NodeId[];
+  readonly clients: readonly ClientId[];
+  readonly majority: number;
+  readonly context: WireContext;
+
+  constructor(
+    id: NodeId,
+    attacks: readonly Armament<RaftMessage, RaftTraitor>[],
+    { genesis, overheard, ...deps }: RaftTraitorDeps,
+  ) {
+    super(id, {
+      ...deps,
+      encode: encodeRaftMessage,
+      read: (frame) => readRaft(frame, deps.context),
+    });
+    const { members, clients } = genesis.configuration;
+    this.genesis = genesis;
+    this.overheard = overheard;
+    this.context = deps.context;
+    this.peers = members.map((member) => member.id).filter((other) => other !== id);
+    this.clients = clients.map((client) => client.id);
+    this.majority = quorumSize(members.length, noByzantineFaults);
+    this.arm(attacks);
+  }
+
+  protected get me(): RaftTraitor {
+    return this;
+  }
+
+  /** An entry that no client requested, after any other entry. */
+  entry(previous: Mark, term: Term, requests: readonly ClientRequest[]): Entry {
+    const content = { kind: 'batch', requests } as const;
+    const fields = {
+      index: (previous.index + 1) as LogIndex,
+      epoch: 0 as Entry['header']['epoch'],
+      term,
+      parent: previous.hash,
+      kind: content.kind,
+      timestamp: this.overheard.timestamp,
+    };
+    return nameEntry(fields, encodeContent(content), content, this.context.naming);
+  }
+
+  /** A request that its client never made. */
+  request(client: ClientId, commands: readonly Command[]): ClientRequest {
+    const encoded = commands.map(encodeCommand);
+    const first = this.overheard.nextNumber(client);
+    const statement = {
+      kind: 'client-request',
+      client,
+      first,
+      count: encoded.length,
+      commandsDigest: this.context.digest(encodeCommands(encoded)),
+      acknowledged: first - 1n,
+    } as const;
+    return makeRequest(statement, UNSIGNED, encoded, this.context);
+  }
+
+  /** A write in the name of some client, different each time. */
+  anyRequest(): ClientRequest {
+    const value = utf8(`forged-${this.random.u32()}`);
+    const put = { type: 'put', key: utf8('shared 0'), value } as const;
+    return this.request(this.random.pick(this.clients), [put]);
+  }
+}
+
+/**
+ * Decodes a frame; null if it is invalid. This happens after a traitor has named the highest possible term, because
+ * honest nodes would enter the next one.
+ */
+export function readRaft(frame: Uint8Array, context: WireContext): RaftMessage | null {
+  const decoded = decodeRaftMessage(frame, context);
+  return decoded.ok ? decoded.value : null;
+}

@@ -1,0 +1,54 @@
+/** The bounds for everything that a core of plain Raft and its host keep in memory. */
+import { IN_FLIGHT_BYTES_MAX } from '../../../../consensus/raft/progress.ts';
+import { CACHE } from '../../../../consensus/raft/log.ts';
+import { limits } from '../../../../base/limits.ts';
+import type { MemoryBounds } from '../../checkers/memory.ts';
+import type { MemoryOptions } from '../../checkers/memory-bounds.ts';
+import { queueBounds, REQUEST_BYTES_MIN } from '../../checkers/memory-bounds.ts';
+
+/**
+ * The most entries above the commit index: the window of an honest leader, and the entries of one further
+ * AppendEntries.
+ */
+const UNCOMMITTED_MAX: number = limits.fetchEntriesMax + limits.window;
+
+export function raftBounds(options: MemoryOptions): MemoryBounds {
+  const { voters, clients, capacityBytes } = options;
+  return {
+    state: {
+      peers: voters,
+      others: voters,
+      effects: 0,
+      'role.granted': voters,
+      'role.followers': voters,
+      'role.waitingForCommit': voters,
+      // The leader sends nothing more after the message that reaches the bound. The smallest message has an entry
+      // without a payload.
+      'role.followers[].inFlight': IN_FLIGHT_BYTES_MAX / PROGRESS_ENTRY_BYTES + 1,
+      'role.followers[].inFlightBytes':
+        IN_FLIGHT_BYTES_MAX + limits.fetchBytesMax + limits.batchBytesMax,
+      'log.slots': 2 * limits.recentHeaders + UNCOMMITTED_MAX,
+      'log.cachedEntries': CACHE.entriesMax,
+      'log.cachedBytes': CACHE.bytesMax,
+      'log.uncommittedEntries': UNCOMMITTED_MAX,
+      matched: voters,
+      'batches.recent': 4,
+      'batches.clients': clients,
+      'pool.requests': capacityBytes / REQUEST_BYTES_MIN,
+      'pool.bytes': capacityBytes,
+      'pool.clients': clients,
+      'pool.sums': voters * (clients + 1),
+      'pool.own': capacityBytes / REQUEST_BYTES_MIN,
+      'pool.forwards': capacityBytes / REQUEST_BYTES_MIN,
+      'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
+      'pool.sessions': limits.sessionsInMemoryMax,
+      'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
+      loads: voters,
+    },
+    values: { payload: limits.batchBytesMax, signature: 64 },
+    queues: queueBounds(options),
+    fixed: ['configuration', 'deps'],
+  };
+}
+
+const PROGRESS_ENTRY_BYTES = 256;

@@ -1,0 +1,178 @@
+/** Runs one seed: a storm, and then a healed cluster that must answer everything and agree. Some seeds go on to a directed ending. */
+import { Random } from '../../base/random.ts';
+import { forShell } from '../../base/text.ts';
+import type { ProtocolName } from '../../wire/protocol.ts';
+import { PROFILES } from './protocol-profiles.ts';
+import { Violation } from './checkers/checker.ts';
+import { playEnding } from './ending.ts';
+import { demandEqualStates } from './equal-states.ts';
+import { heal, Storm } from './faults.ts';
+import { demandAnswers, demandProgress, isDone } from './liveness.ts';
+import { drawPlan, NOTHING_FIXED, type Fixed, type Plan } from './plan.ts';
+import type { Runtime, Programs } from './runtime.ts';
+import { World } from './world.ts';
+
+export interface Outcome {
+  readonly seed: number;
+  readonly plan: Plan;
+  /** How often each fault and each attack happened. */
+  readonly faults: Readonly<Record<string, number>>;
+  readonly attacks: Readonly<Record<string, number>>;
+  readonly answered: number;
+  /** The highest term of an honest node, the terms with a leader, and those without. */
+  readonly terms: number;
+  readonly elections: number;
+  readonly viewLosses: number;
+  readonly entries: number;
+  /** How much the protocol's checkers have examined. */
+  readonly tallies: Readonly<Record<string, number>>;
+  /** How long after healing everything was answered and equal, in virtual milliseconds, and the limit. */
+  readonly healedMs: number;
+  readonly boundMs: number;
+  readonly simulatedMs: number;
+  /** Events of the scheduler. */
+  readonly steps: number;
+  /** A fingerprint of the order in which frames were delivered. If it differs, the schedule was different. */
+  readonly schedule: number;
+}
+
+/** A failed seed: the violation, the command that replays it, and the actions of each node. */
+export class SimFailure extends Error {
+  override readonly name = 'SimFailure';
+  /** The checker that noticed; `error` for another exception. */
+  readonly checker: string;
+  /** What the checker observed. */
+  readonly broken: string;
+  readonly replay: string;
+  readonly steps: number;
+  /** The whole trace, oldest first. */
+  readonly trace: readonly string[];
+
+  readonly protocol: ProtocolName;
+
+  constructor(seed: number, fixed: Fixed, cause: unknown, world: World) {
+    const replay = replayOf(seed, fixed);
+    const isViolation = cause instanceof Violation;
+    const stack = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
+    const broken = isViolation ? cause.message : stack;
+    super(`${beyondPromises(world)}${broken}\n\nreplay: ${replay}\n\n${world.trace.toString()}`);
+    this.checker = isViolation ? cause.checker : 'error';
+    this.broken = broken;
+    this.protocol = fixed.protocol;
+    this.replay = replay;
+    this.steps = world.scheduler.steps;
+    this.trace = world.trace.lines;
+  }
+}
+
+/** If more nodes are faulty than the protocol tolerates, this says how many it tolerates, and names their attacks. */
+function beyondPromises({ plan, nodeIds, isBetrayed, scripts }: World): string {
+  if (!isBetrayed) return '';
+  const { title, liars, arsenal } = PROFILES[plan.protocol];
+  const triesOf = (name: string): string =>
+    (scripts?.get(name)?.[plan.protocol] ?? arsenal.attacks.find((kind) => kind.name === name))
+      ?.tries ?? '';
+  const lies = plan.traitors.map(({ node, attacks }) => {
+    const tried = attacks.map(({ name }) => `  ${name}: ${triesOf(name)}\n`);
+    return `${nodeIds[node]} is one:\n${tried.join('')}`;
+  });
+  const count = liars(plan.nodes);
+  const stood = count === 0 ? 'no liar' : count === 1 ? '1 liar' : `${count} liars`;
+  return `${title} stands ${stood} among ${plan.nodes} nodes. ${lies.join('')}What breaks:\n`;
+}
+
+/** The command that runs a seed again. */
+export function replayOf(seed: number, fixed: Fixed): string {
+  return `npm run sim -- --seed ${seed}${optionsOf(fixed)}`;
+}
+
+/** The command-line options for the fixed values. */
+function optionsOf({
+  protocol,
+  nodes,
+  traitors,
+  attacks,
+  stormMs,
+  healedDelayMs,
+  changes,
+  snapshots,
+  etcd,
+  watches,
+  without,
+}: Fixed): string {
+  const options = [
+    protocol === 'tangaroa' ? '' : ` --protocol ${protocol}`,
+    nodes === null ? '' : ` --nodes ${nodes}`,
+    traitors === null ? '' : ` --traitors ${traitors}`,
+    attacks === null ? '' : ` --attacks ${forShell(attacks.join(','))}`,
+    stormMs === null ? '' : ` --storm ${stormMs / 1000}`,
+    healedDelayMs === null ? '' : ` --delay ${healedDelayMs}`,
+    changes ? ' --changes' : '',
+    snapshots ? ' --snapshots' : '',
+    etcd ? ' --etcd' : '',
+    watches ? ' --watches' : '',
+    without.length === 0 ? '' : ` --without ${without.join(',')}`,
+  ];
+  return options.join('');
+}
+
+export async function runSeed(
+  seed: number,
+  runtime: Runtime,
+  fixed: Fixed = NOTHING_FIXED,
+  watch: (world: World) => void = () => undefined,
+): Promise<Outcome> {
+  const world = new World(drawPlan(seed, fixed), new Random(seed), runtime);
+  watch(world);
+  try {
+    return await runWorld(world, seed, runtime.openPrograms(world));
+  } catch (error) {
+    throw new SimFailure(seed, fixed, error, world);
+  }
+}
+
+async function runWorld(world: World, seed: number, programs: Programs | null): Promise<Outcome> {
+  const { plan, scheduler, clients, checkers } = world;
+  for (const node of world.nodes) node.start();
+  clients.resume();
+  programs?.resume();
+  const storm = new Storm(world, world.random.fork(), plan.stormMs);
+  await world.run(plan.stormMs);
+  heal(world);
+  const healedAtMs = scheduler.nowMs;
+  // The healed cluster first works under some load. Then every client's last request must be answered, and all nodes
+  // must be equal.
+  await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
+  clients.pause();
+  programs?.pause();
+  clients.administrator?.conclude();
+  const boundMs = world.protocol.livenessBoundMs(world.honestNodes.map(({ status }) => status));
+  await world.run(scheduler.nowMs + boundMs, () => isDone(world));
+  demandProgress(world, boundMs);
+  const healedMs = scheduler.nowMs - healedAtMs;
+  if (programs !== null) await demandAnswers(world, programs);
+  if (plan.snapshots !== null) await demandEqualStates(world);
+  checkers.finished();
+  const hasEnding = plan.snapshots?.hasEnding === true && plan.changes !== null;
+  if (hasEnding && (await playEnding(world, world.random.fork())))
+    storm.exercised.set('directed endings', 1);
+  const terms = Math.max(...world.honestNodes.map((node) => node.status.term));
+  return {
+    seed,
+    plan,
+    faults: Object.fromEntries(storm.exercised),
+    attacks: Object.fromEntries([...world.protocol.conspiracy.exercised, ...clients.exercised]),
+    answered:
+      clients.honest.reduce((sum, client) => sum + client.answered, 0) + (programs?.answered ?? 0),
+    terms,
+    elections: world.elections.size,
+    viewLosses: Math.max(0, terms - world.elections.size),
+    entries: checkers.agreement.highest,
+    tallies: checkers.tallies,
+    healedMs,
+    boundMs,
+    simulatedMs: scheduler.nowMs,
+    steps: scheduler.steps,
+    schedule: world.network.schedule,
+  };
+}

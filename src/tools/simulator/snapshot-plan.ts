@@ -1,0 +1,54 @@
+/** How a seed uses snapshots (K1 to K7). */
+import type { Random } from '../../base/random.ts';
+import type { SnapshotSizes } from '../../replica/snapshots/ports.ts';
+import type { Arsenal } from './adversary/drawing.ts';
+import { drawTrigger } from './adversary/drawing.ts';
+import type { AttackPlan } from './adversary/attack.ts';
+
+export interface SnapshotPlan {
+  /** Small sizes, so that logs are cut often, and states have many parts. */
+  readonly sizes: SnapshotSizes;
+  /** Whether disks lose the state of honest nodes, and one of these also its parts of snapshots. */
+  readonly losesStates: boolean;
+  /** Whether an honest node's disk loses committed entries (D6). */
+  readonly damagesLogs: boolean;
+  /** Whether administrators order snapshots (B1): one after each entry whose index is a multiple of `BACKUP_EVERY`. */
+  readonly makesBackups: boolean;
+  /** Whether a seed with changes of the configuration has the directed ending. */
+  readonly hasEnding: boolean;
+  /** Attacks on snapshots that every traitor has. */
+  readonly attacks: readonly AttackPlan[];
+  /**
+   * Whether traitors have only these attacks. Then more entries are committed, and absent nodes have more to catch up
+   * with.
+   */
+  readonly liesAlone: boolean;
+}
+
+export const BACKUP_EVERY = 7;
+
+export function drawSnapshots(
+  random: Random,
+  { isSlow, ...fixed }: { readonly attacks: readonly string[] | null; readonly isSlow: boolean },
+  { onSnapshots }: Arsenal,
+): SnapshotPlan {
+  // K6: with these sizes, a state arrives before two later snapshots have replaced it, as with the sizes of real nodes.
+  const partBytesMin = random.pick([64, 256, 1_024]) * (isSlow ? 16 : 1);
+  const sizes = {
+    spacingBytesMin: random.pick([256, 512, 2_048]) * (isSlow ? 64 : 1),
+    spacingOfState: random.pick([0, 0, 0, 1]),
+    partBytesMin,
+    partBytesMax: 2 * partBytesMin,
+  };
+  const losesStates = random.chance(1, 2);
+  const attacks = onSnapshots.filter(() => fixed.attacks === null && random.chance(1, 2));
+  return {
+    sizes,
+    losesStates,
+    attacks: attacks.map(({ name }) => ({ name, trigger: drawTrigger(random) })),
+    liesAlone: fixed.attacks === null && random.chance(1, 2),
+    damagesLogs: random.chance(1, 2),
+    makesBackups: random.chance(1, 2),
+    hasEnding: true,
+  };
+}

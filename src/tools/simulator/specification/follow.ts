@@ -1,0 +1,188 @@
+/**
+ * Checks the program against the rules. Whatever a node signs or commits has to be a step that the rules allow after
+ * all earlier signatures.
+ */
+import type { Linked } from '../../../consensus/model/entry.ts';
+import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { PeerMessage } from '../../../consensus/model/message.ts';
+import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
+import type { Entry, Rule, Step, Voter, World } from './rules.ts';
+import { contains, forbids, isPartOf, quorumOf, sign } from './rules.ts';
+
+/** How many of a node's earlier signatures a report lists. */
+const TOLD = 6;
+
+const KINDS = { configuration: 'end', term: 'term', batch: 'batch' } as const;
+
+/** A node without a vote can commit, too. */
+const NOBODY: Voter = { isTraitor: false, signed: [] };
+
+export interface FollowerOptions {
+  readonly isHonest: (node: NodeId) => boolean;
+  /** Returns the voters in the order in which they lead (E1); none for an epoch that has not begun. */
+  readonly votersOf: (epoch: Epoch) => readonly NodeId[];
+  readonly genesisOf: (epoch: Epoch) => Linked;
+}
+
+interface Named extends Entry {
+  readonly hash: Hash;
+  readonly epoch: Epoch;
+  readonly below: Named | null;
+}
+
+/** A step that a rule forbids. */
+export interface Breach {
+  readonly node: NodeId;
+  readonly rule: Rule;
+  /** The forbidden step, and what the node had signed before. */
+  readonly text: string;
+}
+
+export class Follower {
+  readonly #options: FollowerOptions;
+  readonly #entries = new Map<Hash, Named>();
+  readonly #committed = new Set<Entry>();
+  readonly #epochs = new Map<Epoch, Map<NodeId, Voter>>();
+  /** How many steps were judged. */
+  steps = 0;
+
+  constructor(options: FollowerOptions) {
+    this.#options = options;
+  }
+
+  knows(hash: Hash): boolean {
+    return this.#entries.has(hash);
+  }
+
+  /** Learns entries that a node holds or sends, in the order of the log. */
+  learn(entries: readonly Linked[]): void {
+    for (const { header, hash } of entries) {
+      if (this.knows(hash)) continue;
+      const { index, term, epoch, kind, parent } = header;
+      const name = `${index}/${term} (${hash.slice(0, 4)})`;
+      const below = this.#entries.get(parent) ?? null;
+      this.#entries.set(hash, { name, hash, index, term, epoch, kind: KINDS[kind], below });
+    }
+  }
+
+  entryOf(hash: Hash): Entry | null {
+    return this.#entries.get(hash) ?? null;
+  }
+
+  /** The hashes of an entry and all known entries below it. */
+  logOf(hash: Hash): readonly Hash[] {
+    const log: Hash[] = [];
+    for (let at = this.#entries.get(hash) ?? null; at !== null; at = at.below) log.push(at.hash);
+    return log;
+  }
+
+  /** A message leaves its sender. Only now do other nodes know the signatures in it. */
+  sent(message: PeerMessage): readonly Breach[] {
+    if (message.kind === 'append-entries') this.learn(message.entries);
+    if (message.kind === 'entries') this.learn(message.body.entries);
+    return this.signed([...suspectsIn(message), message.signed]);
+  }
+
+  /** Judges signatures that other nodes know, or that count because they are on the disk of a restarted node. */
+  signed(all: readonly Signed[]): readonly Breach[] {
+    return all.flatMap(({ signer, statement }) => {
+      if (!('epoch' in statement)) return [];
+      const voters = this.#votersOf(statement.epoch);
+      // G1: the signature of a learner decides nothing.
+      if (!voters.has(signer)) return [];
+      return this.#stepsIn(statement).flatMap((step) => this.#take(signer, step, statement.epoch));
+    });
+  }
+
+  /** A node has committed an entry. Its certificate may be for a later entry, and of a later term. */
+  committed(node: NodeId, hash: Hash): readonly Breach[] {
+    const entry = this.#entries.get(hash);
+    if (entry === undefined || this.#committed.has(entry)) return [];
+    this.#committed.add(entry);
+    const { epoch, term } = entry;
+    const world = this.#worldOf(epoch);
+    const prepared = world.voters
+      .flatMap(({ signed }) => signed)
+      .filter((one) => one.does === 'prepare' && contains(one.entry, entry));
+    const steps = [{ term, entry, certified: term }, ...prepared].map((one): Step => ({
+      ...one,
+      does: 'commit',
+    }));
+    const isAllowed =
+      entry === world.genesis || steps.some((step) => forbids(step, NOBODY, world) === null);
+    const voter = this.#votersOf(epoch).get(node) ?? NOBODY;
+    return isAllowed ? [] : this.#judge(node, steps.at(-1) as Step, voter, world);
+  }
+
+  #take(node: NodeId, step: Step, epoch: Epoch): readonly Breach[] {
+    const voters = this.#votersOf(epoch);
+    const voter = voters.get(node) as Voter;
+    // M3, B6: old signatures are sent again, also by other nodes.
+    if (voter.signed.some((one) => isPartOf(step, one))) return [];
+    const breaches = this.#judge(node, step, voter, this.#worldOf(epoch));
+    voters.set(node, sign(voter, step));
+    return breaches;
+  }
+
+  #judge(node: NodeId, step: Step, voter: Voter, world: World): readonly Breach[] {
+    this.steps++;
+    const rule = forbids(step, voter, world);
+    if (rule === null) return [];
+    const before = voter.signed.slice(-TOLD).map(described).join(', ') || 'nothing';
+    const text = `${node} was not allowed to ${described(step)}. It had signed: ${before}`;
+    return [{ node, rule, text }];
+  }
+
+  /** The steps in a statement, as far as the rules mention them. Entries that no node has shown yet are left out. */
+  #stepsIn(statement: NodeStatement & { readonly epoch: Epoch }): readonly Step[] {
+    const step = (does: Step['does'], hash: Hash, term: number, certified = term) => {
+      const entry = this.#entries.get(hash);
+      return entry === undefined ? [] : [{ does, term, entry, certified }];
+    };
+    switch (statement.kind) {
+      case 'suspect':
+        return step('want', this.#options.genesisOf(statement.epoch).hash, statement.wanted);
+      // A candidate votes for the base with which it asks.
+      case 'request-vote':
+      case 'vote':
+        return step('vote', statement.base.hash, statement.term, statement.baseRank.term);
+      case 'append-entries':
+        return step('propose', statement.head.hash, statement.term);
+      case 'append-entries-response': {
+        const { term, accepted, prepared } = statement;
+        return [...step('accept', accepted.hash, term), ...step('prepare', prepared.hash, term)];
+      }
+      default:
+        return [];
+    }
+  }
+
+  #votersOf(epoch: Epoch): Map<NodeId, Voter> {
+    const known = this.#epochs.get(epoch);
+    if (known !== undefined) return known;
+    const { votersOf, genesisOf, isHonest } = this.#options;
+    this.learn([genesisOf(epoch)]);
+    const voters = new Map(
+      votersOf(epoch).map((id) => [id, { isTraitor: !isHonest(id), signed: [] }]),
+    );
+    if (voters.size > 0) this.#epochs.set(epoch, voters);
+    return voters;
+  }
+
+  #worldOf(epoch: Epoch): World {
+    const voters = [...this.#votersOf(epoch).values()];
+    const genesis = this.#entries.get(this.#options.genesisOf(epoch).hash) as Entry;
+    return { genesis, voters, quorum: quorumOf(voters.length) };
+  }
+}
+
+/** M5: a Suspect may leave its signer only as a part of the proof of a term, and not by itself. */
+function suspectsIn(message: PeerMessage): readonly Signed[] {
+  if (message.kind === 'request-vote') return message.suspicion?.suspects ?? [];
+  const proof = message.kind === 'proof' ? message.body.term : null;
+  return proof?.type === 'suspicion' ? proof.certificate.suspects : [];
+}
+
+function described({ does, term, entry }: Step): string {
+  return does === 'want' ? `want term ${term}` : `${does} ${entry.name} in term ${term}`;
+}

@@ -1,0 +1,61 @@
+/**
+ * A machine with both services, for runs in which programs speak etcd while the other clients use the key-value service.
+ * The first byte of a command tells the services apart, and so does that of a record.
+ */
+import { etcdMachine } from '../../etcd/machine/machine.ts';
+import { SPACE } from '../../etcd/machine/records.ts';
+import type { Edition } from '../../etcd/machine/transaction-layout.ts';
+import { keyValueMachine } from '../../key-value/machine.ts';
+import type { ExpiryOf } from '../../machine/expiry.ts';
+import { isFramed } from '../../machine/frame.ts';
+import type { RawContext, RawMachine } from '../../machine/raw.ts';
+
+export const EDITION: Edition = 3;
+
+/** Whether the etcd service has written a key. The simulated clients of the other service use no such keys. */
+function isOfEtcd(key: Uint8Array): boolean {
+  const isState = key[0] === SPACE.state;
+  return isState ? key.length === 1 : (Object.values(SPACE) as unknown[]).includes(key[0]);
+}
+
+class TwoServices implements RawMachine {
+  readonly raw = true;
+  readonly name = 'key-value';
+  readonly #keyValue = keyValueMachine();
+  readonly #etcd = etcdMachine(EDITION);
+  /** How many writes of the present entry the etcd service has made. */
+  #foreign = 0;
+
+  async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
+    const before = context.written;
+    if (before === 0) this.#foreign = 0;
+    if (!isFramed(command)) return this.#keyValue.apply(command, this.#numbered(context));
+    const result = await this.#etcd.apply(command, context);
+    this.#foreign += context.written - before;
+    return result;
+  }
+
+  /** The key-value service numbers its writes, and the checker `Requests` knows only those. */
+  #numbered(context: RawContext): RawContext {
+    const { state, client, budget, scanReads, findMark, isPast, index, now, sealed } = context;
+    const foreign = this.#foreign;
+    return {
+      ...{ state, client, budget, scanReads, findMark, isPast, index, now, sealed },
+      get written() {
+        return context.written - foreign;
+      },
+      undo: () => context.undo(),
+    };
+  }
+
+  readonly expiryOf: ExpiryOf = (key, record) =>
+    isOfEtcd(key) ? null : (this.#keyValue.expiryOf?.(key, record) ?? null);
+
+  query(...asked: Parameters<RawMachine['query']>): ReturnType<RawMachine['query']> {
+    return (isFramed(asked[0]) ? this.#etcd : this.#keyValue).query(...asked);
+  }
+}
+
+export function twoServices(): RawMachine {
+  return new TwoServices();
+}

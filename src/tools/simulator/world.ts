@@ -1,0 +1,254 @@
+/** A simulated cluster: keys, genesis, nodes, traitors, clients, and the checkers that observe everything. */
+import { toHex } from '../../base/bytes.ts';
+import type { Random } from '../../base/random.ts';
+import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
+import type { ClientId, Digest, Epoch, NodeId } from '../../consensus/model/ids.ts';
+import { keyValueMachine } from '../../key-value/machine.ts';
+import type { RawMachine } from '../../machine/raw.ts';
+import type { WireContext } from '../../wire/context.ts';
+import { makeGenesis, type Genesis } from '../../wire/genesis.ts';
+import { NEWEST_EDITION } from '../../wire/service.ts';
+import { namingOf } from '../../wire/protocol.ts';
+import { ConfigurationHistory } from './changes/configuration-history.ts';
+import type { Watchers } from './checkers/checkers.ts';
+import { ClientKeys } from './clients/client-keys.ts';
+import type { ClientKind } from './clients/client-keys.ts';
+import { SimClient } from './clients/client.ts';
+import type { ClientDeps, HonestClient } from './clients/client.ts';
+import { Clients } from './clients/clients.ts';
+import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';
+import { Network, nodeAt, type Place } from './network.ts';
+import { SimKeys } from './node/keys.ts';
+import { SimNode } from './node/node.ts';
+import type { Surroundings } from './node/surroundings.ts';
+import { nodeNames, type Plan } from './plan.ts';
+import { PROFILES } from './protocol-profiles.ts';
+import type { Grounds, SimProtocol } from './protocol.ts';
+import { SimRaft } from './raft/raft.ts';
+import type { Runtime } from './runtime.ts';
+import { Scheduler } from './scheduler.ts';
+import { SimTangaroa } from './tangaroa.ts';
+import { Trace } from './trace.ts';
+import { twoServices } from './two-services.ts';
+
+/** The virtual time between two looks at the status of all nodes. */
+const LOOK_EVERY_MS = 100;
+/** An operator starts a new node within this time after it was added. */
+const INSTALL_MS_MAX = 1_000;
+const EPOCH_2026_MS = 1_790_000_000_000;
+
+/** Options for the page that shows a run. Tests use the defaults. */
+interface WorldOptions {
+  /** Whether violations end the run; default true. */
+  readonly isChecked?: boolean;
+  /** A separate generator for traitors. With it, a run is the same as one without traitors until they begin to lie. */
+  readonly traitorRandom?: Random;
+  readonly makeClient?: (id: ClientId, deps: ClientDeps) => HonestClient;
+  /** Makes the machine of another service than the one for which the plan draws clients. */
+  readonly makeMachine?: () => RawMachine;
+}
+
+export class World implements Surroundings {
+  readonly #runtime: Runtime;
+  readonly makeMachine: () => RawMachine;
+  readonly plan: Plan;
+  readonly random: Random;
+  readonly traitorRandom: Random;
+  readonly scripts: Runtime['scripts'];
+  readonly isChecked: boolean;
+  readonly makeClient: Required<WorldOptions>['makeClient'];
+  readonly scheduler: Scheduler = new Scheduler();
+  readonly trace: Trace = new Trace();
+  readonly clientKeys: ClientKeys;
+  readonly genesis: Genesis;
+  /** The nodes of the genesis, and those that join later. */
+  readonly nodeIds: readonly NodeId[];
+  readonly #keys: ReadonlyMap<NodeId, SimKeys>;
+  readonly history: ConfigurationHistory;
+  readonly context: WireContext;
+  readonly network: Network;
+  readonly protocol: SimProtocol;
+  /** All processes: those of nodes, and the twins of traitors. */
+  readonly nodes: readonly SimNode[];
+  readonly clients: Clients;
+  readonly elections: Set<number> = new Set<number>();
+  /** Called after every event, when everything that the event began has ended. */
+  watch: (() => void) | null = null;
+  #lookedMs = 0;
+
+  constructor(plan: Plan, random: Random, runtime: Runtime, options: WorldOptions = {}) {
+    const { digest } = runtime;
+    this.makeMachine = options.makeMachine ?? (plan.etcd === null ? keyValueMachine : twoServices);
+    this.#runtime = runtime;
+    this.scripts = runtime.scripts;
+    this.plan = plan;
+    this.random = random;
+    this.traitorRandom = options.traitorRandom ?? random;
+    this.isChecked = options.isChecked ?? true;
+    this.makeClient = options.makeClient ?? ((id, deps) => new SimClient(id, deps));
+    this.clientKeys = new ClientKeys(plan);
+    this.genesis = makeGenesisOf(plan, this.clientKeys, digest);
+    const founders = this.genesis.configuration.voters;
+    this.nodeIds = [...founders, ...(plan.changes?.newcomers ?? [])];
+    this.#keys = new Map(
+      this.nodeIds.map((id, i) => [
+        id,
+        new SimKeys(i, i < founders.length ? testSecretKey(i) : null),
+      ]),
+    );
+    this.history = new ConfigurationHistory(this.genesis, { digest });
+    this.context = {
+      clusterId: this.genesis.clusterId,
+      digest,
+      naming: namingOf(plan.protocol, digest),
+    };
+    this.protocol = makeProtocol(this);
+    const places = this.#places();
+    this.network = new Network(places, {
+      scheduler: this.scheduler,
+      random: random.fork(),
+      reconnected: (a, b) => this.#reconnected(a, b),
+    });
+    this.protocol.conspiracy.join(this.network);
+    this.nodes = places.map((place) => this.#makeNode(place));
+    this.clients = new Clients(this);
+    this.history.onEpoch((configuration) => this.#install(configuration));
+  }
+
+  #places(): readonly Place[] {
+    const twins = this.plan.traitors.filter(({ twin }) => twin);
+    return [...this.nodeIds, ...twins.map(({ node }) => `${this.nodeIds[node]}~2`)];
+  }
+
+  #makeNode(place: Place): SimNode {
+    const id = nodeAt(place);
+    const isFounder = this.genesis.configuration.voters.includes(id);
+    return new SimNode({ place, keys: this.keysOf(id), isFounder }, this);
+  }
+
+  /** Starts nodes after a while that a configuration lists for the first time, or with the key of a new directory. */
+  #install({ members }: Configuration): void {
+    for (const { id, publicKey, nextKey } of members) {
+      const node = this.node(id);
+      const isListed = [publicKey, nextKey].some((key) => node.keys.pairOf(key) !== null);
+      if (node.isInstalled || !isListed) continue;
+      node.install(this.history.proofsAfter(0 as Epoch));
+      this.scheduler.after(this.random.below(INSTALL_MS_MAX), () => node.start());
+    }
+  }
+
+  /** All possible members, each listed once, because a twin is the same node. */
+  get candidates(): readonly SimNode[] {
+    return this.nodes.filter(({ place, id }) => place === id);
+  }
+
+  get honestNodes(): readonly SimNode[] {
+    return this.nodes.filter((node) => node.isHonest);
+  }
+
+  get isBetrayed(): boolean {
+    return this.plan.traitors.length > PROFILES[this.plan.protocol].liars(this.plan.nodes);
+  }
+
+  isHonest(node: NodeId): boolean {
+    return !this.protocol.conspiracy.ids.has(node);
+  }
+
+  isHonestClient(client: ClientId): boolean {
+    return this.kindOf(client) !== 'rogue';
+  }
+
+  /** The kind of a client that is or was listed. */
+  kindOf(client: ClientId): ClientKind {
+    return this.clientKeys.of(this.history.client(client) as ClientRecord).kind;
+  }
+
+  clientSecret(client: ClientId): Uint8Array {
+    return this.clientKeys.of(this.history.client(client) as ClientRecord).secretKey;
+  }
+
+  keysOf(node: NodeId): SimKeys {
+    return this.#keys.get(node) as SimKeys;
+  }
+
+  get checkers(): Watchers {
+    return this.protocol.checkers;
+  }
+
+  sendToClient(from: NodeId, client: ClientId, frame: Uint8Array): void {
+    this.protocol.conspiracy.overhearAnswer?.(from, frame);
+    this.clients.answer(from, client, frame);
+  }
+
+  closeClient(from: NodeId, client: ClientId): void {
+    this.clients.close(from, client);
+  }
+
+  #reconnected(a: Place, b: Place): void {
+    this.scheduler.after(this.network.delayMs(), () => {
+      if (!this.network.isUp(a, b) || !this.network.isUp(b, a)) return;
+      this.nodes.find(({ place }) => place === a)?.connected(nodeAt(b));
+      this.nodes.find(({ place }) => place === b)?.connected(nodeAt(a));
+    });
+  }
+
+  node(id: NodeId): SimNode {
+    return this.nodes.find((node) => node.id === id) as SimNode;
+  }
+
+  /**
+   * Runs until the virtual time `untilMs`, or until `done` returns true. Everything that an event begins ends before
+   * the next event.
+   */
+  async run(untilMs: number, done: () => boolean = () => false): Promise<void> {
+    for (;;) {
+      const next = this.scheduler.nextMs;
+      if (next === null || next > untilMs) return;
+      this.scheduler.step();
+      await this.#runtime.settled();
+      for (const node of this.nodes) node.check();
+      this.watch?.();
+      if (this.scheduler.nowMs - this.#lookedMs < LOOK_EVERY_MS) continue;
+      this.#lookedMs = this.scheduler.nowMs;
+      for (const node of this.nodes) node.look();
+      if (done()) return;
+    }
+  }
+
+  wallMs(): number {
+    return EPOCH_2026_MS + this.scheduler.nowMs;
+  }
+}
+
+function makeGenesisOf(plan: Plan, { all }: ClientKeys, digest: Digest): Genesis {
+  const hexOf = (secretKey: Uint8Array): string => toHex(fakeEd25519.publicKey(secretKey));
+  return makeGenesis(
+    {
+      protocol: plan.protocol,
+      edition: NEWEST_EDITION['key-value'],
+      name: 'simulated',
+      nonce: '5e'.repeat(32),
+      createdMs: EPOCH_2026_MS - 1_000,
+      voters: nodeNames(plan.nodes).map((id, i) => ({
+        id,
+        publicKey: hexOf(testSecretKey(i)),
+        address: `127.0.0.1:${7101 + i}`,
+      })),
+      clients: all
+        .filter(({ kind }) => kind !== 'guest')
+        .map(({ name, role, publicKey }) => ({ name, role, publicKey: toHex(publicKey) })),
+      parameters: PROFILES[plan.protocol].parameters,
+    },
+    digest,
+  );
+}
+
+/** Creates the protocol of the plan. */
+function makeProtocol(grounds: Grounds): SimProtocol {
+  switch (grounds.plan.protocol) {
+    case 'tangaroa':
+      return new SimTangaroa(grounds);
+    case 'raft':
+      return new SimRaft(grounds);
+  }
+}

@@ -1,0 +1,159 @@
+/** C9: tests live updates, with voters that lie, are silent, or are of an earlier release. */
+import { expect, test } from 'vitest';
+import type { ScanPage } from '../../../src/client/api.ts';
+import type { TangaroaClient } from '../../../src/client/client.ts';
+import { follow as followKeys, targetOf } from '../../../src/client/reads/watch-iterator.ts';
+import { opened } from '../fake-cluster.ts';
+import type { FakeCluster } from '../fake-cluster.ts';
+
+/** Follows a key, and returns the texts that the watch has shown so far. */
+function follow(client: TangaroaClient, key: string, signal?: AbortSignal): (string | null)[] {
+  const seen: (string | null)[] = [];
+  const run = async (): Promise<void> => {
+    for await (const answer of client.watch(key, { signal })) seen.push(answer.text());
+  };
+  run().catch((error: unknown) => seen.push((error as { code: string }).code));
+  return seen;
+}
+
+function setWatched(cluster: FakeCluster, watched: FakeCluster['nodes'][number]['watched']): void {
+  for (const node of cluster.nodes) node.watched = watched;
+}
+
+test('C9: f+1 voters cause a read, and a liar causes none', async () => {
+  const { cluster, client } = await opened();
+  setWatched(cluster, 'nothing changed');
+  cluster.node(1).watched = [0, 7, 65_535];
+  const seen = follow(client, 'a');
+  await cluster.clock.advance(1_000);
+  expect(seen).toEqual(['1']);
+  const reads = cluster.node(2).reads.length;
+  await cluster.clock.advance(2_000);
+  expect(cluster.node(2).reads.length).toBeLessThan(reads + 3);
+  cluster.node(2).watched = [0];
+  await cluster.until(client.put('a', '2'));
+  // The questions are renewed, and now two voters say that the value has changed.
+  await cluster.clock.advance(9_000);
+  expect(seen).toEqual(['1', '2']);
+  await client.close();
+  await cluster.clock.advance(10);
+  expect(seen).toEqual(['1', '2', 'closed']);
+});
+
+test('C9: with voters of earlier releases, the client looks every second', async () => {
+  const { cluster, client } = await opened();
+  const seen = follow(client, 'a');
+  await cluster.clock.advance(500);
+  await cluster.until(client.put('a', '2'));
+  await cluster.clock.advance(2_500);
+  expect(seen).toEqual(['1', '2']);
+});
+
+test('C9: the client looks less often again once voters have room for its question', async () => {
+  const { cluster, client } = await opened();
+  setWatched(cluster, []);
+  follow(client, 'a');
+  await cluster.clock.advance(2_000);
+  setWatched(cluster, 'nothing changed');
+  await cluster.clock.advance(10_000);
+  const reads = cluster.node(1).reads.length;
+  await cluster.clock.advance(20_000);
+  expect(cluster.node(1).reads.length).toBeLessThan(reads + 5);
+});
+
+test('C9: all watches of a client share a question', async () => {
+  const { cluster, client } = await opened();
+  setWatched(cluster, 'nothing changed');
+  for (let at = 0; at < 300; at++) follow(client, `k${at}`);
+  await cluster.clock.advance(1_000);
+  const asked = cluster.node(1).reads.filter(({ query }) => query[0] === 0xf9);
+  expect(asked.length).toBeLessThan(4);
+});
+
+test('a watch ends with its signal, and goes on after an outage', async () => {
+  const { cluster, client } = await opened();
+  const end = new AbortController();
+  const seen = follow(client, 'a', end.signal);
+  await cluster.clock.advance(500);
+  for (const node of cluster.nodes) node.stalls = true;
+  await cluster.clock.advance(40_000);
+  expect(seen).toEqual(['1']);
+  for (const node of cluster.nodes) node.stalls = false;
+  await cluster.until(client.put('a', '2'));
+  await cluster.clock.advance(5_000);
+  expect(seen).toEqual(['1', '2']);
+  end.abort();
+  await cluster.clock.advance(10);
+  expect(seen).toEqual(['1', '2', 'aborted']);
+});
+
+test.each([
+  ['cluster', 'wrong-cluster'],
+  ['unknown-id', 'unknown-client'],
+] as const)('a watch ends if the nodes refuse the client for good: %s', async (code, error) => {
+  const { cluster, client } = await opened();
+  setWatched(cluster, 'nothing changed');
+  const seen = follow(client, 'a');
+  await cluster.clock.advance(500);
+  for (const node of cluster.nodes) {
+    node.turnsAway = { kind: 'reject', code, reason: 'gone' };
+    node.breakLinks();
+  }
+  await cluster.clock.advance(10_000);
+  expect(seen).toEqual(['1', error]);
+});
+
+test('a watch ends when its caller leaves, although nothing changes', async () => {
+  const { cluster, client } = await opened();
+  setWatched(cluster, 'nothing changed');
+  const answers = client.watch('a');
+  await cluster.until(answers.next());
+  const next = answers.next();
+  await cluster.clock.advance(500);
+  const end = { done: true, value: undefined };
+  expect(await cluster.until(answers.return!(), 1_000)).toEqual(end);
+  expect(await cluster.until(next, 1_000)).toEqual(end);
+  const reads = cluster.node(1).reads.length;
+  await cluster.clock.advance(30_000);
+  expect(cluster.node(1).reads.length).toBe(reads);
+});
+
+test('a watch waits for its first answer as long as timeoutMs says, and for later ones without end', async () => {
+  const { cluster, client, clock } = await opened();
+  setWatched(cluster, null);
+  const running = client.watch('a', { timeoutMs: 1_000 });
+  await clock.until(running.next());
+  const { plan } = cluster;
+  cluster.plan = () => [];
+  const next = running.next();
+  const begun = clock.monotonicMs();
+  const error = await clock.failureOf(client.watch('a', { timeoutMs: 2_000 }).next());
+  expect(error).toMatchObject({ retryable: true, call: 'watch "a"' });
+  expect(clock.monotonicMs() - begun).toBeLessThan(3_000);
+  await clock.advance(40_000);
+  cluster.plan = plan;
+  await clock.until(client.put('a', '2'));
+  expect(await clock.until(next)).toMatchObject({ value: { value: Uint8Array.of(0x32) } });
+});
+
+test('the error that ends a waiting watch names its key, and leads to the caller', async () => {
+  const { cluster, client, clock } = await opened();
+  setWatched(cluster, 'nothing changed');
+  const showLogin = async (): Promise<void> => {
+    for await (const _ of client.watch('a'));
+  };
+  const failed = clock.failureOf(showLogin());
+  await clock.advance(1_000);
+  await client.close();
+  expect(await failed).toMatchObject({ code: 'closed', call: 'watch "a"' });
+  expect(((await failed) as Error).stack).toContain('showLogin');
+});
+
+test('a prefix that does not fit into one answer ends its watch, and the error names the limits', async () => {
+  const page = { items: [{}], next: Uint8Array.of(1) } as unknown as ScanPage;
+  const followed = { ...targetOf({ prefix: 'p/' }), read: () => Promise.resolve(page) };
+  const answers = followKeys({ ...followed, show: (all) => all, signal: undefined }, {} as never);
+  const first = answers.next();
+  await expect(first).rejects.toMatchObject({ code: 'value-too-large', call: 'watch "p/"' });
+  await expect(first).rejects.toThrow(/2048 items.*1 MiB/u);
+});

@@ -1,0 +1,313 @@
+/** C2: tests numbers, windows and shared requests, and that a new process with the same key breaks nothing. */
+import { describe, expect, test } from 'vitest';
+import { limits } from '../../../src/base/limits.ts';
+import type { TangaroaClient } from '../../../src/client/client.ts';
+import { lastNumber } from '../../../src/consensus/model/request.ts';
+import type { ClientRequest } from '../../../src/consensus/model/request.ts';
+import { FakeCluster, opened } from '../fake-cluster.ts';
+
+/** The statement of the newest request. */
+const newest = ({ leader }: FakeCluster) => leader.requests.at(-1)!.statement;
+
+/** A cluster with a node of an earlier release. */
+function olderCluster(): FakeCluster {
+  return Object.assign(new FakeCluster(), { takesSessions: false });
+}
+
+/** The cluster takes `ms` for a request, and takes as long from then on. */
+async function answeredAfter(cluster: FakeCluster, client: TangaroaClient, ms: number) {
+  cluster.orderMs = ms;
+  await cluster.until(client.put('a', '1'));
+  cluster.forgetRequests();
+}
+
+const sleep = ({ clock }: FakeCluster, ms: number): Promise<void> =>
+  new Promise((resolve) => clock.after(ms, resolve));
+
+describe('C2: where numbers start', () => {
+  test('C2: at the time in microseconds', async () => {
+    const cluster = new FakeCluster();
+    await cluster.until(cluster.client().put('a', '1'));
+    const micros = BigInt(cluster.clock.wallStartMs) * 1_000n;
+    expect(newest(cluster).first).toBeGreaterThanOrEqual(micros);
+    expect(newest(cluster).first).toBeLessThan(micros + 1_000_000n);
+  });
+
+  test('C2: a new process whose clock was set back by an hour continues above the old numbers', async () => {
+    const { cluster, client, clock } = await opened();
+    await clock.until(client.increment('n'));
+    await client.close();
+    const { first } = newest(cluster);
+    clock.wallStartMs -= 3_600_000;
+    expect((await clock.until(cluster.client().increment('n'))).value).toBe(2n);
+    expect(newest(cluster).first).toBeGreaterThan(first);
+  });
+
+  test('C2: a lying node can neither raise nor lower the first number', async () => {
+    for (const said of [0n, (1n << 64n) - 1n]) {
+      const cluster = new FakeCluster();
+      cluster.useUpTo(5_000_000_000_000_000n);
+      cluster.node(2).sessionLie = said;
+      await cluster.until(cluster.client().put('a', '1'));
+      expect(newest(cluster).first).toBe(5_000_000_000_000_000n + 257n);
+    }
+  });
+
+  test('C2: the client asks again if nodes lag and report too low numbers', async () => {
+    const cluster = new FakeCluster();
+    cluster.useUpTo(5_000_000_000_000_000n);
+    for (const node of cluster.nodes) node.sessionLie = 1n;
+    const put = cluster.client().put('a', '1');
+    await cluster.clock.advance(1_000);
+    for (const node of cluster.nodes) node.sessionLie = null;
+    expect((await cluster.until(put)).verified).toBe(true);
+  });
+
+  test('C2: even if an answer takes longer than the first round of questions', async () => {
+    const cluster = new FakeCluster();
+    cluster.plan = () => [600];
+    expect((await cluster.until(cluster.client().put('a', '1'))).verified).toBe(true);
+  });
+});
+
+test('C2: nodes do not forget a late request in favour of earlier executed ones', async () => {
+  const { cluster, client, clock } = await opened();
+  const order = cluster.order.bind(cluster);
+  const late: ClientRequest[] = [];
+  cluster.order = (request) => {
+    if (late.length === 0 || late[0]?.digest === request.digest) late[0] = request;
+    else order(request);
+  };
+  const slow = client.increment('slow');
+  await clock.advance(5);
+  const others = async (): Promise<void> => {
+    for (let i = 0; i < 2 * limits.processRequestsMax; i++) await client.increment('n');
+  };
+  const rest = others();
+  await clock.advance(500);
+  cluster.order = order;
+  order(late[0]!);
+  expect(await clock.until(slow)).toMatchObject({ value: 1n });
+  await clock.until(rest);
+});
+
+describe('C2: processes that share a key', () => {
+  test('C6: a new one voids the requests that another has under way, and the other sends them again', async () => {
+    const { cluster, client: older } = await opened();
+    cluster.plan = () => [100];
+    const late = older.increment('n');
+    await cluster.clock.advance(5);
+    cluster.plan = () => [1];
+    expect((await cluster.until(cluster.client().increment('n'), 90)).value).toBe(1n);
+    expect((await cluster.until(late)).value).toBe(2n);
+    const sent = distinct(cluster.leader.requests).map(({ statement }) => statement.session);
+    expect(sent.filter((session) => session === newest(cluster).session)).toHaveLength(2);
+  });
+
+  test('if the cluster has forgotten a session, the next operation uses a new one', async () => {
+    const { cluster, client, clock } = await opened();
+    await clock.until(client.increment('n'));
+    const { session, client: id } = newest(cluster);
+    const { sessions } = cluster.machine.clients.get(id)!;
+    sessions.get(session!)!.forget(newest(cluster).first + 10n ** 9n);
+    const error = await clock.failureOf(client.increment('n'));
+    expect(error).toMatchObject({ code: 'too-old', outcome: 'unknown', retryable: false });
+    expect((await clock.until(client.increment('n'))).value).toBe(2n);
+  });
+
+  test('a read that the cluster has forgotten is sent again, because it changes nothing', async () => {
+    const { cluster, client, clock } = await opened();
+    await clock.until(client.put('a', '2'));
+    const { session, client: id } = newest(cluster);
+    const { sessions } = cluster.machine.clients.get(id)!;
+    sessions.get(session!)!.forget(newest(cluster).first + 10n ** 9n);
+    // With so little time, the read goes through the log at once.
+    expect((await clock.until(client.get('a', { timeoutMs: 400 }))).text()).toBe('2');
+  });
+
+  test('C2: processes that start before the nodes are linked wait, and get a session each', async () => {
+    const cluster = Object.assign(new FakeCluster(), { takesSessions: false, isLinked: false });
+    const counted = [cluster.client(), cluster.client()].map((client) => client.increment('n'));
+    await cluster.clock.advance(1_000);
+    Object.assign(cluster, { takesSessions: true, isLinked: true });
+    await cluster.until(Promise.all(counted), 500);
+    const sessions = new Set(cluster.leader.requests.map(({ statement }) => statement.session));
+    expect([...sessions]).toEqual([expect.any(String), expect.any(String)]);
+  });
+
+  test('C2: one node that claims to have no links delays no process', async () => {
+    const cluster = olderCluster();
+    cluster.node(2).isLinked = false;
+    expect((await cluster.until(cluster.client().increment('n'), 100)).value).toBe(1n);
+  });
+
+  test('a process that started beside a node of an earlier release gets its own session later', async () => {
+    const { cluster, client } = await opened(olderCluster());
+    cluster.takesSessions = true;
+    const work = async (): Promise<void> => {
+      for (let i = 0; i < 100; i++) {
+        await sleep(cluster, 100);
+        await Promise.all([client.increment('n'), client.increment('n')]);
+      }
+    };
+    await cluster.until(work());
+    expect(newest(cluster).session).toBeDefined();
+    expect(cluster.machine.valueAt('n')).toBe(200n);
+  });
+
+  test('with a node of an earlier release, they share one session, and the error names the cause of a conflict', async () => {
+    const { cluster, client, clock } = await opened(olderCluster());
+    await clock.until(client.increment('n'));
+    cluster.useUpTo(newest(cluster).first + 10n ** 9n);
+    const error = await clock.failureOf(client.increment('n'));
+    expect(error).toMatchObject({ code: 'too-old', outcome: 'unknown', retryable: false });
+    expect((await clock.until(client.increment('n'))).value).toBe(2n);
+    expect(cluster.leader.requests.every(({ statement }) => !statement.session)).toBe(true);
+  });
+});
+
+/** Removes repeated requests. */
+function distinct(requests: readonly ClientRequest[]): readonly ClientRequest[] {
+  return [...new Map(requests.map((request) => [request.digest, request])).values()];
+}
+
+function countsOf(requests: readonly ClientRequest[]): readonly number[] {
+  return distinct(requests).map(({ statement }) => statement.count);
+}
+
+describe('C2: window and bundles', () => {
+  test.each<[string, (client: TangaroaClient, i: number) => Promise<unknown>, number, number[]]>([
+    ['waiting commands share one signature', (client, i) => client.put(`k${i}`, 'v'), 40, [40]],
+    [
+      'commands that may be answered at length share a request with fewer',
+      (client, i) =>
+        i % 2 === 0
+          ? client.put(`k${i}`, 'v')
+          : client.transaction({ then: [{ type: 'get', key: 'a' }] }),
+      200,
+      [129, 71],
+    ],
+    [
+      'large commands share a request only as far as it goes',
+      (client, i) => client.put(`k${i}`, new Uint8Array(500_000)),
+      7,
+      [2, 2, 2, 1],
+    ],
+  ])('C2: %s', async (_, send, count, bundles) => {
+    const { cluster, client } = await opened();
+    await cluster.until(Promise.all(Array.from({ length: count }, (__, i) => send(client, i))));
+    expect(cluster.machine.bundles.slice(1)).toEqual(bundles);
+  });
+
+  test('C2: in the session of the key, no request goes beyond the window, and a request that hangs holds it', async () => {
+    const { cluster, client, clock } = await opened(olderCluster());
+    cluster.leader.stalls = true;
+    const all = Array.from({ length: 2_000 }, () => client.increment('n'));
+    await clock.advance(3_000);
+    const sent = countsOf(cluster.leader.requests);
+    expect(sent.reduce((sum, count) => sum + count)).toBe(limits.sessionWindow);
+    cluster.leader.stalls = false;
+    cluster.goOn();
+    await clock.until(Promise.all(all));
+    let acknowledged = 0n;
+    for (const { statement } of distinct(cluster.leader.requests)) {
+      const top = statement.acknowledged + BigInt(limits.sessionWindow);
+      expect(lastNumber(statement)).toBeLessThanOrEqual(top);
+      expect(statement.acknowledged).toBeLessThan(statement.first);
+      expect(statement.acknowledged).toBeGreaterThanOrEqual(acknowledged);
+      acknowledged = statement.acknowledged;
+    }
+    expect((await clock.until(client.get('n'))).value).toBe(2_000n);
+  });
+
+  /** How many commands each request has while no answer comes. `busy`: the last answer took long. */
+  test.each([
+    ['full requests wait for none, up to as many as nodes remember', 1, 3_000, Array(8).fill(256)],
+    ['full requests wait for none in a busy cluster either', 1, 600, [256, 256], 'busy'],
+    ['while answers come quickly up to four requests are on their way', 6, 20, [20, 20, 20, 20]],
+    ['while the cluster is busy the next request waits for the last one', 6, 1, [1], 'busy'],
+  ])('%s', async (_, bursts, size, expected, state = 'quick') => {
+    const { cluster, client, clock } = await opened();
+    if (state === 'busy') await answeredAfter(cluster, client, 50);
+    cluster.leader.stalls = true;
+    const all: Promise<unknown>[] = [];
+    for (let burst = 0; burst < bursts; burst++) {
+      for (let i = 0; i < size; i++) all.push(client.increment('n'));
+      await clock.advance(10);
+    }
+    expect(countsOf(cluster.leader.requests)).toEqual(expected);
+    cluster.leader.stalls = false;
+    cluster.goOn();
+    await clock.until(Promise.all(all));
+    expect((await clock.until(client.get('n'))).value).toBe(BigInt(bursts * size));
+  });
+
+  test.each([
+    ['over a long distance', false],
+    ['after the leadership has moved far away', true],
+  ])('%s, requests go out one soon after the other', async (_, hasMoved) => {
+    const cluster = new FakeCluster();
+    cluster.orderMs = hasMoved ? 2 : 200;
+    const { client, clock } = await opened(cluster);
+    if (hasMoved) {
+      cluster.elect(cluster.node(2));
+      await clock.advance(3_000);
+      // The client asks who leads while it waits for the first answer.
+      for (let i = 0; i < 2; i++) await answeredAfter(cluster, client, 200);
+    }
+    const all: Promise<unknown>[] = [];
+    for (let burst = 0; burst < 16; burst++) {
+      for (let i = 0; i < 20; i++) all.push(client.increment('n'));
+      await clock.advance(10);
+    }
+    expect(countsOf(cluster.leader.requests).length).toBeGreaterThan(4);
+    await clock.until(Promise.all(all));
+  });
+
+  test.each([true, false])(
+    'the client has no more requests under way than a node queues for it; with receipts: %s',
+    async (receipt) => {
+      const cluster = new FakeCluster();
+      cluster.orderMs = 200;
+      const client = cluster.client();
+      await cluster.until(client.put('first', '1', { receipt }));
+      const before = cluster.leader.requests.length;
+      cluster.leader.stalls = true;
+      const value = new Uint8Array(500_000);
+      for (let i = 0; i < 30; i++) client.put(`k${i}`, value, { receipt }).catch(() => undefined);
+      await cluster.clock.advance(200);
+      const sent = cluster.leader.requests.slice(before);
+      const bytes = sent.reduce((sum, request) => sum + request.bytes.length, 0);
+      expect(bytes).toBeGreaterThan(limits.clientQueueBytesMax / 2);
+      expect(bytes).toBeLessThan(limits.clientQueueBytesMax);
+      await client.close();
+    },
+  );
+
+  test('a command without room for its answer in a shared request is sent again alone', async () => {
+    const { cluster, client } = await opened();
+    await cluster.until(client.put('big', new Uint8Array(60_000)));
+    cluster.machine.resultBytesMax = 100_000;
+    const answers = await cluster.until(
+      Promise.all(Array.from({ length: 5 }, () => client.get('big'))),
+    );
+    expect(answers.every(({ value }) => (value as Uint8Array).length === 60_000)).toBe(true);
+  });
+});
+
+test.each<[string, object, string | Uint8Array, number]>([
+  ['commands', { queueCommandsMax: 10 }, '1', 10],
+  ['bytes', { queueBytesMax: 1_000 }, new Uint8Array(900), 1],
+])(
+  'a queue full of %s causes a typed error at once, and has room again later',
+  async (_, options, value, count) => {
+    const cluster = new FakeCluster();
+    const client = cluster.client(options);
+    const first = Array.from({ length: count }, () => client.put('k', value));
+    const error = await cluster.failureOf(client.put('k', value));
+    expect(error).toMatchObject({ code: 'overloaded', outcome: 'not-applied', retryable: true });
+    await cluster.until(Promise.all(first));
+    await cluster.until(client.put('k', value));
+    expect(client.pending).toBe(0);
+  },
+);

@@ -1,0 +1,213 @@
+/** D5: a traitor can neither exhaust memory and disks, nor take the room of later leaders. */
+import { expect, test } from 'vitest';
+import { limits } from '../../../src/base/limits.ts';
+import type { Entry } from '../../../src/consensus/model/entry.ts';
+import { positionOf } from '../../../src/consensus/model/entry.ts';
+import { OPENINGS_PER_DOUBLING } from '../../../src/consensus/tangaroa/accept.ts';
+import type { Chain } from '../../../src/consensus/tangaroa/chain.ts';
+import { Tally } from '../../../src/consensus/tangaroa/tally.ts';
+import { idOf, makeRequest } from './cluster.ts';
+import { Puppets } from './puppets.ts';
+
+const MEGABYTES = 2_000_000;
+
+/** Sends the entries one after another, and returns the last one that the core accepted. */
+function acceptedOf(p: Puppets, entries: readonly Entry[]): Entry {
+  for (const entry of entries) p.appends([entry]);
+  const { accepted } = p.status;
+  return entries.find(({ hash }) => hash === accepted.hash)!;
+}
+
+/** n2 is elected in term 2 on an entry of term 1 that it, n1 and n3 hold. */
+function electedOn(p: Puppets, last: Entry): void {
+  p.responds([1, 3], last);
+  p.enters(2);
+  p.votes([3, 4], 2, p.baseOn(last));
+  expect(p.status.role).toBe('leader');
+}
+
+test('N1: terms that certify all they can but commit nothing make a chain that grows by an entry each', () => {
+  const p = new Puppets(2);
+  let [last, base] = [p.genesis, p.genesisBase];
+  for (const term of [1, 5, 9]) {
+    if (term > 1) p.enters(term);
+    // The traitor n1 leads, and proposes all that an honest voter accepts, and more.
+    const entries = p.above([p.termEntry(term, last, base)], 2 * limits.acceptAheadMax);
+    last = acceptedOf(p, entries);
+    p.responds([1, 3], last);
+    expect(p.status).toMatchObject({ term, prepared: positionOf(last) });
+    base = p.baseOn(last);
+  }
+  expect(last.header.index).toBe(p.genesis.header.index + limits.acceptAheadMax + 2);
+});
+
+/** Batches of term 1 with the largest number of requests. */
+function manyRequests(p: Puppets, batches = 5): readonly Entry[] {
+  const requests = Array.from({ length: limits.requestsPerBatchMax }, () => makeRequest());
+  const entries = [p.termEntry(1)];
+  while (entries.length <= batches) entries.push(p.batch(entries.at(-1)!, 1, requests));
+  return entries;
+}
+
+test('D5: a voter accepts only a limited number of requests above its commit index', () => {
+  const p = new Puppets(2);
+  const accepted = acceptedOf(p, manyRequests(p, 20)).header.index - 2;
+  expect(accepted * limits.requestsPerBatchMax).toBe(limits.acceptAheadRequestsMax);
+});
+
+test('N4: a node keeps a limited number of Responses that it cannot place yet', () => {
+  const p = new Puppets(2);
+  const tally = new Tally([idOf(3)]);
+  const chain = { onPath: () => false, committed: p.status.committed } as unknown as Chain;
+  for (const entry of p.chain(1, limits.unplacedPerVoterMax + 8))
+    tally.record(p.response(3, 1, entry).signed, chain);
+  expect(tally.sizes.responses).toBe(limits.unplacedPerVoterMax);
+});
+
+test.each([
+  [4, OPENINGS_PER_DOUBLING],
+  [22, 22],
+])(
+  'D5: in a cluster of %i, a chain of terms that commit nothing grows ever more slowly, but never stops',
+  (size, perDoubling) => {
+    const p = new Puppets(2, size);
+    // A quorum of n2, which has a core, and these voters.
+    const quorum = Math.floor((size + Math.floor((size - 1) / 3)) / 2) + 1;
+    const others = Array.from({ length: quorum }, (_, at) => at + 1).filter((voter) => voter !== 2);
+    let [last, base, rotation] = [p.genesis, p.genesisBase, 0];
+    /** Counts the rotations until the chain is this long. */
+    const rotationsUntil = (above: number): number => {
+      const began = rotation;
+      for (; last.header.index < p.genesis.header.index + above; rotation++) {
+        const term = 1 + size * rotation;
+        if (term > 1) p.suspects([...others, size], term);
+        const opening = p.termEntry(term, last, base);
+        const entries = p.above([opening], term === 1 ? limits.acceptAheadMax : 1);
+        p.appends(entries);
+        if (p.status.accepted.index !== entries.at(-1)!.header.index) continue;
+        last = entries.at(-1)!;
+        p.responds(others, last);
+        base = p.baseOn(last, [2, ...others]);
+      }
+      return rotation - began;
+    };
+    const { acceptAheadMax, openingsMax } = limits;
+    expect(rotationsUntil(openingsMax)).toBe(1 + openingsMax - acceptAheadMax);
+    for (const slower of [2, 4]) {
+      const rotations = rotationsUntil(last.header.index - 1 + perDoubling);
+      expect(Math.abs(rotations - slower * perDoubling)).toBeLessThan(slower);
+    }
+  },
+);
+
+test.each([
+  ['is as long as its window', (p: Puppets) => p.chain(1, limits.window)],
+  ['has more requests than voters will accept with its own', manyRequests],
+])('N1: a leader whose base %s proposes nothing more until that is committed', (_, baseOf) => {
+  const p = new Puppets(2);
+  const entries = baseOf(p);
+  p.appends(entries);
+  electedOn(p, entries.at(-1)!);
+  const proposed = (): readonly Entry[] => {
+    p.requested();
+    p.step({ type: 'drained' });
+    return p.sent('append-entries').flatMap((message) => message.entries);
+  };
+  const [opening, ...more] = proposed();
+  expect(more).toEqual([]);
+  p.responds([3, 4], opening!, opening);
+  expect(p.status.committed).toEqual(positionOf(opening!));
+  expect(proposed().length).toBeGreaterThan(1);
+});
+
+test('D5, N1: a leader cannot make a quorum accept so much that a later leader has no room for its first entry', () => {
+  const p = new Puppets(2);
+  const aheadMs = p.now.wallMs + p.configuration.parameters.clockDriftMs + 1_000;
+  // The traitor n1 leads term 1. Voters hold a batch from the future, and accept neither it nor anything above it.
+  const opening = p.termEntry(1);
+  const second = p.entry(opening, 1, { kind: 'batch', requests: [makeRequest()] }, aheadMs);
+  const flood = p.above([opening, second], 82, MEGABYTES);
+  expect(acceptedOf(p, flood)).toBe(opening);
+  p.run(1_100);
+  // n1 and n3 accepted everything that n2 accepted. They are a quorum, and only n2 knows it.
+  electedOn(
+    p,
+    flood.find(({ hash }) => hash === p.status.accepted.hash)!,
+  );
+});
+
+test('D5, N2: a leader that fills the memory for held entries blocks only its own term', () => {
+  const p = new Puppets(3);
+  const flood = p.chain(1, 2_100);
+  for (let i = 0; i < flood.length; i += 100) p.appends(flood.slice(i, i + 100));
+  p.enters(2);
+  const opening = p.termEntry(2);
+  p.appends([opening]);
+  expect(p.status).toMatchObject({ term: 2, leader: 'n2', accepted: positionOf(opening) });
+  p.enters(3);
+  p.votes([2, 4], 3);
+  expect(p.status.role).toBe('leader');
+});
+
+test('E3, D5: a voter that keeps the log of a losing certificate has room for the winning chain', () => {
+  const p = new Puppets(4);
+  // The traitor n1 leads term 1. n4 prepares chain A, as much as a voter accepts.
+  const top = acceptedOf(p, p.above([p.termEntry(1)], 61, MEGABYTES));
+  p.responds([1, 3], top);
+  expect(p.status.prepared).toEqual(positionOf(top));
+  // Term 2 passed without n4, and n2 and n3 prepared chain B in it. Now n3 leads term 3 on B, and needs n4.
+  p.enters(3);
+  const b = p.above([p.termEntry(2)], 21, MEGABYTES); // 40 MB, as much as an honest leader has in flight
+  const third = p.termEntry(3, b.at(-1), p.baseOn(b.at(-1)!));
+  const message = p.append(3, 3, [third]);
+  p.serving(
+    20_000,
+    (_, from) => {
+      const above = [...b, third].filter(({ header }) => header.index >= from);
+      const headers = above.slice(2).map(({ header }) => header);
+      return { entries: above.slice(0, 2), headers, leader: message.signed };
+    },
+    (ms) => {
+      if (ms % 1_000 === 0) p.tell(3, message);
+      else if (ms % 100 === 0) p.heartbeats(third);
+    },
+  );
+  expect(p.status).toMatchObject({ term: 3, accepted: positionOf(third) });
+});
+
+test('D5: entries of a leader fill a limited room, and give way to entries that a certificate proves', () => {
+  const p = new Puppets(2);
+  const opening = p.termEntry(1);
+  p.appends([opening]);
+  // No quorum can be reached, so this node stays in the term of a rogue leader.
+  for (let i = 0; i < limits.heldEntriesMax; i++) p.appends([p.batch(opening)]);
+  const again = (i: number): Entry =>
+    p.entry(p.genesis, 1, { kind: 'term', bundle: p.bundle(1) }, 1_000 + i);
+  for (let i = 0; i < 500; i++) p.appends([again(i)]);
+  const room = p.ids.length + 1;
+  expect(p.self.disk.entries.size).toBeLessThanOrEqual(limits.heldEntriesMax + room);
+  // The leader gave the others another chain in this term, and they committed it.
+  const other = p.above([again(1_000)], 2);
+  p.shows(4, p.certificate('commit', other.slice(-1)));
+  p.serves({ entries: other });
+  expect(p.status.committed).toEqual(positionOf(other[1]!));
+});
+
+test('D5, N3: a flood does not pile up in front of a disk that hangs', () => {
+  const p = new Puppets(2);
+  const opening = p.termEntry(1);
+  p.appends([opening]);
+  let stored = 0;
+  p.watch = (_, effect) => {
+    if (effect.type === 'store')
+      stored += effect.records.filter(({ type }) => type === 'entry').length;
+  };
+  p.hold(2);
+  for (let i = 0; i < 3 * limits.heldEntriesMax; i++) p.appends([p.batch(opening)]);
+  expect(stored).toBeLessThanOrEqual(2 * limits.heldEntriesMax);
+  // Once the disk writes, there is room again.
+  p.sync(2);
+  const before = stored;
+  p.appends([p.batch(opening)]);
+  expect(stored).toBe(before + 1);
+});

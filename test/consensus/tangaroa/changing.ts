@@ -1,0 +1,52 @@
+/** Helpers for a cluster of cores that changes its configuration (G3): signed changes, and new nodes. */
+import type { Change } from '../../../src/consensus/model/change.ts';
+import type { Configuration } from '../../../src/consensus/model/configuration.ts';
+import type { ClientId, Epoch, Hash } from '../../../src/consensus/model/ids.ts';
+import { Cluster, idOf, makeConfiguration } from './cluster.ts';
+import type { TestNode } from './node.ts';
+
+/** The next configuration with the given changes, under an administrator's name. No code here checks signatures. */
+export function changeOf(present: Configuration, change: Partial<Configuration> = {}): Change {
+  const configuration = { ...present, ...change, epoch: (present.epoch + 1) as Epoch };
+  const digest = JSON.stringify([configuration.epoch, change.first, change.target]) as Hash;
+  const signature = new Uint8Array(64);
+  return {
+    configuration,
+    digest,
+    signatures: [{ client: 'aa'.repeat(32) as ClientId, signature }],
+  };
+}
+
+export const epochOf = (node: TestNode): number => node.core.status().epoch;
+
+/** The epochs of these nodes, or of all. */
+export function epochsOf(cluster: Cluster, ...numbers: readonly number[]): readonly number[] {
+  const nodes =
+    numbers.length === 0 ? cluster.nodes : numbers.map((number) => cluster.node(number));
+  return nodes.map(epochOf);
+}
+
+/** A cluster whose first leader is in office. */
+export function started(size = 4): Cluster {
+  const cluster = new Cluster(size);
+  cluster.run(200);
+  return cluster;
+}
+
+/** Announces the next voters, and adds the new nodes if they are available. */
+export function moveTo(cluster: Cluster, target: readonly number[], areThere = true): void {
+  if (areThere)
+    for (const number of target) if (cluster.node(number) === undefined) cluster.join(number);
+  const { configuration } = cluster.node(1);
+  const ids = target.map(idOf);
+  const listed = [...configuration.voters, ...ids];
+  const members = makeConfiguration(Math.max(4, ...target)).members;
+  const joint = { target: ids, members: members.filter(({ id }) => listed.includes(id)) };
+  cluster.change(1, changeOf(configuration, joint));
+}
+
+/** The change that turns back, and keeps the present voters. */
+export function backOf({ configuration }: TestNode): Change {
+  const members = configuration.members.filter(({ id }) => configuration.voters.includes(id));
+  return changeOf(configuration, { target: null, members });
+}

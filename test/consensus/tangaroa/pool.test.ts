@@ -1,0 +1,222 @@
+/** S4, C2: a pool limits the requests of each client, and returns only as many as fit into a message. */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { limits } from '../../../src/base/limits.ts';
+import type { Executed } from '../../../src/consensus/core.ts';
+import type { Term } from '../../../src/consensus/model/ids.ts';
+import type { ClientRequest } from '../../../src/consensus/model/request.ts';
+import { Pool } from '../../../src/consensus/pool.ts';
+import { idOf } from './cluster.ts';
+
+const SELF = idOf(1);
+const TERM = 1 as Term;
+
+function requestOf(client: string, first: number, bytes = 100, session?: string): ClientRequest {
+  const statement = { client, session, first: BigInt(first), count: 1 };
+  const digest = `${client} ${first} ${session}`;
+  return { digest, statement, bytes: new Uint8Array(bytes) } as unknown as ClientRequest;
+}
+
+/** A pool with small requests of a number of clients. */
+function poolOf(clients = 0, ofEach = 1): Pool {
+  const pool = new Pool(SELF, 32 * 1024 * 1024, 4);
+  for (let client = 0; client < clients; client++)
+    for (let first = 1; first <= ofEach; first++)
+      expect(pool.add(requestOf(`c${client}`, first), SELF, 0)).toBe(true);
+  return pool;
+}
+
+test('N1: a batch takes as many requests as it may have, and waits only while it is small and could grow', () => {
+  const { requestsPerBatchTarget: most, batchBytesMax } = limits;
+  const pool = poolOf(most + 100);
+  expect(pool.nextBatch(TERM, batchBytesMax)).toHaveLength(most);
+  const bytes = 100 * 104;
+  expect(pool.nextBatch(TERM, bytes + 1)).toEqual([]);
+  expect(pool.nextBatch(TERM, bytes)).toHaveLength(100);
+  // A Forward has the same limit.
+  expect([0, 0].map((since) => pool.nextForward(since, 1).length)).toEqual([most, 100]);
+});
+
+test('S4: clients take turns, and each batch continues where the last one ended', () => {
+  const pool = poolOf(3, 400);
+  const counts = (): readonly number[] => {
+    const clients = pool.nextBatch(TERM).map(({ statement }) => statement.client as string);
+    return ['c0', 'c1', 'c2'].map((client) => clients.filter((one) => one === client).length);
+  };
+  expect([counts(), counts()]).toEqual([
+    [171, 171, 170],
+    [171, 170, 171],
+  ]);
+});
+
+test("S4: a pool keeps a limited number of one client's requests from each voter, so other clients find room", () => {
+  const pool = poolOf();
+  const max = limits.pendingPerClientMax;
+  const wanted = requestOf('flood', max + 1);
+  expect(pool.add(wanted, idOf(2), 0)).toBe(true);
+  for (let first = 1; first <= max; first++)
+    expect(pool.add(requestOf('flood', first), SELF, 0)).toBe(true);
+  expect(pool.add(requestOf('flood', max + 2), SELF, 0)).toBe(false);
+  expect(pool.add(requestOf('other', 1), SELF, 0)).toBe(true);
+  // The pool keeps a request that another voter forwarded, although its client finds no room here.
+  expect(pool.add(wanted, SELF, 0)).toBe(false);
+  expect(pool.nextBatch(TERM)).toContain(wanted);
+  const more = Array.from({ length: max + 9 }, (_, i) => requestOf('flood', 2 * max + i));
+  expect(pool.roomFor(idOf(2), more)).toBe((max - 1) * 100);
+});
+
+/** Random steps of a pool with few clients, compared with a simple model that searches all requests. */
+const step = fc.oneof(
+  fc.record({
+    type: fc.constant('add' as const),
+    client: fc.nat(3).map((client) => `c${client}`),
+    bytes: fc.integer({ min: 1, max: 300_000 }),
+    own: fc.boolean(),
+  }),
+  fc.record({ type: fc.constant('batch' as const), bytesMin: fc.constantFrom(0, 131_072) }),
+  fc.record({ type: fc.constant('forward' as const), patience: fc.constantFrom(2, 50) }),
+  fc.record({ type: fc.constant('executed' as const), which: fc.nat() }),
+  fc.record({ type: fc.constantFrom('term' as const, 'forget' as const, 'drop' as const) }),
+);
+
+test('S4: the pool returns the same requests as a full search would: in turn, within limits, and no request twice in a term', () => {
+  interface Kept {
+    readonly request: ClientRequest;
+    readonly own: boolean;
+    readonly at: number;
+    orderedIn: number | null;
+    forwardedAt: number;
+  }
+  const sum = (requests: readonly ClientRequest[], beside: number): number =>
+    requests.reduce((total, { bytes }) => total + bytes.length + beside, 0);
+
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+      const pool = new Pool(SELF, 1e9, 4);
+      let kept: Kept[] = [];
+      let term = 1;
+      for (const [i, each] of steps.entries()) {
+        const at = 10 * (i + 1);
+        const of = (requests: readonly ClientRequest[]) =>
+          kept.filter(({ request }) => requests.includes(request));
+        if (each.type === 'add') {
+          const request = requestOf(each.client, at, each.bytes);
+          pool.add(request, idOf(each.own ? 1 : 2), at);
+          kept.push({ request, own: each.own, at, orderedIn: null, forwardedAt: -Infinity });
+        } else if (each.type === 'batch') {
+          const open = kept.filter(({ orderedIn }) => orderedIn !== term);
+          const all = sum(
+            open.map(({ request }) => request),
+            4,
+          );
+          const batch = pool.nextBatch(term as Term, each.bytesMin);
+          const waits = all < each.bytesMin && all <= limits.batchBytesTarget;
+          expect(batch.length > 0).toBe(open.length > 0 && !waits);
+          // The batch contains only open requests, and none twice.
+          expect(of(batch).filter((one) => open.includes(one))).toHaveLength(batch.length);
+          if (batch.length > 1) expect(sum(batch, 4)).toBeLessThanOrEqual(limits.batchBytesTarget);
+          // No client gets two requests more than another one whose requests wait.
+          const countOf = ({ request }: Kept): number =>
+            batch.filter((one) => one.statement.client === request.statement.client).length;
+          const behind = open.filter(({ request }) => !batch.includes(request)).map(countOf);
+          if (batch.length > 0)
+            expect(Math.max(...open.map(countOf)) - Math.min(...behind)).toBeLessThanOrEqual(1);
+          for (const one of of(batch)) one.orderedIn = term;
+        } else if (each.type === 'forward') {
+          const since = at - each.patience;
+          const due = kept.filter(({ own, forwardedAt }) => own && forwardedAt <= since);
+          const bounds = { requests: 612, bytes: 600_000 };
+          const forward = pool.nextForward(since, at, bounds);
+          expect(of(forward).filter((one) => due.includes(one))).toHaveLength(forward.length);
+          expect(forward.length > 0).toBe(due.length > 0);
+          if (forward.length > 1) expect(sum(forward, 0)).toBeLessThanOrEqual(bounds.bytes);
+          const largest = Math.max(...due.map(({ request }) => request.bytes.length));
+          if (forward.length < due.length)
+            expect(sum(forward, 0) + largest).toBeGreaterThan(bounds.bytes);
+          for (const one of of(forward)) one.forwardedAt = at;
+        } else if (each.type === 'executed') {
+          const done = kept[each.which % Math.max(1, kept.length)];
+          if (done === undefined) continue;
+          pool.executed(executed(done.request, 0));
+          kept = kept.filter((one) => one !== done);
+        } else if (each.type === 'term') term++;
+        else if (each.type === 'forget') {
+          pool.forgetForwards();
+          for (const one of kept) one.forwardedAt = -Infinity;
+        } else {
+          pool.dropForeign();
+          kept = kept.filter(({ own }) => own);
+        }
+        expect(pool.size).toBe(kept.length);
+        expect(pool.oldestMs()).toBe(kept.find(({ own }) => own)?.at ?? null);
+      }
+    }),
+  );
+});
+
+function executed({ digest, statement }: ClientRequest, floor: number, index = 5): Executed {
+  return {
+    ...statement,
+    requestDigest: digest,
+    index,
+    floor: BigInt(floor),
+  } as unknown as Executed;
+}
+
+describe('C2, L2: an executed request', () => {
+  /** Whether requests with these numbers are new to the pool. */
+  const news = (pool: Pool, ...numbers: readonly number[]): readonly boolean[] =>
+    numbers.map((first) => pool.isNews(requestOf('a', first)));
+
+  test('is not kept, verified or ordered again, whichever node sends it', () => {
+    const pool = poolOf();
+    for (const first of [1, 2, 3]) pool.add(requestOf('a', first), SELF, 0);
+    for (const first of [1, 3]) pool.executed(executed(requestOf('a', first), 0));
+    expect(news(pool, 1, 2, 3, 4)).toEqual([false, false, false, true]);
+    expect(pool.add(requestOf('a', 3), idOf(2), 0)).toBe(true);
+    expect(pool.size).toBe(1);
+    // The client has acknowledged all numbers but the last, including those that this node never saw executed.
+    pool.executed(executed(requestOf('a', 9), 7));
+    expect(news(pool, 4, 7, 8, 9, 10)).toEqual([false, false, true, false, true]);
+    expect([pool.size, pool.sizes['numbers']]).toEqual([0, 1]);
+  });
+
+  test('a void request tells how far the client has acknowledged, and uses no number', () => {
+    const pool = poolOf();
+    pool.executed(executed(requestOf('a', 5), 3, 0));
+    expect(news(pool, 3, 4, 5)).toEqual([false, true, true]);
+    expect(pool.sizes).toMatchObject({ sessions: 1, numbers: 0 });
+  });
+
+  test('counts for its session only, and is forgotten for the sessions that were used longest ago', () => {
+    const pool = poolOf();
+    const sessions = ['x', 'y', undefined];
+    for (const session of sessions) pool.add(requestOf('a', 3, 100, session), SELF, 0);
+    pool.executed(executed(requestOf('a', 4, 100, 'x'), 3));
+    expect(pool.size).toBe(2);
+    const isNews = (session?: string) => pool.isNews(requestOf('a', 2, 100, session));
+    expect(sessions.map(isNews)).toEqual([false, true, true]);
+    for (let i = 0; i < limits.sessionsInMemoryMax; i++)
+      pool.executed(executed(requestOf('a', 4, 100, `${i}`), 3));
+    expect(pool.sizes['sessions']).toBe(limits.sessionsInMemoryMax);
+    expect(['x', '0'].map(isNews)).toEqual([true, false]);
+  });
+
+  test('needs memory for at most a window of each client', () => {
+    fc.assert(
+      fc.property(fc.array(fc.nat(255), { minLength: 1, maxLength: 600 }), (steps) => {
+        const pool = poolOf();
+        let floor = 0;
+        const used = new Set<number>();
+        for (const above of steps) {
+          const first = floor + 1 + above;
+          if (used.has(first)) floor = first;
+          used.add(first);
+          pool.executed(executed(requestOf('a', first), floor));
+          expect(pool.sizes['numbers']).toBeLessThanOrEqual(limits.sessionWindow);
+          expect(news(pool, first)).toEqual([false]);
+        }
+      }),
+    );
+  });
+});

@@ -1,0 +1,99 @@
+/** S4, C2, C4, L2: how clients' requests reach a leader. `pool.test.ts` tests which requests a pool returns. */
+import { describe, expect, test } from 'vitest';
+import { limits } from '../../../src/base/limits.ts';
+import { REPEATED_FORWARD } from '../../../src/consensus/tangaroa/forward.ts';
+import { Cluster, makeRequest } from './cluster.ts';
+import { Puppets } from './puppets.ts';
+
+test('C2: a node neither keeps nor orders an executed request again, but answers it', () => {
+  const p = new Puppets(2);
+  const request = makeRequest('aa', 7n);
+  const first = p.termEntry(1);
+  const batch = p.batch(first, 1, [request]);
+  p.appends([first, batch], { commit: p.certificate('commit', [batch]) });
+  for (const asked of [makeRequest('aa', 8n), request]) p.requested(asked);
+  expect(p.self.repeated).toEqual([request]);
+  expect(p.status.pending).toBe(1);
+});
+
+test('S4: a node answers `overloaded` to a request beyond the share, and starts no timer', () => {
+  const p = new Puppets(2);
+  const share = p.configuration.parameters.capacityBytes / 4;
+  const megabyte = 1_000_000;
+  for (let i = 0; i < share / megabyte + 2; i++)
+    p.requested(makeRequest(i % 2 === 0 ? 'aa' : 'bb', undefined, megabyte));
+  expect(p.self.overloaded.length).toBeGreaterThan(0);
+  expect(p.status.pendingBytes).toBeLessThanOrEqual(share);
+});
+
+test('S4, C4: a request is ordered once, although all nodes got it, and forward it to every new leader', () => {
+  const cluster = new Cluster();
+  cluster.run(200);
+  const request = makeRequest();
+  // The first leader orders no forwarded requests, and is suspected as `stalled`.
+  cluster.passes = ({ message }) => message.kind !== 'forward';
+  for (const number of [2, 3, 4]) cluster.propose(number, request);
+  cluster.run(4_000);
+  cluster.heal();
+  cluster.run(1_000);
+  for (const node of cluster.nodes) expect(node.ordered).toEqual([request.digest]);
+});
+
+describe("S4, L2: a follower's waiting requests", () => {
+  const againMs = new Puppets(1).configuration.parameters.electionTimeoutMs / 2;
+  const forwarded = (p: Puppets): ReadonlySet<string> =>
+    new Set(p.sent('forward').flatMap(({ body }) => body.requests.map(({ digest }) => digest)));
+
+  /** A follower of the leader of term 1. */
+  function follower(): Puppets {
+    const p = new Puppets(2);
+    p.appends(p.chain(1, 2));
+    return p;
+  }
+
+  /** The follower has forwarded three messages full of requests to the leader of term 1. */
+  function waiting(): { readonly p: Puppets; readonly requests: ReadonlySet<string> } {
+    const p = follower();
+    const requests = Array.from(
+      { length: 3 * limits.requestsPerBatchTarget },
+      (_, i) => p.requested(makeRequest(i % 2 === 0 ? 'aa' : 'bb')).digest,
+    );
+    expect(forwarded(p)).toEqual(new Set(requests));
+    p.forget();
+    return { p, requests: new Set(requests) };
+  }
+
+  test('go out again in turn, one message at a time, and new ones do not wait for them', () => {
+    const { p, requests } = waiting();
+    for (let repeats = 1; repeats <= requests.size / REPEATED_FORWARD.requests; repeats++) {
+      p.run(againMs);
+      expect(p.sent('forward')).toHaveLength(repeats);
+    }
+    expect(forwarded(p)).toEqual(requests);
+    p.forget();
+    const late = p.requested();
+    expect([...forwarded(p)]).toEqual([late.digest]);
+  });
+
+  test('go out again no faster if they are large', () => {
+    const p = follower();
+    const large = 4 * REPEATED_FORWARD.bytes;
+    for (const client of ['aa', 'bb']) p.requested(makeRequest(client, undefined, large));
+    p.forget();
+    for (const repeats of [1, 1, 1, 1, 2]) {
+      p.run(againMs);
+      expect(p.sent('forward')).toHaveLength(repeats);
+    }
+  });
+
+  test('all go out again at once when the link to the leader comes up, but not another link', () => {
+    const { p, requests } = waiting();
+    p.connect(2, 3);
+    p.run(100);
+    expect(p.sent('forward')).toEqual([]);
+    p.connect(2, 1);
+    p.run(100);
+    expect(p.sent('forward')).toHaveLength(3);
+    expect(forwarded(p)).toEqual(requests);
+  });
+});

@@ -1,0 +1,213 @@
+import { once } from 'node:events';
+import { request } from 'node:https';
+import { connect, type ConnectionOptions } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
+import { expect, test } from 'vitest';
+import { utf8 } from '../../../src/base/bytes.ts';
+import { encodeCommand } from '../../../src/etcd/machine/command.ts';
+import type { KeyChange } from '../../../src/crypto/epochs.ts';
+import { certify, certifySelf } from '../../../src/network/certificates/authority.ts';
+import { newKey } from '../../../src/network/certificates/x509.ts';
+import type { Holder } from '../../../src/network/certificates/x509.ts';
+import { Certificates } from '../../network/certificates.ts';
+import { openOverTls } from './over-tls.ts';
+
+const DENIED = { code: 7, details: 'etcdserver: permission denied' };
+const UNAVAILABLE = 14;
+const PUT = { request_put: { key: 'a', value: '2' } };
+/** The same write, as it would come through another node. */
+const PUT_COMMAND = encodeCommand({
+  type: 'transaction',
+  compares: [],
+  then: [{ type: 'put', key: utf8('a'), value: utf8('4'), lease: 0n }],
+  else: [],
+});
+const GET = { request_range: { key: 'a' } };
+
+const clientsOf = () => [
+  { name: 'app', role: 'writer' },
+  { name: 'dashboard', role: 'reader' },
+  { name: 'tenant', role: 'reader:acme/' },
+];
+
+test('W14: programs may speak TLS 1.2, with the ciphers of etcd', async () => {
+  const { certificates, stage } = await openOverTls(clientsOf());
+  await using _ = certificates;
+  await using __ = stage;
+  const { certificate: cert, key } = await certificates.holder('client/app');
+  const port = Number(stage.server.address.split(':').at(-1));
+  const dial = async (options: ConnectionOptions): Promise<string | null> => {
+    const ca = certificates.root.certificate;
+    const own = { host: '127.0.0.1', port, ca, cert, key, checkServerIdentity: () => undefined };
+    const socket = connect({ ...own, ...options });
+    try {
+      await once(socket, 'secureConnect');
+      return socket.getProtocol();
+    } catch (error) {
+      return (error as { readonly reason: string }).reason;
+    } finally {
+      socket.destroy();
+    }
+  };
+  expect(await dial({})).toBe('TLSv1.3');
+  const old = { maxVersion: 'TLSv1.2' } as const;
+  for (const cipher of ['AES128-GCM-SHA256', 'CHACHA20-POLY1305', 'AES256-SHA'])
+    expect(await dial({ ...old, ciphers: `ECDHE-ECDSA-${cipher}` })).toBe('TLSv1.2');
+  expect(await dial({ ...old, ciphers: 'ECDHE-ECDSA-AES128-SHA256' })).toMatch(
+    /handshake.failure/iu,
+  );
+  const oldest = {
+    minVersion: 'TLSv1.1',
+    maxVersion: 'TLSv1.1',
+    ciphers: 'ALL@SECLEVEL=0',
+  } as const;
+  expect(await dial(oldest)).toMatch(/protocol.version/iu);
+});
+
+test('W14: the authority of a node certifies no client, also after the node has left', async () => {
+  const { certificates, stage, as } = await openOverTls(clientsOf());
+  await using _ = certificates;
+  await using __ = stage;
+  const { key, publicKey } = newKey();
+  const node = { kind: 'node', name: 'n4', hosts: ['127.0.0.1'], publicKey } as const;
+  const authority = { certificate: await certify(node, certificates.root), key };
+  await using forged = await Certificates.make(authority);
+  const holder = async (owner: string): Promise<Holder> => {
+    const own = await forged.holder(owner);
+    return { ...own, certificate: own.certificate + authority.certificate };
+  };
+  const program = await as('client/app', { holder });
+  expect(await program.put('a', '1')).toEqual(DENIED);
+});
+
+test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+  'W14: %s: no session is resumed, because it would have the certificate without its authorities',
+  async (version) => {
+    const { certificates, stage } = await openOverTls(clientsOf());
+    await using _ = certificates;
+    await using __ = stage;
+    const { certificate: cert, key } = await certificates.holder('client/app');
+    const options: ConnectionOptions = {
+      ...{ host: '127.0.0.1', port: Number(stage.server.address.split(':').at(-1)) },
+      ...{ ca: certificates.root.certificate, cert, key, checkServerIdentity: () => undefined },
+      ...{ minVersion: version, maxVersion: version, ALPNProtocols: ['http/1.1'] },
+    };
+    const answered = async (session?: Buffer): Promise<{ session?: Buffer; isReused: boolean }> => {
+      const socket = connect({ ...options, ...(session && { session }) });
+      let given = session;
+      socket.on('session', (each: Buffer) => (given = each));
+      await once(socket, 'secureConnect');
+      const isReused = socket.isSessionReused();
+      socket.end('GET /version HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n');
+      socket.resume();
+      await once(socket, 'close');
+      return { ...(given && { session: given }), isReused };
+    };
+    const { session } = await answered();
+    expect(session).toBeDefined();
+    expect((await answered(session)).isReused).toBe(false);
+  },
+);
+
+test('W14: over TLS, a program may do what its client may', async () => {
+  const clients = clientsOf();
+  const { certificates, stage, as, nobody } = await openOverTls(clients);
+  await using _ = certificates;
+  await using __ = stage;
+  const app = await as('client/app');
+  expect(await app.put('a', '1')).toEqual({ header: { revision: '2' } });
+  const dashboard = await as('client/dashboard');
+  expect(await dashboard.call('Range', { key: 'a' })).toMatchObject({ count: '1' });
+  expect(await dashboard.call('Txn', { success: [GET] })).toMatchObject({ succeeded: true });
+  expect(await dashboard.call('Txn', { success: [PUT] })).toEqual(DENIED);
+  expect(await dashboard.put('a', '2')).toEqual(DENIED);
+  expect(await dashboard.call('LeaseGrant', { TTL: 9 })).toEqual(DENIED);
+  const others = ['client/stranger', 'node/app', 'client/tenant'];
+  for (const stranger of await Promise.all(others.map((owner) => as(owner))))
+    expect(await stranger.call('Range', { key: 'a' })).toEqual(DENIED);
+  expect(await nobody.call('Range', { key: 'a' })).toMatchObject({ code: UNAVAILABLE });
+  const watch = app.stream('Watch');
+  watch.send({ create_request: { key: 'a' } });
+  expect(await watch.next()).toMatchObject({ created: true });
+  const other = dashboard.stream('Watch');
+  other.send({ create_request: { key: 'a' } });
+  expect(await other.next()).toMatchObject({ created: true });
+  // The client is removed from the configuration.
+  clients.shift();
+  expect(await app.put('a', '3')).toEqual(DENIED);
+  stage.server.checkRoles();
+  expect(await watch.next()).toMatchObject({ code: UNAVAILABLE });
+  await stage.node.client.propose(PUT_COMMAND);
+  expect(await other.next()).toMatchObject({ events: [{ kv: { key: 'a' } }] });
+});
+
+test('W14: the same holds for the JSON gateway', async () => {
+  const { certificates, stage } = await openOverTls(clientsOf());
+  await using _ = certificates;
+  await using __ = stage;
+  const ca = certificates.root.certificate;
+  const { key, certificate: cert } = await certificates.holder('client/dashboard');
+  const statusOf = (path: string): Promise<number | undefined> =>
+    new Promise((resolve, reject) => {
+      const options = { method: 'POST', ca, key, cert, agent: false };
+      request(`https://${stage.server.address}${path}`, options, (response) => {
+        response.resume();
+        resolve(response.statusCode);
+      })
+        .on('error', reject)
+        .end('{"key":"YQ=="}');
+    });
+  expect(await statusOf('/v3/kv/range')).toBe(200);
+  expect(await statusOf('/v3/kv/put')).toBe(403);
+});
+
+test('a certificate of another authority gives no access', async () => {
+  const { certificates, stage, as } = await openOverTls(clientsOf());
+  await using _ = certificates;
+  await using __ = stage;
+  await using others = await Certificates.make();
+  const impostor = await as('client/app', others);
+  expect(await impostor.call('Range', { key: 'a' })).toMatchObject({ code: UNAVAILABLE });
+});
+
+test('W14: an authority that release 0.3.0 made for a node without hosts certifies no client', async () => {
+  const { certificates, stage, as } = await openOverTls(clientsOf());
+  await using _ = certificates;
+  await using __ = stage;
+  const { key, publicKey } = newKey();
+  const node = { kind: 'node', name: 'n4', hosts: [], publicKey } as const;
+  const authority = { certificate: await certify(node, certificates.root), key };
+  const holder = (): Promise<Holder> => certifySelf('app', authority, 'client');
+  expect(await (await as('client/app', { holder })).put('a', '1')).toEqual(DENIED);
+});
+
+test('W14: a certificate ends when its client gets another key, also if it names no key', async () => {
+  const app = { name: 'app', role: 'writer', publicKey: new Uint8Array(32).fill(0xaa) };
+  const keyChanges = new Map<string, KeyChange>();
+  const { certificates, stage, as } = await openOverTls([app], keyChanges);
+  await using _ = certificates;
+  await using __ = stage;
+  const certified = async (clientKey?: string) => {
+    const { key, publicKey } = newKey();
+    const client = { kind: 'client', name: 'app', hosts: [], publicKey, clientKey } as const;
+    const certificate = await certify(client, certificates.root);
+    return as('client/app', { holder: () => Promise.resolve({ certificate, key }) });
+  };
+  const programs = [
+    await certified('aa'.repeat(32)),
+    await certified('bb'.repeat(32)),
+    // Of release 0.3.0, and of another authority.
+    await certified(),
+    await as('client/app'),
+  ];
+  const mayWrite = (): Promise<readonly boolean[]> =>
+    Promise.all(programs.map(async (each) => !isDeepStrictEqual(await each.put('a', '1'), DENIED)));
+  expect(await mayWrite()).toEqual([true, false, true, true]);
+  const nowMs = Date.now();
+  app.publicKey.fill(0xbb);
+  keyChanges.set('app', { formerMs: nowMs, sinceMs: nowMs + 10_000 });
+  expect(await mayWrite()).toEqual([false, true, false, false]);
+  // Release 0.3.0 has issued its certificate a moment before the change.
+  keyChanges.set('app', { formerMs: nowMs - 86_400_000, sinceMs: nowMs + 1_000 });
+  expect(await mayWrite()).toEqual([false, true, true, false]);
+});

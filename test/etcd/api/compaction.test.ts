@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest';
+import { utf8 } from '../../../src/base/bytes.ts';
+import { Compaction } from '../../../src/etcd/api/compaction.ts';
+import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
+import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { MemoryNode } from './memory-node.ts';
+
+const MINUTE = 60_000;
+
+async function make() {
+  const node = await MemoryNode.open();
+  const state = node.openState();
+  const cluster = new Cluster(node.client, state);
+  let nowMs = 0;
+  const time = { ...REAL_TIME, now: () => nowMs };
+  const ownRole = (): string => 'writer';
+  const server = () => new Compaction({ state, cluster, ownRole, log: () => undefined, time });
+  const put = async (count: number): Promise<void> => {
+    const then = [{ type: 'put', key: utf8('a'), value: utf8('1'), lease: 0n }] as const;
+    const command = { type: 'transaction', compares: [], then, else: [] } as const;
+    await Promise.all(Array.from({ length: count }, () => cluster.execute(command)));
+  };
+  /** The revisions up to which the history is compacted and swept. */
+  const past = async (): Promise<readonly [number, number]> => {
+    const { compacted, swept } = await state.ask({ type: 'state' }, 'known');
+    return [compacted, swept];
+  };
+  return { node, server, put, past, wait: (ms: number) => (nowMs += ms) };
+}
+
+test('W4: history older than an hour is compacted and swept, later history is kept', async () => {
+  const { server, put, past, wait } = await make();
+  const compaction = server();
+  await put(4);
+  await compaction.look();
+  wait(30 * MINUTE);
+  await put(4);
+  await compaction.look();
+  wait(29 * MINUTE);
+  await compaction.look();
+  expect(await past()).toEqual([0, 0]);
+  wait(MINUTE);
+  await compaction.look();
+  expect(await past()).toEqual([5, 5]);
+  wait(30 * MINUTE);
+  await compaction.look();
+  expect(await past()).toEqual([9, 9]);
+});
+
+test("W4: servers do not repeat each other's compactions", async () => {
+  const { node, server, put, past, wait } = await make();
+  const [one, other] = [server(), server()];
+  await put(4);
+  for (const each of [one, other]) await each.look();
+  wait(60 * MINUTE);
+  await one.look();
+  const { applied } = node.progress;
+  await other.look();
+  expect(node.progress.applied).toBe(applied);
+  expect(await past()).toEqual([5, 5]);
+});
+
+test('all compacted history is swept, even in many portions', async () => {
+  const { server, put, past } = await make();
+  await put(1_500);
+  expect(await server().compact(1_400, true)).toBe(1_501);
+  expect(await past()).toEqual([1_400, 1_400]);
+});

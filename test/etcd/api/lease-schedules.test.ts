@@ -1,0 +1,65 @@
+/**
+ * W6: tests servers that pause, and programs that renew or stop at any time. No lease may end early or stay forever.
+ */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { Countdown } from '../../../src/etcd/api/lease/countdown.ts';
+import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
+import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { MemoryNode } from './memory-node.ts';
+
+const TTL = 4;
+/** Additional readings after the TTL: one, and those that a server leaves to the one beside the leader. */
+const GRACE = 3;
+const SERVERS = ['n1', 'n2', 'n3'];
+
+/** The events of a second: the servers that read the leases, and whether the program renews its lease. */
+const second = fc.record({
+  awake: fc.array(fc.boolean(), { minLength: SERVERS.length, maxLength: SERVERS.length }),
+  isRenewed: fc.boolean(),
+});
+
+test('W6: in any schedule', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(second, { maxLength: 25 }), async (seconds) => {
+      const node = await MemoryNode.open();
+      const state = node.openState();
+      const cluster = new Cluster(node.client, state);
+      const servers = SERVERS.map(
+        (own) =>
+          new Countdown({
+            ...{ state, cluster, own, ownRole: () => 'writer' },
+            time: REAL_TIME,
+            log: () => undefined,
+          }),
+      );
+      const isThere = async (): Promise<boolean> => {
+        const { leases } = await state.ask({ type: 'leases', from: 0n }, 'known');
+        return leases.length > 0;
+      };
+      await cluster.execute({ type: 'grant', lease: 1n, ttl: TTL });
+      let silent = 0;
+      /** The number of readings of each server since the last renewal. */
+      const read = SERVERS.map(() => 0);
+      for (const { awake, isRenewed } of seconds) {
+        if (isRenewed) {
+          await cluster.execute({ type: 'renew', lease: 1n });
+          silent = 0;
+          read.fill(0);
+        }
+        for (const [at, server] of servers.entries()) {
+          if (awake[at] !== true) continue;
+          await server.look();
+          await server.idle();
+          read[at] = (read[at] as number) + 1;
+        }
+        const alive = await isThere();
+        if (silent < TTL) expect(alive, `after ${silent} s`).toBe(true);
+        if (Math.max(...read) > TTL + GRACE) expect(alive).toBe(false);
+        if (!alive) return;
+        silent++;
+      }
+    }),
+    { numRuns: 60, seed: 1 },
+  );
+});

@@ -1,0 +1,140 @@
+/** A cluster of one node in memory, which gives the etcd server its node and its client, with the real machine. */
+import { assert } from '../../../src/base/assert.ts';
+import type { Role } from '../../../src/base/role.ts';
+import { isPrefixFull, type SpaceLimit } from '../../../src/base/space-limit.ts';
+import { answerOf, readResult } from '../../../src/client/answers.ts';
+import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
+import type { ClusterClient, NodeStatus, OwnNode, Progress } from '../../../src/etcd/api/ports.ts';
+import { Committed } from '../../../src/etcd/api/state/committed.ts';
+import { OwnState } from '../../../src/etcd/api/state/own-state.ts';
+import {
+  decodeAnswer,
+  encodeQuery,
+  type Answer,
+  type Question,
+} from '../../../src/etcd/machine/query.ts';
+import { Rejected } from '../../../src/machine/api.ts';
+import { decodeFramedResult, encodeFramed } from '../../../src/machine/frame.ts';
+import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
+import { ALICE, entryAt, memory, open, request } from '../../machine/support.ts';
+
+interface Ordered {
+  readonly command: Uint8Array;
+  readonly resolve: (done: { readonly index: number; readonly result: Uint8Array }) => void;
+}
+
+/** The maximum number of commands in a request (C2). */
+const BUNDLE_MAX = 256;
+
+export class MemoryNode implements OwnNode {
+  readonly #machine: ReplicatedMachine;
+  readonly #listeners = new Set<(progress: Progress) => void>();
+  #ordered: Ordered[] = [];
+  #isRunning = false;
+  #first = 1n;
+  /** The role of the node's client (P5). */
+  role: Role = 'writer';
+  /** The limits for prefixes of keys (Q1). */
+  limits: readonly SpaceLimit[] = [];
+  progress: Progress = { applied: 0, leader: 'n1', term: 1, statesInstalled: 0 };
+
+  private constructor(machine: ReplicatedMachine) {
+    this.#machine = machine;
+  }
+
+  static async open(): Promise<MemoryNode> {
+    return new MemoryNode(await open(memory(), etcdMachine(3)));
+  }
+
+  async ask(query: Question): Promise<Answer> {
+    const framed = encodeFramed('query', encodeQuery(query));
+    const { result } = await this.#machine.query(framed, { id: ALICE, role: 'reader' });
+    const decoded = decodeFramedResult(result);
+    assert(decoded.ok, 'the machine answers');
+    if (decoded.value.type !== 'answer') throw new Rejected(decoded.value.code);
+    const answer = decodeAnswer(decoded.value.bytes);
+    assert(answer.ok, 'the machine answers queries');
+    return answer.value;
+  }
+
+  /** Changes to the status, for example a missing leader or a different state. */
+  said: Partial<NodeStatus> = {};
+
+  status(): Promise<NodeStatus> {
+    const isFull = isPrefixFull('', this.limits, () => this.#machine.usedSpace);
+    const { leader, applied } = this.progress;
+    const [quota, isWrong] = [this.limits[0]?.bytes ?? 0, false];
+    const own = { leader, committed: applied, quota, stateBytes: 20_480, isFull, isWrong };
+    return Promise.resolve({ ...own, ...this.said });
+  }
+
+  watch(listener: (progress: Progress) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  get applied(): number {
+    return this.progress.applied;
+  }
+
+  await(): void {
+    // Listeners are told of every change.
+  }
+
+  set(change: Partial<Progress>): void {
+    this.progress = { ...this.progress, ...change };
+    for (const listener of this.#listeners) listener(this.progress);
+  }
+
+  get client(): ClusterClient {
+    const provenance = { verified: true, node: null };
+    return {
+      propose: async (command) => {
+        assert(typeof command !== 'string', 'commands are bytes');
+        const { index, result } = await new Promise<{ index: number; result: Uint8Array }>(
+          (resolve) => {
+            this.#ordered.push({ command, resolve });
+            void this.#run();
+          },
+        );
+        const reply = {
+          result: readResult(result),
+          provenance: { index: BigInt(index), ...provenance },
+        };
+        const client = { name: 'n2', role: this.role };
+        return answerOf('command', reply, { bytes: command, client });
+      },
+      read: () =>
+        Promise.resolve({
+          index: BigInt(this.#machine.applied.index),
+          result: new Uint8Array(),
+          ...provenance,
+        }),
+    };
+  }
+
+  /** The state of a server beside this node. */
+  openState(client: ClusterClient = this.client): OwnState {
+    return new OwnState(this, new Committed(client));
+  }
+
+  /** An entry has all commands that came before it began. */
+  async #run(): Promise<void> {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    while (this.#ordered.length > 0) {
+      const bundle = this.#ordered.splice(0, BUNDLE_MAX);
+      const raw = bundle.map(({ command }) => encodeFramed('command', command));
+      const first = this.#first;
+      this.#first += BigInt(raw.length);
+      const parts = { first, acknowledged: first - 1n, raw, role: this.role };
+      const next = entryAt(this.#machine.applied.index + 1, [request(parts)]);
+      const [outcome] = await this.#machine.apply({ ...next, limits: this.limits });
+      const { index } = this.#machine.applied;
+      for (const [at, { resolve }] of bundle.entries())
+        resolve({ index, result: outcome?.results?.[at] ?? new Uint8Array() });
+      this.set({ applied: index });
+    }
+    this.#isRunning = false;
+  }
+}

@@ -1,0 +1,262 @@
+/** W21: programs get the same answers whether or not values are sealed. */
+import { expect, test } from 'vitest';
+import { Random } from '../../../src/base/random.ts';
+import { missingKey } from '../../../src/client/sealing/seal-error.ts';
+import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
+import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
+import { gatewayTo } from '../gateway/voters.ts';
+import { Stage } from './stage.ts';
+
+const sealer = sealerOf(sealingKeys('a', 'one'));
+const openSealed = (
+  change: (client: ClusterClient) => Partial<ClusterClient> = () => ({}),
+): Promise<Stage> => Stage.open(null, change, undefined, sealer);
+
+type Request = readonly [method: string, request: object];
+
+/** Requests for keys of which those that begin with `a` are sealed. */
+function randomRequest(random: Random): Request {
+  const one = <T>(...of: readonly T[]): T => of[random.below(of.length)] as T;
+  const some = (of: () => object): readonly object[] => Array.from({ length: random.below(3) }, of);
+  const key = (): string => one('a1', 'a2', 'b1', 'b2');
+  const value = (): string => one('x', 'y', 'longer than a block of the padding', '');
+  const named = (): object =>
+    one<object>({ key: key() }, { key: key() }, { key: 'a', range_end: one('b', 'b2', 'c') });
+  const put = (): object => ({ key: key(), value: value() });
+  const order = (): object => ({
+    sort_target: one('KEY', 'VALUE', 'MOD'),
+    sort_order: one('NONE', 'ASCEND', 'DESCEND'),
+  });
+  const compare = (): object => ({
+    ...named(),
+    ...one<object>(
+      { target: 'VALUE', value: value() },
+      { target: 'VALUE', value: value() },
+      { target: 'VERSION', version: one('0', '1', '2') },
+      { target: 'MOD', mod_revision: String(random.below(100)) },
+    ),
+    result: one('EQUAL', 'NOT_EQUAL', 'GREATER', 'LESS'),
+  });
+  const operation = (depth: number): object =>
+    one<() => object>(
+      () => ({ request_range: { ...named(), ...order() } }),
+      () => ({ request_put: { ...put(), prev_kv: true } }),
+      () => ({ request_delete_range: { ...named(), prev_kv: one(true, false) } }),
+      () => (depth > 0 ? { request_txn: transaction(depth - 1) } : { request_range: named() }),
+    )();
+  const transaction = (depth: number): object => ({
+    compare: some(compare),
+    success: some(() => operation(depth)),
+    failure: some(() => operation(depth)),
+  });
+  return one<() => Request>(
+    () => ['Put', { ...put(), prev_kv: true }],
+    () => ['Put', { key: key(), ignore_value: true }],
+    () => ['Range', { ...named(), ...order(), limit: one('0', '1') }],
+    () => ['DeleteRange', { ...named(), prev_kv: true }],
+    () => ['Txn', transaction(2)],
+    () => ['Txn', transaction(1)],
+    () => ['Txn', transaction(0)],
+  )();
+}
+
+type Kind = 'node' | 'gateway';
+
+async function sameAnswers(server: Kind, requests: number): Promise<void> {
+  const through = server === 'node' ? undefined : gatewayTo;
+  await using sealed = await Stage.open(null, undefined, through, sealer);
+  await using plain = await Stage.open();
+  const random = new Random(requests);
+  const kinds = new Map<string, number>();
+  for (let at = 0; at < requests; at++) {
+    const [method, request] = randomRequest(random);
+    const [got, wanted] = await Promise.all([
+      sealed.call(method, request),
+      plain.call(method, request),
+    ]);
+    expect(got, JSON.stringify([method, request])).toEqual(wanted);
+    const { succeeded, details } = wanted as { succeeded?: boolean; details?: string };
+    const kind = details ?? `${method} ${succeeded}`;
+    kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
+  }
+  for (const kind of ['Txn true', 'Txn undefined'])
+    expect(kinds.get(kind), [...kinds.keys()].join()).toBeGreaterThan(requests / 20);
+}
+
+const kinds: readonly Kind[] = ['node', 'gateway'];
+
+test.each(kinds)('W21: random requests to a %s get the same answers', (kind) =>
+  sameAnswers(kind, 100),
+);
+
+test.each(kinds)(
+  'W21: a thousand random requests to a %s get the same answers',
+  { tags: 'long', timeout: 120_000 },
+  (kind) => sameAnswers(kind, 1_000),
+);
+
+test('W21: only values below the prefix are sealed', async () => {
+  const sent: Uint8Array[] = [];
+  await using stage = await openSealed(({ propose }) => ({
+    propose: (command, options) => {
+      sent.push(command);
+      return propose(command, options);
+    },
+  }));
+  for (const key of ['a1', 'b1']) await stage.put(key, `secret of ${key}`);
+  await stage.call('Txn', {
+    compare: [{ key: 'a1', target: 'VALUE', value: 'secret of a1' }],
+    success: [{ request_put: { key: 'a2', value: 'secret of a2' } }],
+  });
+  expect(await stage.call('Range', { key: 'a2' })).toMatchObject({
+    kvs: [{ value: 'secret of a2' }],
+  });
+  const texts = sent.map((command) => Buffer.from(command).toString('latin1'));
+  expect(texts.some((text) => text.includes('secret of b1'))).toBe(true);
+  expect(texts.some((text) => text.includes('secret of a'))).toBe(false);
+});
+
+test('W21: compares of values stay exact while others write the same value again', async () => {
+  await using stage = await openSealed();
+  await stage.put('a', '0');
+  let isOver = false;
+  const other = (async () => {
+    while (!isOver) {
+      const { kvs } = (await stage.call('Range', { key: 'a' })) as {
+        readonly kvs: readonly [{ readonly value: string; readonly mod_revision: string }];
+      };
+      const [{ value, mod_revision }] = kvs;
+      const compare = [{ key: 'a', target: 'MOD', mod_revision }];
+      await stage.call('Txn', { compare, success: [{ request_put: { key: 'a', value } }] });
+    }
+  })();
+  for (let at = 0; at < 50; at++) {
+    const compare = [{ key: 'a', target: 'VALUE', value: String(at) }];
+    const success = [{ request_put: { key: 'a', value: String(at + 1) } }];
+    expect(await stage.call('Txn', { compare, success })).toMatchObject({ succeeded: true });
+  }
+  isOver = true;
+  await other;
+});
+
+test('W21: a value that cannot be opened is an error for its readers alone', async () => {
+  await using stage = await openSealed();
+  await stage.put('a1', 'x');
+  await stage.put('b1', 'x');
+  // Another server, which has another key.
+  await using other = await Stage.open(
+    null,
+    () => stage.node.client,
+    () => stage.node,
+    sealerOf(sealingKeys('a', 'two')),
+  );
+  const reason = `etcdserver: the value of a1 is ${missingKey(sealingKey('one').id)}`;
+  expect(await other.call('Range', { key: 'a1' })).toMatchObject({ details: reason });
+  const compare = [{ key: 'a1', target: 'VALUE', value: 'y' }];
+  expect(await other.call('Txn', { compare })).toMatchObject({ details: reason });
+  expect(await other.call('Range', { key: 'a1', keys_only: true })).toMatchObject({ count: '1' });
+  const { kvs } = (await other.call('Range', { key: 'a', range_end: 'c' })) as {
+    readonly kvs: readonly { readonly key: string; readonly value: string }[];
+  };
+  expect(kvs.map(({ key }) => key)).toEqual(['a1', 'b1']);
+  expect(kvs[0]?.value).toMatch(/^sealed1:/u);
+  const deletion = { key: 'a1', prev_kv: true };
+  expect(await other.call('DeleteRange', deletion)).toMatchObject({ deleted: '1' });
+});
+
+test('W21: a value that is too large once it is sealed is refused as etcd refuses large ones', async () => {
+  await using stage = await openSealed();
+  const value = 'x'.repeat(2 ** 20 - 50);
+  expect(await stage.call('Put', { key: 'b1', value })).toHaveProperty('header');
+  expect(await stage.call('Put', { key: 'a1', value })).toMatchObject({
+    details: 'etcdserver: request is too large',
+  });
+});
+
+test('W21: a transaction compares the values of many keys', async () => {
+  let change: (() => Promise<unknown>) | null = null;
+  await using stage = await openSealed(({ propose }) => ({
+    propose: async (command, options) => {
+      const before = change;
+      change = null;
+      await before?.();
+      return propose(command, options);
+    },
+  }));
+  const names = Array.from({ length: 300 }, (_, at) => `a${at}`);
+  await Promise.all(names.map((key) => stage.put(key, 'x')));
+  const compare = [{ key: 'a', range_end: 'b', target: 'VALUE', value: 'x' }];
+  const success = [
+    { request_delete_range: { key: 'a7' } },
+    { request_txn: { compare: [{ key: 'a8', target: 'VALUE', value: 'x' }], success: [] } },
+  ];
+  expect(await stage.call('Txn', { compare, success })).toMatchObject({
+    succeeded: true,
+    responses: [{ response_delete_range: { deleted: '1' } }, { response_txn: { succeeded: true } }],
+  });
+  // Somebody changes one of them after they were compared.
+  for (const key of ['a0', 'a99']) {
+    change = () => stage.put(key, 'y');
+    const answer = await stage.call('Txn', { compare, success });
+    expect(answer).toHaveProperty('header');
+    expect(answer).not.toHaveProperty('succeeded');
+    await stage.put(key, 'x');
+  }
+});
+
+test('W21: a watch that lacks a key continues once it arrives, and holds up no other', async () => {
+  await using stage = await openSealed();
+  let files = [sealingKeys('a', 'two')];
+  await using other = await Stage.open(
+    null,
+    () => stage.node.client,
+    () => stage.node,
+    changingSealer(() => files),
+  );
+  const stream = other.stream('Watch');
+  for (const key of ['a1', 'b1']) stream.send({ create_request: { key } });
+  await stream.next();
+  await stream.next();
+  await stage.put('a1', 'y');
+  await stage.put('b1', 'y');
+  expect(await stream.next()).toMatchObject({ events: [{ kv: { key: 'b1', value: 'y' } }] });
+  await other.put('a1', 'z');
+  files = [...files, sealingKeys('a', 'one')];
+  expect(await stream.next()).toMatchObject({
+    events: [{ kv: { value: 'y' } }, { kv: { value: 'z' } }],
+  });
+  stream.cancel();
+});
+
+test('W21: a watch ends before a forged value', async () => {
+  await using stage = await openSealed();
+  await using keyless = await Stage.open(
+    null,
+    () => stage.node.client,
+    () => stage.node,
+  );
+  const stream = stage.stream('Watch');
+  stream.send({ create_request: { key: 'a1' } });
+  await stream.next();
+  await keyless.put('a1', `sealed1:${sealingKey('one').id}:${'x'.repeat(72)}`);
+  expect(await stream.next()).toMatchObject({ canceled: true });
+  stream.cancel();
+});
+
+test('W21: all of many transactions that compare one sealed value succeed', async () => {
+  await using stage = await openSealed();
+  await stage.put('a', 'me');
+  const renew = {
+    compare: [{ key: 'a', target: 'VALUE', value: 'me' }],
+    success: [{ request_put: { key: 'a', value: 'me' } }],
+  };
+  const answers = await Promise.all(Array.from({ length: 40 }, () => stage.call('Txn', renew)));
+  for (const answer of answers) expect(answer).toMatchObject({ succeeded: true });
+});
+
+test('W21: the key of an enclosing prefix does not stand in', async () => {
+  await using stage = await openSealed(() => ({ known: { sealed: ['a/staff/'] } }));
+  expect(await stage.call('Put', { key: 'a/staff/x', value: 'x' })).toMatchObject({
+    details: expect.stringContaining('needs the sealing key for a/staff/') as string,
+  });
+});

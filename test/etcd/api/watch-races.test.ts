@@ -1,0 +1,105 @@
+/** W12: watches lose and repeat no events when answers about the state arrive late, as they do in a gateway. */
+import { expect, test, vi } from 'vitest';
+import type { Answer, Question } from '../../../src/etcd/machine/query.ts';
+import type { Stream } from './etcd-client.ts';
+import { Stage } from './stage.ts';
+
+/** Holds back one question, or its answer. */
+class Gate {
+  isReached = false;
+  open: () => void = () => undefined;
+  readonly #opened = new Promise<void>((resolve) => (this.open = resolve));
+
+  pass(): Promise<void> {
+    this.isReached = true;
+    return this.#opened;
+  }
+
+  reached(): Promise<unknown> {
+    return vi.waitUntil(() => this.isReached);
+  }
+}
+
+type Asking = (query: Question, usual: () => Promise<Answer>) => Promise<Answer>;
+
+function open(asking: Asking): Promise<Stage> {
+  return Stage.open(null, undefined, (node) => {
+    const ask = node.ask.bind(node);
+    return Object.assign(node, { ask: (query: Question) => asking(query, async () => ask(query)) });
+  });
+}
+
+async function watch(stage: Stage, create_request: object): Promise<Stream> {
+  const stream = stage.stream('Watch');
+  stream.send({ create_request });
+  expect(await stream.next()).toMatchObject({ created: true });
+  return stream;
+}
+
+test('W12: a watch that begins while the history is read for the last one gets all its events', async () => {
+  const gates = new Map<Question['type'], Gate>();
+  await using stage = await open(async ({ type }, usual) => {
+    const gate = gates.get(type);
+    gates.delete(type);
+    if (type === 'history') await gate?.pass();
+    const answer = await usual();
+    await gate?.pass();
+    return answer;
+  });
+  const last = await watch(stage, { key: 'a' });
+  const [state, history] = [new Gate(), new Gate()];
+  gates.set('state', state);
+  const next = stage.stream('Watch');
+  next.send({ create_request: { key: 'a', start_revision: 2 } });
+  await state.reached();
+  await stage.put('a', '1');
+  await last.next();
+  gates.set('history', history);
+  await stage.put('a', '2');
+  await history.reached();
+  last.send({ cancel_request: { watch_id: 0 } });
+  expect(await last.next()).toMatchObject({ canceled: true });
+  state.open();
+  expect(await next.next()).toMatchObject({ created: true });
+  history.open();
+  expect(await next.next()).toMatchObject({ events: [{ kv: { value: '1' } }, {}] });
+});
+
+test('W12: progress names no revision below an event that the stream has', async () => {
+  let isLagging = false;
+  const gate = new Gate();
+  await using stage = await open(async (query, usual) => {
+    if (query.type !== 'history' || !isLagging) return usual();
+    // The history at the head is that of a gateway which has not received the last write yet.
+    const lagging = { revision: 2, compacted: 0, swept: 0, writes: [], next: null };
+    if (query.from.revision > 2) return { type: 'history', ...lagging };
+    await gate.pass();
+    return usual();
+  });
+  await stage.put('a', '1');
+  await watch(stage, { key: 'other' });
+  isLagging = true;
+  const stream = await watch(stage, { key: 'a', start_revision: 2 });
+  stream.send({ progress_request: {} });
+  // Requests are answered in order, so the server has the first one after this.
+  stream.send({ create_request: { key: 'other' } });
+  await stream.next();
+  await stage.put('a', '2');
+  gate.open();
+  expect(await stream.next()).toMatchObject({ header: { revision: '3' }, events: [{}, {}] });
+  isLagging = false;
+  await stage.put('b', '1');
+  expect(await stream.next()).toMatchObject({ header: { revision: '4' }, watch_id: '-1' });
+});
+
+test('W12: progress names no revision before the one from which a watch begins', async () => {
+  await using stage = await open((_, usual) => usual());
+  // The program has listed revision 3 at a server that is further ahead.
+  const stream = await watch(stage, { key: 'a', start_revision: 4 });
+  stream.send({ progress_request: {} });
+  stream.send({ create_request: { key: 'other' } });
+  expect(await stream.next()).toMatchObject({ created: true });
+  await stage.put('b', '1');
+  await stage.put('b', '2');
+  expect(await stream.next()).toMatchObject({ header: { revision: '3' }, watch_id: '-1' });
+});

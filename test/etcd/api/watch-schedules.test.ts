@@ -1,0 +1,173 @@
+/**
+ * W12: tests that watches get every event once and in order, from any revision, on streams that accept data at any
+ * time.
+ */
+import fc from 'fast-check';
+import { expect, test, vi } from 'vitest';
+import { utf8 } from '../../../src/base/bytes.ts';
+import { etcdError } from '../../../src/etcd/api/errors.ts';
+import { Headers } from '../../../src/etcd/api/headers.ts';
+import { includes, type Keys } from '../../../src/etcd/machine/write.ts';
+import type { Sent } from '../../../src/etcd/api/messages/types.ts';
+import { wholeOf } from '../../../src/etcd/api/portions.ts';
+import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
+import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { WatchHub } from '../../../src/etcd/api/watch/hub.ts';
+import { Outbox, type OutboxDeps } from '../../../src/etcd/api/watch/outbox.ts';
+import { Watch } from '../../../src/etcd/api/watch/watch.ts';
+import { MemoryNode } from './memory-node.ts';
+
+const NAMES = ['a', 'b', 'c'];
+const RANGES: readonly Keys[] = [
+  { isRange: false, key: utf8('a') },
+  { isRange: true, start: utf8('b'), end: null },
+  { isRange: true, start: utf8('a'), end: utf8('c') },
+];
+
+/** An outbox that is full with its first event, until `take`. */
+class Narrow extends Outbox {
+  override get isFull(): boolean {
+    return this.bytes > 0;
+  }
+}
+
+class Listener {
+  readonly #given: (() => void)[] = [];
+  readonly heard: number[] = [];
+  readonly outbox: Outbox;
+
+  constructor(hub: WatchHub, Kind: typeof Outbox = Narrow) {
+    const send = (response: Parameters<OutboxDeps['send']>[0]): Promise<void> => {
+      const { events = [] } = wholeOf(response) as Sent<'WatchResponse'>;
+      for (const { kv } of events) this.heard.push(Number(kv?.mod_revision));
+      return new Promise((resolve) => this.#given.push(resolve));
+    };
+    this.outbox = new Kind({ send, taken: () => hub.kick() });
+  }
+
+  take(): void {
+    for (const resolve of this.#given.splice(0)) resolve();
+  }
+}
+
+const action = fc.oneof(
+  { weight: 4, arbitrary: fc.record({ put: fc.nat({ max: NAMES.length - 1 }) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({ watch: fc.nat({ max: 2 }), from: fc.integer({ min: -6, max: 4 }) }),
+  },
+  { weight: 2, arbitrary: fc.record({ take: fc.nat({ max: 5 }) }) },
+  { weight: 2, arbitrary: fc.record({ turns: fc.nat({ max: 6 }) }) },
+);
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+test('W12: a new watch gets its own part of the events that are being read for others', async () => {
+  const node = await MemoryNode.open();
+  const state = node.openState();
+  const cluster = new Cluster(node.client, state);
+  const headers = new Headers(state, 'test', 'n1');
+  const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_TIME });
+  const watch = (from: number, newest: number): readonly number[] => {
+    const listener = new Listener(hub, Outbox);
+    const options = { id: 0n, keys: RANGES[0] as Keys, skipsPuts: false, skipsDeletions: false };
+    const rest = { withPrevious: true, mayFragment: false, wantsProgress: false };
+    hub.add(new Watch({ ...options, ...rest }, listener.outbox, from, 0), newest);
+    return listener.heard;
+  };
+  const ask = state.ask.bind(state);
+  const first = watch(2, 1);
+  let second: readonly number[] | null = null;
+  // Past values are read after the events, before watches are told.
+  vi.spyOn(state, 'ask').mockImplementation((query, ...more) => {
+    if (query.type === 'writes') second ??= watch(3, 3);
+    return ask(query, ...more);
+  });
+  const then = [{ type: 'put', key: utf8('a'), value: utf8('x'), lease: 0n }] as const;
+  const put = { type: 'transaction', compares: [], then, else: [] } as const;
+  await Promise.all([cluster.execute(put), cluster.execute(put)]);
+  await vi.waitFor(() => expect([first, second]).toEqual([[2, 3], [3]]));
+  hub.close();
+});
+
+test('W12: a watch waits for events that the server knows of and does not have yet', async () => {
+  const node = await MemoryNode.open();
+  const state = node.openState();
+  const cluster = new Cluster(node.client, state);
+  const headers = new Headers(state, 'test', 'n1');
+  const ask = state.ask.bind(state);
+  let hasEvents = false;
+  let questions = 0;
+  vi.spyOn(state, 'ask').mockImplementation(async (...asked: Parameters<typeof ask>) => {
+    if (hasEvents || asked[0].type !== 'history') return ask(...asked);
+    // Without this error, a loop of such questions would keep the test from ending.
+    if (++questions > 100) throw etcdError('timed-out');
+    return { type: 'history', revision: 1, compacted: 0, swept: 0, writes: [], next: null };
+  });
+  const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_TIME });
+  const then = [{ type: 'put', key: utf8('a'), value: utf8('x'), lease: 0n }] as const;
+  await cluster.execute({ type: 'transaction', compares: [], then, else: [] });
+  const listener = new Listener(hub, Outbox);
+  const options = { id: 0n, keys: RANGES[0] as Keys, skipsPuts: false, skipsDeletions: false };
+  const rest = { withPrevious: false, mayFragment: false, wantsProgress: false };
+  hub.add(new Watch({ ...options, ...rest }, listener.outbox, 2, 0), 2);
+  for (let at = 0; at < 5; at++) await turn();
+  expect(questions).toBeLessThan(5);
+  hasEvents = true;
+  hub.kick();
+  await vi.waitFor(() => expect(listener.heard).toEqual([2]));
+  hub.close();
+});
+
+test('W12: in any schedule', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(action, { maxLength: 40 }), async (actions) => {
+      const node = await MemoryNode.open();
+      const state = node.openState();
+      const cluster = new Cluster(node.client, state);
+      const headers = new Headers(state, 'test', 'n1');
+      const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_TIME });
+      /** The keys of the revisions from 2 on. */
+      const history: string[] = [];
+      const puts: Promise<unknown>[] = [];
+      const put = (name: string): void => {
+        const then = [{ type: 'put', key: utf8(name), value: utf8('x'), lease: 0n }] as const;
+        puts.push(cluster.execute({ type: 'transaction', compares: [], then, else: [] }));
+        history.push(name);
+      };
+      const watches: { readonly listener: Listener; readonly keys: Keys; readonly from: number }[] =
+        [];
+      for (const one of actions) {
+        if ('put' in one) put(NAMES[one.put] as string);
+        else if ('take' in one) watches[one.take]?.listener.take();
+        else if ('turns' in one) for (let at = 0; at < one.turns; at++) await turn();
+        else {
+          const { revision: newest } = await state.ask({ type: 'state' }, 'known');
+          const from = Math.max(1, newest + 1 + one.from);
+          const listener = new Listener(hub);
+          const keys = RANGES[one.watch] as Keys;
+          const options = { id: 0n, keys, skipsPuts: false, skipsDeletions: false };
+          const rest = { withPrevious: true, mayFragment: false, wantsProgress: false };
+          hub.add(new Watch({ ...options, ...rest }, listener.outbox, from, 0), newest);
+          watches.push({ listener, keys, from });
+        }
+      }
+      await Promise.all(puts);
+      const expected = watches.map(({ keys, from }) =>
+        history.flatMap((name, at) =>
+          at + 2 >= from && includes(keys, utf8(name)) ? [at + 2] : [],
+        ),
+      );
+      const isServed = (): boolean =>
+        watches.every(({ listener }, at) => listener.heard.length >= (expected[at]?.length ?? 0));
+      for (let at = 0; at < 500 && !isServed(); at++) {
+        for (const { listener } of watches) listener.take();
+        await turn();
+      }
+      for (let at = 0; at < 5; at++) await turn();
+      hub.close();
+      expect(watches.map(({ listener }) => listener.heard)).toEqual(expected);
+    }),
+    { numRuns: 150, seed: 1 },
+  );
+});

@@ -1,0 +1,241 @@
+/**
+ * W19: tests what the answers of several nodes prove. Three honest nodes run the real machine, and have applied
+ * different parts of the log. The fourth one lies.
+ */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { Said } from '../../../src/client/reads/polls.ts';
+import type { Command } from '../../../src/etcd/machine/command.ts';
+import type { Answer, Question, RangeQuery } from '../../../src/etcd/machine/query.ts';
+import { after, type Write, type WriteId } from '../../../src/etcd/machine/write.ts';
+import {
+  followingIn,
+  keyIn,
+  presentIn,
+  rangeIn,
+  stateIn,
+  writesIn,
+} from '../../../src/etcd/gateway/agreement.ts';
+import { Etcd, one, put, range, txn } from '../machine/support.ts';
+import { ask, lieAbout, saying, type Lie } from './said.ts';
+
+const FAULTS = 1;
+
+const lies: fc.Arbitrary<Lie> = fc.record({
+  of: fc.nat(2),
+  applied: fc.constantFrom(-3, 0, 1, 1_000),
+  revision: fc.constantFrom(-3, 0, 1, 1_000),
+  hidden: fc.constantFrom(0, 0, 1, 100),
+});
+
+const names = fc.constantFrom('a', 'b', 'c', 'd');
+const command: fc.Arbitrary<Command> = fc.oneof(
+  { weight: 12, arbitrary: names.map((name) => txn([put(name, 'x')])) },
+  {
+    weight: 3,
+    arbitrary: names.map((name) => ({ type: 'delete-some', keys: one(name) }) as const),
+  },
+  {
+    weight: 2,
+    arbitrary: fc
+      .tuple(names, names)
+      .map(([from, name]) => txn([{ type: 'delete', keys: range(from, null) }, put(name, 'y')])),
+  },
+  { weight: 1, arbitrary: fc.constant({ type: 'compact', revision: 0 } as const) },
+);
+
+interface Asked {
+  /** What honest nodes say, the slowest first. */
+  readonly truth: readonly Said[];
+  readonly slowest: number;
+  readonly newest: number;
+  /** The newest revision after each log entry. */
+  readonly revisions: ReadonlyMap<number, number>;
+  /** The state that an honest node will always remember. */
+  readonly node: Etcd;
+}
+
+/** Asks three nodes the same. `queryAt`: makes the question from the revision of the slowest one. */
+async function askAll(
+  commands: readonly Command[],
+  ahead: readonly [number, number],
+  queryAt: (revision: number) => Question,
+): Promise<Asked> {
+  const node = await Etcd.open();
+  const truth: Said[] = [];
+  const revisions = new Map<number, number>();
+  const first = Math.max(1, commands.length - ahead[0] - ahead[1]);
+  const stops = [first, first + ahead[0], commands.length];
+  let [slowest, newest] = [0, 1];
+  for (const [at, each] of [...commands, null].entries()) {
+    for (const stop of stops) {
+      if (stop !== at) continue;
+      slowest ||= newest;
+      truth.push(await ask(node, queryAt(slowest)));
+    }
+    if (each === null) continue;
+    // Compaction ends where the slowest node is at most, so that all revisions in question can be read.
+    const revision = Math.ceil((slowest || newest) / 2);
+    await node.run(each.type === 'compact' ? { ...each, revision } : each);
+    ({ revision: newest } = await node.ask({ type: 'state' }));
+    revisions.set(node.index, newest);
+  }
+  return { truth: truth.slice(0, 3), slowest, newest, revisions, node };
+}
+
+const clusters = fc.record({
+  commands: fc.array(command, { minLength: 8, maxLength: 30 }),
+  ahead: fc.tuple(fc.nat(6), fc.nat(6)),
+  lie: lies,
+  order: fc.shuffledSubarray([0, 1, 2, 3], { minLength: 4 }),
+});
+
+/** Judges the answers as they arrive. Returns what they prove first. All four always prove something. */
+function firstOf<T>(
+  { truth }: Asked,
+  { lie, order }: { readonly lie: Lie; readonly order: readonly number[] },
+  judge: (said: readonly Said[], faults: number) => T | null,
+): T {
+  const all = [...truth, lieAbout(truth, lie)];
+  const said = order.map((at) => all[at]!);
+  for (let count = 1; count <= said.length; count++) {
+    const found = judge(said.slice(0, count), FAULTS);
+    if (found !== null) return found;
+  }
+  throw new Error('four answers prove nothing');
+}
+
+/** Without values, the answer does not name previous writes. */
+const shown = (writes: readonly Write[]): readonly object[] =>
+  writes.map((write) => ({ ...write, previous: null }));
+
+test('W19: a state is one that the cluster has reached, and not before that of the slowest honest node', async () => {
+  await fc.assert(
+    fc.asyncProperty(clusters, async ({ commands, ahead, ...rest }) => {
+      const asked = await askAll(commands, ahead, () => ({ type: 'state' }));
+      const { revision, index } = firstOf(asked, rest, stateIn);
+      expect(revision).toBeGreaterThanOrEqual(asked.slowest);
+      expect(revision).toBeLessThanOrEqual(asked.newest);
+      expect(index).toBeLessThanOrEqual(asked.node.index);
+    }),
+  );
+});
+
+test('W19: a single key is shown as it was at the revision that the answer names', async () => {
+  await fc.assert(
+    fc.asyncProperty(clusters, names, async ({ commands, ahead, ...rest }, name) => {
+      const question = {
+        type: 'range',
+        keys: one(name),
+        at: null,
+        limit: 1,
+        resume: null,
+      } as const;
+      const asked = await askAll(commands, ahead, () => ({
+        ...{ ...question, withValues: true, isCounting: true },
+      }));
+      const found = firstOf(asked, rest, (...said) => keyIn(...said) ?? stateIn(...said));
+      expect(found.revision).toBeGreaterThanOrEqual(asked.slowest);
+      expect(found.revision).toBeLessThanOrEqual(asked.newest);
+      if (!('type' in found)) return;
+      expect(shown(found.writes)).toEqual(shown(await asked.node.read(one(name), found.revision)));
+    }),
+  );
+});
+
+const lists = fc.record({
+  keys: fc.constantFrom(range('', null), range('b', 'd'), one('c')),
+  limit: fc.constantFrom(0, 1, 2, 100),
+  withValues: fc.boolean(),
+  isCounting: fc.boolean(),
+});
+
+test('W19: all nodes that have reached a revision show the same range at it, however far ahead they are', async () => {
+  await fc.assert(
+    fc.asyncProperty(clusters, lists, async ({ commands, ahead, ...rest }, list) => {
+      const queryAt = (revision: number): RangeQuery & { readonly at: WriteId } => ({
+        ...{ type: 'range', at: after(revision), resume: null, ...list },
+      });
+      const asked = await askAll(commands, ahead, queryAt);
+      const query = queryAt(asked.slowest);
+      const found = firstOf(asked, rest, (...said) => rangeIn(query, ...said));
+      if (found === 'apart') throw new Error('small ranges fit into a portion');
+      const all = await asked.node.read(list.keys, asked.slowest);
+      const wanted = all.slice(0, list.limit).map((write) => ({
+        ...write,
+        value: list.withValues ? write.value : new Uint8Array(),
+      }));
+      expect(shown(found.writes)).toEqual(shown(wanted));
+      if (list.isCounting) expect(found.count).toBe(all.length);
+    }),
+  );
+});
+
+const history = (revision: number): Question & { readonly type: 'history' } => ({
+  ...{ type: 'history', from: after(Math.ceil(revision / 2)) },
+});
+
+test('W19: the history is complete up to its revision, and up to the log entry that it names', async () => {
+  await fc.assert(
+    fc.asyncProperty(clusters, async ({ commands, ahead, ...rest }) => {
+      const asked = await askAll(commands, ahead, history);
+      const { history: found, followed } = firstOf(asked, rest, followingIn);
+      const all = await asked.node.ask(history(asked.slowest));
+      expect(found.next).toBe(null);
+      expect(found.revision).toBeLessThanOrEqual(asked.newest);
+      expect(found.writes).toEqual(all.writes.filter(({ revision }) => revision <= found.revision));
+      if (followed !== null)
+        expect(asked.revisions.get(followed) ?? 0).toBeLessThanOrEqual(found.revision);
+    }),
+  );
+});
+
+test('W19: answers of all honest nodes prove how far the history was followed, although one node lies', async () => {
+  await fc.assert(
+    fc.asyncProperty(clusters, async ({ commands, ahead, lie, order }) => {
+      const asked = await askAll(commands, ahead, history);
+      const all = [...asked.truth, lieAbout(asked.truth, lie)];
+      const { followed } = followingIn(
+        order.map((at) => all[at]!),
+        FAULTS,
+      )!;
+      // Otherwise, a liar could make the gateway ask about each old entry.
+      expect(followed).toBeGreaterThanOrEqual(asked.truth[0]!.applied);
+    }),
+  );
+});
+
+const state = { revision: 7, compacted: 0, swept: 0 };
+const say = (answer: Answer): Said => saying(7, answer);
+
+test('W19: what has no history is believed only if f+1 nodes say it of the same revision', () => {
+  const judged = (revision: number): Said => say({ type: 'judge', ...state, revision, steps: [1] });
+  expect(presentIn([judged(7), judged(8), judged(9)], FAULTS)).toBe(null);
+  expect(presentIn([judged(7), judged(8), judged(7)], FAULTS)).toMatchObject({ revision: 7 });
+});
+
+test('W19: a node that has not made a write yet does not say that it was compacted', () => {
+  const none = (revision: number): Said =>
+    say({ type: 'writes', ...state, revision, writes: [null] });
+  const found = (revision: number): object | null =>
+    writesIn([{ revision, place: 0 }], [none(7), none(9)], FAULTS);
+  expect(found(7)).toMatchObject({ writes: [null] });
+  expect(found(8)).toBe(null);
+});
+
+test('W19: a liar that ends early does not hold up lists and watches', async () => {
+  const node = await Etcd.open();
+  for (const name of ['a', 'b', 'c']) await node.run(txn([put(name, 'x')]));
+  for (let count = 0; count < 40; count++) await node.run(txn([put('d', `${count}`)]));
+  const list = { type: 'range', keys: range('', null), limit: 9, resume: null } as const;
+  const query = { ...list, at: after(4), withValues: true, isCounting: false };
+  const keys = await ask(node, query);
+  const short = { type: 'range', ...state, revision: 44, writes: [], count: 0 } as const;
+  const nothing = say({ ...short, next: Uint8Array.of(1), resume: null });
+  expect(rangeIn(query, [keys, nothing], FAULTS)).toBe(null);
+  expect(rangeIn(query, [keys, nothing, keys], FAULTS)).toMatchObject({ count: 3 });
+  const writes = await ask(node, { type: 'history', from: after(1) });
+  const old = say({ type: 'history', ...state, revision: 1, writes: [], next: null });
+  expect(followingIn([writes, old], FAULTS)).toBe(null);
+  expect(followingIn([writes, old, writes], FAULTS)).toMatchObject({ history: { revision: 44 } });
+});

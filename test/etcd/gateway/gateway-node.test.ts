@@ -1,0 +1,101 @@
+/** W19: tests the etcd server without an own node, with four voters of which one lies. */
+import { expect, test } from 'vitest';
+import { Stage } from '../api/stage.ts';
+import { gatewayTo, Voters } from './voters.ts';
+
+async function stageWith(change: (voters: Voters) => void = () => undefined): Promise<{
+  readonly stage: Stage;
+  readonly voters: Voters;
+}> {
+  let voters: Voters | null = null;
+  const stage = await Stage.open(null, undefined, (node) => {
+    voters = new Voters(node);
+    change(voters);
+    return gatewayTo(node, voters);
+  });
+  return { stage, voters: voters as unknown as Voters };
+}
+
+test('programs read written values, and the values that they replaced', async () => {
+  const { stage: opened } = await stageWith();
+  await using stage = opened;
+  await stage.put('a', '1');
+  expect(await stage.put('a', '2', { prev_kv: true })).toMatchObject({ prev_kv: { value: '1' } });
+  expect(await stage.call('Range', { key: 'a' })).toMatchObject({ kvs: [{ value: '2' }] });
+  expect(await stage.call('Range', { key: 'a', revision: 2 })).toMatchObject({
+    header: { revision: '3' },
+    kvs: [{ value: '1' }],
+  });
+  expect(await stage.call('Range', { key: 'a', revision: 9 })).toMatchObject({
+    details: 'etcdserver: mvcc: required revision is a future revision',
+  });
+});
+
+test('watches get every past and new event once, with one question for each', async () => {
+  const { stage: opened, voters } = await stageWith();
+  await using stage = opened;
+  for (const value of ['1', '2', '3']) await stage.put('a', value);
+  const stream = stage.stream('Watch');
+  stream.send({ create_request: { key: 'a', start_revision: 3 } });
+  const told: string[] = [];
+  const hear = async (count: number): Promise<readonly string[]> => {
+    while (told.length < count) {
+      const { events = [] } = (await stream.next()) as {
+        readonly events?: readonly { readonly kv: { readonly value: string } }[];
+      };
+      for (const { kv } of events) told.push(kv.value);
+    }
+    return told;
+  };
+  expect(await hear(2)).toEqual(['2', '3']);
+  const before = voters.asked;
+  for (let value = 4; value < 14; value++) {
+    await stage.put('a', String(value));
+    await hear(value - 1);
+  }
+  expect(told.at(-1)).toBe('13');
+  expect(told).toHaveLength(12);
+  // One question is under way, and the leases are checked once a second.
+  expect(voters.asked - before).toBeLessThan(20);
+});
+
+test('a watch does not report the write before it, though that shares its entry with a query', async () => {
+  const { stage: opened, voters } = await stageWith();
+  await using stage = opened;
+  await stage.put('a', '1');
+  voters.agree = false;
+  await stage.call('Range', { key: 'a' });
+  voters.agree = true;
+  await stage.put('a', '2');
+  const stream = stage.stream('Watch');
+  stream.send({ create_request: { key: 'a' } });
+  await stream.next();
+  await stage.put('a', '3');
+  expect(await stream.next()).toMatchObject({ events: [{ kv: { value: '3' } }] });
+});
+
+test('a watch from before a compaction ends at once, though its events are still in memory', async () => {
+  const { stage: opened } = await stageWith();
+  await using stage = opened;
+  const stream = stage.stream('Watch');
+  stream.send({ create_request: { key: 'a' } });
+  await stream.next();
+  for (const value of ['1', '2', '3']) {
+    await stage.put('a', value);
+    await stream.next();
+  }
+  await stage.call('Compact', { revision: 4 });
+  const late = stage.stream('Watch');
+  late.send({ create_request: { key: 'a', start_revision: 2 } });
+  await late.next();
+  expect(await late.next()).toMatchObject({ canceled: true, compact_revision: '4' });
+});
+
+test('if the voters do not agree in time, the read goes through the log', async () => {
+  const { stage: opened } = await stageWith((voters) => (voters.agree = false));
+  await using stage = opened;
+  await stage.put('a', '1');
+  expect(await stage.call('Range', { key: 'a' })).toMatchObject({ kvs: [{ value: '1' }] });
+  expect(await stage.call('LeaseGrant', { TTL: 60, ID: 7 })).toMatchObject({ ID: '7' });
+  expect(await stage.call('LeaseTimeToLive', { ID: 7 })).toMatchObject({ grantedTTL: '60' });
+});

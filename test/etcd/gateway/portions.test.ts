@@ -1,0 +1,109 @@
+/**
+ * W19: reads long ranges in portions from real nodes that have applied different parts of the log. Later writes make a
+ * node read more, so each ends its portions at other keys.
+ */
+import { expect, test } from 'vitest';
+import { fromUtf8 } from '../../../src/base/bytes.ts';
+import type { Polls } from '../../../src/client/reads/polls.ts';
+import {
+  decodeQuery,
+  type Answer,
+  type Question,
+  type RangeQuery,
+} from '../../../src/etcd/machine/query.ts';
+import { after, type Keys } from '../../../src/etcd/machine/write.ts';
+import { ClusterState } from '../../../src/etcd/gateway/cluster-state.ts';
+import { Etcd, one, put, range, txn } from '../machine/support.ts';
+import { ask } from './said.ts';
+
+const NAMES: readonly string[] = Array.from({ length: 2_000 }, (_, at) => `k${10_000 + at}`);
+
+/** A node that has written all keys, and then some of them again. */
+async function nodeWith(later: readonly string[]): Promise<Etcd> {
+  const node = await Etcd.open();
+  for (const [names, value] of [
+    [NAMES, 'x'],
+    [later, 'later'],
+  ] as const)
+    for (let at = 0; at < names.length; at += 100)
+      await node.run(txn(names.slice(at, at + 100).map((name) => put(name, value))));
+  return node;
+}
+
+interface Reading {
+  readonly read: (wanted: Partial<RangeQuery>) => Promise<{
+    readonly names: readonly (string | null)[];
+    readonly count: number;
+  }>;
+  /** How often the nodes were asked, and how often through the log. */
+  readonly asked: { polls: number; ordered: number };
+}
+
+/** Reads a range at the revision after the first writes, as the server does. */
+function readingFrom(nodes: readonly Etcd[], revision: number): Reading {
+  const asked = { polls: 0, ordered: 0 };
+  const answersTo = async (bytes: Uint8Array) => {
+    const query = decodeQuery(bytes, 3);
+    if (!query.ok) throw new Error(query.reason);
+    return Promise.all(nodes.map((node) => ask(node, query.value as Question)));
+  };
+  const polls = {
+    ask: async ({ query, judge }) => {
+      asked.polls++;
+      return judge(await answersTo(query), 1);
+    },
+    ordered: async (query) => {
+      asked.ordered++;
+      const [first] = await answersTo(query);
+      if (first?.result.type !== 'answer') throw new Error('refused');
+      return { index: 1n, result: first.result.bytes, verified: true, node: null };
+    },
+  } satisfies Pick<Polls, 'ask' | 'ordered'>;
+  const state = new ClusterState({ polls: polls as unknown as Polls, onLearned: () => undefined });
+  const read: Reading['read'] = async (wanted) => {
+    const names: (string | null)[] = [];
+    let count = 0;
+    let query: RangeQuery = {
+      ...{ type: 'range', keys: range('', null), at: after(revision), limit: 1e6 },
+      ...{ withValues: true, isCounting: false, resume: null, ...wanted },
+    };
+    for (;;) {
+      const answer = (await state.ask(query, 0)) as Extract<Answer, { readonly type: 'range' }>;
+      names.push(...answer.writes.map(({ key }) => fromUtf8(key)));
+      count += answer.count;
+      const { next, resume, writes } = answer;
+      const limit = query.limit - writes.length;
+      if (next === null || (limit === 0 && !query.isCounting)) return { names, count };
+      const keys: Keys = query.keys.isRange ? { ...query.keys, start: next } : query.keys;
+      query = { ...query, keys, limit, resume };
+    }
+  };
+  return { read, asked };
+}
+
+test('W19: a list and a count are complete, wherever each node ends its portions', async () => {
+  const later = NAMES.toReversed();
+  const nodes = await Promise.all(
+    [1_500, 1_600, 1_700].map((count) => nodeWith(later.slice(0, count))),
+  );
+  const { read, asked } = readingFrom(nodes, 21);
+  expect(await read({})).toEqual({ names: NAMES, count: NAMES.length });
+  expect(await read({ withValues: false })).toEqual({ names: NAMES, count: NAMES.length });
+  const counted = { names: NAMES.slice(0, 3), count: NAMES.length };
+  expect(await read({ limit: 3, isCounting: true })).toEqual(counted);
+  expect(asked.ordered).toBe(0);
+  expect(asked.polls).toBeLessThan(20);
+});
+
+test('W19: a search in the history of a key goes on through the log, where only one node could continue', async () => {
+  const nodes: Etcd[] = [];
+  // The nodes have their states from peers, and so no marks that make such searches short (W3).
+  for (const ahead of [0, 1, 2]) {
+    const node = await Etcd.open();
+    for (let count = 0; count < 2_000 + ahead; count++) await node.run(txn([put('a', `${count}`)]));
+    nodes.push(await node.copied());
+  }
+  const { read, asked } = readingFrom(nodes, 3);
+  expect(await read({ keys: one('a') })).toEqual({ names: ['a'], count: 1 });
+  expect(asked.ordered).toBeGreaterThan(0);
+});

@@ -1,0 +1,25 @@
+/** Q4: tests that the etcd service refuses plain values below a sealed prefix. */
+import { expect, test } from 'vitest';
+import { fromUtf8 } from '../../../src/base/bytes.ts';
+import { formatSealed, NONCE_BYTES } from '../../../src/base/sealed-value.ts';
+import { Etcd, one, put, txn } from './support.ts';
+
+const value = fromUtf8(
+  formatSealed({ keyId: '0123abcd', nonce: new Uint8Array(NONCE_BYTES), box: new Uint8Array(48) }),
+);
+
+test('Q4: a transaction with a plain value in any branch changes nothing', async () => {
+  const etcd = await Etcd.open();
+  await etcd.run(txn([put('acme/old', 'plain')]));
+  etcd.sealed = ['acme/'];
+  const nested = txn([put('c', '1')], [], [put('acme/a', '1')]);
+  for (const refused of [txn([put('acme/a', '1')]), txn([put('b', '1'), nested])])
+    expect(await etcd.run(refused)).toBe('not-sealed');
+  expect(await etcd.run(txn([put('acme/a', value), put('b', '1')]))).toMatchObject({ revision: 3 });
+  // What is there already may stay, and get another lease.
+  await etcd.run({ type: 'grant', lease: 7n, ttl: 5 });
+  expect(await etcd.run(txn([put('acme/old', null, 7n)]))).toMatchObject({ revision: 4 });
+  expect(await etcd.run({ type: 'delete-some', keys: one('acme/old') })).toMatchObject({
+    steps: [1],
+  });
+});

@@ -1,0 +1,235 @@
+/** Runs the etcd machine in memory, with commands and queries as objects. */
+import { Readable } from 'node:stream';
+import { assert } from '../../../src/base/assert.ts';
+import { restoredItems } from '../../../src/backup/restored-items.ts';
+import { fromUtf8, utf8 } from '../../../src/base/bytes.ts';
+import type { SpaceLimit, UsedSpace } from '../../../src/base/space-limit.ts';
+import {
+  decodeDone,
+  encodeCommand,
+  type Command,
+  type Compare,
+  type Operation,
+  type Transaction,
+} from '../../../src/etcd/machine/command.ts';
+import { type Edition } from '../../../src/etcd/machine/transaction-layout.ts';
+import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
+import {
+  decodeAnswer,
+  encodeQuery,
+  type Answer,
+  type Query,
+} from '../../../src/etcd/machine/query.ts';
+import { read, upFrom, WRITE, writeKey } from '../../../src/etcd/machine/records.ts';
+import { NO_LEASE, type Keys, type Write, type WriteId } from '../../../src/etcd/machine/write.ts';
+import { decodeFramedResult, encodeFramed } from '../../../src/machine/frame.ts';
+import { itemRange, markKey, RECORDS } from '../../../src/machine/layout.ts';
+import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
+import { twice } from '../../../src/machine/twice.ts';
+import type { ServiceName } from '../../../src/wire/service.ts';
+import {
+  ALICE,
+  applyNext,
+  entryAt,
+  memory,
+  open,
+  request,
+  type Memory,
+} from '../../machine/support.ts';
+
+export const one = (name: string): Keys => ({ isRange: false, key: utf8(name) });
+
+export function range(start: string, end: string | null): Keys {
+  return { isRange: true, start: utf8(start), end: end === null ? null : utf8(end) };
+}
+
+export function put(
+  name: string,
+  value: string | null,
+  lease: bigint | null = NO_LEASE,
+): Operation {
+  return {
+    type: 'put',
+    key: utf8(name),
+    value: value === null ? null : utf8(value),
+    lease,
+  };
+}
+
+export function txn(
+  then: readonly Operation[],
+  compares: readonly Compare[] = [],
+  otherwise: readonly Operation[] = [],
+): Transaction {
+  return { type: 'transaction', compares, then, else: otherwise };
+}
+
+/** The result of a command, or the code of its error or rejection, with its text. */
+export type Outcome =
+  | { readonly revision: number; readonly steps: readonly number[]; readonly next: string | null }
+  | string;
+
+function resultOf(bytes: Uint8Array | undefined): Uint8Array | string {
+  const result = decodeFramedResult(bytes ?? new Uint8Array());
+  assert(result.ok, 'a result of a machine');
+  switch (result.value.type) {
+    case 'answer':
+      return result.value.bytes;
+    case 'rejected':
+      return `${result.value.code} ${result.value.text}`.trim();
+    case 'error':
+      return result.value.code;
+  }
+}
+
+export class Etcd {
+  #first = 1n;
+  readonly #machine: ReplicatedMachine;
+  readonly #database: Memory;
+  /** The limits for prefixes of keys (Q1). */
+  limits: readonly SpaceLimit[] = [];
+  /** The prefixes that accept only sealed values (Q4). */
+  sealed: readonly string[] = [];
+
+  private constructor(machine: ReplicatedMachine, database: Memory) {
+    this.#machine = machine;
+    this.#database = database;
+  }
+
+  /** Every command runs twice, and must have the same effect (A4). */
+  static async open(edition: Edition = 3, database: Memory = memory()): Promise<Etcd> {
+    return new Etcd(await open(database, twice(etcdMachine(edition))), database);
+  }
+
+  /** A copy of the state as another node would install it, without marks (W3). */
+  copied(): Promise<Etcd> {
+    return this.#remade('key-value', 0);
+  }
+
+  /** The first state of a restored cluster (W16). */
+  restored(elapsedMs: number): Promise<Etcd> {
+    return this.#remade('etcd', elapsedMs);
+  }
+
+  async #remade(service: ServiceName, elapsedMs: number): Promise<Etcd> {
+    const rows = await this.#database.iterator().all();
+    const records = (): AsyncIterable<typeof rows> => Readable.from([rows]);
+    const database = memory();
+    for await (const some of restoredItems({ records }, service, elapsedMs))
+      for (const [key, record] of some) await database.put(key, record);
+    return Etcd.open(3, database);
+  }
+
+  /** The log index of the last entry. */
+  get index(): number {
+    return this.#machine.applied.index;
+  }
+
+  get stateDigest(): string {
+    return this.#machine.stateDigest;
+  }
+
+  get usedSpace(): readonly UsedSpace[] {
+    return this.#machine.usedSpace;
+  }
+
+  async run(command: Command, role = 'writer'): Promise<Outcome> {
+    return (await this.runAll([command], role))[0] as Outcome;
+  }
+
+  /** Runs all commands in one entry. */
+  async runAll(commands: readonly Command[], role = 'writer'): Promise<readonly Outcome[]> {
+    const raw = commands.map((command) => encodeFramed('command', encodeCommand(command)));
+    const first = this.#first;
+    this.#first += BigInt(raw.length);
+    const parts = { first, acknowledged: first - 1n, raw, role };
+    const entry = entryAt(this.index + 1, [request(parts)]);
+    const [outcome] = await this.#machine.apply({
+      ...entry,
+      limits: this.limits,
+      sealed: this.sealed,
+    });
+    return (outcome?.results ?? []).map((bytes) => {
+      const result = resultOf(bytes);
+      if (typeof result === 'string') return result;
+      const done = decodeDone(result);
+      assert(done.ok, 'what a command did');
+      const { revision, steps, next } = done.value;
+      return { revision, steps, next: next === null ? null : fromUtf8(next) };
+    });
+  }
+
+  /** The raw answer, or the code of an error. */
+  async askRaw(query: Query, role = 'reader'): Promise<Uint8Array | string> {
+    const framed = encodeFramed('query', encodeQuery(query));
+    const { result } = await this.#machine.query(framed, { id: ALICE, role });
+    return resultOf(result);
+  }
+
+  /** The raw answer to a query that is ordered in the log. */
+  async askInLog(query: Query, role = 'writer'): Promise<Uint8Array | string> {
+    const raw = [encodeFramed('query', encodeQuery(query))];
+    const parts = { first: this.#first++, acknowledged: this.#first - 2n, raw, role };
+    const [outcome] = await applyNext(this.#machine, request(parts));
+    return resultOf(outcome?.results?.[0]);
+  }
+
+  /** The number of reads for a query. */
+  async workOf(query: Query): Promise<number> {
+    const framed = encodeFramed('query', encodeQuery(query));
+    return (await this.#machine.query(framed, { id: ALICE, role: 'reader' })).work;
+  }
+
+  async ask<T extends Answer['type']>(
+    query: Query & { readonly type: T },
+  ): Promise<Extract<Answer, { readonly type: T }>> {
+    const result = await this.askRaw(query);
+    if (typeof result === 'string') throw new Error(result);
+    const answer = decodeAnswer(result);
+    assert(answer.ok, answer.ok ? '' : answer.reason);
+    return answer.value as Extract<Answer, { readonly type: T }>;
+  }
+
+  /** All writes in a range at a revision, read in as many portions as necessary. */
+  async read(keys: Keys, revision: number | null = null): Promise<readonly Write[]> {
+    const writes: Write[] = [];
+    let from = keys;
+    let resume: WriteId | null = null;
+    for (;;) {
+      const answer: Extract<Answer, { readonly type: 'range' }> = await this.ask({
+        type: 'range',
+        keys: from,
+        at: revision === null ? null : { revision: revision + 1, place: 0 },
+        limit: 1_000_000,
+        withValues: true,
+        isCounting: false,
+        resume,
+      });
+      writes.push(...answer.writes);
+      if (answer.next === null || !keys.isRange) return writes;
+      from = { ...keys, start: answer.next };
+      resume = answer.resume;
+    }
+  }
+
+  /** All writes that are still in the history. */
+  async writes(): Promise<readonly Pick<Write, 'key' | 'value'>[]> {
+    const { start, end } = upFrom(writeKey({ revision: 0, place: 0 }));
+    const rows = await this.#database.iterator(itemRange(start, end)).all();
+    return rows.map(([at, record]) => read(at, WRITE, record));
+  }
+
+  /** The number of marked writes (W3). */
+  async marks(): Promise<number> {
+    const marks = { gte: markKey(new Uint8Array()), lt: RECORDS.gte };
+    return (await this.#database.keys(marks).all()).length;
+  }
+
+  /** The number of records of all kinds in the database. */
+  async size(): Promise<number> {
+    return (await this.#database.keys().all()).length;
+  }
+}
+
+export const textOf = (bytes: Uint8Array | null): string | null =>
+  bytes === null ? null : fromUtf8(bytes);

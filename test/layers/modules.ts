@@ -1,0 +1,164 @@
+/**
+ * The modules, which are the folders of src/, with the modules and packages that each may import (docs/architecture.md).
+ * Modules above platform/ may not list a package that needs the types of Node.js.
+ */
+export interface Module {
+  /** Modules, or single files of a module, that may be imported. */
+  readonly imports: readonly string[];
+  readonly packages: readonly string[];
+}
+
+const MODEL = ['base', 'consensus/model'];
+
+/** The parts of every core. */
+const CORE = ['consensus/core', 'consensus/effects', 'consensus/pool', 'consensus/requests'];
+
+/** The messages and names of plain Raft, as far as the codec needs them. */
+const RAFT_MODEL = ['consensus/raft/message', 'consensus/raft/naming'];
+
+/**
+ * The interface between a machine and its host, which clients also read. The key-value service may use nothing else.
+ */
+const MACHINE_API = ['api', 'error-result', 'frame', 'host-query', 'raw'].map(
+  (name) => `machine/${name}`,
+);
+
+const CLIENT = [...MODEL, 'crypto', 'wire', 'key-value', ...MACHINE_API];
+
+const HOST = [
+  ...CLIENT,
+  ...RAFT_MODEL,
+  'client',
+  'consensus/core',
+  'consensus/raft',
+  'consensus/tangaroa',
+  'machine',
+];
+
+/** The modules by path below src/. A file belongs to the longest matching path. */
+export const MODULES: Readonly<Record<string, Module>> = {
+  base: { imports: [], packages: [] },
+  'consensus/model': { imports: ['base'], packages: [] },
+  // The interface that all cores have. Modules that run a core know its types.
+  'consensus/core': { imports: MODEL, packages: [] },
+  // The clients' waiting requests, and the state and handlers that all protocols share.
+  'consensus/pool': { imports: [...MODEL, 'consensus/core'], packages: [] },
+  'consensus/effects': { imports: [...MODEL, ...CORE], packages: [] },
+  'consensus/requests': { imports: [...MODEL, ...CORE], packages: [] },
+  'consensus/tangaroa': { imports: [...MODEL, ...CORE], packages: [] },
+  ...Object.fromEntries(RAFT_MODEL.map((file) => [file, { imports: MODEL, packages: [] }])),
+  'consensus/raft': { imports: [...MODEL, ...RAFT_MODEL, ...CORE], packages: [] },
+  ...Object.fromEntries(
+    MACHINE_API.map((file) => [file, { imports: ['base', ...MACHINE_API], packages: [] }]),
+  ),
+  'key-value': { imports: ['base', ...MACHINE_API], packages: [] },
+  'etcd/machine': { imports: ['base', ...MACHINE_API], packages: [] },
+  machine: { imports: ['base', ...MACHINE_API], packages: [] },
+  crypto: {
+    imports: [...MODEL, 'consensus/core'],
+    packages: ['@noble/ciphers', '@noble/ed25519', '@noble/hashes'],
+  },
+  wire: { imports: [...MODEL, ...RAFT_MODEL, 'consensus/core'], packages: [] },
+  'monitoring/health': { imports: [...MODEL, 'wire'], packages: [] },
+  client: { imports: [...CLIENT, 'monitoring/health'], packages: [] },
+  replica: { imports: HOST, packages: [] },
+  // Runs in a browser. Besides types, it imports only texts.
+  'monitoring/dashboard': { imports: ['base', 'monitoring/health'], packages: [] },
+  'etcd/http2': { imports: ['base'], packages: [] },
+  'etcd/api': {
+    imports: ['base', 'etcd/http2', 'client', 'etcd/machine', ...MACHINE_API],
+    packages: ['protobufjs', 'ws'],
+  },
+  platform: { imports: [...HOST, 'replica'], packages: ['pino', 'sodium-native'] },
+  storage: {
+    imports: [...HOST, 'etcd/machine', 'replica', 'platform'],
+    packages: ['classic-level', 'memory-level'],
+  },
+  network: {
+    imports: [...HOST, 'replica', 'platform', 'storage'],
+    packages: ['asn1js', 'pkijs', 'ws'],
+  },
+  backup: { imports: [...HOST, 'etcd/machine', 'replica', 'platform', 'storage'], packages: [] },
+  'monitoring/port': {
+    imports: [...HOST, 'replica', 'monitoring/health', 'platform', 'storage', 'network'],
+    packages: [],
+  },
+  'etcd/gateway': {
+    imports: [
+      ...HOST,
+      'etcd/machine',
+      'etcd/api',
+      'replica',
+      'monitoring/health',
+      'platform',
+      'network',
+    ],
+    packages: [],
+  },
+  server: {
+    imports: [
+      ...HOST,
+      'etcd/machine',
+      'etcd/api',
+      'etcd/gateway',
+      'replica',
+      'monitoring/health',
+      'monitoring/port',
+      'platform',
+      'storage',
+      'network',
+      'backup',
+    ],
+    packages: [],
+  },
+  // Whole clusters in one process, for tests and demonstrations. No node needs it.
+  'tools/simulator': {
+    imports: [...HOST, 'etcd/machine', 'replica', 'platform', 'storage', 'network', 'server'],
+    packages: ['memory-level'],
+  },
+  // The servers and programs of a simulated cluster that speak etcd. They need Node.js, so pages leave them out.
+  'tools/simulator/etcd': {
+    imports: [...HOST, 'etcd/machine', 'etcd/api', 'etcd/gateway', 'server', 'tools/simulator'],
+    packages: [],
+  },
+  // A page that shows simulated clusters.
+  'tools/playground': {
+    imports: [...HOST, 'monitoring/dashboard', 'tools/simulator'],
+    packages: [],
+  },
+  cli: {
+    imports: [
+      ...HOST,
+      'replica',
+      'monitoring/health',
+      'monitoring/port',
+      'platform',
+      'storage',
+      'network',
+      'backup',
+      'etcd/gateway',
+      'server',
+    ],
+    packages: ['commander'],
+  },
+};
+
+/** Modules that may use Node's own modules, the clock and random numbers. */
+export const ON_NODE: readonly string[] = [
+  'etcd/http2',
+  'etcd/api',
+  'platform',
+  'storage',
+  'network',
+  'backup',
+  'monitoring/port',
+  'etcd/gateway',
+  'server',
+  'cli',
+];
+/** The only module that may make a `Verified<T>` (convention 2). */
+export const VERIFIER = 'crypto';
+/** The simulator's traitors lie to their own cores, so they may also mark values as verified. */
+export const SIMULATOR = 'tools/simulator';
+/** The only module that may read arguments and the environment (convention 9). */
+export const COMMAND_LINE = 'cli';

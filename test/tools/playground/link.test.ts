@@ -1,0 +1,103 @@
+/** Tests that a link restores its run, and that any other text there is refused with a reason or is a run. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { Place } from '../../../src/tools/playground/run/link.ts';
+import { LinkError, linkTo, readLink } from '../../../src/tools/playground/run/link.ts';
+import type { Action, Setup } from '../../../src/tools/playground/run/setup.ts';
+import { CLIENTS, nodeNames, TEXT } from '../../../src/tools/playground/run/setup.ts';
+import { NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
+
+const setup: Setup = { seed: 41, nodes: 4 };
+const node = fc.constantFrom(...nodeNames(setup));
+const two = fc.uniqueArray(node, { minLength: 2, maxLength: 2 }).map(([a, b]) => [a!, b!] as const);
+const characters = (max: number): fc.Arbitrary<string> =>
+  fc
+    .string({ unit: 'grapheme', minLength: 1, maxLength: max })
+    .filter((text) => [...text].length <= max);
+const key = characters(TEXT.keyMax).filter((text) => !/\s/u.test(text));
+const value = characters(TEXT.valueMax).filter((text) => text.trim() === text);
+const client = fc.constantFrom(...CLIENTS);
+const asked = fc.option(node);
+
+const action: fc.Arbitrary<Action> = fc.oneof(
+  fc.record({ type: fc.constant('write' as const), client, node: asked, key, value }),
+  fc.record({ type: fc.constant('read' as const), client, node: asked, key }),
+  fc.record({
+    type: fc.constantFrom('kill', 'restart', 'honest', 'add', 'standby', 'remove'),
+    node,
+  }),
+  fc.record({ type: fc.constantFrom('cut', 'mend', 'slow', 'replace'), nodes: two }),
+  fc.record({ type: fc.constant('split' as const), nodes: fc.uniqueArray(node, { minLength: 1 }) }),
+  fc.constant({ type: 'heal' as const }),
+  fc.record({
+    type: fc.constant('lie' as const),
+    node,
+    attacks: fc.record({
+      raft: fc.constantFrom(null, 'usurp'),
+      tangaroa: fc.constantFrom(null, 'equivocate'),
+    }),
+  }),
+);
+
+test('a link restores its run', () => {
+  const timed = fc.record({ atMs: fc.nat(60_000), action });
+  fc.assert(
+    fc.property(fc.array(timed, { maxLength: 8 }), fc.nat(60_000), (some, atMs) => {
+      const actions = some.sort((a, b) => a.atMs - b.atMs);
+      const place: Place = { type: 'run', setup, actions, atMs };
+      expect(readLink(linkTo(place))).toEqual(place);
+    }),
+  );
+});
+
+test('a value may have several lines', () => {
+  for (const lines of ['a\nb', 'a\u2028b']) {
+    const who = { client: CLIENTS[0], node: null };
+    const write = { type: 'write', ...who, key: 'k', value: lines } as const;
+    const place: Place = { type: 'run', setup, actions: [{ atMs: 0, action: write }], atMs: 0 };
+    expect(readLink(linkTo(place))).toEqual(place);
+  }
+});
+
+test('links restore lessons, and seeds with the options of npm run sim', () => {
+  const fixed = {
+    ...NOTHING_FIXED,
+    nodes: 4,
+    traitors: 1,
+    attacks: ['equivocate', 'echo'],
+    stormMs: 4_000,
+    healedDelayMs: 20,
+    snapshots: true,
+    without: ['loss'],
+  };
+  for (const place of [
+    { type: 'lesson', name: 'same-lie' },
+    { type: 'seed', seed: 402, fixed: NOTHING_FIXED },
+    { type: 'seed', seed: 3, fixed },
+  ] as const)
+    expect(readLink(linkTo(place))).toEqual(place);
+  expect(readLink('')).toBeNull();
+});
+
+test('any other text is refused with a reason', () => {
+  fc.assert(
+    fc.property(
+      fc.oneof(
+        fc.string(),
+        fc.string().map((text) => `seed=1&do=0 ${text}`),
+      ),
+      (text) => {
+        try {
+          readLink(`#${text}`);
+        } catch (error) {
+          expect(error).toBeInstanceOf(LinkError);
+        }
+      },
+    ),
+  );
+  expect(() => readLink('#seed=1&do=5 kill n9')).toThrow('no such action: “5 kill n9”');
+  expect(() => readLink('#seed=x')).toThrow('“seed” is “x”; it is a number from 0 to 4294967295');
+  expect(() => readLink('#seed=1&do=9 heal&do=8 heal')).toThrow('not in the order');
+  expect(() => readLink('#sim=1&attacks=kindness')).toThrow('which the simulator does not have');
+  expect(() => readLink('#sim=1&nodes=3&traitors=3')).toThrow('there must be an honest node');
+});

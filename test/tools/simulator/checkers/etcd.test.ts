@@ -1,0 +1,145 @@
+/** Tests that the checkers of what programs of etcd are told can fail. */
+import { expect, test } from 'vitest';
+import type { NodeId } from '../../../../src/consensus/model/ids.ts';
+import { encodeCommand, type Command } from '../../../../src/etcd/machine/command.ts';
+import { encodeFramed, encodeFramedResult } from '../../../../src/machine/frame.ts';
+import type { MachineRequest, Outcome } from '../../../../src/machine/machine.ts';
+import { EtcdAnswers } from '../../../../src/tools/simulator/checkers/etcd-answers.ts';
+import { EtcdHistory } from '../../../../src/tools/simulator/checkers/etcd-history.ts';
+import type { Item, Shown } from '../../../../src/tools/simulator/checkers/etcd-model.ts';
+import { Hearing } from '../../../../src/tools/simulator/checkers/etcd-watches.ts';
+import { one, put, range, txn } from '../../../etcd/machine/support.ts';
+
+const NODE = 'n1' as NodeId;
+const DONE = encodeFramedResult({ type: 'answer', bytes: new Uint8Array() });
+const GET = { type: 'range', keys: one('a'), limit: 0 } as const;
+
+function item(value: string, modified: number, version: number): Item {
+  return { key: 'a', value, created: 2, modified, version, lease: 0n };
+}
+
+function showing(...items: readonly Item[]): Shown {
+  return { type: 'range', items, count: items.length };
+}
+
+class Run {
+  nowMs = 0;
+  readonly history = new EtcdHistory(() => this.nowMs);
+  readonly answers = new EtcdAnswers(this.history);
+  readonly server = { name: 's', mayReplaceState: false, told: 1 };
+  #index = 0;
+
+  /** An entry with this command. */
+  execute(command: Command): void {
+    const index = ++this.#index;
+    const commands = [encodeFramed('command', encodeCommand(command))];
+    const request = { commands } as Partial<MachineRequest> as MachineRequest;
+    const outcome = { digest: String(index), index, results: [DONE] } as Partial<Outcome>;
+    const entry = { index, hash: '', timestamp: 0, requests: [request], forgotten: [] };
+    this.history.executed(NODE, entry, [outcome as Outcome]);
+  }
+
+  put(value: string): void {
+    this.execute(txn([put('a', value)]));
+  }
+
+  asks(isSerializable = false): ReturnType<EtcdAnswers['begin']> {
+    return this.answers.begin({ who: 'p', at: this.server, step: GET, isSerializable });
+  }
+}
+
+test('an answer shows the state that its header names', () => {
+  const run = new Run();
+  run.put('1');
+  run.put('2');
+  const { answered } = run.asks();
+  answered(3, showing(item('2', 3, 2)));
+  expect(() => answered(3, showing(item('1', 2, 1)))).toThrow('the header names revision 3');
+  // It may come before any node has executed the entry.
+  answered(4, showing(item('2', 3, 2)));
+  expect(() => run.history.finished()).toThrow('was told of revision 4, and the last one is 3');
+  expect(() => run.put('3')).toThrow('the header names revision 4');
+});
+
+test('an answer is not older than what any program was told before the call', () => {
+  const run = new Run();
+  run.put('1');
+  run.put('2');
+  const early = run.asks();
+  run.asks().answered(3, showing(item('2', 3, 2)));
+  early.answered(2, showing(item('1', 2, 1)));
+  expect(() => run.asks().answered(2, showing(item('1', 2, 1)))).toThrow('and 3 was known before');
+  const other = { ...run.server, told: 2 };
+  const old = run.answers.begin({ who: 'p', at: other, step: GET, isSerializable: true });
+  old.answered(2, showing(item('1', 2, 1)));
+});
+
+test('a write is executed once, and never after its program was told otherwise', () => {
+  const run = new Run();
+  run.put('1');
+  expect(() => run.put('1')).toThrow('written at revision 2, and again at 3');
+  const step = put('a', '4');
+  const told = { type: 'put', previous: null } as const;
+  run.answers.begin({ who: 'p', at: run.server, step }).failed({
+    ...{ message: 'busy', mayHaveWritten: false },
+  });
+  expect(() => run.put('4')).toThrow('busy, and 4 was written at revision');
+  const twice = run.answers.begin({ who: 'p', at: run.server, step });
+  twice.answered(4, told);
+  expect(() => twice.answered(4, told)).toThrow('as was said before');
+});
+
+test('a known revision is neither a future one nor a compacted one', () => {
+  const run = new Run();
+  run.put('1');
+  run.asks().answered(2, showing(item('1', 2, 1)));
+  const at = run.answers.begin({ who: 'p', at: run.server, step: GET, revision: 2 });
+  for (const message of ['a future revision', 'it has been compacted'])
+    expect(() => at.failed({ message, mayHaveWritten: false })).toThrow(message);
+});
+
+test('C7: a program may hear of a compaction that is prepared, if it takes place', () => {
+  const run = new Run();
+  for (const value of ['1', '2']) run.put(value);
+  const at = run.answers.begin({ who: 'p', at: run.server, step: GET, revision: 2 });
+  const tell = () => at.failed({ message: 'it has been compacted', mayHaveWritten: false });
+  expect(tell).toThrow('only 0 is compacted');
+  const commands = [encodeFramed('command', encodeCommand({ type: 'compact', revision: 3 }))];
+  run.history.prepared('n1' as NodeId, { requests: [{ commands } as never] });
+  tell();
+  expect(() => run.history.finished()).toThrow('only 0 is compacted');
+  run.history.model.compacted = 3;
+  expect(() => run.history.finished()).not.toThrow();
+});
+
+test('a watch hears each event once and in order', () => {
+  const run = new Run();
+  for (const value of ['1', '2', '3']) run.put(value);
+  const [first, second, third] = run.history.model.events.flat() as [Item, Item, Item];
+  const watch = (): Hearing =>
+    new Hearing({ who: 'w', at: run.server, keys: range('a', 'b'), from: 2 }, run.answers);
+  const right = watch();
+  right.hears([first, second], 3);
+  expect(() => right.hears([second], 3)).toThrow('again');
+  right.hears([third], 4);
+  right.hears([], 4);
+  expect(() => right.hears([], 3)).toThrow('resume too early');
+  expect(() => watch().hears([first, third], 4)).toThrow('etcd watches');
+  expect(() => watch().hears([second, first], 3)).toThrow('etcd watches');
+  expect(() => watch().ends(4)).toThrow('misses revision 2');
+});
+
+test('a lease ends when its time is over, or when a program revokes it', () => {
+  const run = new Run();
+  run.execute({ type: 'grant', lease: 1n, ttl: 2 });
+  run.execute({ type: 'grant', lease: 2n, ttl: 2 });
+  run.nowMs = 1_999;
+  const end = { type: 'end', lease: 1n, renewed: 1 } as const;
+  expect(() => run.execute(end)).toThrow('the lease 1 of 2 s ends 1999 ms after');
+  run.nowMs = 2_000;
+  run.execute(end);
+  run.execute({ type: 'renew', lease: 2n });
+  run.history.revokes(2n);
+  run.execute({ type: 'end', lease: 2n, renewed: null });
+  expect(run.history.model.leases.size).toBe(0);
+});

@@ -1,0 +1,61 @@
+/** Clusters without random faults, so that a test controls every fault. */
+import { Random } from '../../../src/base/random.ts';
+import type { NodeId } from '../../../src/consensus/model/ids.ts';
+import type { TraitorPlan } from '../../../src/tools/simulator/adversary/drawing.ts';
+import type { ChangePlan } from '../../../src/tools/simulator/changes/change-plan.ts';
+import { CALM } from '../../../src/tools/simulator/network.ts';
+import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
+import { drawPlan, NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
+import type { SnapshotPlan } from '../../../src/tools/simulator/snapshot-plan.ts';
+import { World } from '../../../src/tools/simulator/world.ts';
+import { NODE_RUNTIME } from './node-runtime.ts';
+
+/** Longer than any of these runs. */
+const NEVER_MS = 1_000_000_000;
+
+/** A plan with an administrator that makes only the changes of the test. */
+export function changesWith(...newcomers: readonly string[]): ChangePlan {
+  return {
+    pauseMsMax: NEVER_MS,
+    newcomers: newcomers as readonly NodeId[],
+    losesDisks: false,
+    traitors: [],
+    attacks: [],
+    replacesConvicted: false,
+  };
+}
+
+/** Nodes make a snapshot every few entries, and no disk loses anything. */
+export const FREQUENT_SNAPSHOTS: SnapshotPlan = {
+  sizes: { spacingBytesMin: 512, spacingOfState: 0, partBytesMin: 64, partBytesMax: 128 },
+  losesStates: false,
+  damagesLogs: false,
+  makesBackups: false,
+  hasEnding: false,
+  attacks: [],
+  liesAlone: false,
+};
+
+/** Starts four nodes, and their clients. */
+export async function faultlessCluster(
+  changes: ChangePlan,
+  clients = 1,
+  snapshots: SnapshotPlan | null = null,
+  traitors: readonly TraitorPlan[] = [],
+): Promise<World> {
+  const drawn = drawPlan(1, { ...NOTHING_FIXED, nodes: 4, traitors: 0 });
+  const quick = { syncMsMax: 1, skewMs: 0, driftPpm: 0, network: CALM, thinkMsMax: 200 };
+  const none = { programs: 0, rogueClients: 0, etcd: null };
+  const plan = { ...drawn, ...quick, ...none, clients, traitors, changes, snapshots };
+  const world = new World(plan, new Random(1), NODE_RUNTIME);
+  for (const node of world.nodes) node.start();
+  world.clients.resume();
+  await world.run(1_500);
+  return world;
+}
+
+export function leaderOf({ nodes }: World): SimNode {
+  const leader = nodes.find(({ status }) => status.role === 'leader');
+  if (leader === undefined) throw new Error('nobody leads');
+  return leader;
+}

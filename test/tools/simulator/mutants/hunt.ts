@@ -1,0 +1,63 @@
+/** Looks for a seed, and then for a scenario, that detects a mutant. It is bundled with the mutant's source. */
+import { parentPort, workerData } from 'node:worker_threads';
+import { Violation } from '../../../../src/tools/simulator/checkers/checker.ts';
+import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
+import { NOTHING_FIXED } from '../../../../src/tools/simulator/plan.ts';
+import { runSeed, SimFailure } from '../../../../src/tools/simulator/run.ts';
+import { runScenario } from '../../../scenario/run.ts';
+import { NODE_RUNTIME } from '../node-runtime.ts';
+
+export interface Job {
+  readonly from: number;
+  readonly seeds: number;
+  readonly fixed: Partial<Fixed>;
+  /** The scenarios to run after the seeds. */
+  readonly scenarios: readonly { readonly name: string; readonly text: string }[];
+}
+
+export type Fate =
+  | {
+      readonly type: 'killed';
+      /** The seed or the scenario. */
+      readonly where: string;
+      /** The checker that detected the mutant. */
+      readonly checker: string;
+      readonly text: string;
+    }
+  | { readonly type: 'survived' }
+  /** The run threw an error, or hung. This proves nothing, because no checker failed. */
+  | { readonly type: 'broke'; readonly text: string };
+
+/** A result, or the seed or scenario that comes next. */
+export type Word = Fate | { readonly type: 'at'; readonly where: string };
+
+function say(word: Word): void {
+  parentPort?.postMessage(word);
+}
+
+async function tries(where: string, run: () => Promise<unknown>): Promise<Fate | null> {
+  say({ type: 'at', where });
+  try {
+    await run();
+    return null;
+  } catch (error) {
+    const isVerdict = error instanceof Violation || error instanceof SimFailure;
+    if (!isVerdict || error.checker === 'error') throw error;
+    return { type: 'killed', where, checker: error.checker, text: error.message };
+  }
+}
+
+async function hunt({ from, seeds, fixed, scenarios }: Job): Promise<Fate> {
+  const plan = { ...NOTHING_FIXED, ...fixed };
+  for (let seed = from; seed < from + seeds; seed++) {
+    const fate = await tries(String(seed), () => runSeed(seed, NODE_RUNTIME, plan));
+    if (fate !== null) return fate;
+  }
+  for (const { name, text } of scenarios) {
+    const fate = await tries(name, async () => runScenario(text, name));
+    if (fate !== null) return fate;
+  }
+  return { type: 'survived' };
+}
+
+say(await hunt(workerData as Job));

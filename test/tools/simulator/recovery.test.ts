@@ -1,0 +1,148 @@
+/**
+ * B4: tests a cluster that permanently loses all but a few nodes during a storm. The chain that the remaining logs
+ * prove must contain every acknowledged write, if an honest one of these nodes knows that a quorum had it.
+ */
+import { expect, test } from 'vitest';
+import { Random } from '../../../src/base/random.ts';
+import { auditLog } from '../../../src/backup/audit-log.ts';
+import { BackupError } from '../../../src/backup/backup-error.ts';
+import { chooseChain } from '../../../src/backup/choose-chain.ts';
+import type { Choice } from '../../../src/backup/choose-chain.ts';
+import { readStoppedLog } from '../../../src/backup/stopped-log.ts';
+import type { LogCopy, StoppedLog } from '../../../src/backup/stopped-log.ts';
+import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
+import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
+import type { Epoch } from '../../../src/consensus/model/ids.ts';
+import { LostEntries } from '../../../src/storage/log-errors.ts';
+import { fakeEd25519 } from '../../../src/tools/simulator/fake-ed25519.ts';
+import { Storm } from '../../../src/tools/simulator/faults.ts';
+import type { DiskImage } from '../../../src/tools/simulator/node/disk.ts';
+import { drawPlan, NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
+import { World } from '../../../src/tools/simulator/world.ts';
+import { memory } from '../../machine/support.ts';
+import { NODE_RUNTIME } from './node-runtime.ts';
+
+const SEEDS = 6;
+const STORM_MS = 4_000;
+
+/** All choices of one or two elements. */
+function* pairsOf<T>(items: readonly T[]): Generator<readonly T[]> {
+  for (const [i, item] of items.entries()) {
+    yield [item];
+    for (const other of items.slice(i + 1)) yield [item, other];
+  }
+}
+
+async function copyOf(
+  path: string,
+  image: DiskImage,
+  proofs: readonly EpochProof[] = [],
+): Promise<LogCopy> {
+  const database = memory();
+  await database.open();
+  await database.batch(image.map(([key, value]) => ({ type: 'put', key, value })));
+  return { path, database, damage: null, proofs };
+}
+
+function hashAt({ log, tail }: Choice, index: number): string | undefined {
+  return [...log.recovered.recent, ...tail].find(({ header }) => header.index === index)?.hash;
+}
+
+/** The highest index that the node itself knows a quorum to have accepted. */
+function knownTo({ recovered: { committed, prepared } }: StoppedLog): number {
+  return Math.max(committed.index, prepared === null ? 0 : certifiedPosition(prepared).index);
+}
+
+test(
+  'B4: whichever nodes remain, no entry is lost that a quorum had, if they know of it',
+  { tags: 'long' },
+  async () => {
+    let kept = 0;
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const random = new Random(seed);
+      const without = ['changes', 'snapshots', 'etcd'];
+      const plan = drawPlan(seed, { ...NOTHING_FIXED, nodes: 4, stormMs: STORM_MS, without });
+      const world = new World(plan, random, NODE_RUNTIME);
+      for (const node of world.nodes) node.start();
+      world.clients.resume();
+      new Storm(world, random.fork(), STORM_MS);
+      await world.run(STORM_MS);
+      const { context, genesis, checkers } = world;
+      const judge = { genesis: genesis.entry, context, ed25519: fakeEd25519 };
+      const images = new Map<string, DiskImage>();
+      for (const { id, directory } of world.candidates) images.set(id, await directory.log.image());
+      for (const ids of pairsOf([...images.keys()])) {
+        const copies = await Promise.all(ids.map((id) => copyOf(id, images.get(id) ?? [])));
+        const logs: StoppedLog[] = [];
+        for (const copy of copies) logs.push(await readStoppedLog(copy, copies, judge));
+        const choice = await chooseChain(logs, judge);
+        for (const log of logs.filter(({ node }) => world.isHonest(node))) {
+          let index = Math.min(knownTo(log), checkers.agreement.highest);
+          while (checkers.agreement.hashAt(index) === null) index--;
+          expect(hashAt(choice, index), `seed ${seed}, ${ids.join(' and ')}, entry ${index}`).toBe(
+            checkers.agreement.hashAt(index),
+          );
+          kept++;
+        }
+      }
+    }
+    expect(kept).toBeGreaterThan(SEEDS * 10);
+  },
+);
+
+/** Whether the error is about entries that a disk has lost, and that no log here has. This is no lie of a node. */
+function isLoss(error: unknown): boolean {
+  return (
+    error instanceof LostEntries || (error instanceof BackupError && error.code === 'unreadable')
+  );
+}
+
+test(
+  'B4, B5: the log of an honest node is never accused, whatever happened to the node',
+  { tags: 'long' },
+  async () => {
+    let [judged, cut] = [0, 0];
+    // In the first seed, voters of an epoch that a log has not reached have signed the state above which the log
+    // begins.
+    for (const seed of [521, 502, 503, 506, 507, 509]) {
+      const random = new Random(seed);
+      const fixed = {
+        ...NOTHING_FIXED,
+        stormMs: STORM_MS,
+        changes: true,
+        snapshots: true,
+        without: ['etcd'],
+      };
+      const world = new World(drawPlan(seed, fixed), random, NODE_RUNTIME);
+      for (const node of world.nodes) node.start();
+      world.clients.resume();
+      new Storm(world, random.fork(), STORM_MS);
+      await world.run(STORM_MS);
+      const { context, genesis, history } = world;
+      const judge = { genesis: genesis.entry, context, ed25519: fakeEd25519 };
+      const proofs = history.proofsAfter(0 as Epoch);
+      const images: (readonly [string, DiskImage])[] = [];
+      for (const { id, directory } of world.candidates)
+        if (world.isHonest(id)) images.push([id, await directory.log.image()]);
+      const begun = images.filter(([, image]) => image.length > 1);
+      for (const some of pairsOf(begun))
+        try {
+          const copies = await Promise.all(some.map(([id, image]) => copyOf(id, image, proofs)));
+          const others = copies.length === 1 ? null : copies;
+          const logs: StoppedLog[] = [];
+          for (const copy of copies) logs.push(await readStoppedLog(copy, others, judge));
+          await chooseChain(logs, judge);
+          for (const log of logs) await auditLog(log, judge, () => undefined);
+          judged++;
+          if (logs.some(({ base }) => base !== null)) cut++;
+        } catch (error) {
+          if (!isLoss(error))
+            throw new Error(`seed ${seed}, ${some.map(([id]) => id).join(' and ')}`, {
+              cause: error,
+            });
+        }
+    }
+    expect(judged).toBeGreaterThan(30);
+    expect(cut).toBeGreaterThan(10);
+  },
+);

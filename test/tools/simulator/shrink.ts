@@ -1,0 +1,68 @@
+/** Simplifies a failing seed: leaves out features while the same checker still fails. */
+import type { CompiledScript } from '../../../scripts/attack/script-file.ts';
+import type { Fixed, Plan } from '../../../src/tools/simulator/plan.ts';
+import { FEATURES } from '../../../src/tools/simulator/features.ts';
+import { drawPlan } from '../../../src/tools/simulator/plan.ts';
+import { SimFailure } from '../../../src/tools/simulator/run.ts';
+import { runScripted } from './run-scripted.ts';
+
+export interface Shrunk {
+  readonly fixed: Fixed;
+  readonly failure: SimFailure;
+}
+
+/** The simplest failing run after leaving out one feature after another; null if the seed does not fail. */
+export async function shrink(
+  seed: number,
+  fixed: Fixed,
+  say: (text: string) => void,
+  scripts: readonly CompiledScript[] = [],
+): Promise<Shrunk | null> {
+  let best = await failureOf(seed, fixed, scripts);
+  if (best === null) return null;
+  let smallest = fixed;
+  for (;;) {
+    const smaller = candidates(drawPlan(seed, smallest), smallest);
+    let found = false;
+    for (const candidate of smaller) {
+      const failure = await failureOf(seed, candidate, scripts);
+      if (failure?.checker !== best.checker) continue;
+      say(failure.replay);
+      best = failure;
+      smallest = candidate;
+      found = true;
+      break;
+    }
+    if (!found) return { fixed: smallest, failure: best };
+  }
+}
+
+async function failureOf(
+  seed: number,
+  fixed: Fixed,
+  scripts: readonly CompiledScript[],
+): Promise<SimFailure | null> {
+  try {
+    await runScripted(seed, fixed, scripts);
+    return null;
+  } catch (error) {
+    if (error instanceof SimFailure) return error;
+    throw error;
+  }
+}
+
+/** The features that could be left out next. Those that simplify the trace most come first. */
+function candidates(plan: Plan, fixed: Fixed): readonly Fixed[] {
+  const shorter = Math.floor(plan.stormMs / 2_000) * 1_000;
+  const names = [
+    ...Object.keys(FEATURES).filter((name) => FEATURES[name]?.isOn(plan) === true),
+    ...[...plan.traitors, ...(plan.changes?.traitors ?? [])]
+      .flatMap(({ attacks }) => attacks)
+      .concat(plan.changes?.attacks ?? [], plan.snapshots?.attacks ?? [])
+      .map(({ name }) => name),
+  ];
+  return [
+    ...(shorter >= 1_000 ? [{ ...fixed, stormMs: shorter }] : []),
+    ...[...new Set(names)].map((name) => ({ ...fixed, without: [...fixed.without, name] })),
+  ];
+}

@@ -1,0 +1,29 @@
+/** G10: the rules for the exchange of a convicted voter, each with an exchange that only this rule forbids. */
+import { expect, test } from 'vitest';
+import type { Exchange } from '../../../../src/tools/simulator/specification/exchange-rules.ts';
+import { EXCHANGE_RULES } from '../../../../src/tools/simulator/specification/exchange-rules.ts';
+
+const ALLOWED: Exchange = {
+  ...{ convicted: 'n4', isTraitor: true },
+  before: { voters: ['n1', 'n2', 'n3', 'n4'], standbys: ['n5', 'n6'], suspended: [] },
+  after: { voters: ['n1', 'n2', 'n3', 'n5'], standbys: ['n6'], suspended: ['n4'] },
+};
+const { before, after } = ALLOWED;
+
+const FORBIDDEN: Readonly<Record<string, Partial<Exchange>>> = {
+  'G10 (evidence)': { isTraitor: false },
+  'G10 (standby)': { before: { ...before, standbys: ['n6'] } },
+  'G10 (suspended)': { after: { ...after, standbys: ['n4', 'n6'] } },
+  'G10 (limit)': { after: { ...after, suspended: ['n0', 'n4'] } },
+};
+
+const brokenBy = (exchange: Exchange): readonly string[] =>
+  EXCHANGE_RULES.filter(({ allows }) => !allows(exchange)).map(({ rule }) => rule);
+
+test('a standby takes the place of a convicted voter', () => {
+  expect(brokenBy(ALLOWED)).toEqual([]);
+});
+
+test.each(EXCHANGE_RULES.map(({ rule }) => rule))('%s', (rule) => {
+  expect(brokenBy({ ...ALLOWED, ...FORBIDDEN[rule] })).toEqual([rule]);
+});

@@ -1,0 +1,59 @@
+/**
+ * Tests that agreement needs exactly nine rules, the size of a quorum, and voters that remember. With all of them, no
+ * two honest nodes disagree, and without any one of them, two do.
+ */
+import { expect, test } from 'vitest';
+import { explore } from '../../../../src/tools/simulator/specification/explore.ts';
+import { RULES } from '../../../../src/tools/simulator/specification/rules.ts';
+
+/** As many terms and indexes as Raft's figure 8 needs. */
+const FIGURE_8 = { voters: 4, terms: 3, indexes: 3, variants: 1 };
+const SIZES = [
+  { voters: 4, terms: 1, indexes: 1, variants: 2 },
+  { voters: 4, terms: 2, indexes: 1, variants: 2 },
+  { voters: 4, terms: 1, indexes: 3, variants: 1, ends: true },
+  { voters: 4, terms: 2, indexes: 2, variants: 2 },
+  FIGURE_8,
+];
+/** Enough for all states of all sizes except the last one. A missing rule already shows in these. */
+const STATES_MAX = 10_000;
+
+test.each(SIZES)('no two honest nodes disagree in $terms terms and $indexes indexes', (size) => {
+  expect(explore(size, null, STATES_MAX).fork).toBeNull();
+});
+
+const LARGER_SIZES = [
+  { voters: 5, terms: 2, indexes: 2, variants: 2 },
+  { voters: 4, terms: 2, indexes: 3, variants: 1, ends: true },
+  { voters: 4, terms: 3, indexes: 2, variants: 2 },
+  { voters: 4, terms: 4, indexes: 2, variants: 1 },
+  { voters: 4, terms: 5, indexes: 1, variants: 2 },
+  FIGURE_8,
+];
+
+test.each(LARGER_SIZES)(
+  'nor do they among $voters voters in $terms terms and $indexes indexes, for every state',
+  { tags: 'long', timeout: 1_000_000 },
+  (size) => {
+    expect(explore(size).fork).toBeNull();
+  },
+);
+
+const needed = RULES.filter(({ isConduct = false }) => !isConduct).map(({ rule }) => rule);
+
+test.each(needed)('without %s, they do', (rule) => {
+  const isForked = SIZES.some((size) => explore(size, rule, STATES_MAX).fork !== null);
+  expect(isForked).toBe(true);
+});
+
+test.each([4, 5, 6, 7])('they do if a quorum of %i voters is smaller', (voters) => {
+  const size = { voters, terms: 1, indexes: 1, variants: 2 };
+  const quorum = Math.floor((voters + Math.floor((voters - 1) / 3)) / 2);
+  expect(explore(size).fork).toBeNull();
+  expect(explore({ ...size, quorum }).fork).not.toBeNull();
+});
+
+test('a voter that forgets what it signed counts as a further traitor', () => {
+  const size = { voters: 4, terms: 1, indexes: 1, variants: 2 };
+  expect(explore({ ...size, traitors: 2 }).fork).not.toBeNull();
+});
