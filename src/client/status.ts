@@ -66,7 +66,10 @@ export function viewOf(
   reports: readonly NodeReport[],
 ): ClusterView {
   return {
-    ...{ configuration, faults, keySince, replacementOf },
+    configuration,
+    faults,
+    keySince,
+    replacementOf,
     reports: new Map(
       reports.flatMap((each) => (each.ok ? [[each.node, readReport(each.status.report)]] : [])),
     ),

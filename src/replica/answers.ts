@@ -74,14 +74,22 @@ export class Answers {
     const tree = treeOf(leaves, context.digest);
     const signed = signer.sign({
       kind: 'shared-reply',
-      ...{ epoch, index, term, count: heard.length, root: rootOf(tree) },
+      epoch,
+      index,
+      term,
+      count: heard.length,
+      root: rootOf(tree),
     });
     for (const [place, { client, requestDigest, results }] of heard.entries()) {
       const path = pathFrom(place, tree);
       counters.replies++;
       this.#send(client, {
         kind: 'shared-reply',
-        ...{ signed, place, path, requestDigest, results },
+        signed,
+        place,
+        path,
+        requestDigest,
+        results,
       });
     }
   }

@@ -39,13 +39,24 @@ export function answerAbsent(
     const core = {
       id: self,
       role: 'repairing',
-      ...{ epoch, term: 0, leader: null, pending: 0, evidence: [], suspicions: [] },
-      ...{ accepted: position, prepared: position, committed: position },
+      epoch,
+      term: 0,
+      leader: null,
+      pending: 0,
+      evidence: [],
+      suspicions: [],
+      accepted: position,
+      prepared: position,
+      committed: position,
     };
     const peers = [...links.peers()].map(([peer, { connected }]) => ({ peer, connected }));
     const status = {
       state: 'running',
-      ...{ core, applied, stateDigest, links: peers, ...processStatus() },
+      core,
+      applied,
+      stateDigest,
+      links: peers,
+      ...processStatus(),
     };
     const result = utf8(JSON.stringify(status));
     const { nonce, queryDigest } = message.statement;

@@ -26,7 +26,9 @@ export async function makeHost(
   const catchUp = new CatchUp({ ...deps, entries, states });
   const host: Host = new Host({
     ...deps,
-    ...{ epochs: loaded.epochs, catchUp, whyRemoved },
+    epochs: loaded.epochs,
+    catchUp,
+    whyRemoved,
     ...(snapshots && {
       snapshots,
       removal: new RemovalWatch({ ...deps, snapshots, whyRemoved }),

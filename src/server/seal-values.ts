@@ -97,8 +97,13 @@ async function pageOfEtcd(
 ): Promise<Page> {
   const { end } = prefixRange(utf8(prefix));
   const query = encodeQuery({
-    ...{ type: 'range', keys: { isRange: true, start, end }, at: null },
-    ...{ limit, withValues: true, isCounting: false, resume: null },
+    type: 'range',
+    keys: { isRange: true, start, end },
+    at: null,
+    limit,
+    withValues: true,
+    isCounting: false,
+    resume: null,
   });
   const decoded = decodeAnswer((await client.read(query, call)).result);
   if (!decoded.ok || decoded.value.type !== 'range')
@@ -187,8 +192,16 @@ export async function sealValues(
   deps: SealValuesDeps,
 ): Promise<SealSummary> {
   const summary: SealSummary = {
-    ...{ found: 0, sealed: 0, changed: 0, counters: 0, tooLarge: 0, noSpace: 0 },
-    ...{ unopened: 0, reason: null, left: 0, named: [] },
+    found: 0,
+    sealed: 0,
+    changed: 0,
+    counters: 0,
+    tooLarge: 0,
+    noSpace: 0,
+    unopened: 0,
+    reason: null,
+    left: 0,
+    named: [],
   };
   const obstacleOf = (error: unknown): Obstacle => {
     if (error instanceof TangaroaError && error.code === 'no-space') return 'noSpace';

@@ -53,7 +53,11 @@ export function answerWith(reply: SharedReply, digest: Digest): ReadReply {
   const result = encode(layout, { ...reply, ...signed.statement });
   const statement = {
     kind: 'read-reply',
-    ...{ epoch, nonce: UNASKED, queryDigest: requestDigest, applied: index, prepared: index },
+    epoch,
+    nonce: UNASKED,
+    queryDigest: requestDigest,
+    applied: index,
+    prepared: index,
     resultDigest: digest(result),
   } as const;
   return { kind: 'read-reply', signed: { ...signed, statement }, result };

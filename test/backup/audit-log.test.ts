@@ -22,8 +22,10 @@ async function audit(
 test('an audit counts what it has checked', async () => {
   const records = [termRecord(1), committed(CHAIN.slice(0, 2)), committed(CHAIN.slice(1, 3))];
   expect(await audit(CHAIN, ...records)).toEqual({
-    ...{ from: 2, to: item(CHAIN, -1).header.index },
-    ...{ requests: CHAIN.length - 1, certificates: 2 },
+    from: 2,
+    to: item(CHAIN, -1).header.index,
+    requests: CHAIN.length - 1,
+    certificates: 2,
   });
 });
 

@@ -102,8 +102,11 @@ async function cutLog(named: Entry): Promise<StoppedLog> {
   const { header } = item(CHAIN, 2);
   const checkpoints = cluster.nodes.slice(0, 2).map((node) =>
     cluster.signer(node).sign({
-      ...{ kind: 'checkpoint', epoch: 0 as Epoch, ...positionOf(named) },
-      ...{ snapshot: 'ab'.repeat(32) as Hash, keepsFrom: 5 as LogIndex },
+      kind: 'checkpoint',
+      epoch: 0 as Epoch,
+      ...positionOf(named),
+      snapshot: 'ab'.repeat(32) as Hash,
+      keepsFrom: 5 as LogIndex,
     }),
   );
   const copy = await logOf(2, CHAIN, { type: 'base', record: { header, checkpoints } });

@@ -35,7 +35,9 @@ onDirectory((fresh) => (directory = fresh));
 beforeEach(async () => {
   const planned = planCluster(
     {
-      ...{ protocol: 'tangaroa', name: 'new', parameters: DEFAULT_PARAMETERS },
+      protocol: 'tangaroa',
+      name: 'new',
+      parameters: DEFAULT_PARAMETERS,
       voters: [1, 2, 3, 4].map((at) => ({ id: `n${at}` as NodeId, address: `127.0.0.1:${at}` })),
       clients: [{ name: 'admin', role: 'admin' }],
     },
@@ -64,7 +66,10 @@ const shown = (record: StateRecord): string => record.map(toHex).join(' ');
 function origin(): Origin {
   const header = {
     ...cluster.genesis.entry.header,
-    ...{ index: K as LogIndex, epoch: 3 as never, term: 41 as never, timestamp: LAST_MS },
+    index: K as LogIndex,
+    epoch: 3 as never,
+    term: 41 as never,
+    timestamp: LAST_MS,
   };
   return {
     genesis: cluster.genesis,

@@ -142,8 +142,11 @@ describe('a log', () => {
   test('B4: cannot begin above the state that voters signed', async () => {
     const checkpoints = cluster.nodes.map((node) =>
       cluster.signer(node).sign({
-        ...{ kind: 'checkpoint', epoch: 0 as Epoch, ...positionOf(item(CHAIN, 1)) },
-        ...{ snapshot: last.hash, keepsFrom: last.header.index },
+        kind: 'checkpoint',
+        epoch: 0 as Epoch,
+        ...positionOf(item(CHAIN, 1)),
+        snapshot: last.hash,
+        keepsFrom: last.header.index,
       }),
     );
     const record = { header: other(6).header, checkpoints };

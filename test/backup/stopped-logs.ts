@@ -33,7 +33,9 @@ export async function logOf(
   const database = memory();
   await database.open();
   const { store } = await openLevelLog(database, {
-    ...{ genesis, context, applied: NOTHING_APPLIED },
+    genesis,
+    context,
+    applied: NOTHING_APPLIED,
     owner: item(cluster.configuration.members, at),
     mark: { writes: 0, advance: () => undefined },
   });

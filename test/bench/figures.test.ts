@@ -4,24 +4,40 @@ import { summarizeLatency } from '../../bench/figures/statistics.mjs';
 import type { Measurement } from '../../bench/load/window.mjs';
 
 const node = {
-  ...{ name: 'node1', role: 'node' as const, leads: true, cpuUs: 2e6, writtenBytes: 2 ** 20 },
-  ...{ diskBytes: 0, rssBytes: 2 ** 20, peakBytes: 2 ** 21, loopDelayMs: 3 },
+  name: 'node1',
+  role: 'node' as const,
+  leads: true,
+  cpuUs: 2e6,
+  writtenBytes: 2 ** 20,
+  diskBytes: 0,
+  rssBytes: 2 ** 20,
+  peakBytes: 2 ** 21,
+  loopDelayMs: 3,
   counters: { syncs: 500, framesOut: 1_000, verified: 200, entries: 40 },
 };
 const load = {
-  ...{
-    name: 'load',
-    role: 'load' as const,
-    leads: false,
-    cpuUs: 1e6,
-    writtenBytes: 1,
-    diskBytes: 0,
-  },
-  ...{ rssBytes: 2 ** 30, peakBytes: 2 ** 30, loopDelayMs: null, counters: null },
+  name: 'load',
+  role: 'load' as const,
+  leads: false,
+  cpuUs: 1e6,
+  writtenBytes: 1,
+  diskBytes: 0,
+  rssBytes: 2 ** 30,
+  peakBytes: 2 ** 30,
+  loopDelayMs: null,
+  counters: null,
 };
 const busy: Measurement = {
-  ...{ seconds: 2, operations: 1_000, perSecond: 500, failed: 0, failure: null, open: null },
-  ...{ latency: summarizeLatency([1, 2, 3]), terms: 0, othersCores: 0, stealCores: 0 },
+  seconds: 2,
+  operations: 1_000,
+  perSecond: 500,
+  failed: 0,
+  failure: null,
+  open: null,
+  latency: summarizeLatency([1, 2, 3]),
+  terms: 0,
+  othersCores: 0,
+  stealCores: 0,
   processes: [node, { ...node, name: 'node2', rssBytes: 2 ** 22 }, load],
 };
 const medianOf = (measurement: Measurement, key: string) => figuresOf([measurement])[key]?.median;

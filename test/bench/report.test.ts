@@ -15,14 +15,22 @@ const HOSTILE = '<img src=x onerror=alert(1)>';
 
 const ABSENCE = {
   workload: closed('put', 64, 200),
-  ...{ puts: 1_500, awaySeconds: 10, backMs: 7_000, perSecondBack: 130, perSecondAfter: 150 },
-  ...{ longestMs: 1_250, memory: { ownBytes: 210 * 2 ** 20, mappedBytes: 95 * 2 ** 20 } },
+  puts: 1_500,
+  awaySeconds: 10,
+  backMs: 7_000,
+  perSecondBack: 130,
+  perSecondAfter: 150,
+  longestMs: 1_250,
+  memory: { ownBytes: 210 * 2 ** 20, mappedBytes: 95 * 2 ** 20 },
   disk: [1, 2].map((factor) => ({ log: factor * 1e8, state: 3e7, snapshots: 6e7 })),
 };
 
 const COPIES = {
   workload: closed('put', 64, 1_000),
-  ...{ before: [150, 160], between: [155], restoreSeconds: 20, serveSeconds: 9 },
+  before: [150, 160],
+  between: [155],
+  restoreSeconds: 20,
+  serveSeconds: 9,
   atRest: { seconds: 12, bytes: 1.5e9, newBytes: 1.5e9 },
   first: { seconds: 30, bytes: 1.5e9, newBytes: 1.5e9, puts: [130] },
   next: { seconds: 5, bytes: 1.5e9, newBytes: 2e7, puts: [140] },
@@ -35,12 +43,24 @@ const LINKS = { delayMs: 40, directMs: 0.1, relayMs: 0.4, distantMs: 81 };
 
 function measurement(factor: number): MeasuredRow['rounds'][number] {
   const one = {
-    ...{ leads: false, cpuUs: 1e6, writtenBytes: 4096, diskBytes: 2048, rssBytes: 2 ** 27 },
-    ...{ peakBytes: 2 ** 27, loopDelayMs: 5 },
+    leads: false,
+    cpuUs: 1e6,
+    writtenBytes: 4096,
+    diskBytes: 2048,
+    rssBytes: 2 ** 27,
+    peakBytes: 2 ** 27,
+    loopDelayMs: 5,
   };
   return {
-    ...{ seconds: 5, operations: 5_000, perSecond: 1_000 * factor, failed: 0, failure: null },
-    ...{ open: null, terms: 0, othersCores: 0.01, stealCores: 0 },
+    seconds: 5,
+    operations: 5_000,
+    perSecond: 1_000 * factor,
+    failed: 0,
+    failure: null,
+    open: null,
+    terms: 0,
+    othersCores: 0.01,
+    stealCores: 0,
     latency: summarizeLatency([1, 2, 3, 40].map((ms) => ms * factor)),
     processes: [
       { ...one, name: 'node1', role: 'node', leads: true, counters: { syncs: 100, framesOut: 10 } },
@@ -79,11 +99,20 @@ function resultOf(report: string): Result {
       notes: [HOSTILE],
     },
     {
-      ...{ report, loadAtEnd: 0.5, ended: '2020-01-01T00:00:00Z', isLate: false },
+      report,
+      loadAtEnd: 0.5,
+      ended: '2020-01-01T00:00:00Z',
+      isLate: false,
       pace: { rounds: 3, seconds: 5, warmUpSeconds: 1 },
       machine: {
-        ...{ cpu: HOSTILE, cores: 2, memoryGib: 8, system: 'linux x64', node: '20.19.0' },
-        ...{ commit: 'abc', date: '2020-01-01T00:00:00Z', loadAtStart: 0.1 },
+        cpu: HOSTILE,
+        cores: 2,
+        memoryGib: 8,
+        system: 'linux x64',
+        node: '20.19.0',
+        commit: 'abc',
+        date: '2020-01-01T00:00:00Z',
+        loadAtStart: 0.1,
       },
     },
   );

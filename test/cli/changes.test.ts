@@ -161,7 +161,11 @@ describe('member', () => {
     expect(why).toMatch(/^nothing is stalled: .*; n3 does not answer \(connection refused\)\n$/u);
     const json = JSON.parse(await stage.out('member', 'list', '--json')) as { nodes: unknown[] };
     expect(json.nodes[2]).toMatchObject({
-      ...{ id: 'n3', standing: 'voter', joined: '0', health: 'silent', removable: false },
+      id: 'n3',
+      standing: 'voter',
+      joined: '0',
+      health: 'silent',
+      removable: false,
       whyNotRemovable: WEAKER,
     });
   });

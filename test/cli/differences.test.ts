@@ -14,11 +14,17 @@ import { listed } from './listed.ts';
 const ALL = listed(['n1', 'n2', 'n3', 'n4', 'n5', 'n6']);
 const [n1, n2, n3, n4, n5, n6] = ALL.voters as [NodeId, NodeId, NodeId, NodeId, NodeId, NodeId];
 const client = (name: string, digit: string): ClientRecord => ({
-  ...{ id: digit.repeat(64) as never, name, role: 'writer', listed: 0 as never },
+  id: digit.repeat(64) as never,
+  name,
+  role: 'writer',
+  listed: 0 as never,
   publicKey: new Uint8Array(32).fill(Number(digit)),
 });
 const PRESENT: Configuration = {
-  ...{ ...ALL, voters: [n1, n2, n3, n4], standbys: [n5], suspended: [n6] },
+  ...ALL,
+  voters: [n1, n2, n3, n4],
+  standbys: [n5],
+  suspended: [n6],
   clients: [client('shop', '7')],
 };
 const without = (id: NodeId) => ALL.members.filter((member) => member.id !== id);

@@ -97,7 +97,11 @@ describe('status', () => {
     const all = listed([...IDS, 'n5', 'n6']);
     const [n4, n5, n6] = all.voters.slice(3) as [NodeId, NodeId, NodeId];
     const present = {
-      ...{ ...all, voters: IDS, standbys: [n5, n6], deadAfterMs: 12_000, replacesConvicted: true },
+      ...all,
+      voters: IDS,
+      standbys: [n5, n6],
+      deadAfterMs: 12_000,
+      replacesConvicted: true,
     };
     const told = (culprits: readonly NodeId[], configuration = present): string => {
       const evidence = culprits.map((culprit) => ({ id: '7f3a', culprit, epoch: 0, index: 7 }));

@@ -206,7 +206,9 @@ describe('without a quorum', () => {
     cluster.node(4).stop();
     const error = await clock.failureOf(client.put('a', '2', { timeoutMs: 3_000 }));
     expect(error).toMatchObject({
-      ...{ code: 'no-quorum', outcome: 'unknown', retryable: true },
+      code: 'no-quorum',
+      outcome: 'unknown',
+      retryable: true,
       missing: [
         { node: 'n2', address: '127.0.0.1:7002', reason: 'connection refused' },
         { node: 'n4', address: '127.0.0.1:7004', reason: 'connection refused' },

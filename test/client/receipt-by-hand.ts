@@ -71,7 +71,10 @@ export function readByHand(text: string, epochs: readonly KnownVoters[]): Seen |
   const timeMs = Number(header.readBigUInt64BE(57));
   if (header[56] !== 2 || index >= known.endsAt || timeMs > known.endsAtMs) return 'other entry';
   return {
-    ...{ commands, results, index, timeMs },
+    commands,
+    results,
+    index,
+    timeMs,
     question: question.toString('hex'),
     answer: answer.toString('hex'),
   };

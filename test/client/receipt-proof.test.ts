@@ -226,7 +226,10 @@ describe('test vectors', () => {
     'epochs.json': formatEpochs(proofs),
     'put.json': fileOf({ epoch: 1 }),
     'get.json': fileOf({
-      ...{ command: get, result: { type: 'get', found }, index: 1, timeMs: 0 },
+      command: get,
+      result: { type: 'get', found },
+      index: 1,
+      timeMs: 0,
       signers: ['n1', 'n2', 'n4'],
     }),
   };

@@ -51,7 +51,9 @@ test('each answer shows one state, although a node lies', async () => {
     const random = new Random(Date.now());
     const answers = new EtcdAnswers(history);
     const deps = (): ProgramDeps => ({
-      ...{ answers, sleep, random: random.fork() },
+      answers,
+      sleep,
+      random: random.fork(),
       servers: () => endpoints as unknown as readonly Endpoint[],
     });
     const habits = { thinkMsMax: 10, hasLargeValues: false, insists: true };

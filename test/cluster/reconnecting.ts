@@ -64,7 +64,9 @@ export class GrpcProgram {
     const session = await this.#connected();
     if (session.closed) return { status: null, text: 'the session was closed', wasRefused: true };
     const stream = session.request({
-      ...{ ':method': 'POST', ':path': path, te: 'trailers' },
+      ':method': 'POST',
+      ':path': path,
+      te: 'trailers',
       'content-type': 'application/grpc',
     });
     let [status, text]: [number | null, string] = [null, ''];

@@ -190,11 +190,18 @@ describe('C3: answers of nodes', () => {
   const sharedReply = (change: { epoch?: Epoch } = {}, signer = voter): NodeReply => ({
     kind: 'shared-reply',
     signed: cluster.signer(signer).sign({
-      ...{ kind: 'shared-reply', epoch: 0 as Epoch, index: 7 as LogIndex, term: 1 as Term },
-      ...{ count: 1, root: statement.requestDigest },
+      kind: 'shared-reply',
+      epoch: 0 as Epoch,
+      index: 7 as LogIndex,
+      term: 1 as Term,
+      count: 1,
+      root: statement.requestDigest,
       ...change,
     }),
-    ...{ place: 0, path: [], requestDigest: statement.requestDigest, results },
+    place: 0,
+    path: [],
+    requestDigest: statement.requestDigest,
+    results,
   });
   const body: RefusalBody = { code: 'overloaded', first: 1n, detail: 'try later' };
   const refusal = (signer = voter): Refusal => cluster.signer(signer).signRefusal(body);

@@ -28,7 +28,8 @@ export function readCorpus(): readonly Kept[] {
     .filter((file) => file.endsWith('.hex'))
     .sort()
     .map((file) => ({
-      ...{ target: dirname(file), name: basename(file) },
+      target: dirname(file),
+      name: basename(file),
       ...readKept(join(directory, file)),
     }));
 }

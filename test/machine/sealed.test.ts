@@ -19,7 +19,9 @@ const put = (key: string, value: Uint8Array | bigint): Operation => ({
 const plain = utf8('secret');
 const increment: Operation = { type: 'increment', key: utf8('acme/n'), by: 1n };
 const either = (then: readonly Operation[], otherwise: readonly Operation[]): Command => ({
-  ...{ type: 'transaction', compares: [], then },
+  type: 'transaction',
+  compares: [],
+  then,
   else: otherwise,
 });
 

@@ -64,7 +64,10 @@ describe('L1: a handshake', () => {
     const toGamma = dialer({ acceptor: GAMMA });
     const other = hear(toGamma, hear(acceptor({ self: GAMMA }), [toGamma.hello]));
     const asClient = dialer({ role: 'client' }).receive({
-      ...{ kind: 'challenge', id: 'beta' as NodeId, nonce: sha256('acceptor'), epoch: 0 as Epoch },
+      kind: 'challenge',
+      id: 'beta' as NodeId,
+      nonce: sha256('acceptor'),
+      epoch: 0 as Epoch,
     });
     for (const [frames, nonce] of [
       [proof, sha256('fresh')],

@@ -148,7 +148,8 @@ export class Stage implements AsyncDisposable {
         ed25519,
         randomBytes: freshBytes,
         chance: () => 0,
-        ...{ tls, lateTls },
+        tls,
+        lateTls,
         addressOf: (peer) => this.#addresses.get(peer) ?? { host: '127.0.0.1', port: 1 },
       },
     );

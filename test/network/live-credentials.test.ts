@@ -115,7 +115,10 @@ it('L1: a node reads PEM files in any common format', async () => {
   await writeFile(file, text);
   const plain = await read();
   const encrypted = createPrivateKey(key).export({
-    ...{ type: 'sec1', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' },
+    type: 'sec1',
+    format: 'pem',
+    cipher: 'aes-256-cbc',
+    passphrase: 'secret',
   });
   await writeFile(file, certificate + encrypted.toString());
   await expect(read()).rejects.toThrow('the key is encrypted: save it without a passphrase');

@@ -108,8 +108,12 @@ describe('L1: peers over TLS', () => {
     const own = await certificates.holder('node/alpha');
     const relay = createTlsServer({ ca, cert, key, ALPNProtocols: [BOUND_PROTOCOL] }, (from) => {
       const to = connectTls({
-        ...{ port: beta.links.address.port, host: '127.0.0.1', ALPNProtocols: [BOUND_PROTOCOL] },
-        ...{ ca, cert: own.certificate, key: own.key },
+        port: beta.links.address.port,
+        host: '127.0.0.1',
+        ALPNProtocols: [BOUND_PROTOCOL],
+        ca,
+        cert: own.certificate,
+        key: own.key,
       });
       for (const end of [from, to]) end.on('error', () => undefined);
       from.pipe(to).pipe(from);

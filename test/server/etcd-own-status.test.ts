@@ -12,7 +12,9 @@ function statusOf(
   { limits = [], diverged = [] }: { limits?: readonly object[]; diverged?: readonly object[] } = {},
 ) {
   const links = NODES.slice(1).map((peer) => ({
-    ...{ peer, connected: heard.includes(peer), lastHeardAgoMs: 0 },
+    peer,
+    connected: heard.includes(peer),
+    lastHeardAgoMs: 0,
     ...(heard.includes(peer) ? {} : { missing: { forMs: 60_000, reason: null } }),
   }));
   const core = { id: 'n1', epoch: 1, term: 2, leader, committed: { index: 7 } };

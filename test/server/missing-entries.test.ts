@@ -51,7 +51,10 @@ async function find(
   const asked: NodeId[] = [];
   const clock = new HandClock();
   const missing = new MissingEntries({
-    ...{ clock, context: cluster.context, signer: cluster.signer(self), log: () => undefined },
+    clock,
+    context: cluster.context,
+    signer: cluster.signer(self),
+    log: () => undefined,
     links: {
       peers: () =>
         new Map(peers.map((_, i) => [item(others, i), { connected: true, lastHeardMs: null }])),
@@ -118,7 +121,10 @@ async function answerOf(from: number, to: number, isListed = true): Promise<Entr
   await log.del(entryKey(positionOf(item(entries, 5))));
   const sent: Uint8Array[] = [];
   const missing = new MissingEntries({
-    ...{ store, clock: new HandClock(), context: cluster.context, log: () => undefined },
+    store,
+    clock: new HandClock(),
+    context: cluster.context,
+    log: () => undefined,
     signer: cluster.signer(self),
     links: { peers: () => new Map(), sendToPeer: (_, frame) => sent.push(frame) > 0 },
     newest: {

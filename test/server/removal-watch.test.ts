@@ -62,8 +62,13 @@ function watch(
   } as unknown as RemovalWatchDeps['links'];
   const keys = new SimKeys(3, testSecretKey(3));
   const removal = new RemovalWatch({
-    ...{ links, newest, snapshots: { settled } },
-    ...{ clock, context, ed25519, signer: cluster.signer(self) },
+    links,
+    newest,
+    snapshots: { settled },
+    clock,
+    context,
+    ed25519,
+    signer: cluster.signer(self),
     whyRemoved: (isSettled) => whyRemoved({ self, keys, epochs: newest, settled: isSettled }),
   });
   let reason: string | null = null;

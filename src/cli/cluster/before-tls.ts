@@ -25,8 +25,12 @@ const CROWDED =
 /** Whether a node answers without TLS. This only says hello, and proves nothing. */
 async function isPlain({ genesis, configuration }: ClusterFiles): Promise<boolean> {
   const hello: Hello = {
-    ...{ kind: 'hello', version: PROTOCOL_VERSION, role: 'client', epoch: 0 as Epoch },
-    ...{ clusterId: genesis.clusterId, id: configuration.clients[0]?.id ?? '' },
+    kind: 'hello',
+    version: PROTOCOL_VERSION,
+    role: 'client',
+    epoch: 0 as Epoch,
+    clusterId: genesis.clusterId,
+    id: configuration.clients[0]?.id ?? '',
     nonce: toHex(freshBytes(NONCE_BYTES)),
   };
   const answers = configuration.members.map(async ({ id, address }) => {
@@ -58,7 +62,9 @@ function withReason(error: TangaroaError, reason: string): TangaroaError {
   const { code, outcome, retryable, missing } = error;
   const message = error.message.replaceAll(ENDED_BEFORE_TLS, reason);
   return new TangaroaError(code, message, {
-    ...{ outcome, retryable, cause: error },
+    outcome,
+    retryable,
+    cause: error,
     missing: missing.map((each) => ({
       ...each,
       reason: each.reason.replaceAll(ENDED_BEFORE_TLS, reason),

@@ -91,7 +91,11 @@ export function genesisOf(
   // The median, so that a single party with a wrong clock does not set the time of the log.
   const createdMs = nodes.map(keyTimeOf).sort((a, b) => a - b)[(nodes.length - 1) >> 1] as number;
   const document = {
-    ...{ ...terms, voters, clients: clientsOf(flags, requests, known), createdMs, encrypted: true },
+    ...terms,
+    voters,
+    clients: clientsOf(flags, requests, known),
+    createdMs,
+    encrypted: true,
     nonce: makeNonce(random.subarray(0, 24)),
     edition: NEWEST_EDITION[terms.service ?? 'key-value'],
   };

@@ -129,7 +129,10 @@ function genesisFor({ flags }: Cli, parties: Parties, origin: Origin): Genesis {
   const { configuration, genesis, last } = origin;
   const { protocol, service, name } = genesis.document;
   return genesisOf(flags, parties, {
-    ...{ protocol, service, name: flags.name ?? name, sealed: configuration.sealed },
+    protocol,
+    service,
+    name: flags.name ?? name,
+    sealed: configuration.sealed,
     administrators: flags.administrators ?? configuration.administrators,
     limits: flags.limits === undefined ? configuration.limits : keptLimits(flags.limits),
     parameters: parametersOf(flags, configuration.parameters),

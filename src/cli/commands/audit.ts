@@ -54,8 +54,13 @@ function describeNode(done: NodeAudit): Described {
   const checked = `${counted(requests, 'request')} of clients and ${counted(certificates, 'certificate')}`;
   const signers = (snapshot?.checkpoints ?? []).map(({ signer }) => signer);
   const fields = {
-    ...{ node, from: `${from}`, to: `${to}`, certified: `${certified}`, epoch: `${epoch}` },
-    ...{ requests, certificates },
+    node,
+    from: `${from}`,
+    to: `${to}`,
+    certified: `${certified}`,
+    epoch: `${epoch}`,
+    requests,
+    certificates,
     snapshot: snapshot && { index: `${snapshot.index}`, signers },
     state: typeof state === 'number' ? `${state}` : null,
   };

@@ -57,8 +57,12 @@ function describeOperation(
   const shown = value === null ? '' : ` = ${showValue(value, 'text')}`;
   const { ttlMs, expiresAtMs } = (command.type === 'put' ? command : answer) as Expiry;
   const json = {
-    ...{ ...fields, ...by, ...(value === null ? {} : jsonValue(value)) },
-    ...{ ttlMs, expiresAtMs, revision },
+    ...fields,
+    ...by,
+    ...(value === null ? {} : jsonValue(value)),
+    ttlMs,
+    expiresAtMs,
+    revision,
   };
   return [json, `${command.type} ${key}${shown}${describeExpiry({ ttlMs, expiresAtMs })}`];
 }

@@ -66,7 +66,10 @@ export async function checkPeers(
   /** Peers that dialed this node and authenticated. */
   const heard = new Set<NodeId>();
   const server = new LinkServer({
-    ...{ accept, context, tls: () => tls, isEncrypted: () => known.configuration.encrypted },
+    accept,
+    context,
+    tls: () => tls,
+    isEncrypted: () => known.configuration.encrypted,
     log: () => undefined,
     nowMs: () => performance.now(),
     ownerOf: (claim) => ownerOf(known, claim),

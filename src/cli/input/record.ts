@@ -23,7 +23,8 @@ export function parseRecord(line: string): KeyValue | string {
   if (line.startsWith('['))
     return "begins an array: write each record on one line, as jq -c '.[]' does";
   return parseObject(line, (fields) => ({
-    ...{ key: fields.key(), ...fields.expiry() },
+    key: fields.key(),
+    ...fields.expiry(),
     value: fields.valueOrFail(),
   }));
 }

@@ -78,7 +78,10 @@ export class Receipts {
   gather(request: Outstanding, command: Command, reply: Reply, believed: ClientReply): void {
     const nowMs = this.#deps.clock.monotonicMs();
     const gathering: Gathering = {
-      ...{ request, command, reply, believed },
+      request,
+      command,
+      reply,
+      believed,
       frame: null,
       answers: new Map(),
       outdated: new Set(),

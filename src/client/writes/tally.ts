@@ -38,7 +38,11 @@ export function countedReply(
   const { client, first } = request.statement;
   const reply: ReplyStatement = {
     kind: 'client-reply',
-    ...{ epoch: statement.epoch, client, first, requestDigest: request.digest, index },
+    epoch: statement.epoch,
+    client,
+    first,
+    requestDigest: request.digest,
+    index,
     resultsDigest: digest(encodeResults(results)),
   };
   const signed = { signer, signature, statement: reply };

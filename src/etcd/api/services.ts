@@ -67,7 +67,9 @@ export function openServices(options: ServiceOptions): OpenServices {
       Election: recipes,
       ...administration({ ...deps, node, members, clusterName }),
     },
-    ...{ state, committed, pools },
+    state,
+    committed,
+    pools,
     start: () => {
       void countdown.run();
       void compaction.run();

@@ -182,7 +182,9 @@ function historyUpTo(answer: AnswerOf<'history'>, end: WriteId): AnswerOf<'histo
   const isWhole = end.place === 0;
   return {
     type: 'history',
-    ...{ revision: isWhole ? end.revision - 1 : end.revision, compacted: 0, swept: 0 },
+    revision: isWhole ? end.revision - 1 : end.revision,
+    compacted: 0,
+    swept: 0,
     writes: answer.writes.filter((write) => isBefore(write, end)),
     next: isWhole ? null : end,
   };

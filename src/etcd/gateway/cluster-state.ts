@@ -115,7 +115,9 @@ export class ClusterState {
     const isNamed = query.type === 'range' && query.at !== null;
     const isKnown = !isNamed || revisionAt(query.at) <= this.#known.revision;
     const found = await this.#deps.polls.ask({
-      ...{ query: encodeQuery(query), since, isPatient },
+      query: encodeQuery(query),
+      since,
+      isPatient,
       judge: (said, faults) => {
         // Nodes that are behind also refuse revisions that the cluster has reached.
         const refusal = refusalIn(said, faults, isKnown ? 'future-revision' : null);

@@ -89,7 +89,9 @@ export async function openGateway(
   const time = REAL_TIME;
   const status = new ClusterStatus(client, time);
   const node = new GatewayNode({
-    ...{ client, time, status: () => status.now() },
+    client,
+    time,
+    status: () => status.now(),
     leadership: () => status.leadership,
   });
   const scheme = (): string => (tls.isSecure || client.known.encrypted ? 'https' : 'http');
@@ -98,7 +100,8 @@ export async function openGateway(
   const members = ({ host, port }: Place): Promise<readonly ClusterMember[]> =>
     Promise.resolve(
       client.known.members.map(({ id, address }) => ({
-        ...{ name: id, peerUrl: `${scheme()}://${address}` },
+        name: id,
+        peerUrl: `${scheme()}://${address}`,
         clientUrls: [`http://${formatAddress({ host, port })}`],
       })),
     );
@@ -109,7 +112,11 @@ export async function openGateway(
   };
   const server = await openEtcdServer({
     listen: places.map((place) => ({ ...place, isSecure: false })),
-    ...{ node, members, log, client, sealer: options.sealer },
+    node,
+    members,
+    log,
+    client,
+    sealer: options.sealer,
     ownRole: () => own()?.role ?? null,
     cluster: options.genesis.clusterId,
     own: name,

@@ -39,7 +39,13 @@ export class Listing {
     const writes = this.#writes;
     return {
       type: 'range',
-      ...{ revision, compacted, swept, writes, count: this.#count, next, resume },
+      revision,
+      compacted,
+      swept,
+      writes,
+      count: this.#count,
+      next,
+      resume,
     };
   }
 

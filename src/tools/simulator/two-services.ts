@@ -40,7 +40,15 @@ class TwoServices implements RawMachine {
     const { state, client, budget, scanReads, findMark, isPast, index, now, sealed } = context;
     const foreign = this.#foreign;
     return {
-      ...{ state, client, budget, scanReads, findMark, isPast, index, now, sealed },
+      state,
+      client,
+      budget,
+      scanReads,
+      findMark,
+      isPast,
+      index,
+      now,
+      sealed,
       get written() {
         return context.written - foreign;
       },

@@ -194,7 +194,12 @@ test('the dependencies for Node and for browsers have a clock, random numbers an
 test('in a browser no timer repeats, because hidden tabs run those only once a minute', async () => {
   const runs: number[] = [];
   const globals = {
-    ...{ WebSocket: class {}, crypto, performance, Date, queueMicrotask, MessageChannel },
+    WebSocket: class {},
+    crypto,
+    performance,
+    Date,
+    queueMicrotask,
+    MessageChannel,
     setInterval: (callback: () => void, ms: number) => setTimeout(callback, ms),
     clearInterval: clearTimeout,
   };

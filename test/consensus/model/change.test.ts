@@ -94,7 +94,10 @@ describe('G3: changes that administrators may make', () => {
   test('G10: every suspended node returns only with another key, also if one change releases several', () => {
     const [n04, n05] = [nodeName(4), nodeName(5)];
     const member = (id: NodeId, digit: number): Member => ({
-      ...{ id, publicKey: new Uint8Array(32).fill(digit), address: `${id}:1`, nextKey: null },
+      id,
+      publicKey: new Uint8Array(32).fill(digit),
+      address: `${id}:1`,
+      nextKey: null,
     });
     const suspended = [n04, n05];
     const strict = {

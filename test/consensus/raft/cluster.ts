@@ -75,7 +75,12 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
     node.applied = committed.slice(1);
     return {
       genesis: this.genesis,
-      ...{ term: null, accepted: null, prepared: null, commit: null, evidence: [], vote },
+      term: null,
+      accepted: null,
+      prepared: null,
+      commit: null,
+      evidence: [],
+      vote,
       committed: positionOf(committed.at(-1) as Entry),
       applied: index as LogIndex,
       recent: committed.slice(-limits.recentHeaders).map(({ header, hash }) => ({ header, hash })),

@@ -88,9 +88,15 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)(
     await using __ = stage;
     const { certificate: cert, key } = await certificates.holder('client/app');
     const options: ConnectionOptions = {
-      ...{ host: '127.0.0.1', port: Number(stage.server.address.split(':').at(-1)) },
-      ...{ ca: certificates.root.certificate, cert, key, checkServerIdentity: () => undefined },
-      ...{ minVersion: version, maxVersion: version, ALPNProtocols: ['http/1.1'] },
+      host: '127.0.0.1',
+      port: Number(stage.server.address.split(':').at(-1)),
+      ca: certificates.root.certificate,
+      cert,
+      key,
+      checkServerIdentity: () => undefined,
+      minVersion: version,
+      maxVersion: version,
+      ALPNProtocols: ['http/1.1'],
     };
     const answered = async (session?: Buffer): Promise<{ session?: Buffer; isReused: boolean }> => {
       const socket = connect({ ...options, ...(session && { session }) });

@@ -95,8 +95,11 @@ export class GrpcClient {
   open(path: string, headers: Headers = {}): GrpcStream {
     return new GrpcStream(
       this.session.request({
-        ...{ ':method': 'POST', ':path': path, te: 'trailers' },
-        ...{ 'content-type': 'application/grpc', ...headers },
+        ':method': 'POST',
+        ':path': path,
+        te: 'trailers',
+        'content-type': 'application/grpc',
+        ...headers,
       }),
     );
   }

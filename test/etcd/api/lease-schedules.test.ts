@@ -28,7 +28,10 @@ test('W6: in any schedule', async () => {
       const servers = SERVERS.map(
         (own) =>
           new Countdown({
-            ...{ state, cluster, own, ownRole: () => 'writer' },
+            state,
+            cluster,
+            own,
+            ownRole: () => 'writer',
             time: REAL_TIME,
             log: () => undefined,
           }),

@@ -132,7 +132,9 @@ test('W19: a single key is shown as it was at the revision that the answer names
         resume: null,
       } as const;
       const asked = await askAll(commands, ahead, () => ({
-        ...{ ...question, withValues: true, isCounting: true },
+        ...question,
+        withValues: true,
+        isCounting: true,
       }));
       const found = firstOf(asked, rest, (...said) => keyIn(...said) ?? stateIn(...said));
       expect(found.revision).toBeGreaterThanOrEqual(asked.slowest);
@@ -154,7 +156,10 @@ test('W19: all nodes that have reached a revision show the same range at it, how
   await fc.assert(
     fc.asyncProperty(clusters, lists, async ({ commands, ahead, ...rest }, list) => {
       const queryAt = (revision: number): RangeQuery & { readonly at: WriteId } => ({
-        ...{ type: 'range', at: after(revision), resume: null, ...list },
+        type: 'range',
+        at: after(revision),
+        resume: null,
+        ...list,
       });
       const asked = await askAll(commands, ahead, queryAt);
       const query = queryAt(asked.slowest);
@@ -172,7 +177,8 @@ test('W19: all nodes that have reached a revision show the same range at it, how
 });
 
 const history = (revision: number): Question & { readonly type: 'history' } => ({
-  ...{ type: 'history', from: after(Math.ceil(revision / 2)) },
+  type: 'history',
+  from: after(Math.ceil(revision / 2)),
 });
 
 test('W19: the history is complete up to its revision, and up to the log entry that it names', async () => {

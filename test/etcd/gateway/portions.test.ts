@@ -64,8 +64,14 @@ function readingFrom(nodes: readonly Etcd[], revision: number): Reading {
     const names: (string | null)[] = [];
     let count = 0;
     let query: RangeQuery = {
-      ...{ type: 'range', keys: range('', null), at: after(revision), limit: 1e6 },
-      ...{ withValues: true, isCounting: false, resume: null, ...wanted },
+      type: 'range',
+      keys: range('', null),
+      at: after(revision),
+      limit: 1e6,
+      withValues: true,
+      isCounting: false,
+      resume: null,
+      ...wanted,
     };
     for (;;) {
       const answer = (await state.ask(query, 0)) as Extract<Answer, { readonly type: 'range' }>;

@@ -97,7 +97,9 @@ function inPieces(transaction: Transaction, of = 1n): readonly Command[] {
   const encoded = encodeCommand(transaction);
   const count = Math.ceil(encoded.length / PIECE_BYTES_MAX);
   const piece = (place: number): Command => ({
-    ...{ type: 'piece', of, place },
+    type: 'piece',
+    of,
+    place,
     bytes: encoded.subarray(place * PIECE_BYTES_MAX, (place + 1) * PIECE_BYTES_MAX),
   });
   return [

@@ -11,11 +11,19 @@ const ROLES = ['writer:a/,reader:b/', 'writer:a', 'reader,writer:a/', 'reader:b/
 const remove = (keys: Keys) => ({ type: 'delete', keys }) as const;
 const deleteSome = (keys: Keys): Command => ({ type: 'delete-some', keys });
 const exists = (keys: Keys): Compare => ({
-  ...{ target: 'version', keys },
-  ...{ relation: 'greater', number: 0n },
+  target: 'version',
+  keys,
+  relation: 'greater',
+  number: 0n,
 });
 const read = (keys: Keys): Query => ({
-  ...{ type: 'range', keys, at: null, limit: 9, withValues: true, isCounting: true, resume: null },
+  type: 'range',
+  keys,
+  at: null,
+  limit: 9,
+  withValues: true,
+  isCounting: true,
+  resume: null,
 });
 
 let etcd: Etcd;
@@ -115,7 +123,10 @@ describe('P2: the answer of one node', () => {
 
 describe('P4: leases', () => {
   const grant = (lease: bigint, prefix?: string): Command => ({
-    ...{ type: 'grant', lease, ttl: 9, prefix },
+    type: 'grant',
+    lease,
+    ttl: 9,
+    prefix,
   });
   const attach = (key: string, lease: bigint): Command => txn([put(key, '2', lease)]);
 

@@ -58,7 +58,8 @@ function wsFrame(opcode: number, payload: Uint8Array, isMasked = true, isLast = 
 }
 
 const write = (...parts: readonly Uint8Array[]): Step => ({
-  ...{ kind: KIND.write, who: 0 },
+  kind: KIND.write,
+  who: 0,
   bytes: concatBytes(...parts),
 });
 const WAIT: Step = { kind: KIND.wait, who: 0, bytes: new Uint8Array(0) };

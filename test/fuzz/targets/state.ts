@@ -69,7 +69,8 @@ export const stateRecords: Target = {
     for (const first of [1n, 3n, 5n, 7n]) await apply(machine, first, [PUT, ADD]);
     const records = await database.iterator().all();
     const steps = records.map(([key, value]) => ({
-      ...{ kind: 0, who: key.length },
+      kind: 0,
+      who: key.length,
       bytes: concatBytes(key, value),
     }));
     return [encodeSteps(steps)];

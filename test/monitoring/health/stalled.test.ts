@@ -64,7 +64,9 @@ test('if a quorum holds the entry, the second signature is the missing one', () 
 test('a voter that is still in the last epoch has signed nothing in this one', () => {
   const present: Said = { epoch: 2, accepted: 812 };
   const view = viewOf({
-    ...{ node1: present, node2: present, node3: { epoch: 1, accepted: 813, prepared: 813 } },
+    node1: present,
+    node2: present,
+    node3: { epoch: 1, accepted: 813, prepared: 813 },
     node4: { epoch: 2 },
   });
   expect(whyStalled(view, view)?.text).toBe(

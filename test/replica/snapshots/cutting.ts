@@ -13,8 +13,10 @@ import { MemoryParts } from './memory-parts.ts';
 const { genesis } = makeTestCluster();
 /** With these sizes, parts are small, and a snapshot is due after each entry. */
 export const sizes: SnapshotSizes = {
-  ...{ spacingBytesMin: 0, spacingOfState: 0 },
-  ...{ partBytesMin: 60, partBytesMax: 240 },
+  spacingBytesMin: 0,
+  spacingOfState: 0,
+  partBytesMin: 60,
+  partBytesMax: 240,
 };
 
 /** A state, and a node that makes snapshots of it. */
@@ -31,7 +33,10 @@ export class Cutting {
   #index = 1;
   #onCut: (snapshot: Hash | undefined) => void = () => undefined;
   readonly #cutter = new StateCutter({
-    ...{ digest, sizes, parts: this.parts, lastCut: this.lastCut },
+    digest,
+    sizes,
+    parts: this.parts,
+    lastCut: this.lastCut,
     clock: {
       now: () => ({ monotonicMs: this.#nowMs, wallMs: 0 }),
       defer: queueMicrotask,

@@ -60,7 +60,8 @@ test('B1: only an administrator may order it', async () => {
 test('B1: the state machine does not see the order, and the answer is always the same', async () => {
   const seen: Uint8Array[] = [];
   const machine: RawMachine = {
-    ...{ raw: true, name: 'raw' },
+    raw: true,
+    name: 'raw',
     apply: (command) => {
       seen.push(command);
       return Uint8Array.of(9);

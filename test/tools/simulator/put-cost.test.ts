@@ -35,8 +35,12 @@ async function costOf(clients: number, seconds: number) {
       all.reduce((total, { counters }) => total + counters[name], 0);
     const entries = all[0]?.applied.index ?? 0;
     return {
-      ...{ puts, entries, frames: sum('framesIn'), requests: sum('requests') },
-      ...{ reads: sum('reads'), replies: sum('replies') },
+      puts,
+      entries,
+      frames: sum('framesIn'),
+      requests: sum('requests'),
+      reads: sum('reads'),
+      replies: sum('replies'),
     };
   };
   await world.run(SETTLED_MS);
@@ -49,8 +53,11 @@ async function costOf(clients: number, seconds: number) {
   const made = after.puts - before.puts;
   const each = (name: keyof typeof after): number => (after[name] - before[name]) / made;
   return {
-    ...{ frames: each('frames'), requests: each('requests'), reads: each('reads') },
-    ...{ replies: each('replies'), putsOfEntry: 1 / each('entries') },
+    frames: each('frames'),
+    requests: each('requests'),
+    reads: each('reads'),
+    replies: each('replies'),
+    putsOfEntry: 1 / each('entries'),
   };
 }
 

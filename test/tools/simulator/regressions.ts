@@ -32,8 +32,12 @@ export const REGRESSIONS: readonly Regression[] = [
   {
     seed: 6,
     fixed: {
-      ...{ snapshots: true, changes: true, stormMs: 4_000 },
-      ...{ nodes: 4, traitors: 1, attacks: ['poison'] },
+      snapshots: true,
+      changes: true,
+      stormMs: 4_000,
+      nodes: 4,
+      traitors: 1,
+      attacks: ['poison'],
     },
     cause:
       'a node that waited for lost entries and began to get a state deleted the snapshot that its log named',

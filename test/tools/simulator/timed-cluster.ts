@@ -129,7 +129,10 @@ export class TimedCluster implements Shaper {
     const { nodeIds, context } = this.world;
     const isNode = (id: string): boolean => nodeIds.includes(id as never);
     return this.delay({
-      ...{ from, to, bytes: frame.length, sentMs: this.nowMs },
+      from,
+      to,
+      bytes: frame.length,
+      sentMs: this.nowMs,
       get kind() {
         if (!isNode(from)) return 'request';
         if (!isNode(to)) return 'reply';

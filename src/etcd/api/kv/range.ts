@@ -117,8 +117,11 @@ export class Ranges {
     const byValue = request.sort_target === TARGET.value;
     const keys = keysOf(request.key, request.range_end);
     const wanted = {
-      ...{ keys, at, withValues: byValue },
-      ...{ limit: readsAll(request) ? Infinity : limit + 1, isCounting: true },
+      keys,
+      at,
+      withValues: byValue,
+      limit: readsAll(request) ? Infinity : limit + 1,
+      isCounting: true,
     };
     const { pool } = this.#view;
     const share = pool.open(() => undefined);

@@ -59,7 +59,8 @@ function guardsOf(keys: Keys, writes: readonly Write[], revision: number): reado
   const modified = { target: 'modified', relation: 'equal' } as const;
   const each = writes.map(({ key, revision: own }): Compare => ({
     ...modified,
-    ...{ keys: { isRange: false, key }, number: BigInt(own) },
+    keys: { isRange: false, key },
+    number: BigInt(own),
   }));
   if (keys.isRange)
     return [{ ...modified, keys, relation: 'less', number: BigInt(revision) + 1n }, ...each];

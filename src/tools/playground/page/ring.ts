@@ -106,7 +106,10 @@ export class Ring {
         const state = cut.includes(name) ? 'cut' : slow.includes(name) ? 'slow' : '';
         return svg('line', {
           class: `link ${state}`,
-          ...{ x1: `${from.x}`, y1: `${from.y}`, x2: `${to.x}`, y2: `${to.y}` },
+          x1: `${from.x}`,
+          y1: `${from.y}`,
+          x2: `${to.x}`,
+          y2: `${to.y}`,
         });
       }),
     );

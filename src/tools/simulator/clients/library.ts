@@ -97,13 +97,11 @@ export function openLibrary(id: ClientId, world: World): TangaroaClient {
   return new TangaroaClient(
     { genesis, secretKey: world.clientSecret(id) },
     {
-      ...{
-        transport: connect,
-        clock: clockOf(world),
-        randomBytes,
-        digest: context.digest,
-        ed25519,
-      },
+      transport: connect,
+      clock: clockOf(world),
+      randomBytes,
+      digest: context.digest,
+      ed25519,
       onCounted: (counted) => world.checkers.countedReads.served(counted, world),
     },
   );

@@ -114,7 +114,9 @@ export class Endpoint implements Told {
     const { signal } = controller;
     const caller = {
       signal,
-      ...{ role: 'writer', reached: REACHED, writes: 0 },
+      role: 'writer',
+      reached: REACHED,
+      writes: 0,
       get isOver() {
         return signal.aborted;
       },
@@ -159,7 +161,8 @@ export class Endpoint implements Told {
       }
     };
     const exchange = {
-      ...{ signal: caller.signal, role: caller.role },
+      signal: caller.signal,
+      role: caller.role,
       requests: requests(),
       send: async (response: Sendable<Message>) => {
         const { buffers } = encodeParts(method.response, partsOf(response));

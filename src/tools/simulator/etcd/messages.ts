@@ -55,7 +55,8 @@ export function operationOf(step: Step, serializable: boolean): Sent<'RequestOp'
       const { key, value, lease, isCurious = false } = step;
       return {
         request_put: {
-          ...{ key, prev_kv: isCurious },
+          key,
+          prev_kv: isCurious,
           ...(value === null ? { ignore_value: true } : { value }),
           ...(lease === null ? { ignore_lease: true } : { lease: int64(lease) }),
         },
@@ -95,7 +96,8 @@ export function shownIn({
   if (put) return { type: 'put', previous: put.prev_kv && itemOf(put.prev_kv) };
   if (deleted)
     return {
-      ...{ type: 'delete', deleted: deleted.deleted.toNumber() },
+      type: 'delete',
+      deleted: deleted.deleted.toNumber(),
       previous: deleted.prev_kvs.map(itemOf),
     };
   return {

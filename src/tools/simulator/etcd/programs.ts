@@ -37,7 +37,9 @@ export function openPrograms(world: World): Programs | null {
   // A server ends with the process of its node.
   checkers.add({ name: history.name, ended: () => void servers() });
   const deps = (): ProgramDeps => ({
-    ...{ answers, servers, random: random.fork() },
+    answers,
+    servers,
+    random: random.fork(),
     sleep: (ms) => new Promise((resolve) => scheduler.after(ms, resolve)),
   });
   const programs = Array.from(

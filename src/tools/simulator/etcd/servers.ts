@@ -30,7 +30,10 @@ function servicesOf(
   sealer: Sealer | null,
 ): OpenServices {
   return openServices({
-    ...{ ...parts, own, sealer, cluster: genesis.clusterId },
+    ...parts,
+    own,
+    sealer,
+    cluster: genesis.clusterId,
     ownRole: () => 'writer',
     members: () => Promise.resolve([]),
     log: (_, code, text) => trace.add(scheduler.nowMs, own, `server: ${code}: ${text}`),
@@ -100,7 +103,9 @@ export function openGateway(name: string, world: World, sealer: Sealer | null): 
   const time = timeOf(world);
   const status = new ClusterStatus(client, time);
   const node = new GatewayNode({
-    ...{ client, time, status: () => status.now() },
+    client,
+    time,
+    status: () => status.now(),
     leadership: () => status.leadership,
   });
   const inner = servicesOf(name, { node, client, time }, world, sealer);

@@ -126,7 +126,11 @@ export class NodeProcess {
     const ports = { machine, context, log: this.#log, clock, ed25519: fakeEd25519 };
     const onSigned = watchSigner(watch, checkers, (error) => died(this, error));
     const data = {
-      ...{ self, genesis, keys, log, mark: directory.mark },
+      self,
+      genesis,
+      keys,
+      log,
+      mark: directory.mark,
       damage: { log: null, state: null },
       forgetDamage: () => Promise.resolve(),
     };
@@ -141,7 +145,12 @@ export class NodeProcess {
     this.learn(this.#deps.proofs);
     const links = linksOf(this.#deps, known, this);
     const surroundings = {
-      ...{ ...ports, place, watch, store, epochs, links },
+      ...ports,
+      place,
+      watch,
+      store,
+      epochs,
+      links,
       linkKeys: (role: LinkRole, id: string) => known.keysOf(role, id),
       mayRead: (peer: NodeId, epoch: Epoch) => known.isListedSince(peer, epoch),
       onState: (entry: Entry, isOrdered: boolean) => {
@@ -169,7 +178,11 @@ export class NodeProcess {
     const onEmptied = (): void => progress.stateEmptied();
     const { host, snapshots }: Awaited<ReturnType<typeof makeHost>> = await makeHost({
       ...surroundings,
-      ...{ data, loaded: { ...loaded, store }, newest: known, signer: this.#signer(), makeReplica },
+      data,
+      loaded: { ...loaded, store },
+      newest: known,
+      signer: this.#signer(),
+      makeReplica,
       snapshotLinks: { ...links, ...protocol.sharing(place, links) },
       kept:
         plan.snapshots === null

@@ -121,7 +121,8 @@ function readsWithout(
     [1, END, WRITE].map((least) => ({
       heard: [...honest, ...lies].filter(({ epoch }) => epochs.includes(epoch)),
       counted: old.filter(({ epoch, applied }) => epochs.includes(epoch) && applied >= least),
-      ...{ since: null, voters },
+      since: null,
+      voters,
     })),
   );
 }

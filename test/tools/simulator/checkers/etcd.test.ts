@@ -81,7 +81,8 @@ test('a write is executed once, and never after its program was told otherwise',
   const step = put('a', '4');
   const told = { type: 'put', previous: null } as const;
   run.answers.begin({ who: 'p', at: run.server, step }).failed({
-    ...{ message: 'busy', mayHaveWritten: false },
+    message: 'busy',
+    mayHaveWritten: false,
   });
   expect(() => run.put('4')).toThrow('busy, and 4 was written at revision');
   const twice = run.answers.begin({ who: 'p', at: run.server, step });

@@ -35,7 +35,10 @@ async function play(seed: number): Promise<void> {
   const attacks = seed % 2 === 1 ? ['lie'] : null;
   const drawn = drawPlan(seed, {
     ...NOTHING_FIXED,
-    ...{ nodes: 4, traitors: 1, attacks, healedDelayMs: 10 },
+    nodes: 4,
+    traitors: 1,
+    attacks,
+    healedDelayMs: 10,
   });
   const plan = {
     ...drawn,

@@ -10,14 +10,19 @@ import {
 
 const G: Entry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
 const entryOn = (below: Entry, name: string): Entry => ({
-  ...{ name, below, index: below.index + 1, term: 1 },
+  name,
+  below,
+  index: below.index + 1,
+  term: 1,
   kind: below === G ? 'term' : 'batch',
 });
 const [A, B] = [entryOn(G, 'A'), entryOn(G, 'B')];
 const A2 = entryOn(A, 'A2');
 
 const step = (does: Step['does'], entry: Entry, term = 1): Step => ({
-  ...{ does, term, entry },
+  does,
+  term,
+  entry,
   certified: does === 'vote' ? 0 : term,
 });
 const VOTED: Voter = { isTraitor: false, signed: [step('vote', G)] };

@@ -4,7 +4,8 @@ import type { Exchange } from '../../../../src/tools/simulator/specification/exc
 import { EXCHANGE_RULES } from '../../../../src/tools/simulator/specification/exchange-rules.ts';
 
 const ALLOWED: Exchange = {
-  ...{ convicted: 'n4', isTraitor: true },
+  convicted: 'n4',
+  isTraitor: true,
   before: { voters: ['n1', 'n2', 'n3', 'n4'], standbys: ['n5', 'n6'], suspended: [] },
   after: { voters: ['n1', 'n2', 'n3', 'n5'], standbys: ['n6'], suspended: ['n4'] },
 };

@@ -20,7 +20,10 @@ function signed(me: Traitor, nonce: string, epoch: Epoch, said: EarlyReply): Rea
   const { applied, prepared } = me.status;
   const statement = {
     kind: 'read-reply',
-    ...{ epoch, nonce, applied, prepared: prepared.index },
+    epoch,
+    nonce,
+    applied,
+    prepared: prepared.index,
     queryDigest: digest(BEGIN_EARLY_REPLIES),
     resultDigest: digest(result),
   } as const;
