@@ -1,9 +1,8 @@
 /** Calls in the form in which the services receive them, over gRPC or as JSON (W15). */
-import { EtcdError } from './errors.ts';
+import { EtcdError, ViewLost } from './errors.ts';
 import type { Method } from './messages/schema.ts';
 import type { Place } from './ports.ts';
 import type { Sendable } from './portions.ts';
-import { ViewLost } from './state/view.ts';
 
 /** The program that makes a call. */
 export interface Caller {

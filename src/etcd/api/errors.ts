@@ -1,7 +1,6 @@
 /** The errors of calls, with etcd's codes and texts, which clients compare (W15). */
 import { TangaroaError } from '../../client/errors.ts';
 import type { Refusal } from '../machine/command.ts';
-import type { Caller } from './calls.ts';
 import { HTTP_STATUS, STATUS } from './status.ts';
 
 /** The errors by name. A refusal of the machine has the same name as the error that it causes. */
@@ -64,6 +63,16 @@ export class EtcdError extends Error {
   }
 }
 
+/**
+ * The view cannot answer the call any more, but a later one can. So the call begins anew, unless a part of its answer
+ * was sent.
+ */
+export class ViewLost extends EtcdError {
+  constructor({ status, message }: EtcdError) {
+    super(status, message);
+  }
+}
+
 export function etcdError(name: Refusal | keyof typeof ERRORS): EtcdError {
   const [code, text] = ERRORS[name];
   return new EtcdError(code, `etcdserver: ${text}`);
@@ -89,7 +98,7 @@ const REPEATED_BY_ETCD: readonly string[] = ['CANCELLED', 'DEADLINE_EXCEEDED'];
  * W18: the error that a failed call ends with. Client libraries repeat a call by themselves after errors which mean that
  * nothing was executed. If this call may have executed something, it gets etcd's error for an unknown outcome instead.
  */
-export function endOf(error: EtcdError, { writes = 0 }: Pick<Caller, 'writes'>): EtcdError {
+export function endOf(error: EtcdError, { writes = 0 }: { readonly writes?: number }): EtcdError {
   if (writes === 0) return error;
   const isBusy = error.message === etcdError('busy').message;
   const isRepeated = isBusy || REPEATED_BY_ETCD.includes(error.status);

@@ -2,11 +2,11 @@
 import { limits } from '../../base/limits.ts';
 import type { ResultCode } from '../../machine/error-result.ts';
 import type { RawContext, RawQueryContext } from '../../machine/raw.ts';
-import { PIECE_BYTES_MAX, type Command, type Transaction } from './command.ts';
+import { PIECE_BYTES_MAX, type Command } from './command.ts';
+import { type Transaction, OPERATIONS_MAX, type Edition } from './transaction-layout.ts';
 import type { Query } from './query.ts';
 import { RANGES_MAX, rangesOf, READS_MAX, readsOf } from './ranges.ts';
 import { sizeOf } from './transaction.ts';
-import { OPERATIONS_MAX, type Edition } from './transaction-layout.ts';
 
 /** How many operations of a transaction count as one operation of its request. */
 function operationsPerCount(edition: Edition): number {

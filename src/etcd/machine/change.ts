@@ -5,7 +5,7 @@ import { mark } from './past.ts';
 import { checkLease } from './permission.ts';
 import { attachedKey, find, LEASE, leaseKey, NOTHING, type Newest } from './records.ts';
 import { findNewest, keepState, keepWrite } from './stored-writes.ts';
-import type { Put } from './command.ts';
+import type { Put } from './transaction-layout.ts';
 import type { State } from './query.ts';
 import { NO_LEASE, type Write } from './write.ts';
 

@@ -16,55 +16,14 @@ import {
   type Members,
 } from '../../base/codec.ts';
 import type { Written } from '../../machine/raw.ts';
-import { anyTransaction, OPERATIONS_MAX, type Edition } from './transaction-layout.ts';
+import {
+  anyTransaction,
+  OPERATIONS_MAX,
+  type Edition,
+  type Transaction,
+} from './transaction-layout.ts';
 import { prefix } from './lease.ts';
 import { key, keys, NO_LEASE, type Keys } from './write.ts';
-
-export type Relation = 'equal' | 'not-equal' | 'greater' | 'less';
-
-/**
- * A compare holds if it holds for all of its keys. A key that does not exist has no value, and all its numbers are 0.
- */
-export type Compare =
-  | {
-      readonly target: 'value';
-      readonly keys: Keys;
-      readonly relation: Relation;
-      readonly value: Uint8Array;
-    }
-  | {
-      readonly target: 'version' | 'created' | 'modified' | 'lease';
-      readonly keys: Keys;
-      readonly relation: Relation;
-      readonly number: bigint;
-    };
-
-export interface Put {
-  readonly type: 'put';
-  readonly key: Uint8Array;
-  /** Null keeps the present value, and fails if the key does not exist; the same holds for a null lease. */
-  readonly value: Uint8Array | null;
-  readonly lease: bigint | null;
-}
-
-export interface Delete {
-  readonly type: 'delete';
-  readonly keys: Keys;
-}
-
-/**
- * Runs `then` if every compare holds, otherwise `else`. It has its whole effect or none. All compares, also those of
- * nested transactions, are evaluated before the first write (W2). There are no reads here: the server answers them from
- * the history (W10).
- */
-export interface Transaction {
-  readonly type: 'transaction';
-  readonly compares: readonly Compare[];
-  readonly then: readonly Operation[];
-  readonly else: readonly Operation[];
-}
-
-export type Operation = Put | Delete | Transaction;
 
 export interface Grant {
   readonly type: 'grant';

@@ -17,13 +17,8 @@ import {
 } from '../../machine/raw.ts';
 import { begin, beginQuery, beginTransaction } from './budget.ts';
 import { Change } from './change.ts';
-import {
-  decodeCommand,
-  writtenDone,
-  type Command,
-  type Done,
-  type Transaction,
-} from './command.ts';
+import { decodeCommand, writtenDone, type Command, type Done } from './command.ts';
+import type { Transaction, Edition } from './transaction-layout.ts';
 import { compact, sweep } from './compaction.ts';
 import { endLease, grant, renew } from './leases.ts';
 import { writesTwice } from './overlap.ts';
@@ -43,7 +38,6 @@ import {
   STATE_KEY,
   WRITE,
 } from './records.ts';
-import type { Edition } from './transaction-layout.ts';
 import { branchesOf, judge, run } from './transaction.ts';
 import type { Keys } from './write.ts';
 

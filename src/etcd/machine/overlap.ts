@@ -5,8 +5,7 @@
  * (since edition 2), and a nested transaction that deletes keys which an earlier one has put (since edition 3).
  */
 import { byteText } from '../../base/bytes.ts';
-import type { Operation } from './command.ts';
-import type { Edition } from './transaction-layout.ts';
+import type { Operation, Edition } from './transaction-layout.ts';
 import type { Keys } from './write.ts';
 
 interface Range {

@@ -15,7 +15,8 @@ import {
 } from '../../base/role.ts';
 import { plainIn, type Written } from '../../base/sealed-prefixes.ts';
 import { Rejected } from '../../machine/api.ts';
-import type { Command, Operation, Transaction } from './command.ts';
+import type { Command } from './command.ts';
+import type { Operation, Transaction } from './transaction-layout.ts';
 import type { StoredLease } from './lease.ts';
 import type { Query } from './query.ts';
 import type { Keys } from './write.ts';

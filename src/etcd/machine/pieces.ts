@@ -5,7 +5,8 @@
 import { concatBytes } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { RawContext } from '../../machine/raw.ts';
-import { decodeCommand, type Command, type Transaction } from './command.ts';
+import { decodeCommand, type Command } from './command.ts';
+import type { Transaction } from './transaction-layout.ts';
 import { find, PIECE, pieceKey, recordOf } from './records.ts';
 
 type Of<T extends Command['type']> = Extract<Command, { readonly type: T }>;

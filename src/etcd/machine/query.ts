@@ -16,9 +16,8 @@ import {
 } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
 import type { Written } from '../../machine/raw.ts';
-import { type Transaction } from './command.ts';
+import { type Transaction, anyTransaction, type Edition } from './transaction-layout.ts';
 import { storedLease, type StoredLease } from './lease.ts';
-import { anyTransaction, type Edition } from './transaction-layout.ts';
 import { key, keys, write, writeId, type Keys, type Write, type WriteId } from './write.ts';
 
 /** Long answers come in portions, with the place from which to continue. */

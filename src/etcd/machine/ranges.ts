@@ -5,7 +5,7 @@
  */
 import { Rejected } from '../../machine/api.ts';
 import { Exhausted, type RawQueryContext } from '../../machine/raw.ts';
-import type { Transaction } from './command.ts';
+import type { Transaction } from './transaction-layout.ts';
 import { keyOfNewest, NEWEST, newestRange, read, STATE_KEY, type Newest } from './records.ts';
 import { findNewest, presentWrite } from './stored-writes.ts';
 import type { Keys } from './write.ts';

@@ -1,4 +1,4 @@
-/** The encoding of transactions, in commands and in queries. */
+/** Transactions and their encoding, in commands and in queries. */
 import { DecodeError } from '../../base/binary.ts';
 import {
   constant,
@@ -11,8 +11,53 @@ import {
   type Codec,
 } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
-import type { Compare, Operation, Relation, Transaction } from './command.ts';
-import { key, keys, value } from './write.ts';
+import { key, keys, value, type Keys } from './write.ts';
+
+export type Relation = 'equal' | 'not-equal' | 'greater' | 'less';
+
+/**
+ * A compare holds if it holds for all of its keys. A key that does not exist has no value, and all its numbers are 0.
+ */
+export type Compare =
+  | {
+      readonly target: 'value';
+      readonly keys: Keys;
+      readonly relation: Relation;
+      readonly value: Uint8Array;
+    }
+  | {
+      readonly target: 'version' | 'created' | 'modified' | 'lease';
+      readonly keys: Keys;
+      readonly relation: Relation;
+      readonly number: bigint;
+    };
+
+export interface Put {
+  readonly type: 'put';
+  readonly key: Uint8Array;
+  /** Null keeps the present value, and fails if the key does not exist; the same holds for a null lease. */
+  readonly value: Uint8Array | null;
+  readonly lease: bigint | null;
+}
+
+export interface Delete {
+  readonly type: 'delete';
+  readonly keys: Keys;
+}
+
+/**
+ * Runs `then` if every compare holds, otherwise `else`. It has its whole effect or none. All compares, also those of
+ * nested transactions, are evaluated before the first write (W2). There are no reads here: the server answers them from
+ * the history (W10).
+ */
+export interface Transaction {
+  readonly type: 'transaction';
+  readonly compares: readonly Compare[];
+  readonly then: readonly Operation[];
+  readonly else: readonly Operation[];
+}
+
+export type Operation = Put | Delete | Transaction;
 
 /**
  * The edition determines which commands a machine executes. The genesis names it, because all nodes have to execute the

@@ -2,8 +2,15 @@
 import { compareBytes } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { Change } from './change.ts';
-import type { Compare, Delete, Operation, Put, Relation, Transaction } from './command.ts';
-import type { Edition } from './transaction-layout.ts';
+import type {
+  Compare,
+  Delete,
+  Operation,
+  Put,
+  Relation,
+  Transaction,
+  Edition,
+} from './transaction-layout.ts';
 import { CHANGED_BYTES_MAX, CHANGES_MAX, type Ranges } from './ranges.ts';
 import { includes, type Keys, type Write } from './write.ts';
 

@@ -2,7 +2,11 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
-import type { Compare, Operation, Transaction } from '../../../src/etcd/machine/command.ts';
+import type {
+  Compare,
+  Operation,
+  Transaction,
+} from '../../../src/etcd/machine/transaction-layout.ts';
 import type { Query } from '../../../src/etcd/machine/query.ts';
 import { Etcd, one, put, range, txn } from './support.ts';
 

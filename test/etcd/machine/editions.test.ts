@@ -1,12 +1,7 @@
 /** W7: tests commands that the newest edition executes like etcd, and that earlier editions refuse as before. */
 import { expect, test } from 'vitest';
-import {
-  encodeCommand,
-  PIECE_BYTES_MAX,
-  type Command,
-  type Operation,
-  type Transaction,
-} from '../../../src/etcd/machine/command.ts';
+import { encodeCommand, PIECE_BYTES_MAX, type Command } from '../../../src/etcd/machine/command.ts';
+import type { Operation, Transaction } from '../../../src/etcd/machine/transaction-layout.ts';
 import { Etcd, one, put, range, textOf, txn } from './support.ts';
 
 const nested = (levels: number): Transaction =>

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
-import type { Command, Operation } from '../../../src/etcd/machine/command.ts';
-import type { Edition } from '../../../src/etcd/machine/transaction-layout.ts';
+import type { Command } from '../../../src/etcd/machine/command.ts';
+import type { Operation, Edition } from '../../../src/etcd/machine/transaction-layout.ts';
 import type { Query } from '../../../src/etcd/machine/query.ts';
 import { Etcd, one, put, range, txn } from './support.ts';
 

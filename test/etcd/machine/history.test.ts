@@ -5,7 +5,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { Command, Compare, Operation, Relation } from '../../../src/etcd/machine/command.ts';
+import type { Command } from '../../../src/etcd/machine/command.ts';
+import type { Compare, Operation, Relation } from '../../../src/etcd/machine/transaction-layout.ts';
 import { NO_LEASE, type Keys, type Write } from '../../../src/etcd/machine/write.ts';
 import {
   EtcdModel,

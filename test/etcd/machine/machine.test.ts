@@ -1,7 +1,7 @@
 /** Tests each command of the etcd machine. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { Operation } from '../../../src/etcd/machine/command.ts';
+import type { Operation } from '../../../src/etcd/machine/transaction-layout.ts';
 import { CHANGES_MAX } from '../../../src/etcd/machine/ranges.ts';
 import { Etcd, one, put, range, textOf, txn } from './support.ts';
 

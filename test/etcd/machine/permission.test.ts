@@ -1,6 +1,7 @@
 /** P2, P4: tests the commands and queries that a role allows. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { encodeCommand, type Command, type Compare } from '../../../src/etcd/machine/command.ts';
+import { encodeCommand, type Command } from '../../../src/etcd/machine/command.ts';
+import type { Compare } from '../../../src/etcd/machine/transaction-layout.ts';
 import { after, type Keys } from '../../../src/etcd/machine/write.ts';
 import { decodeAnswer, type Query } from '../../../src/etcd/machine/query.ts';
 import { fromUtf8 } from '../../../src/base/bytes.ts';

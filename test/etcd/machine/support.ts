@@ -4,15 +4,13 @@ import { assert } from '../../../src/base/assert.ts';
 import { restoredItems } from '../../../src/backup/restored-items.ts';
 import { fromUtf8, utf8 } from '../../../src/base/bytes.ts';
 import type { SpaceLimit, UsedSpace } from '../../../src/base/space-limit.ts';
+import { decodeDone, encodeCommand, type Command } from '../../../src/etcd/machine/command.ts';
 import {
-  decodeDone,
-  encodeCommand,
-  type Command,
   type Compare,
   type Operation,
   type Transaction,
-} from '../../../src/etcd/machine/command.ts';
-import { type Edition } from '../../../src/etcd/machine/transaction-layout.ts';
+  type Edition,
+} from '../../../src/etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import {
   decodeAnswer,

@@ -7,8 +7,8 @@ import {
   decodeDone,
   encodeCommand,
   type Command,
-  type Compare,
 } from '../../../src/etcd/machine/command.ts';
+import type { Compare } from '../../../src/etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import {
   decodeAnswer,

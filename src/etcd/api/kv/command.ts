@@ -1,5 +1,11 @@
 /** Converts requests to commands of the machine, without their reads (W10). */
-import type { Compare, Operation, Put, Relation, Transaction } from '../../machine/command.ts';
+import type {
+  Compare,
+  Operation,
+  Put,
+  Relation,
+  Transaction,
+} from '../../machine/transaction-layout.ts';
 import { EtcdError } from '../errors.ts';
 import type { Received } from '../messages/types.ts';
 import { keysOf } from './keys.ts';

@@ -2,7 +2,7 @@
  * Checks the revisions that a transaction names. Etcd refuses the transaction if a range in the executed branch names a
  * revision that cannot be read.
  */
-import type { Operation, Transaction } from '../../machine/command.ts';
+import type { Operation, Transaction } from '../../machine/transaction-layout.ts';
 import { etcdError } from '../errors.ts';
 import type { Received } from '../messages/types.ts';
 import type { OwnState } from '../state/own-state.ts';

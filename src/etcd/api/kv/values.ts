@@ -1,8 +1,8 @@
 /** Reads writes by their ids, in as many portions as necessary. */
 import { IDS_MAX } from '../../machine/query.ts';
 import type { Write, WriteId } from '../../machine/write.ts';
-import { etcdError } from '../errors.ts';
-import { ViewLost, type View } from '../state/view.ts';
+import { etcdError, ViewLost } from '../errors.ts';
+import type { View } from '../state/view.ts';
 
 /** Reads the writes in the order of `ids`; null stands for a compacted one. */
 export async function readWrites(

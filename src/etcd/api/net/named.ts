@@ -1,6 +1,6 @@
 /** P5: finds the keys and leases that a call names. They alone determine whether a program may make the call. */
 import type { Access, Touched } from '../../../base/role.ts';
-import type { Operation, Transaction } from '../../machine/command.ts';
+import type { Operation, Transaction } from '../../machine/transaction-layout.ts';
 import { touchedBy, touches, touchesAll } from '../../machine/permission.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import { operationsOf, toTransaction } from '../kv/command.ts';

@@ -3,7 +3,7 @@
  * Etcd's client libraries do the same, so both can use one queue.
  */
 import { concatBytes, equalBytes, prefixRange, utf8 } from '../../../base/bytes.ts';
-import type { Operation } from '../../machine/command.ts';
+import type { Operation } from '../../machine/transaction-layout.ts';
 import type { Keys, Write } from '../../machine/write.ts';
 import type { Caller } from '../calls.ts';
 import { EtcdError } from '../errors.ts';

@@ -1,12 +1,7 @@
 /** Has the cluster execute the commands of programs (W10). */
 import { TangaroaError } from '../../../client/errors.ts';
-import {
-  decodeDone,
-  encodeCommand,
-  type Done,
-  type Small,
-  type Transaction,
-} from '../../machine/command.ts';
+import { decodeDone, encodeCommand, type Done, type Small } from '../../machine/command.ts';
+import type { Transaction } from '../../machine/transaction-layout.ts';
 import { writesTwice } from '../../machine/overlap.ts';
 import { hasPlain } from '../../machine/permission.ts';
 import type { Caller } from '../calls.ts';

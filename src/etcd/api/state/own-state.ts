@@ -3,7 +3,7 @@
  * through views.
  */
 import { limits } from '../../../base/limits.ts';
-import type { Transaction } from '../../machine/command.ts';
+import type { Transaction } from '../../machine/transaction-layout.ts';
 import type { Question } from '../../machine/query.ts';
 import { Rejected } from '../../../machine/api.ts';
 import { Exhausted } from '../../../machine/raw.ts';

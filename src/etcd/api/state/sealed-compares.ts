@@ -3,7 +3,7 @@
  * state. The cluster then executes the chosen branches if the compared keys have not changed since.
  */
 import { limits } from '../../../base/limits.ts';
-import type { Compare, Operation, Transaction } from '../../machine/command.ts';
+import type { Compare, Operation, Transaction } from '../../machine/transaction-layout.ts';
 import { branchesOf, judge, type Judged } from '../../machine/transaction.ts';
 import { OPERATIONS_MAX } from '../../machine/transaction-layout.ts';
 import type { Keys, Write } from '../../machine/write.ts';

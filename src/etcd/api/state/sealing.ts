@@ -4,7 +4,7 @@
  */
 import { MissingKeyError, SealError } from '../../../client/sealing/seal-error.ts';
 import type { Sealer } from '../../../client/sealing/sealer.ts';
-import type { Operation, Transaction } from '../../machine/command.ts';
+import type { Operation, Transaction } from '../../machine/transaction-layout.ts';
 import type { Answer } from '../../machine/query.ts';
 import type { Keys, Write } from '../../machine/write.ts';
 import { EtcdError } from '../errors.ts';

@@ -2,9 +2,9 @@
 import type { Answer, Question } from '../../machine/query.ts';
 import { after, revisionAt } from '../../machine/write.ts';
 import type { Caller } from '../calls.ts';
-import { EtcdError, etcdError, isError } from '../errors.ts';
+import { etcdError, isError, ViewLost } from '../errors.ts';
 import type { Pool } from '../pool.ts';
-import type { OwnState } from './own-state.ts';
+import type { Progress } from '../ports.ts';
 
 export type AnswerTo<T extends Answer['type']> = Extract<Answer, { readonly type: T }>;
 
@@ -15,18 +15,20 @@ export type Freshness =
   /** It contains everything that this server has told its programs, and needs no quorum. */
   | 'known';
 
-/**
- * The view cannot answer the call any more, but a later one can. So the call begins anew, unless a part of its answer
- * was sent.
- */
-export class ViewLost extends EtcdError {
-  constructor({ status, message }: EtcdError) {
-    super(status, message);
-  }
+/** The state behind a view. */
+interface ViewSource {
+  readonly pool: Pool;
+  readonly progress: Progress;
+  ask<Q extends Question>(
+    query: Q,
+    freshness: Freshness,
+    caller?: Pick<Caller, 'isOver'>,
+  ): Promise<AnswerTo<Q['type']>>;
+  catchUp(): Promise<unknown>;
 }
 
 export class View {
-  readonly #state: OwnState;
+  readonly #state: ViewSource;
   readonly #freshness: Freshness;
   readonly #caller: Pick<Caller, 'isOver'> | undefined;
   /** How often the node had replaced its state (K6) when the view was opened. */
@@ -34,7 +36,7 @@ export class View {
   /** 0 until the first question is answered. */
   #revision = 0;
 
-  constructor(state: OwnState, freshness: Freshness, caller?: Pick<Caller, 'isOver'>) {
+  constructor(state: ViewSource, freshness: Freshness, caller?: Pick<Caller, 'isOver'>) {
     this.#state = state;
     this.#freshness = freshness;
     this.#caller = caller;

@@ -3,7 +3,8 @@
  * `EtcdAnswers` compares what programs are told.
  */
 import { compareBytes, fromUtf8, utf8 } from '../../../base/bytes.ts';
-import type { Command, Compare, Delete, Put, Relation } from '../../../etcd/machine/command.ts';
+import type { Command } from '../../../etcd/machine/command.ts';
+import type { Compare, Delete, Put, Relation } from '../../../etcd/machine/transaction-layout.ts';
 import { writesTwice } from '../../../etcd/machine/overlap.ts';
 import { includes, NO_LEASE, type Keys } from '../../../etcd/machine/write.ts';
 

@@ -2,7 +2,7 @@
 import { utf8 } from '../../../base/bytes.ts';
 import { int64 } from '../../../etcd/api/messages/numbers.ts';
 import type { Received, Sent } from '../../../etcd/api/messages/types.ts';
-import type { Compare } from '../../../etcd/machine/command.ts';
+import type { Compare } from '../../../etcd/machine/transaction-layout.ts';
 import type { Keys } from '../../../etcd/machine/write.ts';
 import {
   deletion,

@@ -1,6 +1,6 @@
 /** A program that makes random calls, one after another, at any server. */
 import { utf8 } from '../../../base/bytes.ts';
-import type { Compare, Put } from '../../../etcd/machine/command.ts';
+import type { Compare, Put } from '../../../etcd/machine/transaction-layout.ts';
 import { NO_LEASE, type Keys } from '../../../etcd/machine/write.ts';
 import type { Branches, Range, Shown, Step } from '../checkers/etcd-model.ts';
 import { ask, succeeds, type ProgramDeps } from './ask.ts';

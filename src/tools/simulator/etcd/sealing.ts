@@ -3,7 +3,8 @@ import { fromHex, utf8 } from '../../../base/bytes.ts';
 import { Random } from '../../../base/random.ts';
 import { Sealer } from '../../../client/sealing/sealer.ts';
 import { portableDigest } from '../../../crypto/digest.ts';
-import type { Command, Operation } from '../../../etcd/machine/command.ts';
+import type { Command } from '../../../etcd/machine/command.ts';
+import type { Operation } from '../../../etcd/machine/transaction-layout.ts';
 import { makeSealingKey } from '../../../wire/sealing-file.ts';
 
 const SECRET: Uint8Array = fromHex(portableDigest(utf8('the programs'))) as Uint8Array;
