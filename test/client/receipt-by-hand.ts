@@ -1,6 +1,6 @@
 /**
- * Checks a receipt as a reader of docs/command-line.md would, without the source: fixed layouts, SHA-256 and Ed25519.
- * It shares no code with `src/`, so a change of the format that the page does not describe fails here.
+ * Checks a receipt by the comment in src/wire/receipt-file.ts alone: fixed layouts, SHA-256 and Ed25519.
+ * It shares no code with `src/`, so a change of the format that the comment does not describe fails here.
  */
 import { createHash, createPublicKey, verify } from 'node:crypto';
 

@@ -35,7 +35,7 @@ test('docs/monitoring.md lists every event', () => {
   );
   const union = /type ClusterEventType =\s([^;]*);/u.exec(source)?.[1] ?? '';
   const events = [...union.matchAll(/'(\w+)'/gu)].map(([, name]) => name);
-  const section = /## Events[\s\S]*?(?=\n## )/u.exec(page)?.[0] ?? '';
+  const section = /## Events[\s\S]*?(?=\n## |$)/u.exec(page)?.[0] ?? '';
   const rows = [...section.matchAll(/^\| `(\w+)`/gmu)].map(([, name]) => name);
   expect(rows).toEqual([...events, 'gap']);
 });

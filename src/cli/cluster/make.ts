@@ -21,7 +21,7 @@ import { GENESIS_FILE, shownPath } from './files.ts';
 import type { ClusterPlan } from './plan.ts';
 
 export const KNOWS_ALL_KEYS =
-  'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/operations.md';
+  'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/sharing.md';
 
 /**
  * Makes the cluster in `directory`, which must not exist or be empty.
