@@ -1,4 +1,4 @@
-// A follower that passes on what it learns, and loses what it should pass on.
+// A follower that leaks what it learns, and drops what it should forward.
 const text = new TextDecoder();
 
 /** @type {import('../../src/tools/simulator/adversary/script-api.ts').AttackScript} */

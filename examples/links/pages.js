@@ -1,4 +1,4 @@
-/** The HTML pages. They escape all names and addresses, because strangers have chosen them. */
+/** The HTML pages. They escape all names and addresses, which are untrusted input. */
 
 /** @param {string} text */
 function escaped(text) {

@@ -70,7 +70,7 @@ function reasonOf(error, company) {
   if (!(error instanceof TangaroaError)) return String(error);
   if (error.code === 'forbidden') return `${company} may only change packages of its own.`;
   if (error.code === 'no-space')
-    return `${company} has no room left. Withdraw a version, or ask an administrator for more.`;
+    return `${company} has used up its quota. Withdraw a version, or ask an administrator for more.`;
   return error.message;
 }
 

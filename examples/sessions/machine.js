@@ -1,5 +1,5 @@
 /**
- * The state machine that all nodes run: who is logged in, which logins are under way, and which keys seal state tokens.
+ * The state machine that all nodes run: who is logged in, which logins are pending, and which keys seal state tokens.
  * Every record expires, and commands delete expired ones.
  */
 import { createHash } from 'node:crypto';
@@ -7,14 +7,14 @@ import { Rejected } from 'tangaroa';
 
 /** @typedef {import('tangaroa').Context} Context */
 /** @typedef {import('tangaroa').Store} Store */
-/** @typedef {{ readonly until: number }} Ending */
-/** @typedef {Ending & { readonly user: string }} Session */
+/** @typedef {{ readonly until: number }} Expiring */
+/** @typedef {Expiring & { readonly user: string }} Session */
 /**
  * A login that begins in one browser and is confirmed in another; `claim` and `confirm` are digests of their secrets.
  *
- * @typedef {Ending & { readonly user: string, readonly code: string, readonly claim: string, readonly confirm: string, readonly isConfirmed: boolean }} Meeting
+ * @typedef {Expiring & { readonly user: string, readonly code: string, readonly claim: string, readonly confirm: string, readonly isConfirmed: boolean }} Meeting
  */
-/** @typedef {Ending & { readonly id: number, readonly since: number, readonly salt: string }} Key */
+/** @typedef {Expiring & { readonly id: number, readonly since: number, readonly salt: string }} Key */
 
 const MINUTE = 60_000;
 /** These times must be the same on all nodes, like the rest of this file. */
@@ -38,7 +38,7 @@ function parse(record) {
 }
 
 /**
- * Formats a number so that texts sort like numbers.
+ * Formats a number so that strings sort like numbers.
  *
  * @param {number} number
  */
@@ -49,9 +49,9 @@ function digits(number) {
 /**
  * @param {Store} state
  * @param {string} key
- * @param {Ending} record
+ * @param {Expiring} record
  */
-function keep(state, key, record) {
+function putExpiring(state, key, record) {
   state.put(key, JSON.stringify(record));
   state.put(`due/${digits(record.until)}/${key}`, key);
 }
@@ -59,9 +59,9 @@ function keep(state, key, record) {
 /** @param {Context} context */
 async function expire({ state, now }) {
   let left = EXPIRED_AT_ONCE;
-  for await (const [place, key] of state.scan('due/', `due/${digits(now)}`)) {
+  for await (const [dueKey, key] of state.scan('due/', `due/${digits(now)}`)) {
     if (left-- === 0) return;
-    state.delete(place);
+    state.delete(dueKey);
     // The record may have been renewed. Then a later entry will delete it.
     if ((parse(state.get(key))?.until ?? Infinity) < now) state.delete(key);
   }
@@ -79,13 +79,13 @@ function meetingOf(state, id) {
 }
 
 /**
- * The commands. Each function gets the fields of its command. Secrets come as digests, except one that is used up at
+ * The commands. Each function gets the fields of its command. Secrets come as digests, except one that is consumed at
  * once.
  *
  * @type {Readonly<Record<string, (command: Record<string, string>, context: Context) => unknown>>}
  */
 const COMMANDS = {
-  /** All nodes ask for a new key when it is time, and the first request counts. */
+  /** All nodes ask for a new key when it is due, and the first request counts. */
   rotate: ({ salt = '' }, { state, now }) => {
     /** @type {Key | null} */
     const key = parse(state.get('key'));
@@ -93,11 +93,11 @@ const COMMANDS = {
     const next = { id: (key?.id ?? 0) + 1, since: now, salt, until: now + 3 * TIMES.key };
     state.put('key', JSON.stringify(next));
     // Tokens sealed by older keys can be opened until they expire.
-    keep(state, `keys/${digits(next.id)}`, next);
+    putExpiring(state, `keys/${digits(next.id)}`, next);
     return next;
   },
   meet: ({ id, user, code, claim, confirm }, { state, now }) =>
-    keep(
+    putExpiring(
       state,
       `meeting/${id}`,
       /** @type {Meeting} */ ({
@@ -119,7 +119,7 @@ const COMMANDS = {
     if (!isConfirmed) throw new Rejected('early', 'the login is not confirmed yet');
     if (digest(secret) !== claim) throw new Rejected('wrong', 'another browser began this login');
     state.delete(`meeting/${id}`);
-    keep(
+    putExpiring(
       state,
       `session/${session}`,
       /** @type {Session} */ ({ user, until: now + TIMES.session }),
@@ -130,7 +130,7 @@ const COMMANDS = {
     /** @type {Session | null} */
     const found = parse(state.get(`session/${session}`));
     if (found === null) throw new Rejected('over', 'this session is over');
-    keep(state, `session/${session}`, { ...found, until: now + TIMES.session });
+    putExpiring(state, `session/${session}`, { ...found, until: now + TIMES.session });
   },
   leave: ({ session }, { state }) => state.delete(`session/${session}`),
 };

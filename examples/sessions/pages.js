@@ -1,4 +1,4 @@
-/** The HTML pages. They escape all names, because strangers have chosen them. */
+/** The HTML pages. They escape all names, which are untrusted input. */
 
 /** @param {string} text */
 function escaped(text) {
@@ -25,18 +25,28 @@ export function loginPage(node) {
   );
 }
 
-/** @param {{ user: string, visits: number, node: string, key: number }} shown */
+/**
+ * The page reloads when its session ends. A browser opens only six connections to a server, so the tabs take turns with
+ * a lock, which each holds until it reloads or closes.
+ *
+ * @param {{ user: string, visits: number, node: string, key: number }} shown
+ */
 export function homePage({ user, visits, node, key }) {
   return page(
     `Kia ora, ${user}`,
     `<p>This is visit ${visits}. Only your browser remembers that, in a token that ${escaped(node)}
-has just sealed again by key ${key}. Any other node can open it.</p>
-<form method="post" action="/logout"><button>Log out</button></form>`,
+has just sealed again with key ${key}. Any other node can open it.</p>
+<form method="post" action="/logout"><button>Log out</button></form>
+<script type="module">
+navigator.locks.request('events', () => new Promise(() => {
+  new EventSource('/events').onmessage = () => location.reload();
+}));
+</script>`,
   );
 }
 
 /**
- * The page of the first browser. It continues by itself once the link was opened in any browser.
+ * The page of the first browser. It continues automatically once the link was opened in any browser.
  *
  * @param {{ code: string, wait: string, next: string }} shown
  */

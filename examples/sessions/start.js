@@ -35,13 +35,15 @@ const secret = readFileSync(file);
 const running = await Promise.all(
   NODES.map((node) => startNode({ store: `${folder}/node${node}`, machine: sessions })),
 );
-for (const node of NODES) {
+for (const [index, replica] of running.entries()) {
+  const node = index + 1;
   const own = Number(port) + node - 1;
   const web = new Web({
     node: `node${node}`,
     home: `http://localhost:${own}`,
     sticky: `http://node${node}.localhost:${own}`,
     secret,
+    replica,
     client: openClient(await readCluster(folder, `web${node}`)),
     mail: (user, link) => console.log(`mail to ${JSON.stringify(user)}: ${link}`),
   });

@@ -1,6 +1,6 @@
 /**
  * State tokens: data that a browser keeps for the nodes, encrypted and tamper-proof. Every node can open and renew them
- * by itself. Their keys are derived from a secret, which all web servers have in a file, and from a salt, which the
+ * locally. Their keys are derived from a secret, which all web servers have in a file, and from a salt, which the
  * cluster replaces. So the log contains no key.
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';

@@ -1,26 +1,26 @@
 /** The web server of one node. All of them do the same, but a login waits at the one where it began. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { createServer } from 'node:http';
-import { setTimeout as delay } from 'node:timers/promises';
 import { TangaroaError } from 'tangaroa';
 import { digest, TIMES } from './machine.js';
 import { confirmPage, homePage, loginPage, messagePage, waitPage } from './pages.js';
 import { open, seal } from './tokens.js';
 
 /** @typedef {import('node:http').IncomingMessage} Request */
+/** @typedef {import('node:http').ServerResponse} Response */
 /** @typedef {{ status?: number, html?: string, location?: string, cookie?: string }} Reply */
 /**
  * @typedef {object} Site
  * @property {string} node
- * @property {string} home where the whole site is, behind whatever chooses a node
- * @property {string} sticky the name that always leads to this node
- * @property {Uint8Array} secret of all nodes: `tokens.js`
+ * @property {string} home the URL of the whole site, behind the load balancer
+ * @property {string} sticky the URL that always leads to this node
+ * @property {Uint8Array} secret shared by all web servers; see `tokens.js`
  * @property {import('tangaroa').TangaroaClient} client
+ * @property {import('tangaroa').RunningNode} replica the node on this machine
  * @property {(user: string, link: string) => void} mail
  */
 
 const COOKIE = 'state';
-const POLL_MS = 200;
 const WAIT_MS = 20_000;
 const BODY_BYTES_MAX = 4_096;
 const text = new TextDecoder();
@@ -73,15 +73,42 @@ export class Web {
    *
    * @param {string} key
    */
-  async #look(key) {
+  async #read(key) {
     const { result } = await this.#site.client.read(key);
     return JSON.parse(text.decode(result));
   }
 
-  /** Asks the cluster to replace the key when it is time, and reads the present keys. */
+  /**
+   * Yields a record now and after each change, until the signal fires. The local node only triggers the reads: it may
+   * lag, so a quorum provides each value.
+   *
+   * @param {string} key
+   * @param {AbortSignal} signal
+   */
+  async *#watch(key, signal) {
+    const { replica, client } = this.#site;
+    let wake = () => {};
+    const unsubscribe = replica.watch(() => wake());
+    signal.addEventListener('abort', () => wake(), { once: true });
+    try {
+      let record = null;
+      while (!signal.aborted) {
+        const progressed = new Promise((resolve) => (wake = () => resolve(null)));
+        if (record === null || text.decode((await replica.read(key)).result) !== record) {
+          record = text.decode((await client.read(key)).result);
+          yield JSON.parse(record);
+        }
+        await progressed;
+      }
+    } finally {
+      unsubscribe();
+    }
+  }
+
+  /** Asks the cluster to rotate the key if it is due, and reads the current keys. */
   async refreshKeys() {
     await this.#propose({ type: 'rotate', salt: randomBytes(32).toString('base64url') });
-    this.#keys = await this.#look('keys');
+    this.#keys = await this.#read('keys');
   }
 
   get #newestKey() {
@@ -101,7 +128,7 @@ export class Web {
   async #home(request) {
     const { node, secret } = this.#site;
     const state = await this.#stateOf(tokenOf(request));
-    const session = state === null ? null : await this.#look(`session/${state.session}`);
+    const session = state === null ? null : await this.#read(`session/${state.session}`);
     if (session === null) return { html: loginPage(node) };
     // Renews the session when half of its time is over.
     if (session.until - Date.now() < TIMES.session / 2)
@@ -123,8 +150,12 @@ export class Web {
     const [id, claim, confirm] = [newSecret(), newSecret(), newSecret()];
     const code = String(randomInt(10, 100));
     await this.#propose({
-      ...{ type: 'meet', id, user, code },
-      ...{ claim: digest(claim), confirm: digest(confirm) },
+      type: 'meet',
+      id,
+      user,
+      code,
+      claim: digest(claim),
+      confirm: digest(confirm),
     });
     mail(user, `${sticky}/open/${id}?secret=${confirm}`);
     return { location: `${sticky}/wait/${id}?secret=${claim}` };
@@ -149,9 +180,9 @@ export class Web {
    * @param {string} id
    */
   async #confirmed(id) {
-    for (let waited = 0; waited < WAIT_MS; waited += POLL_MS) {
-      if ((await this.#meetingOf(id)).isConfirmed) return { status: 200 };
-      await delay(POLL_MS);
+    for await (const meeting of this.#watch(`meeting/${id}`, AbortSignal.timeout(WAIT_MS))) {
+      if (meeting === null) return { status: 410 };
+      if (meeting.isConfirmed) return { status: 200 };
     }
     return { status: 202 };
   }
@@ -189,11 +220,29 @@ export class Web {
   }
 
   /**
+   * Sends a server-sent event when the session ends, by a logout on any server or by expiry.
+   *
+   * @param {Request} request
+   * @param {Response} response
+   */
+  async #notifyOfEnd(request, response) {
+    const closed = new AbortController();
+    response.once('close', () => closed.abort());
+    response.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' });
+    response.flushHeaders();
+    const state = await this.#stateOf(tokenOf(request));
+    if (state !== null)
+      for await (const session of this.#watch(`session/${state.session}`, closed.signal))
+        if (session === null) break;
+    response.end('data: ended\n\n');
+  }
+
+  /**
    * @param {string} id
    * @returns {Promise<import('./machine.js').Meeting>}
    */
   async #meetingOf(id) {
-    const meeting = await this.#look(`meeting/${id}`);
+    const meeting = await this.#read(`meeting/${id}`);
     if (meeting === null) throw new Gone('This login is over: begin another one.');
     return meeting;
   }
@@ -247,6 +296,11 @@ export class Web {
   /** @param {number} port */
   async listen(port) {
     const server = createServer(async (request, response) => {
+      if (request.url === '/events') {
+        // After an error, such as a lost quorum, the browser reconnects.
+        await this.#notifyOfEnd(request, response).catch(() => response.destroy());
+        return;
+      }
       const { status = 200, html = '', location, cookie } = await this.#safely(request);
       response.statusCode = location === undefined ? status : 303;
       response.setHeader('Content-Type', 'text/html; charset=utf-8');

@@ -28,7 +28,7 @@ test('companies publish their own packages, and read all of them', { tags: 'long
   expect(await run('beta withdraw acme/parser@1.0')).toBe(foreign);
 
   const full =
-    'failed: acme has no room left. Withdraw a version, or ask an administrator for more.';
+    'failed: acme has used up its quota. Withdraw a version, or ask an administrator for more.';
   expect(await run('acme publish acme/large@1.0 large')).toBe(full);
   expect(await run('beta publish beta/parser@1.0 parser')).toBe('published beta/parser@1.0');
   await folder.tangaroa('change', 'set', '--limit', 'acme/=1MiB', '--cluster', CLUSTER);

@@ -7,6 +7,9 @@ import { open, seal } from '../../examples/sessions/tokens.js';
 import { freePorts } from '../../src/network/free-ports.ts';
 import type { Context, Row } from '../../src/server/index.ts';
 import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { findBrowser } from '../docs/browser.ts';
+import { Browser } from './browser.ts';
+import type { Tab } from './browser.ts';
 import { Folder } from './folder.ts';
 
 const bytes = (text: unknown): Uint8Array => new TextEncoder().encode(String(text));
@@ -147,6 +150,54 @@ test('a login begins in one browser and ends in another, and every node knows th
     expect(seen.html).toContain(`node${at + 1}`);
     ({ cookie } = seen);
   }
+
+  // An open page at one node learns of a logout at another, and not before.
+  const events = await fetch(`http://127.0.0.1:${port}/events`, { headers: { cookie } });
+  let received = '';
+  const ended = events.text().then((body) => (received = body));
+  await ask(`${homes[1]}/`, { cookie });
+  expect(received).toBe('');
   await ask(`${homes[2]}/logout`, { cookie, form: '' });
+  expect(await ended).toBe('data: ended\n\n');
   expect((await ask(`${homes[0]}/`, { cookie })).html).toContain('Send me a link');
 });
+
+const browser = findBrowser();
+const why = browser === null ? ': SKIPPED, no browser in PATH (apt-get install chromium)' : '';
+
+function shows(tab: Tab, wanted: string): Promise<void> {
+  return expect.poll(() => tab.text(), { timeout: 60_000 }).toContain(wanted);
+}
+
+test.skipIf(browser === null)(
+  `all open pages follow a logout${why}`,
+  { tags: ['long'] },
+  async () => {
+    using folder = new Folder();
+    const [port = 0] = await freePorts('127.0.0.1', 1);
+    const program = path.join(ROOT, 'examples/sessions/start.js');
+    let output = '';
+    await folder.start(/node4: /u, [program, 'data', `${port}`], (line) => (output += line));
+    await using running = await Browser.start(browser as string);
+
+    const first = await running.open(`http://localhost:${port}/`);
+    await shows(first, 'Send me a link');
+    await first.evaluate('document.forms[0].user.value = "ada"; document.forms[0].submit()');
+    await shows(first, 'Open the link');
+    const [, link = ''] = /mail to "ada": (\S+)/u.exec(output) ?? [];
+    await ask(link, { form: '' });
+    await shows(first, 'Kia ora, ada');
+
+    // A browser opens only six connections to a server.
+    const tabs = [first];
+    while (tabs.length < 8) {
+      const tab = await running.open(`http://localhost:${port}/`);
+      await shows(tab, 'Kia ora, ada');
+      tabs.push(tab);
+    }
+    const other = await running.open(`http://localhost:${port + 1}/`);
+    await shows(other, 'Kia ora, ada');
+    await other.evaluate('document.forms[0].submit()');
+    for (const tab of tabs) await shows(tab, 'Send me a link');
+  },
+);
