@@ -25,10 +25,7 @@ export function formatAddress(address: Address): string {
   return `${host}:${address.port}`;
 }
 
-/**
- * The group of addresses that counts as one address (L2): a single IPv4 address, or all IPv6 addresses with the same
- * first 64 bits, because they have one owner.
- */
+/** The source that rate limits apply to (L2): a single IPv4 address, or an IPv6 /64, because a /64 has one owner. */
 export function originOf(remoteAddress = 'unknown'): string {
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/iu, '').replace(/%.*$/u, '');
   if (!address.includes(':')) return address;
@@ -44,7 +41,7 @@ export function groupsOf(address: string): readonly string[] {
   return [...left, ...zeros, ...right];
 }
 
-/** A group of addresses that often have one owner: the IPv4 /24 or IPv6 /48 around an origin. */
+/** The IPv4 /24 or IPv6 /48 that contains a source. Its addresses often have one owner. */
 export function networkOf(origin: string): string {
   return origin.endsWith('::/64')
     ? `${origin.split(':').slice(0, 3).join(':')}::/48`
@@ -76,7 +73,7 @@ export class ListenError extends Error {
   }
 }
 
-/** Makes a ListenError of an error of the operating system. */
+/** Converts an error of the operating system to a ListenError. */
 export function listenError(address: string, cause: NodeJS.ErrnoException): ListenError {
   const [code, message] = describe(address, cause);
   return new ListenError(code, address, message, cause);

@@ -1,26 +1,26 @@
 /**
- * Decides which strangers may connect (L2). A connection is a stranger until the other end has authenticated. Each is
- * charged to its remote address. Authentication refunds the charge, and other charges expire with time. So the cost of
- * strangers is bounded, while any number of honest nodes and clients can connect.
+ * Limits the rate of unauthenticated connections (L2). Each new connection is charged to its remote address.
+ * Authentication refunds the charge, and other charges decay with time. So unauthenticated connections have a bounded
+ * cost, while any number of honest nodes and clients can connect.
  *
- * Addresses from which an end has authenticated before have an allowance of their own, which a flood from other
- * addresses cannot use up. While a peer is missing, its address gets a few more attempts, because other programs at
- * that address may have used up its allowance.
+ * Addresses that have authenticated before have a separate quota, which a flood from other addresses cannot use up.
+ * While a peer is disconnected, its address gets a few more attempts, because other programs at that address may have
+ * used up its quota.
  */
 import { limits } from '../base/limits.ts';
 import { networkOf } from './address.ts';
 
-/** The share of each charge that expires per second. */
+/** The fraction of each charge that expires per second. */
 const EXPIRING = 1 / 8;
-/** A charge below this is forgotten. */
+/** Charges below this amount are deleted. */
 const NEGLIGIBLE = 0.01;
 
 export class Admission {
   readonly #ofOthers = new SharedAllowance();
   readonly #ofKnown = new SharedAllowance();
-  /** Addresses from which an end has authenticated, the most recent last. */
+  /** Addresses that have authenticated before, the most recent last. */
   readonly #known = new Set<string>();
-  /** Extra attempts that the addresses of missing peers have used in this second. */
+  /** The extra attempts that the addresses of disconnected peers have used in this second. */
   #triesForPeers = 0;
 
   /**
@@ -60,12 +60,11 @@ interface Charge {
 }
 
 /**
- * A shared allowance with dynamic thresholds (Choudhury and Hahne, 1998). The charges of an address, and those of its
- * network, must stay below the amount that is left for all. So a flooding address gets a third, a flooding network
- * half, and two networks two thirds. Some of the allowance is always left for an address that comes for the first time.
+ * A shared quota with dynamic thresholds (Choudhury and Hahne, 1998). The charges of an address plus those of its
+ * subnet must stay below the unused quota. So a flooding address gets a third, a flooding subnet half, and two subnets
+ * two thirds. Some quota always remains for a new address.
  */
 class SharedAllowance {
-  /** The charge of each address. */
   readonly #charges = new Map<string, Charge>();
 
   /** Returns false if the address has to wait. */

@@ -1,4 +1,4 @@
-/** The links of clients. Each client may have several, and the newest ones stay (L2). */
+/** The links of clients. A client may have several. At the limit, a new link replaces an old one (L2). */
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import { printable } from '../crypto/handshake.ts';
@@ -64,7 +64,7 @@ export class ClientLinks {
     return connections.filter((connection) => connection.send(frame, bound)).length;
   }
 
-  /** Closes the links of all other clients. */
+  /** Closes the links of all clients that are not in `clients`. */
   keep(clients: ReadonlySet<ClientId>): void {
     for (const client of [...this.#clients.keys()])
       if (!clients.has(client)) this.close(client, 'this client was removed');
@@ -96,14 +96,14 @@ export class ClientLinks {
   }
 }
 
-/** Ends the connection that was silent longest, because it may be half open. */
+/** Ends the connection that has been idle longest, because it may be half open. */
 function endSilent(connections: ReadonlySet<Connection>): void {
   [...connections]
     .reduce((a, b) => (a.lastHeardMs <= b.lastHeardMs ? a : b))
     .terminate('a newer connection took its place');
 }
 
-/** How many seconds the other end would need, at the pace of the last second, to send its unfinished frame again. */
+/** How many seconds the received part of an incomplete frame would take to arrive at the last second's rate. */
 function secondsHeld({ partialBytes, progressBytes }: Connection): number {
   return partialBytes / (progressBytes + 1);
 }

@@ -50,21 +50,21 @@ export function openClient(options: NodeClientOptions): TangaroaClient {
 }
 
 /**
- * For the client of a node with `--plain`. While a cluster moves to TLS or back, some nodes refuse links without TLS, and
- * others do not speak it yet. So this client tries both.
+ * Dependencies for the client of a node that runs with `--plain`. While a cluster migrates to or from TLS, some nodes
+ * require TLS and others do not support it. So this client tries both.
  */
 export function movingClientDeps(tls?: ClientTls): ClientDeps {
   const deps = nodeClientDeps(tls);
   return tls === undefined ? deps : { ...deps, transport: eitherWay(deps.transport) };
 }
 
-/** Dials without TLS or with it, as the last attempt did, or the other way if that was refused. */
+/** Repeats the last attempt's choice between TLS and plain text, or switches if that attempt was refused. */
 function eitherWay(overTls: Transport): Transport {
   const attempts = new Map<string, { readonly isPlain: boolean; frames: number }>();
   return (address, events, node, isEncrypted) => {
     if (isEncrypted === true) return overTls(address, events, node, isEncrypted);
     const last = attempts.get(address) ?? { isPlain: false, frames: 0 };
-    // A node that refuses the way in which it was dialed sends one frame at most.
+    // A node that refuses this choice sends at most one frame.
     const attempt = { isPlain: last.frames > 1 ? last.isPlain : !last.isPlain, frames: 0 };
     attempts.set(address, attempt);
     const counted: ConnectionEvents = {
@@ -139,8 +139,8 @@ function credentialsOf({ ca, cert, key }: ClientTls): DialedOverTls['credentials
 }
 
 /**
- * The wanted blocks of a file, however it was saved and whatever else it contains. A file without such blocks is passed
- * on as it is, so that OpenSSL reports the error.
+ * The PEM blocks with the wanted label, in any encoding of the file. A file without such blocks is returned unchanged,
+ * so that OpenSSL reports the error.
  */
 function blocksIn(file: string | Uint8Array, wanted: string): string | Buffer {
   const blocks = pemBlocks(typeof file === 'string' ? utf8(file) : file);

@@ -13,32 +13,32 @@ import { plainBytes } from './web-socket.ts';
 
 /** Pings are answered only while no more than this is queued, so that pongs cannot fill the memory. */
 const PONG_QUEUE_BYTES_MAX = 65_536;
-/** How much a rejected end may still send. It may be in the middle of a frame. */
+/** How many more bytes a rejected remote end may send. It may be in the middle of a frame. */
 const DISCARDED_BYTES_MAX = 262_144;
 
 export interface ConnectionHandlers {
   readonly frame: (bytes: Uint8Array) => void;
-  /** The other end sent something that no honest end sends. */
+  /** Called when the remote end has violated the protocol. */
   readonly malformed: (reason: string) => void;
   /**
-   * Called when `bytes` bytes of frames, or a control frame, were read. Returns for how many milliseconds to stop
-   * reading from the other end. Its data then waits in its own socket.
+   * Called when `bytes` bytes of frames, or a control frame, were read. Returns for how many milliseconds to pause
+   * reading. Meanwhile TCP backpressure holds further data at the sender.
    */
   readonly heard: (bytes: number, isControl: boolean) => number;
   readonly closed: (reason: string) => void;
   readonly pong?: (payload: Uint8Array) => void;
 }
 
-/** The silence after which the other end is pinged, and the time that it has to answer. */
+/** The idle time after which the other end is pinged, and the time that it has to answer. */
 export interface Watch {
   readonly pingIntervalMs: number;
   readonly silenceMs: number;
 }
 
-/** RFC 6455, 7.4.1. */
+/** WebSocket close codes (RFC 6455, 7.4.1). */
 export const CLOSE = { leaving: 1001, policy: 1008 } as const;
 
-/** A close frame's reason holds 123 bytes of UTF-8, and this one is ASCII. */
+/** A close frame's reason holds 123 bytes of UTF-8. Our reasons are ASCII. */
 const CLOSE_REASON_CHARACTERS = 120;
 
 /** RFC 6455, 5.2: the header of a short frame from a client. */
@@ -57,7 +57,7 @@ interface Handle {
 export class Connection {
   /** `address:port` of the other end. */
   readonly remote: string;
-  /** `originOf` the other end. */
+  /** The source address of the other end, as rate limits count it (L2). */
   readonly origin: string;
   readonly ended: Promise<void>;
   handlers: ConnectionHandlers;
@@ -172,12 +172,12 @@ export class Connection {
     this.#ws.terminate();
   }
 
-  /** Called every second. Pings a silent end, and ends the connection if the other end is dead or reads nothing. */
+  /** Called every second. Pings an idle connection, and ends it if the other end does not answer or does not read. */
   check(watch: Watch): void {
     const now = this.#nowMs();
     this.progressBytes = this.#dataRead - this.#readAtCheck;
     this.#readAtCheck = this.#dataRead;
-    // On a slow line the pong comes only after the frame that is arriving.
+    // On a slow network link, the pong is queued behind the frame that is arriving.
     if (this.progressBytes > 0) this.#pingedMs = null;
     const flushed = this.#flushed;
     if (flushed > this.#flushedBytes || this.#ws.bufferedAmount === 0) {
@@ -192,9 +192,9 @@ export class Connection {
   }
 
   /**
-   * How many bytes the system has accepted. Everything that is queued is one write. On a slow line it takes minutes,
-   * and the socket counts it only when it is complete. The socket's handle knows the progress. With TLS, the handle of
-   * the socket below does.
+   * How many bytes the kernel has accepted. All queued data is one write, which may take minutes on a slow network
+   * link, and the socket counts it only on completion. So this reads the progress from the socket's handle, or with TLS
+   * from that of the underlying socket.
    */
   get #flushed(): number {
     const { _handle: own } = this.#socket as { readonly _handle?: Handle | null };
@@ -210,7 +210,7 @@ export class Connection {
   }
 
   #message(data: RawData, isBinary: boolean): void {
-    // This end is already closing the connection. These frames were read together with the frame that was the reason.
+    // The connection is closing. This frame was read together with the one that caused the close.
     if (!this.#isOpen) return;
     this.#heard();
     this.#readAtFrame = this.#dataRead;
@@ -239,7 +239,7 @@ export class Connection {
     this.#ws.pause();
     this.#pause = setTimeout(() => {
       this.#pause = undefined;
-      // This end did not read, so the silence is not the other end's fault.
+      // Reading was paused, so the pause must not count as idle time of the other end.
       this.#heard();
       this.#ws.resume();
       // The same client may have used up its share over another connection in the meantime.
@@ -247,7 +247,7 @@ export class Connection {
     }, pauseMs);
   }
 
-  /** Stops decoding the data of a rejected end, and reads only little more of it. */
+  /** Stops decoding the data of a rejected connection, and ends it after `DISCARDED_BYTES_MAX` more bytes. */
   #discardInput(): void {
     let bytes = 0;
     this.#socket.removeAllListeners('data');

@@ -37,7 +37,9 @@ export interface DialerDeps extends Pick<Handshakes, 'initiate' | 'context'> {
   readonly tls: () => NodeTls | null;
   /** Whether the newest known configuration demands encrypted links. */
   readonly isEncrypted: () => boolean;
-  /** Called when the link is up. `key` proved the peer's name. From now on the connection belongs to the callee. */
+  /**
+   * Called when the link is up. The peer has authenticated with `key`. The callee takes ownership of the connection.
+   */
   readonly authenticated: (connection: Connection, peer: NodeId, key: PublicKey) => void;
 }
 
@@ -96,7 +98,7 @@ export class Dialer {
     );
   }
 
-  /** Stops dialing. A link that is up belongs to its owner, and stays. */
+  /** Stops dialing. An established link stays open, because its owner closes it. */
   stop(): void {
     this.#isStopped = true;
     clearTimeout(this.#timer);
@@ -148,7 +150,7 @@ export class Dialer {
   }
 }
 
-/** A random delay between half and all of min·2^failures, but at most max. `chance` is in [0, 1). */
+/** Exponential backoff with jitter: between half and all of `redialDelayMs`. `chance` is a random number in [0, 1). */
 export function dialDelayMs(failures: number, chance: number): number {
   return redialDelayMs(failures) * (0.5 + chance / 2);
 }

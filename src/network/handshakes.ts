@@ -18,7 +18,7 @@ import type { Connection, ConnectionHandlers } from './connection.ts';
 export interface HandshakesOptions {
   readonly self: NodeId;
   readonly clusterId: ClusterId;
-  /** The epochs that links know, which may be newer than the log of this node (L1). */
+  /** The epochs known from handshakes, which may be newer than this node's log (L1). */
   readonly epochs: Epochs;
 }
 
@@ -55,7 +55,7 @@ export function makeHandshakes(
 }
 
 /**
- * The handlers of a connection until the other end has authenticated. They read a handshake, and limit everything else.
+ * The handlers of an unauthenticated connection. They decode handshake frames, and reject all other or excessive input.
  */
 export function handshakeHandlers(
   side: Pick<Initiator | Acceptor, 'takesEpochs'>,
@@ -75,7 +75,8 @@ export function handshakeHandlers(
     heard: (bytes, isControl) => {
       bytesHeard += bytes;
       const max = limits.handshakeBytesMax + (side.takesEpochs ? limits.epochProofBytesMax : 0);
-      // Thousands of control frames would fit into the limit, and no honest end sends one here.
+      // Thousands of control frames would fit into the limit, and honest nodes and clients send none during a
+      // handshake.
       if (isControl) malformed('a control frame within the handshake');
       else if (bytesHeard > max) malformed(`over ${max} bytes of handshake`);
       return 0;

@@ -12,7 +12,7 @@ async function resolveName(host: string): Promise<readonly string[]> {
 
 /**
  * Listens on every address of a host. A name such as localhost has an IPv4 and an IPv6 address, and programs dial
- * either. The server listens on the first one, and also gets the connections to the others that this machine has.
+ * either. `server` binds the first address, and extra listeners pass it the connections to the other local addresses.
  *
  * @throws the error of the operating system
  */
@@ -32,7 +32,7 @@ export async function listenAt(
       await once(more, 'listening');
       server.once('close', () => more.close());
     } catch (error) {
-      // Many machines have a name with an IPv6 address, but not the address itself.
+      // On many machines a name resolves to an IPv6 address that no interface has.
       if (errorCode(error) === 'EADDRNOTAVAIL') continue;
       server.close();
       throw error;

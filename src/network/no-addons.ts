@@ -1,5 +1,5 @@
 /**
- * Import this before `ws`, which would load optional native modules if some are installed. Data from strangers should
+ * Import this before `ws`, which would load optional native modules if some are installed. Unauthenticated data should
  * not reach native code that this program did not choose.
  */
 process.env['WS_NO_BUFFER_UTIL'] = '1';

@@ -1,6 +1,6 @@
 /**
- * Notices clocks that differ by more than the allowed drift (N2). Once a second, nodes tell each other the time in an
- * unsolicited WebSocket pong (RFC 6455, 5.5.3). Earlier versions do not send such pongs, and ignore them.
+ * Detects clocks that differ by more than the allowed drift (N2). Once a second, each node sends its time in an
+ * unsolicited WebSocket pong (RFC 6455, 5.5.3). Earlier releases do not send such pongs, and ignore them.
  */
 import type { NodeId } from '../consensus/model/ids.ts';
 import { compareClocks, describeDifference } from '../replica/clocks.ts';
@@ -11,7 +11,7 @@ import type { HandshakesOptions } from './handshakes.ts';
 /** Six bytes are enough for milliseconds since 1970 until the year 10889. */
 const TIME_BYTES = 6;
 
-/** A reading that is processed late makes the peer's clock look slow. So the fastest of several readings counts. */
+/** A reading that is processed late makes the peer's clock look slow. So the maximum of this many readings is used. */
 const READINGS = 5;
 
 /**

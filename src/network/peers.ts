@@ -26,12 +26,12 @@ export interface Peer {
   key: PublicKey | null;
   /** Since when there has been no connection. */
   missingSinceMs: number;
-  /** The address from which the peer last connected (`originOf`). Before that, the one in the configuration. */
+  /** The source address of the peer's last connection. Until the first one, it is the address in the configuration. */
   origin: string;
   lastHeardMs: number | null;
-  /** The features that the peer has named over this link. */
+  /** The features that the peer has announced over this link. */
   knows: Set<Feature>;
-  /** The port at which the peer says that its listed host serves a dashboard. */
+  /** The dashboard port that the peer has announced for its listed host. */
   adminPort?: number | undefined;
 }
 
@@ -68,8 +68,8 @@ export class Peers {
   }
 
   /**
-   * Updates the peers, after a new epoch or the end of a link. A node that was removed keeps its link while it needs
-   * it, and then dials by itself (G8), so that nobody dials a machine that may be switched off.
+   * Updates the set of peers after a new epoch or the end of a link. A removed node keeps its link as long as it needs
+   * it, and must redial on its own (G8), so that no node dials a machine that may be switched off.
    */
   meet(): void {
     const { self, epochs } = this.#options;
@@ -89,7 +89,7 @@ export class Peers {
     }
   }
 
-  /** The record of a peer. A peer that is not listed must have proven its name. */
+  /** Returns a peer's record, and creates it if necessary. A peer that is not listed must have authenticated. */
   of(id: NodeId): Peer {
     const peer = this.all.get(id) ?? this.#make(id);
     this.all.set(id, peer);

@@ -1,6 +1,7 @@
 /**
- * G5: `genesis.json` and `epochs.json` from any node, for anyone who has their fingerprint. It covers the genesis and
- * every epoch. The cluster's id would not do: former voters can make other epochs for the same genesis.
+ * G5: any node serves `genesis.json` and `epochs.json` to a caller that has their fingerprint. The fingerprint covers
+ * the genesis and every epoch. The cluster id would not suffice, because former voters can forge other epochs for the
+ * same genesis.
  */
 import { get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
@@ -25,7 +26,8 @@ export interface PublicFiles {
 
 /** One fingerprint for each epoch, the newest last. */
 function fingerprintsOf(genesis: Genesis, proofs: readonly EpochProof[]): readonly string[] {
-  // A handshake shows the cluster's id to strangers, and the nonce to nobody. So the id does not give the files away.
+  // A handshake reveals the cluster id before authentication, but never the nonce. So the id alone gives no access to
+  // the files.
   let last = genesis.document.nonce;
   const hashes = [genesis.clusterId, ...proofs.map(({ entry }) => entry.hash)];
   return hashes.map((hash) => (last = digest(utf8(`tangaroa fingerprint\n${last}\n${hash}`))));
@@ -35,7 +37,7 @@ export function fingerprintOf(genesis: Genesis, proofs: readonly EpochProof[]): 
   return fingerprintsOf(genesis, proofs).at(-1) as string;
 }
 
-/** A node's side. It serves the epochs that the fingerprint covers; the handshake proves later ones (L1). */
+/** The server side. It serves the epochs that the fingerprint covers; the handshake proves later ones (L1). */
 export function servePublicFiles(
   genesis: Genesis,
   epochs: Epochs,
@@ -57,7 +59,9 @@ export function servePublicFiles(
   };
 }
 
-/** A newcomer's side, which trusts only the fingerprint. Returns the files, or what is wrong. @throws errors of the network */
+/**
+ * The joining side, which trusts only the fingerprint. Returns the files, or an error message. @throws network errors
+ */
 export async function fetchPublicFiles(
   address: Address,
   fingerprint: string,

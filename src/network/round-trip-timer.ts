@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { equalBytes } from '../base/bytes.ts';
 
-/** Nodes tell the kinds of pongs apart by their lengths. The others have one, two or six bytes. */
+/** Nodes distinguish the kinds of pongs by their length. The other kinds have one, two or six bytes. */
 const NONCE_BYTES = 8;
-/** An end whose queue is long drops pongs (L2). So a ping counts as answered after this time. */
+/** A peer with a long send queue drops pongs (L2). So a ping counts as answered after this time. */
 const ANSWER_MS_MAX = 1_000;
 
 export class RoundTripTimer {

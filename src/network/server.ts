@@ -1,6 +1,6 @@
 /**
- * A node's port for peers and clients. A connection is a stranger until the other end has authenticated (L1). A
- * stranger has one deadline, may send few bytes, and is refused before anything is created for it (L2).
+ * A node's port for peers and clients. Until it has authenticated (L1), a connection has a fixed deadline and may send
+ * few bytes. Excess connections are refused before anything is allocated for them (L2).
  */
 import { once } from 'node:events';
 import { Server as HttpServer } from 'node:http';
@@ -43,13 +43,16 @@ export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
   readonly isEncrypted: () => boolean;
   /** G5: the public files of the cluster that have this fingerprint; null for any other text. */
   readonly filesFor?: ((fingerprint: string) => Uint8Array | null) | undefined;
-  /** Whether a missing peer last connected from this address (see `originOf`). */
+  /** Whether a disconnected peer last connected from this source address. */
   readonly isPeerMissing: (origin: string) => boolean;
   /** N1: the log's time if it is ahead of this node's clock; otherwise null. */
   readonly logAheadUntilMs?: () => number | null;
   /** Explains why an authenticated node or client gets no link now; null if it gets one. */
   readonly whyNot: (role: LinkRole, id: string) => Reject | null;
-  /** Called when the link is up. `key` proved the name. From now on the connection belongs to the callee. */
+  /**
+   * Called when the link is up. The remote end has authenticated with `key`. The callee takes ownership of the
+   * connection.
+   */
   readonly authenticated: (
     connection: Connection,
     role: LinkRole,
@@ -62,13 +65,13 @@ interface Stranger {
   readonly sinceMs: number;
   /** The TLS socket, once its handshake is complete. */
   socket: Socket;
-  /** Tells `Admission` that the other end has authenticated. */
+  /** Refunds the admission charge once the other end has authenticated. */
   readonly authenticated: () => void;
   /** Null until the other end has asked for a WebSocket. */
   connection: Connection | null;
   /** The name that the other end claims. */
   hello: Hello | null;
-  /** Whether it has sent `ENCRYPTION_HEADER`. */
+  /** Whether the other end has sent `ENCRYPTION_HEADER`. */
   knowsEncryption: boolean;
 }
 
@@ -94,9 +97,9 @@ export class LinkServer {
     autoPong: false,
   });
   readonly #admission = new Admission();
-  /** The value of `#doorNow` once there is one. */
+  /** Created once this node has a certificate. */
   #door: Door | null = null;
-  /** Made when it is first needed, and only while there is no door. */
+  /** Created on first use, and only while this node has no certificate. */
   #keyed: TlsServer | null = null;
   readonly #strangers = new Map<Socket, Stranger>();
 
@@ -144,17 +147,16 @@ export class LinkServer {
     return (this.#listener.address() as AddressInfo).port;
   }
 
-  /** The number of connections that have not authenticated. */
   get strangers(): number {
     return this.#strangers.size;
   }
 
-  /** Called once a second: lets charges expire. */
+  /** Called once a second, to let admission charges decay. */
   sweep(): void {
     this.#admission.expire();
   }
 
-  /** Called every second. Ends slow handshakes, but gives them more time while few strangers are connected. */
+  /** Called every second. Ends slow handshakes, but allows more time while few connections are unauthenticated. */
   check(): void {
     const isFull = this.#strangers.size > limits.strangersMax;
     const boundMs = isFull ? limits.handshakeTimeoutMs : limits.slowHandshakeMs;
@@ -163,7 +165,10 @@ export class LinkServer {
       if (nowMs - stranger.sinceMs >= boundMs) this.#late(stranger);
   }
 
-  /** Accepts no more connections, and ends those of strangers. Links belong to their owners, and stay. */
+  /**
+   * Stops listening, and ends unauthenticated connections. Established links stay open, because their owners close
+   * them.
+   */
   close(): void {
     this.#listener.close();
     for (const socket of this.#strangers.keys()) socket.destroy();
@@ -226,8 +231,8 @@ export class LinkServer {
   }
 
   /**
-   * Passes the head of one request on to http, and nothing else. Otherwise http would create an object for each of
-   * thousands of pipelined requests. An honest end waits for the answer before it sends more.
+   * Passes only the header of one request to the HTTP server, which would otherwise create an object for each of
+   * thousands of pipelined requests. An honest sender waits for the response before it sends more.
    */
   #readHead(socket: Socket): void {
     let head = Buffer.alloc(0);
@@ -275,7 +280,8 @@ export class LinkServer {
     const outdated = this.#outdatedWay(stranger);
     const fault =
       outdated ?? (stranger.hello && this.#doorNow?.refusal(stranger.socket, stranger.hello));
-    // An end that may have missed the change of the configuration first gets the proofs, and then dials the right way.
+    // The remote end may have missed a configuration change. It first gets the epoch proofs, and then redials with the
+    // right transport.
     if (fault && (outdated === null || outdated === UPGRADE))
       return this.#refuse(stranger, connection, fault);
     if (fault && step.type === 'accepted') {
@@ -295,10 +301,11 @@ export class LinkServer {
   #outdatedWay({ socket, knowsEncryption }: Stranger): Reject | null {
     if (this.#deps.isEncrypted()) {
       if (!(socket instanceof TLSSocket)) return knowsEncryption ? ENCRYPTED : UPGRADE;
-      // An earlier release could not read the proofs. Browsers send no header either, but sign no channel.
+      // An earlier release could not read the proofs. Browsers also omit the header, but are recognised by their
+      // missing channel binding.
       return knowsEncryption || channelOf(socket) === null ? null : UPGRADE;
     }
-    // An operator who relies on certificates must not lose them by an upgrade.
+    // An upgrade must not disable the certificate checks on which an operator relies.
     return isKeyed(socket) && this.#deps.tls()?.plain === false ? NOT_ENCRYPTED : null;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Tries a node's certificates before the node starts (L1). A node whose peers trust another authority gets no links. If
- * the next node is restarted in the same way, the cluster loses its quorum.
+ * Tests a node's certificates against its peers before the node starts (L1). A node whose peers trust another authority
+ * gets no links. If the next node is restarted in the same way, the cluster loses its quorum.
  */
 import { list, networkFault } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
@@ -31,7 +31,7 @@ export function isDistrust({ answer, reason }: Pick<Probe, 'answer' | 'reason'>)
 
 /**
  * Explains why the node would have no links to a quorum although its peers run. Null if it would have them, or if too
- * few peers answer to tell.
+ * few peers answer to decide.
  */
 export async function whyCutOff(
   { credentials, plain }: NodeTls,
@@ -50,8 +50,8 @@ export async function whyCutOff(
     const node = { kind: 'node', name: id, host: place.host } as const;
     const over = { node, credentials: credentials.current };
     let found = await probe(id, place, handshakes, over);
-    // A node without certificates ends a TLS connection, but other causes look the same. If it answers without TLS,
-    // this is the reason.
+    // A node without certificates closes a TLS connection, but other causes have the same symptom. An answer without
+    // TLS confirms this cause.
     if (RESETS.includes(found.reason)) {
       const { answer } = await probe(id, place, handshakes, null);
       if (answer === 'challenge') found = { ...found, reason: NO_TLS };

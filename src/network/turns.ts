@@ -9,7 +9,7 @@ export class Turns {
   /** The queue for each address, in order of arrival. The first `AT_ONCE` connections in it have started. */
   readonly #all = new Map<string, Set<() => void>>();
 
-  /** Calls `begin` when the connection's turn comes. Returns a function that ends the turn, or the wait for it. */
+  /** Calls `begin` when a slot is free. Returns a function that releases the slot, or cancels the wait. */
   take(address: string, begin: () => void): () => void {
     const queue = this.#all.get(address) ?? new Set();
     this.#all.set(address, queue.add(begin));

@@ -37,8 +37,8 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * Like `readAddress`, for an address to listen on. If `what` is given, it is the name of the port in messages, and a
- * port number alone is accepted, too. That means a port that only this machine can reach.
+ * Parses a listen address that a user has typed. If `what` is given, it names the port in messages, and a bare port
+ * number is accepted, too. Such a port is bound to the loopback address.
  *
  * @throws ListenError
  */

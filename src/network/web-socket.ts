@@ -1,4 +1,4 @@
-/** The use of `ws` that nodes and clients share. */
+/** WebSocket settings and dialing (`ws`), shared by nodes and clients. */
 import './no-addons.ts';
 import { WebSocket } from 'ws';
 import type { ClientOptions, RawData } from 'ws';
@@ -21,7 +21,7 @@ export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number
 /** A reachable host answers within this time. After that, a new attempt is more likely to succeed than the old one. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
-/** L1: the header by which an end says that it can learn of an encrypted cluster, and dial again. */
+/** L1: the header by which the dialing end announces that it can switch to encrypted links. */
 export const ENCRYPTION_HEADER = 'tangaroa-encryption';
 
 /** Shared by all connections of this process. */
@@ -79,7 +79,7 @@ function openSocket(to: TcpSocketConnectOpts, tls: DialedOverTls | null): Socket
 }
 
 /**
- * The data of a message as a plain view. The `slice` of a Buffer shares its memory, but that of a Uint8Array copies.
+ * The data of a message as a Uint8Array instead of a Buffer, because `slice` must copy and that of a Buffer does not.
  */
 export function plainBytes(data: RawData): Uint8Array {
   const buffer = Array.isArray(data) ? Buffer.concat(data) : data;
@@ -93,5 +93,8 @@ export function dialFault(error: NodeJS.ErrnoException): string {
   return tlsFault(error) ?? networkFault(error.code ?? '') ?? messageOf(error);
 }
 
-/** In the answer to an upgrade, for `doctor`, which has no client key: the log's time, if it is ahead of the clock. */
+/**
+ * A header of the upgrade response, with the log's time if that is ahead of the clock. `doctor` reads it, because it
+ * has no client key.
+ */
 export const LOG_TIME_HEADER = 'tangaroa-log-time';

@@ -1,18 +1,18 @@
 /**
- * Limits log lines, so that peers and clients cannot fill the log (L2): for each code, and for each peer or client that
- * a line is about, some lines at once and some per second. The next line says how many were omitted. So an operator
- * sees each kind of event, and one client cannot hide what happens to others.
+ * Limits the rate of log lines, so that peers and clients cannot fill the log (L2). Each code has a token bucket, and
+ * another one for each peer or client. The next line reports how many were omitted. So an operator sees each kind of
+ * event, and one client cannot hide what happens to others.
  */
 import { Allowance } from '../base/allowance.ts';
 import type { Log } from '../replica/ports.ts';
 
-/** Limits for lines of one code, about one peer or client, and about all. */
+/** The rate limits of one log code: for each peer or client, and in total. */
 export const LINE_RATES = {
   ofOne: { max: 64, perSecond: 4 },
   ofAll: { max: 1_024, perSecond: 64 },
 } as const;
 
-/** Keys are bounded: codes are constants of this program, and ids are those of authenticated members. */
+/** The maps are bounded, because codes are constants of this program, and ids belong to authenticated members. */
 export function calmLog(log: Log, deps: { readonly nowMs: () => number }): Log {
   const ofAll = new Map<string, Allowance>();
   /** By code, and the id of the peer or client. */

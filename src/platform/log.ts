@@ -6,7 +6,7 @@ import type { Log } from '../replica/ports.ts';
 
 const STANDARD_ERROR = 2;
 
-/** The most bytes kept of lines that cannot be written yet. Lines beyond that are dropped and counted. */
+/** The size of the buffer for lines that cannot be written yet. Lines beyond it are dropped and counted. */
 const KEPT_BYTES_MAX = 1_048_576;
 const RETRY_MS = 50;
 

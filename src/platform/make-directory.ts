@@ -1,4 +1,4 @@
-/** Creates a directory completely or not at all. */
+/** Creates a directory and its content atomically. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -6,7 +6,7 @@ import process from 'node:process';
 import { errorCode, PathError } from './error-code.ts';
 import { syncDirectory } from './replace-file.ts';
 
-/** Makes a directory and those above it. Node's `recursive` says ENOENT where the file system is read-only. */
+/** Creates a directory and its parents. Node's `recursive` option would report ENOENT on a read-only file system. */
 export async function makePath(path: string, mode = 0o777): Promise<void> {
   await mkdir(path, { mode }).catch(async (error: unknown) => {
     const isThere = errorCode(error) === 'EEXIST' && (await stat(path)).isDirectory();
@@ -17,12 +17,12 @@ export async function makePath(path: string, mode = 0o777): Promise<void> {
   });
 }
 
-/** For what a command makes meanwhile. `removeLeft` deletes by name, so nobody may have such a file of their own. */
+/** Temporary files are later deleted by name, so this name must not collide with a user's own files. */
 export function nameMeanwhile(kind: 'copies' | 'new'): string {
   return `tangaroa.${process.pid}.${kind}`;
 }
 
-/** Whether another process has the id. In containers the next command often has the same one as the last. */
+/** Whether another running process has this id. In containers, successive commands often get the same id. */
 function isAnother(pid: number): boolean {
   if (pid === process.pid) return false;
   try {
@@ -33,8 +33,8 @@ function isAnother(pid: number): boolean {
 }
 
 /**
- * Removes what killed processes left, which may hold secret keys: names that differ from `own` only in the process id,
- * as in `cluster.tangaroa.4711.new`.
+ * Removes the temporary files of killed processes, which may hold secret keys. Their names differ from `own` only in
+ * the process id, as in `cluster.tangaroa.4711.new`.
  */
 export async function removeLeft(own: string): Promise<void> {
   const [before = '', after = ''] = basename(own).split(/\d+(?=\.[a-z]+$)/u);
@@ -47,7 +47,10 @@ export async function removeLeft(own: string): Promise<void> {
   }
 }
 
-/** Names that file systems, desktops and storage appliances create by themselves, as `mkfs.ext4` does at the top of a disk. */
+/**
+ * Names that file systems, desktops and storage appliances create automatically, as `mkfs.ext4` does at the root of a
+ * disk.
+ */
 const CREATED_BY_SYSTEMS: ReadonlySet<string> = new Set([
   'lost+found',
   '.snapshot',
@@ -56,22 +59,21 @@ const CREATED_BY_SYSTEMS: ReadonlySet<string> = new Set([
   'System Volume Information',
 ]);
 
-/** The names in a directory without those that count as nothing, so that the top of a new disk is empty. */
+/** Lists a directory without the names that systems create, so that the root of a new disk counts as empty. */
 export async function contentOf(directory: string): Promise<readonly string[]> {
   return (await readdir(directory)).filter((name) => !CREATED_BY_SYSTEMS.has(name));
 }
 
-/** The directory is not empty, and nothing is overwritten. */
 export class FilledError extends PathError<'data-exists'> {
   override readonly name = 'FilledError';
 }
 
 /**
- * `fill` writes the content elsewhere, and then it is moved into place, so that a failure leaves nothing behind. An
- * existing empty directory is kept, because it may be a mount or a shell's current directory. `last` is moved last: if
- * that file exists, the content is complete.
+ * `fill` writes the content to a staging directory, which is then moved into place, so that a failure leaves nothing
+ * behind. An existing empty directory is kept, because it may be a mount or a shell's current directory. `last` is
+ * moved last: if that file exists, the content is complete.
  *
- * @throws FilledError
+ * @throws DirectoryNotEmptyError
  */
 export async function makeDirectory(
   directory: string,

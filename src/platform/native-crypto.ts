@@ -38,12 +38,15 @@ export function loadSodium(): NativeEd25519 | null {
   try {
     return sodiumEd25519(createRequire(import.meta.url)('sodium-native') as Sodium);
   } catch {
-    // This is no error: node:crypto replaces it, and `NativeEd25519.name` tells an operator which one is used.
+    // This is not an error: node:crypto is the fallback, and `NativeEd25519.name` reports which library is used.
     return null;
   }
 }
 
-/** Keeps what `make` returns, which takes as long as a verification. A configuration keeps the same arrays for its keys. */
+/**
+ * Caches the result of `make`, which costs as much as a verification. The cache is by identity, because a configuration
+ * reuses the arrays of its keys.
+ */
 function remembered<T>(make: (key: Uint8Array) => T): (key: Uint8Array) => T {
   const known = new WeakMap<Uint8Array, T>();
   return (key) => {

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { errorCode } from './error-code.ts';
 
-/** Leaves the old content, or all of the new one. */
+/** After a crash, the file has either its old content or all of the new content. */
 export function replaceFile(
   path: string,
   content: string | Uint8Array,
@@ -56,7 +56,7 @@ async function writeBeside(
 
 const UNFINISHED = '.new';
 
-/** Whether a file that replaces another one has this name until it is complete. */
+/** Whether this is the temporary name that a replacement file has until it is complete. */
 export function isUnfinished(name: string): boolean {
   return /\.\d+\.new$/u.test(name);
 }

@@ -16,7 +16,10 @@ const DECODERS: Readonly<Record<Encoding, TextDecoder>> = {
 const GZIP = 'compressed: unpack it first, for example with zcat';
 const DAMAGED_UTF16 = 'damaged UTF-16: copy or save the file again';
 
-/** Without a mark, the first character decides: it is ASCII in all our formats, so in UTF-16 one byte is zero. */
+/**
+ * Without a byte order mark, the first character decides: it is ASCII in all our formats, so in UTF-16 one byte is
+ * zero.
+ */
 function encodingOf([first, second]: Uint8Array): Encoding {
   if (second === undefined) return 'utf-8';
   if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';

@@ -39,7 +39,7 @@ export class Answers {
     this.#deps = deps;
   }
 
-  /** Stops sending for good. */
+  /** Stops sending permanently. */
   close(): void {
     this.#isOpen = false;
   }
@@ -148,7 +148,7 @@ export class Answers {
     const frame = encodeNodeToClientMessage(message, context.digest);
     const connections = links.sendToClient(client, frame);
     counters.framesOut += connections;
-    // The answer was signed and encoded, so it counts even if no connection had room for it.
+    // The client is charged for signing and encoding, even if no connection could queue the answer.
     onSent(client, frame.length * Math.max(1, connections));
   }
 }

@@ -34,7 +34,7 @@ export class AwaitedReads {
     return this.#length;
   }
 
-  /** Returns false if there is no room. The query is then answered at once, and the client asks again later. */
+  /** Returns false if a limit is reached. The caller then answers the query at once, and the client retries later. */
   add(read: Read, index: number): boolean {
     const { client, nonce } = read.statement;
     const ofClient = this.#waiting.get(client) ?? new Map<string, Waiting>();
@@ -55,7 +55,7 @@ export class AwaitedReads {
     if (index >= this.#lowest) this.#release((waiting) => waiting.index <= index);
   }
 
-  /** Answers the reads that have waited long enough from the present state. */
+  /** Answers the reads that have timed out, from the current state. */
   tick(): void {
     const nowMs = this.#deps.nowMs();
     if (this.#length > 0) this.#release(({ untilMs }) => untilMs <= nowMs);

@@ -19,11 +19,11 @@ const BURST_US = 10_000;
 /** How far above the average usage a client may be, because honest clients differ and should not wait. */
 const TOLERANCE = 1.25;
 /**
- * The part of a core that clients may always use together. Other programs on the machine can delay the event loop, too,
- * and clients that use so little are not the cause.
+ * The fraction of a processor core that all clients together may always use. Other programs on the machine can delay
+ * the event loop, too, and clients that use so little are not the cause.
  */
 const FREE_SHARE = 0.1;
-/** The longest wait. A client gives up a connection on which it hears nothing for 15 s. */
+/** The longest wait. A client closes a connection on which it receives nothing for 15 s. */
 const WAIT_MS_MAX = 10_000;
 /** How often a waiting client is checked. */
 const RECHECK_MS = 25;
@@ -91,8 +91,8 @@ export class ClientAccounts {
   }
 
   /**
-   * A client's request is being ordered. Its cost is only known after execution. Until then, the client is charged the
-   * cost of its previous request, so that dozens of expensive requests cannot be under way at once.
+   * Charges a request that is being ordered. Its cost is only known after execution. Until then, the client is charged
+   * the cost of its previous request, so that dozens of expensive requests cannot be in flight at once.
    */
   ordered(client: ClientId, nowMs: number): void {
     const { requestUs } = this.#accounts.get(client) ?? new Account();
@@ -100,7 +100,7 @@ export class ClientAccounts {
     (this.#accounts.get(client) as Account).expectedUs += requestUs;
   }
 
-  /** A client's request was executed. It does not matter which node ordered it. */
+  /** Charges the actual cost of an executed request, whichever node ordered it. */
   executed(client: ClientId, us: number, nowMs: number): void {
     const { expectedUs } = this.#accounts.get(client) ?? new Account();
     const chargedUs = Math.min(us, expectedUs);

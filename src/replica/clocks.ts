@@ -7,7 +7,7 @@ import type { NodeId } from '../consensus/model/ids.ts';
 import { list } from '../base/text.ts';
 import { isBlockingSet } from '../consensus/model/quorum.ts';
 
-/** Bounds for how far a clock is ahead of the clock of the reader. */
+/** Bounds on how far a clock is ahead of the observer's clock. */
 export interface ClockReading {
   readonly leastMs: number;
   readonly mostMs: number;
@@ -15,7 +15,7 @@ export interface ClockReading {
 
 export interface ClockDifference {
   readonly node: NodeId;
-  /** How far the clock is at least ahead of the other clocks; negative if it is behind. */
+  /** A lower bound on how far the clock is ahead of the other clocks; negative if it is behind. */
   readonly aheadMs: number;
   readonly others: readonly NodeId[];
   /** False if two clocks differ, and no majority shows which one is wrong. */

@@ -56,7 +56,7 @@ export class EarlyReplies {
     }
   }
 
-  /** The client repeats a request, because its early reply was lost or too few voters sent one. */
+  /** Called when a client repeats a request, because its early reply was lost or too few voters sent one. */
   asked({ digest }: Pick<ClientRequest, 'digest'>): void {
     for (const { digests } of this.#answered.values()) digests.delete(digest);
   }
@@ -64,7 +64,7 @@ export class EarlyReplies {
   /**
    * The requests of a committed entry whose early replies suffice. There are none if the entry was committed in a later
    * term than the early replies name, because early replies of several terms do not count together. There are also none
-   * if the early replies were about another entry in this place.
+   * if the early replies were about another entry at this index.
    */
   takeAnswered({ header: { index }, hash }: Entry, term: Term): ReadonlySet<Hash> {
     const answered = this.#answered.get(index);

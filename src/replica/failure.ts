@@ -1,4 +1,4 @@
-/** The reasons why a host stops by itself. */
+/** The failures that stop a host. */
 import { messageOf } from '../base/text.ts';
 
 /** Why a running node has stopped, by code. */
@@ -22,7 +22,7 @@ export class HostFailure extends Error {
   }
 }
 
-/** Returns a handler for rejected promises that adds what failed. */
+/** Returns a rejection handler that wraps the error in a HostFailure with this code. */
 export function failedAs(code: HostFailureCode): (error: unknown) => never {
   return (error) => {
     throw new HostFailure(code, messageOf(error), error);

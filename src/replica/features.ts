@@ -1,6 +1,6 @@
 /**
- * Features that nodes of earlier releases do not know. Each node names its features over each link. Nodes of earlier
- * releases name none.
+ * Features that nodes of earlier releases do not support. Each node announces its features over each link. Nodes of
+ * earlier releases announce none.
  */
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
@@ -14,14 +14,12 @@ interface Deps {
   readonly links: Pick<Links, 'peers'>;
 }
 
-/** The linked peers that do not know a feature. */
 export function lacking(feature: Feature, { links }: Deps): readonly NodeId[] {
   return [...links.peers()].flatMap(([id, { connected, knows }]) =>
     connected && knows?.has(feature) === false ? [id] : [],
   );
 }
 
-/** The linked peers that know a feature. */
 export function knowing(feature: Feature, { links }: Deps): readonly NodeId[] {
   return [...links.peers()].flatMap(([id, { connected, knows }]) =>
     connected && knows?.has(feature) !== false ? [id] : [],
@@ -29,8 +27,8 @@ export function knowing(feature: Feature, { links }: Deps): readonly NodeId[] {
 }
 
 /**
- * Whether the log may take the first entry that uses the feature. This requires that all linked nodes know it, and that
- * they are a quorum. A node that was away needs the new release when it returns.
+ * Whether the first entry that uses the feature may be appended. All connected nodes must support the feature, and they
+ * must form a quorum. A node that was offline needs the new release when it returns.
  */
 export function isKnownToAll(feature: Feature, { self, voters }: Voting, deps: Deps): boolean {
   const linked = [...deps.links.peers()].filter(([, { connected }]) => connected);
@@ -41,8 +39,8 @@ export function isKnownToAll(feature: Feature, { self, voters }: Voting, deps: D
 }
 
 /**
- * C2: whether to accept sessions of single processes. Once the log has a request in such a session, all nodes that
- * follow the log can read further ones.
+ * C2: whether to accept per-process sessions. Once the log has a request in such a session, all nodes that follow the
+ * log can read further ones.
  */
 export function takesSessions(
   voting: Voting,

@@ -40,14 +40,14 @@ export async function readAnswer(
   const { committed, headers: above, leader, commit } = await nearest(store, index, highest);
   const missing = committed.index - index;
   if (missing + above.length > limits.fetchHeadersMax) {
-    // Certificates are usually closer together (`limits.certificateSpacing`), so a lower one may do.
+    // Certificates are usually closer together (`limits.certificateSpacing`), so a lower one may suffice.
     const lower = await nearest(store, from, highest);
     const entries = read.filter(({ header }) => header.index <= lower.committed.index);
     const body = { entries, headers: [], leader: null, commit: lower.commit };
     return { body: entries.length < read.length ? body : null, read };
   }
   const linked = missing === 0 ? [] : await store.readHeaders((index + 1) as LogIndex, committed);
-  // In the meantime, the log was cut above these entries (K4).
+  // The log was compacted past these entries in the meantime (K4).
   if (linked.length < missing) return NOTHING;
   const headers = [...linked.map(({ header }) => header), ...above];
   return { body: { entries: read, headers, leader, commit }, read };
@@ -60,7 +60,7 @@ function proofByEnd({ entry, headers: between, certificate: commit }: EpochProof
   return { committed: positionOf(entry), headers, leader: null, commit };
 }
 
-/** Reads as many entries as can be read and encoded in a short turn. */
+/** Reads only as many entries as can be read and encoded without blocking the event loop for long. */
 async function readEntries(
   store: Reads,
   from: LogIndex,
@@ -76,7 +76,7 @@ async function readEntries(
 
 /** The lowest stored certificate at or above an index, or `highest`. */
 async function nearest(store: Reads, index: LogIndex, highest: ServeProof): Promise<ServeProof> {
-  // Without a certificate, the peer trusts the leader's head, and may not accept a certificate instead.
+  // Without a certificate, the peer relies on the leader's signed head, and may not accept a certificate instead.
   const commit = highest.commit === null ? null : await store.readCertificate(index);
   if (commit === null) return highest;
   const committed = certifiedPosition(commit);

@@ -1,7 +1,7 @@
 /**
- * Answers peers' fetches (F5), one at a time for each peer. Entries that a peer gets for the first time are sent as
- * fast as it asks, which ends with the log. A peer is charged for repeated entries and for fetches without a result. An
- * honest peer repeats a fetch if the answer was lost, but fetching in a loop would take most of a core.
+ * Answers peers' fetches (F5), one at a time for each peer. A peer gets new entries as fast as it asks, because the
+ * length of the log bounds that work. It is charged for repeated entries and for fetches without a result. An honest
+ * peer repeats a fetch if the answer was lost, but fetching in a loop would take most of a processor core.
  */
 import { limits } from '../base/limits.ts';
 import type { Core, Effect, Ticket } from '../consensus/core.ts';
@@ -14,7 +14,7 @@ import type { Epochs } from '../crypto/epochs.ts';
 import type { PeerAccounts } from './peer-accounts.ts';
 import { WORK_US } from './work.ts';
 
-/** The pause before another answer that was not full, because even the smallest takes 0.5 ms. */
+/** The pause after an answer that was not full, because even the smallest answer takes 0.5 ms. */
 const INTERVAL_MS = 50;
 
 /** An answer that the core made from entries above its commit index. */
@@ -28,8 +28,8 @@ class Lane {
   /** The highest entry read for the peer by this process. Everything below counts as repeated. */
   servedUpTo = 0;
   /**
-   * The uncommitted entries that were read for the peer. There are many chains of them, so no single index describes
-   * them.
+   * The uncommitted entries that were read for the peer. They may belong to several branches, so no single index
+   * describes them.
    */
   served: WeakSet<Entry> = new WeakSet();
   /**
@@ -54,7 +54,7 @@ export interface FetchServerDeps {
 
 export class FetchServer {
   readonly #deps: FetchServerDeps;
-  /** The fetches of each peer, in the order of their turns. */
+  /** The fetch state of each peer, in round-robin order. */
   readonly #lanes = new Map<NodeId, Lane>();
   #serving = 0;
 
@@ -80,7 +80,7 @@ export class FetchServer {
     this.serveWaiting();
   }
 
-  /** Serves a few fetches at once, because the threads that read the log also write it. */
+  /** Serves only a few fetches at once, because the threads that read the log also write it. */
   serveWaiting(): void {
     const { accounts, nowMs } = this.#deps;
     const now = nowMs();

@@ -18,7 +18,7 @@ export interface GroupWriterDeps extends Pick<PartDeps, 'store' | 'syncs' | 'now
 export class GroupWriter {
   readonly #deps: GroupWriterDeps;
   #waiting: StoreRecord[] = [];
-  /** The payload bytes of entries that wait. They use memory even if the core has dropped these entries. */
+  /** The payload bytes of queued entries. They use memory even if the core has dropped these entries. */
   #waitingBytes = 0;
   #writingBytes = 0;
   #highest: Ticket = 0;

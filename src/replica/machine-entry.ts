@@ -28,9 +28,8 @@ export function rolesOf(configuration: Configuration): RoleOf {
 const NO_ROLE = 'none';
 
 /**
- * The requests of a committed entry. A quorum could read the entry. If this node cannot, its program has other limits
- * (it is of another release). It must stop, because skipping an entry that the other nodes executed would lead to
- * another state.
+ * The requests of a committed entry. A quorum could decode the entry. If this node cannot, it runs a release with other
+ * limits. It must stop, because its state would diverge if it skipped an entry that the other nodes executed.
  */
 export function requestsOf({ header, content }: Entry): readonly ClientRequest[] {
   if (content.kind === 'malformed')
@@ -69,8 +68,8 @@ export function machineEntry(
 }
 
 /**
- * B1: whether a client that may make backups ordered a snapshot in this entry. Repeated requests do not count, or a faulty leader
- * could have snapshots made over and over.
+ * B1: whether a client with the right to make backups requested a snapshot in this entry. Repeated requests do not
+ * count, or a faulty leader could trigger any number of snapshots.
  */
 export function ordersSnapshot(
   { index, requests }: MachineEntry,

@@ -1,4 +1,4 @@
-/** Measurements of a node across its replicas. They are only evaluated when somebody asks for them. */
+/** A node's metrics, which outlive its replicas. They are summarised only on request. */
 import { equalBytes } from '../base/bytes.ts';
 import { Durations } from '../base/durations.ts';
 import { EPOCH_QUESTION } from '../client/admin/epoch-question.ts';
@@ -15,7 +15,6 @@ import { readReport } from '../wire/report.ts';
 import type { Counters, Refusal, Report } from '../wire/report.ts';
 import type { Log } from './ports.ts';
 
-/** New counters, all 0. */
 export function freshCounters(): Counters {
   return readReport({}).counters;
 }
@@ -34,7 +33,10 @@ export class Measures {
     RefusalCode | ResultCode,
     Omit<Refusal, 'agoMs'> & { readonly atMs: number }
   > = new Map();
-  /** S5: the last leader that was replaced after this voter found it slow, and their number, by cause. */
+  /**
+   * S5: for each cause, the last leader that was replaced after this voter found it slow, and the number of such
+   * leaders.
+   */
   readonly slowLeaders: Map<
     SlowCause,
     Slowness & { readonly count: number; readonly atMs: number }
@@ -54,8 +56,8 @@ export function noteRefusal(
 }
 
 /**
- * Counts commands and reads that the machine refused, for example because a right or space was missing. The answers to
- * questions of the client library, and to the order for a snapshot (B1), look like refusals, and are none.
+ * Counts commands and reads that the machine refused, for example for lack of a permission or of space. The results of
+ * the client library's epoch query and of the snapshot command (B1) look like refusals, but are not counted.
  */
 export function noteResults(
   { refusals }: Pick<Measures, 'refusals'>,

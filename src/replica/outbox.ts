@@ -12,7 +12,7 @@ interface OutboxDeps<M> extends Pick<PartDeps, 'links' | 'counters'> {
 }
 
 export class Outbox<M> {
-  /** The peers that receive messages to all. */
+  /** The recipients of broadcasts. */
   #all: readonly NodeId[];
   readonly #deps: OutboxDeps<M>;
   /** Messages that wait for the disk, in the order in which the core sent them. */
@@ -29,7 +29,10 @@ export class Outbox<M> {
     else this.#transmit(effect);
   }
 
-  /** A link to a peer came up. If this node is behind, the peer may be in a later epoch. */
+  /**
+   * Adds a newly linked peer to the recipients of broadcasts. If this node is behind, the peer may be a member of a
+   * later epoch.
+   */
   meet(peer: NodeId): void {
     if (!this.#all.includes(peer)) this.#all = [...this.#all, peer];
   }
@@ -61,7 +64,7 @@ export class Outbox<M> {
       if (effect.after === null || effect.after <= durable) this.#transmit(effect);
   }
 
-  /** Stops sending for good. The data that the held messages promise will never be durable. */
+  /** Stops sending permanently. The data that the held messages promise will never be durable. */
   close(): void {
     this.#isOpen = false;
     this.#held = [];

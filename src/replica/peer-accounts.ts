@@ -1,6 +1,6 @@
 /**
- * L2: accounts of peers. Useful work for peers is never delayed. Useless work is charged to the peer that caused it. A
- * peer whose account is empty is not read until time has refilled it.
+ * L2: a token bucket for each peer. Useful work for peers is never delayed. Useless work is charged to the peer that
+ * caused it. The node stops reading from a peer whose bucket is empty, until it has refilled.
  */
 import { Allowance } from '../base/allowance.ts';
 import { limits } from '../base/limits.ts';
@@ -10,13 +10,13 @@ import { WORK_US } from './work.ts';
 
 const RATE = { max: limits.peerWasteUsMax, perSecond: limits.peerWasteUsPerSecond };
 /**
- * How long a peer with an empty account is not read. Afterwards the account allows several messages, because waking up
+ * How long reading pauses for a peer with an empty account. The account then covers several messages, because waking up
  * for each would cost more.
  */
 const WAIT_MS = 50;
 /**
  * The credit for an entry: the cost of reading two Responses. Each voter sends two Responses for each entry (N3), and a
- * node that is behind reads thousands of them in vain.
+ * node that is behind reads thousands that it cannot use.
  */
 const ENTRY_US = 2 * (WORK_US.frame + WORK_US.signatureRead + WORK_US.signature);
 
@@ -33,7 +33,7 @@ export class PeerAccounts {
     this.#of(peer).take(us, nowMs);
   }
 
-  /** Returns for how many milliseconds the peer is not read. */
+  /** Returns for how many milliseconds to pause reading from the peer. */
   waitMs(peer: NodeId, nowMs: number): number {
     return this.#of(peer).has(nowMs) ? 0 : WAIT_MS;
   }
@@ -54,7 +54,7 @@ export class PeerAccounts {
     for (const account of this.#accounts.values()) account.give(grown * ENTRY_US);
   }
 
-  /** C11: each voter may forward a request that a client showed it, although the leader has the request already. */
+  /** C11: each voter may forward a request that it received from a client, even if the leader already has it. */
   creditForwards({ requests, bytes }: RequestLoad): void {
     const us = requests * FORWARD_US + bytes * WORK_US.byteRead;
     for (const account of this.#accounts.values()) account.give(us);

@@ -1,7 +1,7 @@
 /**
- * The answer to a certificate request: the new certificate, and those of all trusted roots, in PEM. It contains no
- * secret. A node or client finds the answer beside its genesis document, and moves the certificates to their places.
- * The carrier of the answer could add a root, so the root that answers signs each of the others.
+ * The answer to a certificate request: the new certificate and all trusted roots, in PEM. It contains no secret. A node
+ * or client finds the answer file beside its genesis document, and installs the certificates. An attacker could add a
+ * root in transit, so the issuing root signs each of the other roots.
  */
 import { createPrivateKey, sign, verify, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -14,11 +14,11 @@ import { isIssuer, isOfNode } from '../tls/owner.ts';
 import { certificatesIn, derOf, pemBlocks, pemOf } from '../tls/pem.ts';
 import { clientCertificateFile, readParts, ROOT, writePem } from './files.ts';
 
-/** The files to which an answer's certificates are moved. */
+/** The files in which the certificates of an answer are installed. */
 export interface AnswerFiles {
   /** The authorities that the node or client trusts. */
   readonly ca: string;
-  /** The owner's certificate, in the file that has contained the owner's key since the request. */
+  /** The owner's certificate file. The request has already stored the owner's key there. */
   readonly own: string;
 }
 
@@ -27,8 +27,8 @@ export function answerFile(directory: string, name: string): string {
 }
 
 /**
- * Moves the certificates of an answer to their places. Does nothing if there is no answer. A node's client has the
- * node's name (W1), so one file may answer the requests of both.
+ * Installs the certificates of an answer file, if there is one, and deletes it. A node's client has the node's name
+ * (W1), so one file may answer the requests of both.
  *
  * @throws TlsError
  */
@@ -49,8 +49,8 @@ export async function takeAnswer(
 }
 
 /**
- * The certificate files of a client in the cluster's folder, after taking any answer there. `own` is null if the client
- * has no certificate, or has only asked for one. @throws TlsError
+ * The certificate files of a client in the cluster's folder. Installs a pending answer first. `own` is null if the
+ * client has no certificate yet. @throws TlsError
  */
 export async function clientFiles(
   directory: string,
@@ -79,7 +79,7 @@ export async function acceptAnswer(
   const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
   const { key } = await readParts(own);
   const all = certificatesIn(answer);
-  // The shell also creates the file if `cert issue` fails.
+  // Shell redirection creates the file even if `cert issue` fails.
   if (all.length === 0) throw invalid('holds no certificate: run cert issue again');
   const certificate = certificateFor(key, answer);
   if (certificate === null)
@@ -87,7 +87,7 @@ export async function acceptAnswer(
   const { certificate: text } = await readParts(ca);
   const trusted = certificatesIn(Buffer.from(text));
   const offered = all.filter((each) => each.ca && !isOfNode(each));
-  // A newcomer knows no root yet. With a false one it gets no links, because the others refuse its certificate.
+  // A new node or client trusts no root yet. A forged root gets it no links, because the nodes refuse its certificate.
   const root = (trusted.length > 0 ? trusted : offered).find((each) => isIssuer(each, certificate));
   if (root === undefined)
     throw invalid(
@@ -107,16 +107,19 @@ export async function acceptAnswer(
     .map(({ subject }) => quoted(subject));
 }
 
-/** The label of a root's signature of another root. Earlier releases ignore it. */
+/** The PEM label of one root's signature over another root. Earlier releases ignore such blocks. */
 const VOUCHER = 'TANGAROA TRUSTED ROOT';
 
-/** The signature by which the root with `key` tells the owner of `certificate` to trust `other`, too. */
+/** Signs, with the root key `key`, that the owner of `certificate` should also trust the root `other`. */
 export function vouchFor(other: string, certificate: string, key: string): string {
   const bytes = vouchedBytes(new X509Certificate(other), new X509Certificate(certificate));
   return pemOf(VOUCHER, sign('sha256', bytes, key));
 }
 
-/** These bytes begin with a letter, so they are no certificate. They name the answer, so they count in no other. */
+/**
+ * The bytes begin with a letter, so they cannot be parsed as a certificate. They include the issued certificate, so the
+ * signature cannot be replayed in another answer.
+ */
 function vouchedBytes(other: X509Certificate, certificate: X509Certificate): Uint8Array {
   return Buffer.concat([Buffer.from(VOUCHER), certificate.raw, other.raw]);
 }

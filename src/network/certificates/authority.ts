@@ -14,7 +14,10 @@ const DAYS = { root: 7_300, intermediate: 3_650, client: 3_650, node: 90 } as co
 export interface CertificateSubject extends Pick<Owner, 'kind' | 'name'> {
   readonly hosts: readonly string[];
   readonly publicKey: string;
-  /** W14: the key with which the configuration lists a client, hexadecimal. The certificate ends with that key. */
+  /**
+   * W14: the client's public key in the configuration, in hexadecimal. The certificate is valid only while that key is
+   * listed.
+   */
   readonly clientKey?: string | undefined;
 }
 
@@ -44,8 +47,8 @@ export function certify(candidate: CertificateSubject, root: Holder): Promise<st
 }
 
 /**
- * Makes a node's own certificate, for the hosts of its intermediate authority, or that of the node's client, which has
- * the same name (W1).
+ * Issues a node's own certificate, for the hosts of its intermediate authority. With `kind` 'client', issues that of
+ * the node's client, which has the same name (W1).
  */
 export async function certifySelf(
   name: string,

@@ -38,7 +38,7 @@ export function clientCertificateFile(cluster: string, name: string): string {
   return join(cluster, CLIENTS_DIRECTORY, `${name}.pem`);
 }
 
-/** Replaces a file completely or not at all. Only its owner can read a file with a key. @throws TlsError */
+/** Replaces a file atomically. A file that contains a key is readable only by its owner. @throws TlsError */
 export async function writePem(path: string, ...parts: readonly string[]): Promise<void> {
   const text = parts.join('');
   const mode = text.includes('PRIVATE KEY') ? 0o600 : 0o644;
@@ -48,7 +48,7 @@ export async function writePem(path: string, ...parts: readonly string[]): Promi
   });
 }
 
-/** The certificates and the secret key in a file. Each is an empty text if it is missing. */
+/** The certificates and the secret key in a file. A missing part is an empty string. */
 export async function readParts(path: string): Promise<Holder> {
   const blocks = await readFile(path).then(pemBlocks, (error: unknown) => {
     if (errorCode(error) === 'ENOENT') return [];
@@ -96,8 +96,8 @@ export async function readRoot(directory: string): Promise<Holder | null> {
 }
 
 /**
- * Renews the certificates of a node and of its client if half of their time has passed, if it has not begun, or if the
- * node's authority has changed. Does nothing if the node has no authority of its own.
+ * Renews the certificates of a node and of its client if half of their validity period has passed, if it has not begun,
+ * or if the node's authority has changed. Does nothing if the node has no authority of its own.
  */
 export async function renewNode(directory: string, name: string): Promise<void> {
   const files = nodeTlsFiles(directory);
@@ -118,7 +118,7 @@ function isDue(present: Holder, issuer: Holder): boolean {
   const [from, to] = datesOf(present);
   // The clock must have been ahead when the certificate was made.
   if (from > Date.now()) return true;
-  // A certificate ends no later than its issuer's, so a new one would gain nothing.
+  // A certificate expires no later than its issuer's. Once it reaches that date, renewal cannot extend it.
   return Date.now() > (from + to) / 2 && to < datesOf(issuer)[1];
 }
 

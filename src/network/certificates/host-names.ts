@@ -26,7 +26,7 @@ export function hostOf({ type, value }: GeneralName): string | null {
   return readHost(`[${groups.join(':')}]`);
 }
 
-/** Permits these hosts and no others. If there are none of one kind, that kind is excluded completely. */
+/** Permits only these hosts. If they include no DNS name, or no IP address, all names of that type are excluded. */
 export function onlyHosts(hosts: readonly string[]): NameConstraints {
   const addresses = hosts.filter((host) => isIP(host) !== 0).map(addressBytes);
   const names = hosts.filter((host) => isIP(host) === 0);

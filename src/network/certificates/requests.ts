@@ -34,17 +34,17 @@ export async function requestCertificate(
   return makeRequest({ subject: name, hosts, publicKey }, key);
 }
 
-/** A request that was checked, and the root that can answer it. */
+/** A validated certificate request, and the root that will sign it. */
 export interface CertificateOrder {
   readonly candidate: CertificateSubject;
   readonly root: Holder;
-  /** The other trusted roots, because nodes may show certificates of those. */
+  /** The other trusted roots. Nodes may present certificates that these have issued. */
   readonly others: readonly string[];
 }
 
 /**
- * Reads a request. `directory` is the cluster's, with the root's key. `listed` is the node or client to certify as the
- * key's owner, whatever the request names; by default it is the node in the request. @throws TlsError
+ * Reads and validates a request. `directory` is the cluster's folder, which has the root's key. `listed` overrides the
+ * subject that the request names. Without it, the subject is the node in the request. @throws TlsError
  */
 export async function readOrder(
   directory: string,
@@ -67,7 +67,7 @@ export async function readOrder(
   return { candidate, root, others: roots.filter((pem) => pem !== root.certificate) };
 }
 
-/** The authority of a node is limited to its hosts. Without any, or with an empty one, it could certify anybody. */
+/** A node's authority is constrained to its hosts. Without a host, or with an empty one, it could certify any name. */
 function nodeFault({ name, hosts }: CertificateSubject): string | null {
   if (!isNodeId(name)) return `is of no node: ${quoted(name)}`;
   if (hosts.length === 0) return 'names no host';

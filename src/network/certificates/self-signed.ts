@@ -1,9 +1,9 @@
 /**
- * W14: certificates for the etcd API of an encrypted cluster, which has no authority. Programs pin the certificate of a
- * node. That of a client carries a signature of the client's key, and counts while that key is listed.
+ * W14: certificates for the etcd API of an encrypted cluster, which has no certificate authority. Programs pin a node's
+ * certificate. A client's certificate carries a signature by the client's key, and is valid while that key is listed.
  *
  *     <node>/tls/etcd.pem                 the node's certificate and secret key
- *     <node>/tls/etcd.crt                 the certificate alone, which programs take as their authority
+ *     <node>/tls/etcd.crt                 the certificate alone, which programs trust as their authority
  *     <cluster>/clients/<name>.etcd.pem   a client's certificate and secret key
  */
 import { createPublicKey, X509Certificate } from 'node:crypto';

@@ -57,13 +57,13 @@ export interface Holder {
 
 /** The data that the owner of a new key asks an authority to certify. */
 export interface Wish {
-  /** A text for people, not a host name. */
+  /** A display name, not a host name. */
   readonly subject: string;
   readonly hosts: readonly string[];
   readonly publicKey: string;
 }
 
-/** The fields of a new certificate. It ends no later than its issuer's. */
+/** The fields of a new certificate. It expires no later than its issuer's. */
 export interface Order extends Wish {
   readonly days: number;
   readonly uri: string;
@@ -140,8 +140,8 @@ export async function readRequest(pem: string): Promise<Wish | null> {
 function extensionsOf(order: Order, issuerKey: OctetString | null): Extension[] {
   const ownKey = keyId(derOf(order.publicKey));
   const isEnd = order.type === 'end';
-  // The permitted uses of the key: signatures, or certificates. These are the first byte of the extension, and its
-  // number of unused bits.
+  // The first byte of the key usage extension, and its number of unused bits. An end entity signs data, and an
+  // authority signs certificates.
   const [bits, unusedBits] = isEnd ? ([0x80, 7] as const) : ([0x06, 1] as const);
   const usage = new BitString({ valueHex: Uint8Array.of(bits).buffer, unusedBits });
   const constraints = new BasicConstraints({
@@ -163,7 +163,7 @@ function extensionsOf(order: Order, issuerKey: OctetString | null): Extension[] 
   ];
 }
 
-/** The key id that a certificate names, or the usual id of its key. */
+/** The certificate's subject key identifier. If it has none, one is derived from its key. */
 function keyIdOf({ extensions, subjectPublicKeyInfo }: Certificate): OctetString {
   const named = extensions?.find(({ extnID }) => extnID === OID.subjectKey);
   return (

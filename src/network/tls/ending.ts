@@ -15,14 +15,14 @@ export function isValidAt(nowMs: number, { startMs, endMs }: Times): boolean {
   return startMs <= nowMs && nowMs < endMs;
 }
 
-/** Explains why others refuse the certificate now, or returns the warning of `endingOf`. */
+/** Explains that the certificate is not valid yet, has expired or expires soon; otherwise null. */
 export function faultOf(times: Times, nowMs: number): string | null {
   return times.startMs > nowMs
     ? `is not valid before ${dayOf(times.startMs)}: is a clock wrong?`
     : endingOf(times.endMs, nowMs);
 }
 
-/** A warning such as `expires in 12 days (2027-01-02)`; null if that is far off. */
+/** A warning such as `expires in 12 days (2027-01-02)`; null if the expiry is more than 30 days away. */
 export function endingOf(endMs: number, nowMs: number): string | null {
   if (endMs - nowMs > NOTICE_MS) return null;
   const days = Math.floor(Math.abs(endMs - nowMs) / DAY_MS);

@@ -1,4 +1,7 @@
-/** Accepts TLS on a node without certificates (L1). TLS needs one, so this makes one in memory, which nobody checks. */
+/**
+ * Accepts TLS on a node without certificates (L1). TLS requires a certificate, so the server generates one in memory,
+ * which is never verified.
+ */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { Server } from 'node:tls';
 import type { TLSSocket } from 'node:tls';

@@ -1,6 +1,6 @@
 /**
- * Credentials that follow their files. A new certificate needs no restart, and an invalid one changes nothing. Existing
- * links stay as they are.
+ * Credentials that are reloaded when their files change. A new certificate needs no restart, and an invalid one is
+ * ignored. Existing links are not affected.
  */
 import { messageOf } from '../../base/text.ts';
 import type { Clock, Log } from '../../replica/ports.ts';

@@ -33,10 +33,11 @@ export function ownerOf(epochs: Epochs, { role, id }: Pick<Hello, 'role' | 'id'>
 
 const NAME = /^(spiffe:\/\/[\w.-]+(?:\/[\w.-]+)*)\/(node|client)\/([\w.-]+)$/u;
 
-/** One name in Node's text. Node puts a value in quotation marks if it could be mistaken for several names. */
+/**
+ * One subject alternative name, as Node.js formats it. Node.js quotes a value that could be mistaken for several names.
+ */
 const ALTERNATIVE_NAME = /([^:]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
 
-/** The names of a certificate's owner. */
 export function namesIn({ subjectAltName = '' }: X509Certificate): {
   readonly uris: readonly string[];
   /** Host names and addresses. */
@@ -48,15 +49,15 @@ export function namesIn({ subjectAltName = '' }: X509Certificate): {
   return { uris: of('URI'), hosts: of('DNS', 'IP Address') };
 }
 
-/** The common beginning of the URIs in all certificates of a cluster; null if this certificate has no such URI. */
+/** The SPIFFE URI prefix that all certificates of a cluster share; null if this certificate has no such URI. */
 export function familyOf(certificate: X509Certificate): string | null {
   return NAME.exec(namesIn(certificate).uris[0] ?? '')?.[1] ?? null;
 }
 
 /**
- * W14: the client to which a certificate of this family belongs; null if it belongs to none. The authority of a node
- * certifies no client, or a node could act as any of them. So this must find each authority from the certificate up to a
- * `trusted` one. A socket shows the authorities that its other end has sent only the first time that it is asked.
+ * W14: the name of the client that owns a certificate with the URI prefix `family`; null if there is none. A node's
+ * authority must not certify clients, or the node could impersonate them. So every authority in the chain up to a
+ * `trusted` one is checked. A socket returns the chain that it received only on the first call.
  */
 export function clientIn(
   certificate: X509Certificate,
@@ -68,7 +69,8 @@ export function clientIn(
   if (kind !== 'client' || prefix !== family || others.length > 0) return null;
   const sent = sentWith(certificate);
   if (sent.some(isOfNode)) return null;
-  // Node does not list the authorities that it trusts. None is of a node, so the other end had to send such a one.
+  // Node.js does not list its built-in authorities. None of them is a node's authority, so such an authority would be
+  // in the received chain.
   if (trusted === null) return name;
   return leadsTo(
     trusted.filter((each) => !isOfNode(each)),
@@ -99,34 +101,36 @@ export function isIssuer(authority: X509Certificate, certificate: X509Certificat
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }
 
-/** The beginning of the name of a node's authority. */
+/** The prefix of the subject of a node's authority. */
 export const NODE_AUTHORITY = 'Authority of node';
 
-/** Whether this is the authority of a node. All others name no hosts. Release 0.3.0 also made some for nodes without. */
+/**
+ * Only the authority of a node names hosts. Release 0.3.0 also issued some without hosts, which the subject identifies.
+ */
 export function isOfNode(authority: X509Certificate): boolean {
   return (
     namesIn(authority).hosts.length > 0 || authority.subject.startsWith(`CN=${NODE_AUTHORITY} `)
   );
 }
 
-/** W14: the name in a client's certificate. It has the beginning of the client's key, which is hexadecimal. */
+/** W14: the subject of a client's certificate. It includes a prefix of the client's key, in hexadecimal. */
 export function clientSubject(name: string, key: string | undefined): string {
   return key === undefined ? `Client ${name}` : `Client ${name} key ${key.slice(0, 16)}`;
 }
 
-/** The beginning of the key that `clientSubject` has named; null if the certificate names none. */
+/** The key prefix in the subject of a client's certificate; null if there is none. */
 export function clientKeyIn({ subject }: X509Certificate): string | null {
   return /^CN=Client \S+ key ([0-9a-f]{16})$/u.exec(subject)?.[1] ?? null;
 }
 
-/** How far a certificate's time begins in the past, so that machines whose clocks are behind can use it at once. */
+/** Certificates are backdated by this much, so that machines whose clocks are behind can use them at once. */
 export const LEEWAY_MS = 3_600_000;
-/** Release 0.3.0 issued the certificate for a new key just before it made the change. */
+/** Release 0.3.0 issued the certificate for a new key just before it changed the configuration. */
 const BEFORE_CHANGE_MS = 60_000;
 
 /**
- * W14: whether a certificate belongs to the present key of its client. One of release 0.3.0 or of another authority names
- * no key. It ends when its client gets another one.
+ * W14: whether a certificate belongs to the current key of its client. A certificate of release 0.3.0 or of another
+ * authority names no key. It becomes invalid when the client's key is replaced.
  */
 export function isOfPresentKey(
   certificate: X509Certificate,

@@ -1,4 +1,4 @@
-/** Lets a client that runs for a long time use new certificates, without an effect on its links. */
+/** Lets a long-running client reload its certificates without affecting its established links. */
 import type { ClientDeps } from '../../client/ports.ts';
 import type { ClientTls } from '../client-transport.ts';
 import { certificateEndMs } from './credentials.ts';
@@ -9,13 +9,13 @@ export interface RenewingTls {
   /** Whether links used TLS at the start. */
   readonly isSecure: boolean;
   readonly deps: ClientDeps;
-  /** Reads the certificates again. New links use them; if they are wrong, the present ones stay. */
+  /** Reloads the certificates for new links. If they are invalid, the current ones stay in use. */
   renew(): Promise<void>;
 }
 
 /**
- * `first`: the present certificates, which `readTls` reads again. `depsWith` makes what a client needs to dial with
- * certificates.
+ * `first` holds the current certificates, and `readTls` reloads them. `depsWith` creates the client's dependencies for
+ * given certificates.
  */
 export function renewingTls(
   first: ClientTls | undefined,
