@@ -122,6 +122,10 @@ export class Reads {
     });
   }
 
+  hasNonce(nonce: string): boolean {
+    return this.#pending.has(nonce);
+  }
+
   received(link: Link, reply: ReadReply): void {
     const { nonce, applied, resultDigest: digest } = reply.signed.statement;
     const read = this.#pending.get(nonce);

@@ -199,6 +199,10 @@ export class Polls {
     this.repeat(link);
   }
 
+  hasNonce(nonce: string): boolean {
+    return this.#questions.has(nonce);
+  }
+
   received(link: Link, reply: ReadReply): void {
     const { signed } = reply;
     const { nonce, resultDigest } = signed.statement;

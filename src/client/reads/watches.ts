@@ -168,6 +168,10 @@ export class Watches {
     if (this.#open.size > 0) this.#askFresh();
   }
 
+  hasNonce(nonce: string): boolean {
+    return this.#questions.has(nonce);
+  }
+
   received(link: Link, reply: ReadReply): void {
     const { clock, identity } = this.#deps;
     const question = this.#questions.get(reply.signed.statement.nonce);
