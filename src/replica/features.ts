@@ -2,7 +2,7 @@
  * Features that nodes of earlier releases do not support. Each node announces its features over each link. Nodes of
  * earlier releases announce none.
  */
-import type { Configuration } from '../consensus/model/configuration.ts';
+import type { Configuration, Novelty } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import type { ReplicatedMachine } from '../machine/machine.ts';
@@ -48,3 +48,14 @@ export function takesSessions(
 ): boolean {
   return deps.machine.hasProcesses || isKnownToAll('sessions', voting, deps);
 }
+
+const OLD_OR_AWAY = 'a node of this cluster is of an earlier release or away, and could not read';
+/** Why a node refuses a change whose feature not all nodes support. */
+export const UNSUPPORTED_FEATURE: Readonly<Record<Novelty, string>> = {
+  prefixes: `${OLD_OR_AWAY} prefixes in roles and limits`,
+  exchanges: `${OLD_OR_AWAY} that standbys replace convicted voters`,
+  sealing: `${OLD_OR_AWAY} which keys have sealed values`,
+  encryption: `${OLD_OR_AWAY} that links are encrypted`,
+  duties: `${OLD_OR_AWAY} the roles signer, backup and compactor`,
+  parameters: `${OLD_OR_AWAY} a change of timeouts`,
+};

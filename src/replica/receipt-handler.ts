@@ -11,15 +11,11 @@ import { encodeError } from '../machine/error-result.ts';
 import type { Lookup, Outcome } from '../machine/machine.ts';
 import type { Asker } from '../machine/raw.ts';
 import { sessionNonce } from '../wire/early-reply.ts';
-import {
-  decodeReceiptQuery,
-  encodeExecution,
-  encodeReceiptQuery,
-  RECEIPT_QUERY,
-} from '../wire/receipt.ts';
+import { encodeExecution, encodeReceiptQuery } from '../wire/receipt.ts';
 import { requestDigest } from '../wire/request.ts';
 import type { Answers } from './answers.ts';
 import { failedAs } from './failure.ts';
+import type { AnswerFromDisk } from './ports.ts';
 import type { PartDeps } from './replica-deps.ts';
 import { WORK_US } from './work.ts';
 
@@ -72,21 +68,16 @@ export class ReceiptHandler {
     return true;
   }
 
-  /** Answers question R1. Returns null for all other queries. */
-  answer(query: Uint8Array, asker: Asker, nonce: string): Promise<Uint8Array> | null {
-    return query[0] === RECEIPT_QUERY ? this.#answer(query, asker, nonce) : null;
-  }
-
-  async #answer(query: Uint8Array, asker: Asker, nonce: string): Promise<Uint8Array> {
-    const asked = decodeReceiptQuery(query);
-    if (!asked.ok) return encodeError('invalid-query');
-    const { client } = asked.value;
-    if (client !== asker.id) return encodeError('forbidden');
-    const found = await this.#find(asked.value, nonce.slice(0, 2 * SESSION_BYTES));
-    if (found === null) return encodeExecution(null);
+  /** R1: answers a query for the receipt of `request`. */
+  async answer(request: RequestStatement, asker: Asker, nonce: string): Promise<AnswerFromDisk> {
+    const { client } = request;
+    if (client !== asker.id) return { result: encodeError('forbidden') };
+    const found = await this.#find(request, nonce.slice(0, 2 * SESSION_BYTES));
+    if (found === null) return { result: encodeExecution(null) };
     const header = await this.#headerAt(found.index as LogIndex, client);
     const results = found.results();
-    return encodeExecution(header === null || results === null ? null : { header, results });
+    const execution = header === null || results === null ? null : { header, results };
+    return { result: encodeExecution(execution) };
   }
 
   /**

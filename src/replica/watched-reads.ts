@@ -4,7 +4,7 @@ import { limits } from '../base/limits.ts';
 import { PrefixTree } from '../base/prefix-tree.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { Read } from '../consensus/model/message.ts';
-import { decodeWatchQuery, encodeChanged, isWatchQuery, seenOf } from '../wire/watch-query.ts';
+import { encodeChanged, seenOf } from '../wire/watch-query.ts';
 import type { Watched, WatchQuery } from '../wire/watch-query.ts';
 import type { Answers } from './answers.ts';
 import type { QueuedRead } from './read-queue.ts';
@@ -54,12 +54,8 @@ export class WatchedReads {
     this.#deps = deps;
   }
 
-  /** Returns false if the query is no question about watched keys. */
-  ask(read: Read): boolean {
-    if (!isWatchQuery(read.query)) return false;
-    const question = decodeWatchQuery(read.query);
-    if (question.ok && !this.#add(read, question.value)) this.#tell(read, []);
-    return question.ok;
+  subscribe(read: Read, query: WatchQuery): void {
+    if (!this.#add(read, query)) this.#tell(read, []);
   }
 
   /** Returns false if there is no room. */

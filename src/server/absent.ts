@@ -2,10 +2,9 @@
 import { utf8 } from '../base/bytes.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
 import { makeSigner } from '../crypto/sign.ts';
-import { numberOf } from '../replica/client-handler.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
 import { encodeBody } from '../wire/body.ts';
-import { decodeClientMessage, encodeNodeToClientMessage } from '../wire/client.ts';
+import { decodeClientMessage, encodeNodeToClientMessage, refusalNumberOf } from '../wire/client.ts';
 import { STATUS_QUERY } from '../wire/report.ts';
 import type { LinkHandlers, NodeLinks } from '../network/peer-links.ts';
 import type { NodeData } from '../storage/node-data.ts';
@@ -30,7 +29,11 @@ export function answerAbsent(
     if (message.kind !== 'read' || message.query[0] !== STATUS_QUERY) {
       const detail =
         'this node does not serve yet: it repairs its log or gets its state; ask another one';
-      const refusal = signer.signRefusal({ code: 'stopping', first: numberOf(message), detail });
+      const refusal = signer.signRefusal({
+        code: 'stopping',
+        first: refusalNumberOf(message),
+        detail,
+      });
       return void links.sendToClient(client, encodeNodeToClientMessage(refusal, context.digest));
     }
     const { applied, stateDigest } = machine;

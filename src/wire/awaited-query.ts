@@ -20,10 +20,6 @@ export function encodeAwaitedQuery(awaited: AwaitedQuery): Uint8Array {
   return Writer.written((writer) => layout.write(writer.u8(NODE_CODES.awaited), awaited));
 }
 
-export function isAwaitedQuery([code]: Uint8Array): boolean {
-  return code === NODE_CODES.awaited;
-}
-
 /** Decodes a query as a view of `bytes`; never throws. */
 export function decodeAwaitedQuery(bytes: Uint8Array): Decoded<AwaitedQuery> {
   return decode(bytes, (reader) => {

@@ -104,3 +104,10 @@ export function decodeNodeToClientMessage(
     return decoded;
   return sharedIn(decoded.value, context.digest);
 }
+
+/** The number by which a refusal identifies the refused message. Of a read's nonce, only the first half fits. */
+export function refusalNumberOf(message: ClientMessage): bigint {
+  if (message.kind === 'change') return 0n;
+  if (message.kind === 'read') return BigInt(`0x${message.statement.nonce.slice(0, 16)}`);
+  return message.request.statement.first;
+}

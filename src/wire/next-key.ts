@@ -5,10 +5,6 @@ import type { ClusterId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 
 export const NEXT_KEY_QUERY: Uint8Array = Uint8Array.of(NODE_CODES.nextKey);
 
-export function isNextKeyQuery(query: Uint8Array): boolean {
-  return query.length === 1 && query[0] === NODE_CODES.nextKey;
-}
-
 /** What the next key signs. The bytes begin with a letter, so they differ from all other signed messages. */
 export function possessionBytes(cluster: ClusterId, node: NodeId, key: PublicKey): Uint8Array {
   return utf8(`tangaroa next key\n${cluster}\n${node}\n${toHex(key)}`);

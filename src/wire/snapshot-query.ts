@@ -17,7 +17,7 @@ import type { CheckpointStatement, Signed } from '../consensus/model/statement.t
 import { signed } from './signed.ts';
 
 /** The first byte of a query, and of a node's answer about a snapshot. */
-export const SNAPSHOT_QUERY: number = NODE_CODES.snapshot;
+const SNAPSHOT_QUERY: number = NODE_CODES.snapshot;
 
 export type SnapshotQuery =
   /** Asks what the node knows about the snapshot after an entry. */

@@ -1,6 +1,6 @@
 /** C8: keeps questions of a fake node until an entry is applied. */
 import type { Read } from '../../src/consensus/model/message.ts';
-import { decodeAwaitedQuery, isAwaitedQuery } from '../../src/wire/awaited-query.ts';
+import { decodeReadQuery } from '../../src/wire/read-query.ts';
 
 export class FakeWaiting {
   readonly #answer: (read: Read) => void;
@@ -14,10 +14,9 @@ export class FakeWaiting {
 
   /** Answers a question now, or once the cluster has applied its entry. */
   ask(read: Read, applied: number): void {
-    if (!this.isKnown || !isAwaitedQuery(read.query)) return this.#answer(read);
-    const awaited = decodeAwaitedQuery(read.query);
-    if (!awaited.ok) throw new Error(awaited.reason);
-    const { since, query } = awaited.value;
+    const decoded = decodeReadQuery(read.query);
+    if (!this.isKnown || decoded.type !== 'awaited') return this.#answer(read);
+    const { since, query } = decoded.awaited;
     if (since > applied) this.#reads.push(read);
     else this.#answer({ ...read, query });
   }

@@ -136,8 +136,10 @@ describe('R2: a process that wants receipts', () => {
   });
 });
 
-test('R1: an invalid question is refused', async () => {
-  const refused = encodeError('invalid-query');
-  expect(await answer({ type: 'new' }, Uint8Array.of(RECEIPT_QUERY))).toEqual(refused);
-  expect(await answer({ type: 'new' }, Uint8Array.of(...about(REQUEST), 0))).toEqual(refused);
+test('R1: a malformed query reaches the state machine, which refuses it', async () => {
+  const result = encodeError('invalid-query');
+  const refuse = (rig: Rig): void =>
+    void (rig.machine.queryAnswer = { applied: 2, result, work: 0 });
+  for (const query of [Uint8Array.of(RECEIPT_QUERY), Uint8Array.of(...about(REQUEST), 0)])
+    expect(await answer({ type: 'new' }, query, refuse)).toEqual(result);
 });

@@ -64,7 +64,10 @@ class Voter {
       return { query: key, seen: seenOf(portableDigest(utf8(answer))), start: range.start, end };
     });
     const query = encodeWatchQuery({ since, watched });
-    this.watched.ask({ statement: { client, nonce }, query } as unknown as Read);
+    this.watched.subscribe({ statement: { client, nonce }, query } as unknown as Read, {
+      since,
+      watched,
+    });
     await settled();
   }
 
@@ -245,7 +248,10 @@ test('C9: a voter looks again after each write in a range, and prefixes cost no 
       const range = isPrefix ? prefixRange(start!) : { start: start!, end: end! };
       const watched = [{ query: utf8('a'), seen: seenOf(portableDigest(utf8('a,1'))), ...range }];
       const query = encodeWatchQuery({ since: 1, watched });
-      voter.watched.ask({ statement: { client: 'c', nonce: 'n' }, query } as unknown as Read);
+      voter.watched.subscribe(
+        { statement: { client: 'c', nonce: 'n' }, query } as unknown as Read,
+        { since: 1, watched },
+      );
       await settled();
       const before = voter.queries.length;
       voter.watched.wrote(wrote!);

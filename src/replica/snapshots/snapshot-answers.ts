@@ -4,8 +4,8 @@ import { hasDuty } from '../../base/role.ts';
 import type { LogIndex } from '../../consensus/model/ids.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import type { Asker } from '../../machine/raw.ts';
-import { aboutSnapshot, SNAPSHOT_QUERY, snapshotQuery } from '../../wire/snapshot-query.ts';
-import type { AboutSnapshot } from '../../wire/snapshot-query.ts';
+import { aboutSnapshot } from '../../wire/snapshot-query.ts';
+import type { AboutSnapshot, SnapshotQuery } from '../../wire/snapshot-query.ts';
 import type { AnswerFromDisk } from '../ports.ts';
 import type { PartStore } from './ports.ts';
 
@@ -16,22 +16,15 @@ export interface SnapshotAnswersDeps {
   readonly machine: string;
 }
 
-export function isSnapshotQuery(query: Uint8Array): boolean {
-  return query[0] === SNAPSHOT_QUERY;
-}
-
-/** Answers a query for which `isSnapshotQuery` is true. */
 export async function answerSnapshotQuery(
-  encoded: Uint8Array,
+  query: SnapshotQuery,
   { role }: Asker,
   { parts, about, machine }: SnapshotAnswersDeps,
 ): Promise<AnswerFromDisk> {
-  const query = snapshotQuery.decode(encoded);
-  if (!query.ok) return { result: encodeError('invalid-query') };
   if (!hasDuty(role, 'backup')) return { result: encodeError('forbidden') };
-  if (query.value.type === 'about')
-    return { result: aboutSnapshot.encode({ machine, ...about(query.value.index) }) };
-  const { digest, from } = query.value;
+  if (query.type === 'about')
+    return { result: aboutSnapshot.encode({ machine, ...about(query.index) }) };
+  const { digest, from } = query;
   // An unreadable part counts as missing. Other nodes have it.
   const all = (await parts.read(digest).catch(() => null)) ?? new Uint8Array();
   const result = all.subarray(from, from + limits.snapshotPartBytesMax);

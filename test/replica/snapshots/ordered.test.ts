@@ -8,7 +8,7 @@ import { SNAPSHOT_COMMAND } from '../../../src/machine/host-query.ts';
 import type { RawMachine } from '../../../src/machine/raw.ts';
 import { Applier } from '../../../src/replica/applier.ts';
 import { rolesOf } from '../../../src/replica/machine-entry.ts';
-import { aboutSnapshot, snapshotQuery } from '../../../src/wire/snapshot-query.ts';
+import { aboutSnapshot } from '../../../src/wire/snapshot-query.ts';
 import { batchOf, entryOn, makeTestCluster, requestOf } from '../../fixtures-crypto.ts';
 import { entryAt, memory, open, request } from '../../machine/support.ts';
 import { FakeStore } from '../harness.ts';
@@ -96,7 +96,7 @@ test('B2: an administrator learns how far a node has read its state, and then wh
   const net = new Net();
   const [node] = net.nodes;
   const ask = async () => {
-    const query = snapshotQuery.encode({ type: 'about', index: 17 as LogIndex });
+    const query = { type: 'about', index: 17 as LogIndex } as const;
     const asker = { id: 'admin', role: 'admin' };
     const { result } = (await node?.snapshots.answer(query, asker, 'ours')) ?? {};
     const about = aboutSnapshot.decode(result ?? new Uint8Array());
@@ -122,7 +122,7 @@ test('B2: a node signs the name of a part only for the bytes of that part', asyn
   await net.run(1, 16);
   const [node] = net.nodes;
   const ask = (digest: Hash) => {
-    const query = snapshotQuery.encode({ type: 'piece', digest, from: 0 });
+    const query = { type: 'piece', digest, from: 0 } as const;
     return node?.snapshots.answer(query, { id: 'admin', role: 'admin' }, 'ours');
   };
   const [[name, result] = [ZERO_HASH, new Uint8Array()]] = node?.parts.all ?? [];

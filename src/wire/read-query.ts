@@ -1,0 +1,76 @@
+/** The operations that a `Read` can carry. The first byte of its query selects one (`base/node-codes.ts`). */
+import { NODE_CODES } from '../base/node-codes.ts';
+import type { EvidenceId } from '../consensus/model/evidence.ts';
+import type { RequestStatement } from '../consensus/model/statement.ts';
+import { decodeAwaitedQuery, type AwaitedQuery } from './awaited-query.ts';
+import { replyWishIn, type ReplyWish } from './early-reply.ts';
+import { decodeEvidenceQuery } from './evidence.ts';
+import { decodeReceiptQuery } from './receipt.ts';
+import { snapshotQuery, type SnapshotQuery } from './snapshot-query.ts';
+import { decodeWatchQuery, type WatchQuery } from './watch-query.ts';
+
+/** An operation that reads the state or a file, and so waits in the read queue. An awaited query (C8) wraps one. */
+export type StorageQuery =
+  | { readonly type: 'machine' }
+  | { readonly type: 'receipt'; readonly request: RequestStatement }
+  | { readonly type: 'snapshot'; readonly snapshot: SnapshotQuery }
+  | { readonly type: 'next-key' };
+
+export type ReadQuery =
+  | StorageQuery
+  | { readonly type: 'status' }
+  /** The id is null if it is malformed. The node then answers that it has no such evidence. */
+  | { readonly type: 'evidence'; readonly id: EvidenceId | null }
+  | { readonly type: 'reply-mode'; readonly mode: ReplyWish }
+  | { readonly type: 'awaited'; readonly awaited: AwaitedQuery }
+  | { readonly type: 'watch'; readonly watch: WatchQuery };
+
+/**
+ * Unknown and malformed operations go to the state machine, too. It answers `invalid-query`, and clients recognise an
+ * earlier release by that error.
+ */
+const MACHINE_QUERY: StorageQuery = { type: 'machine' };
+
+/** Decodes a query as views of `bytes`; never throws. */
+export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
+  switch (bytes[0] ?? 0) {
+    case NODE_CODES.status:
+      return { type: 'status' };
+    case NODE_CODES.evidence: {
+      const id = decodeEvidenceQuery(bytes);
+      return { type: 'evidence', id: id.ok ? id.value : null };
+    }
+    case NODE_CODES.replies: {
+      const mode = replyWishIn(bytes);
+      return mode === null ? MACHINE_QUERY : { type: 'reply-mode', mode };
+    }
+    case NODE_CODES.awaited: {
+      const awaited = decodeAwaitedQuery(bytes);
+      return awaited.ok ? { type: 'awaited', awaited: awaited.value } : MACHINE_QUERY;
+    }
+    case NODE_CODES.watch: {
+      const watch = decodeWatchQuery(bytes);
+      return watch.ok ? { type: 'watch', watch: watch.value } : MACHINE_QUERY;
+    }
+    default:
+      return decodeStorageQuery(bytes);
+  }
+}
+
+/** Like `decodeReadQuery`, for the query inside an awaited one. */
+export function decodeStorageQuery(bytes: Uint8Array): StorageQuery {
+  switch (bytes[0] ?? 0) {
+    case NODE_CODES.receipt: {
+      const request = decodeReceiptQuery(bytes);
+      return request.ok ? { type: 'receipt', request: request.value } : MACHINE_QUERY;
+    }
+    case NODE_CODES.snapshot: {
+      const snapshot = snapshotQuery.decode(bytes);
+      return snapshot.ok ? { type: 'snapshot', snapshot: snapshot.value } : MACHINE_QUERY;
+    }
+    case NODE_CODES.nextKey:
+      return bytes.length === 1 ? { type: 'next-key' } : MACHINE_QUERY;
+    default:
+      return MACHINE_QUERY;
+  }
+}

@@ -1,0 +1,78 @@
+/** Tests which operation the query of a `Read` selects. */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { utf8 } from '../../src/base/bytes.ts';
+import { NODE_CODES } from '../../src/base/node-codes.ts';
+import type { EvidenceId } from '../../src/consensus/model/evidence.ts';
+import type { LogIndex } from '../../src/consensus/model/ids.ts';
+import { encodeHostQuery } from '../../src/machine/host-query.ts';
+import { encodeAwaitedQuery } from '../../src/wire/awaited-query.ts';
+import { askFor } from '../../src/wire/early-reply.ts';
+import { encodeEvidenceQuery } from '../../src/wire/evidence.ts';
+import { NEXT_KEY_QUERY } from '../../src/wire/next-key.ts';
+import { decodeReadQuery, decodeStorageQuery } from '../../src/wire/read-query.ts';
+import { encodeReceiptQuery } from '../../src/wire/receipt.ts';
+import { snapshotQuery } from '../../src/wire/snapshot-query.ts';
+import { encodeWatchQuery } from '../../src/wire/watch-query.ts';
+import { makeTestCluster, requestOf } from '../fixtures-crypto.ts';
+
+const MACHINE = { type: 'machine' };
+const id = 'ab'.repeat(32) as EvidenceId;
+const request = requestOf(makeTestCluster()).statement;
+const snapshot = { type: 'about', index: 17 as LogIndex } as const;
+const awaited = { since: 3, query: utf8('get') };
+const watched = { query: utf8('get'), seen: 'cd'.repeat(8), start: utf8('a'), end: null };
+const watch = { since: 3, watched: [watched] };
+
+const STORAGE = [
+  { bytes: encodeReceiptQuery(request), query: { type: 'receipt', request } },
+  { bytes: snapshotQuery.encode(snapshot), query: { type: 'snapshot', snapshot } },
+  { bytes: NEXT_KEY_QUERY, query: { type: 'next-key' } },
+];
+const OTHERS = [
+  { bytes: askFor('receipt'), query: { type: 'reply-mode', mode: 'receipt' } },
+  { bytes: encodeWatchQuery(watch), query: { type: 'watch', watch } },
+  { bytes: encodeAwaitedQuery(awaited), query: { type: 'awaited', awaited } },
+  { bytes: Uint8Array.of(NODE_CODES.status), query: { type: 'status' } },
+  { bytes: encodeEvidenceQuery(id), query: { type: 'evidence', id } },
+];
+
+test.for([...STORAGE, ...OTHERS])('decodes $query.type', ({ bytes, query }) => {
+  expect(decodeReadQuery(bytes)).toEqual(query);
+});
+
+describe('the state machine gets', () => {
+  test('its own queries, host queries, unknown codes and an empty query', () => {
+    const queries = [utf8('get'), encodeHostQuery({ type: 'state' }), Uint8Array.of(0xf7)];
+    for (const bytes of [...queries, new Uint8Array()])
+      expect(decodeReadQuery(bytes)).toEqual(MACHINE);
+  });
+
+  test.for([...STORAGE, ...OTHERS.slice(0, 2)])('a malformed $query.type', ({ bytes }) => {
+    expect(decodeReadQuery(bytes.subarray(0, -1))).toEqual(MACHINE);
+    expect(decodeReadQuery(Uint8Array.of(...bytes, 0))).toEqual(MACHINE);
+  });
+
+  test('an awaited query without an index, and an unknown reply mode', () => {
+    expect(decodeReadQuery(Uint8Array.of(NODE_CODES.awaited))).toEqual(MACHINE);
+    expect(decodeReadQuery(Uint8Array.of(NODE_CODES.replies, 99))).toEqual(MACHINE);
+  });
+});
+
+test('a malformed id names no evidence', () => {
+  const bytes = encodeEvidenceQuery(id).subarray(0, -1);
+  expect(decodeReadQuery(bytes)).toEqual({ type: 'evidence', id: null });
+});
+
+test('C8: an awaited query wraps only operations that read storage', () => {
+  for (const { bytes, query } of STORAGE) expect(decodeStorageQuery(bytes)).toEqual(query);
+  for (const { bytes } of OTHERS) expect(decodeStorageQuery(bytes)).toEqual(MACHINE);
+});
+
+test('no bytes make the decoder throw', () => {
+  const codes = fc.constantFrom(...Object.values(NODE_CODES));
+  const property = fc.property(codes, fc.uint8Array({ maxLength: 100 }), (code, rest) => {
+    expect(() => decodeReadQuery(Uint8Array.of(code, ...rest))).not.toThrow();
+  });
+  fc.assert(property, { seed: 1 });
+});
