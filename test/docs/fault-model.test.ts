@@ -55,7 +55,7 @@ test('every input from another party names a file with tests', () => {
   const rows = section.match(/^\|.*/gmu)?.slice(2) ?? [];
   expect(rows.length).toBeGreaterThan(10);
   for (const row of rows) {
-    const [, file = ''] = /\]\(\.\.\/(test\/[^)]+\.test\.ts)\) +\|$/u.exec(row) ?? [];
+    const [, file = ''] = /`(test\/[^`]+\.test\.ts)` +\|$/u.exec(row) ?? [];
     expect(read(file)).toContain('expect(');
   }
 });
