@@ -37,7 +37,7 @@ test('every scenario begins with a description, and names the mutants that it de
 test('the example of docs/testing.md is a scenario', () => {
   const page = readFileSync(path('../../docs/testing.md'), 'utf8');
   const [, name = '', script = ''] =
-    /\]\(\.\.\/(test\/scenario\/\S+)\)[^`]*```\n(.*?)```/su.exec(page) ?? [];
+    /`(test\/scenario\/\S+\.scenario)`[^`]*```\n(.*?)```/su.exec(page) ?? [];
   expect(readFileSync(path(`../../${name}`), 'utf8')).toContain(script);
 });
 
