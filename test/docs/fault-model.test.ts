@@ -33,7 +33,7 @@ test('every promise has its rules and attacks', () => {
 });
 
 test.each(promises)('$promise', ({ rules: cited = '', attacks = '' }) => {
-  for (const rule of cited.split(/,\s/u)) {
+  for (const rule of cited.split(/,\s+/u)) {
     expect(RULES).toContain(rule);
     expect(tested).toContain(rule);
   }
