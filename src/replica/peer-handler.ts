@@ -1,6 +1,6 @@
 /**
- * Handles frames of peers in turn: decodes them, asks the core whether they matter (M6), and verifies them. It does a
- * limited amount of work per turn of the event loop, so that clients, heartbeats and the disk get their time, too (L2).
+ * Handles frames of peers round-robin: decodes them, asks the core whether they matter (M6), and verifies them. It does
+ * a limited amount of work per turn of the event loop, so that clients, heartbeats and the disk are not starved (L2).
  */
 import { FairQueue } from '../base/fair-queue.ts';
 import { limits } from '../base/limits.ts';
@@ -73,7 +73,7 @@ export class PeerHandler<M extends AnyMessage> {
     return accounts.waitMs(peer, nowMs());
   }
 
-  /** L2: this node has ordered these requests, so Forwards of them were no waste. */
+  /** L2: credits peers for forwarding these requests, which this node has ordered. */
   creditForwards(load: RequestLoad): void {
     this.#deps.accounts.creditForwards(load);
   }
@@ -152,9 +152,8 @@ export class PeerHandler<M extends AnyMessage> {
   }
 
   /**
-   * S4: when a new leader takes office, every voter forwards all its requests at once, and the leader knows most of
-   * them already. Verifying all of them would delay the Responses of honest voters. Returns false if a Forward exceeds
-   * the voter's share.
+   * S4: whether a Forward is within its voter's free quota. After an election, every voter forwards all its requests at
+   * once, and the leader already has most of them. Charging for these would delay the Responses of honest voters.
    */
   #isOfShare(from: NodeId, message: M, bytes: number): boolean {
     const { core, wire } = this.#deps;

@@ -28,11 +28,11 @@ export interface PeerWire<M> {
   readonly arrange: <A extends Arrival<M>>(arrivals: readonly A[]) => readonly A[];
   /** The most signatures that `verify` may check. */
   readonly signatures: (message: M) => number;
-  /** How many signatures were checked so far, without remembered ones (M6). */
+  /** How many signatures were verified so far, not counting cache hits (M6). */
   readonly checked: () => number;
   /** The requests in a Forward. */
   readonly forwarded: (message: M) => readonly ClientRequest[];
-  /** Whether a verified message brings entries or requests for which a node in this term waits. */
+  /** Whether a verified message contains entries or requests that a node in this term needs. */
   readonly isNews: (message: M, term: Term) => boolean;
   /** `proven`: see `Core.proven`. */
   readonly verify: (message: M, proven: () => readonly Position[]) => Verdict<M>;

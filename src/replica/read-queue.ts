@@ -7,10 +7,10 @@ import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import type { ClientAccounts } from './client-accounts.ts';
 
-/** The queue calls one of the two functions, unless it is cleared before. */
+/** The queue calls exactly one of the two functions, unless it is cleared first. */
 export interface QueuedRead {
   readonly run: () => Promise<void>;
-  /** Too many reads wait. A read may also lose its place later, to a client that has fewer of them. */
+  /** Called if the queue is full, or if the read is later evicted in favour of a client with fewer reads. */
   readonly refuse: () => void;
 }
 

@@ -1,4 +1,4 @@
-/** R1: tells a client the result of its request, as a signed statement that can be part of a receipt. */
+/** R1: sends a client the result of its request, as a signed statement that can be part of a receipt. */
 import { limits } from '../base/limits.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { Entry } from '../consensus/model/entry.ts';
@@ -43,15 +43,15 @@ export class ReceiptHandler {
     this.#deps = deps;
   }
 
-  /** An entry was executed. */
+  /** Caches the header of an executed entry. */
   note({ header }: Entry): void {
     this.#headers.set(header.index, header);
     this.#headers.delete((header.index - limits.recentHeaders) as LogIndex);
   }
 
   /**
-   * R2: answers a process that wants receipts without a question, and instead of a usual reply. Returns false if the
-   * process needs a usual reply.
+   * R2: sends an unsolicited receipt reply instead of the usual reply, if the session has asked for that. Returns false
+   * if the usual reply is still needed.
    */
   tell(request: ClientRequest, { index, results }: Outcome, header: Header): boolean {
     const { statement } = request;
@@ -81,9 +81,9 @@ export class ReceiptHandler {
   }
 
   /**
-   * Finds the request in the session of the process, or else in the shared session of the key. The question does not
-   * contain the session, but its nonce begins with it. The digest ensures that the session knows exactly this request
-   * with these commands.
+   * Finds the request in the process's session, or else in the key's shared session. The query has no session field,
+   * but its nonce begins with the session. The digest ensures that the session recorded exactly this request with these
+   * commands.
    */
   async #find(request: RequestStatement, process: string): Promise<Known | null> {
     const { context, machine } = this.#deps;

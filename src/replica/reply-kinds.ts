@@ -1,6 +1,6 @@
 /**
- * The kinds of replies that processes of clients want instead of usual ones (C3): early replies (C7), replies that make
- * a receipt (R2), or replies that share a signature (C10).
+ * The reply modes that client processes can request instead of usual replies (C3): early replies (C7), replies that
+ * form a receipt (R2), or replies that share a signature (C10).
  */
 import { limits } from '../base/limits.ts';
 import type { Waiting } from '../consensus/core.ts';
@@ -10,17 +10,17 @@ import type { ClientId, NodeId } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { ReplyWish } from '../wire/early-reply.ts';
 
-/** How a voter replies to one request. `spared`: only if the client has sent the request to this voter. */
+/** How a voter replies to one request. With `spared`, it replies only if the client sent the request to this voter. */
 export type ReplyKind = Exclude<ReplyWish, 'early-shared' | 'early-spared'> | 'spared';
 
-/** The wishes of linked clients by session. They remain valid when the epoch changes. */
+/** The reply modes of connected clients, by session. They remain valid when the epoch changes. */
 export class ReplyKinds {
   readonly #wishes = new Map<ClientId, Map<string, ReplyWish>>();
   readonly #crowd: number;
   /** C8: how many queries wait until this node has applied more entries. */
   readsWaiting = 0;
 
-  /** `crowd`: C10, an entry with this many requests is crowded. */
+  /** `crowd`: the number of requests in an entry from which replies share a signature (C10). */
   constructor(crowd: number = limits.crowdedRequests) {
     this.#crowd = crowd;
   }
@@ -31,7 +31,7 @@ export class ReplyKinds {
     );
   }
 
-  /** The kind of reply to a request in an entry with all of these requests. */
+  /** The kind of reply to a request, given all requests of its entry. */
   of(
     { statement: { client, session } }: ClientRequest,
     { length }: readonly ClientRequest[],
@@ -46,7 +46,7 @@ export class ReplyKinds {
   set(client: ClientId, session: string, wish: ReplyWish): void {
     const ofClient = this.#wishes.get(client) ?? new Map<string, ReplyWish>();
     this.#wishes.set(client, ofClient);
-    // Running processes repeat their wishes, so the oldest entries belong to processes that have ended.
+    // Running processes repeat their mode, so the oldest entries belong to processes that have ended.
     ofClient.delete(session);
     if (wish !== 'usual') ofClient.set(session, wish);
     const [oldest] = ofClient.keys();
@@ -80,7 +80,7 @@ export class ReplyKinds {
   }
 }
 
-/** W1: the clients that are named after a node, each with that node. */
+/** W1: maps each client that is named after a node to that node. */
 export function clientsOfNodes({ clients, members }: Configuration): ReadonlyMap<ClientId, NodeId> {
   const nodes = new Map<string, NodeId>(members.map(({ id }) => [id, id]));
   return new Map(

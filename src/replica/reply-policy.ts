@@ -1,4 +1,4 @@
-/** Plain Raft: only the node that received a request answers it, and the client believes this node. */
+/** Plain Raft: only the node that received a request answers it, and the client trusts this node. */
 import type { ClientRequest } from '../consensus/model/request.ts';
 
 /** The most requests that are remembered until they are executed. */
@@ -7,11 +7,11 @@ export const ASKED_MAX = 65_536;
 export class ReplyToAsker {
   readonly #digests = new Set<string>();
 
-  /** A client sent this request to this node. */
+  /** Records that a client sent this request to this node. */
   asked({ digest }: ClientRequest): void {
     this.#digests.add(digest);
     if (this.#digests.size <= ASKED_MAX) return;
-    // Forgets the oldest request. Its client will ask again, and the session has the answer.
+    // Evicts the oldest request. Its client will retry, and the session has the result.
     for (const oldest of this.#digests) return void this.#digests.delete(oldest);
   }
 

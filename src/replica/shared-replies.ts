@@ -8,7 +8,10 @@ import { requestsOf } from './machine-entry.ts';
 import type { PartDeps } from './replica-deps.ts';
 import { ReplyToAsker } from './reply-policy.ts';
 
-/** A larger result gets a usual reply. There might be no room for its path, and its signature takes little of the time. */
+/**
+ * A larger result gets a usual reply. Its Merkle path might not fit into the frame, and signing is a small part of its
+ * cost.
+ */
 const RESULT_BYTES_MAX = 65_536;
 
 export interface SharedRepliesDeps extends Pick<PartDeps, 'replyKinds' | 'replyPolicy'> {
@@ -28,7 +31,10 @@ export class SharedReplies {
     if (this.#deps.replyPolicy === undefined) this.#asked.asked(request);
   }
 
-  /** Returns the requests that need no other reply, because they get a shared one, or one of other voters. */
+  /**
+   * Sends the shared replies. Returns the requests that need no other reply, because they got a shared one, or other
+   * voters answer them.
+   */
   tell(entry: Entry, outcomes: readonly Outcome[]): ReadonlySet<Hash> {
     const { answers, replyKinds, replyPolicy } = this.#deps;
     // Plain Raft signs nothing, so there is nothing to share.

@@ -23,14 +23,14 @@ export function tangaroaWire(deps: {
     checked: () => verifier.checked,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
     isNews,
-    // Only entries in an answer can be proven already (N2). This also verifies all Responses.
+    // Only the entries of a fetch answer can be proven already (N2). All Responses are verified here, too.
     verify: (message, proven) =>
       verifier.peerMessage(message, message.kind === 'entries' ? proven() : []),
     entries: (body) => signer.signBody({ kind: 'entries', body }),
   };
 }
 
-/** Whether a message brings something that this node waits for. M6 has dropped useless Entries and Forwards before. */
+/** Whether a message contains data that this node needs. M6 has already dropped useless Entries and Forwards. */
 function isNews(message: PeerMessage, term: Term): boolean {
   switch (message.kind) {
     case 'append-entries':
@@ -44,8 +44,8 @@ function isNews(message: PeerMessage, term: Term): boolean {
 }
 
 /**
- * M6: reorders several Responses of the same signer and (epoch, term): the latest takes the place of the earliest. Once
- * the latest counts, the core only wants the earlier ones if they still matter. All other messages keep their order.
+ * M6: reverses the order of the Responses that have the same signer, epoch and term. After the latest is counted, the
+ * core can usually skip the earlier ones. All other messages keep their positions.
  */
 export function newestResponsesFirst<A extends Arrival<PeerMessage>>(
   arrivals: readonly A[],

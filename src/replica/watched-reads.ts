@@ -1,4 +1,7 @@
-/** C9: clients that watch keys. This node tells each of them once the answer to one of its queries has changed. */
+/**
+ * C9: serves clients that watch keys. The node notifies a client once when the result of one of its queries has
+ * changed.
+ */
 import { equalBytes, prefixRange } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import { PrefixTree } from '../base/prefix-tree.ts';
@@ -11,21 +14,21 @@ import type { QueuedRead } from './read-queue.ts';
 import type { PartDeps } from './replica-deps.ts';
 import { WORK_US } from './work.ts';
 
-/** A client's question, and which of its queries the client still has to hear about. */
+/** A client's watch request, and those of its queries that have not been reported as changed. */
 interface Question {
   readonly read: Read;
   readonly since: number;
   readonly untilMs: number;
   readonly watched: readonly Watched[];
   readonly open: Map<number, Watched>;
-  /** The places of queries whose answers may have changed. */
+  /** The indexes of the queries whose results may have changed. */
   readonly due: Set<number>;
-  /** X3: when records expire that answers show, by the places of their queries. */
+  /** X3: when a record in a query's result expires, by the query's index. */
   readonly expiries: Map<number, number>;
   isLooking: boolean;
 }
 
-/** The places of the queries whose answers depend on the same keys. */
+/** For each subscription, the indexes of its queries that depend on the same keys. */
 type Watchers = Map<Question, Set<number>>;
 
 export interface WatchedReadsDeps extends Pick<
@@ -34,7 +37,7 @@ export interface WatchedReadsDeps extends Pick<
 > {
   readonly answers: Pick<Answers, 'readReply'>;
   readonly charge: (client: ClientId, us: number) => void;
-  /** Has a client's read take its turn. */
+  /** Queues a read for the client. */
   readonly readSoon: (client: ClientId, read: QueuedRead) => void;
 }
 
@@ -45,7 +48,7 @@ export class WatchedReads {
   readonly #keys = new PrefixTree<Watchers>();
   /** The queries for all keys with a prefix. */
   readonly #prefixes = new PrefixTree<Watchers>();
-  /** Those that are marked since the last entry. An entry may write many keys with the same prefix. */
+  /** The watchers that are already marked for the current entry, which may write many keys with the same prefix. */
   readonly #marked = new Set<Watchers>();
   readonly #due = new Set<Question>();
   #bytes = 0;
@@ -58,11 +61,11 @@ export class WatchedReads {
     if (!this.#add(read, query)) this.#tell(read, []);
   }
 
-  /** Returns false if there is no room. */
+  /** Returns false if a limit is reached. */
   #add(read: Read, { since, watched }: WatchQuery): boolean {
     const { client, nonce } = read.statement;
     const ofClient = this.#questions.get(client) ?? new Map<string, Question>();
-    // A client repeats its question over a new link, because what this node told it may be lost.
+    // A client repeats its subscription over a new link, because notifications may have been lost.
     const earlier = ofClient.get(nonce);
     if (earlier !== undefined) this.#forget(client, earlier);
     const { watchQuestionsPerClientMax, watchedBytesMax, watchedMs } = limits;
@@ -79,25 +82,28 @@ export class WatchedReads {
       const watchers = this.#register(question, place, one);
       if (isUnchanged(one, question, watchers)) due.delete(place);
     }
-    // Registered first, so that no write is missed.
+    // The queries are registered before they are evaluated, so that no write is missed.
     if (due.size > 0) this.#look(question);
     return true;
   }
 
-  /** An entry writes or deletes a key. */
+  /** Called when an entry writes or deletes a key. */
   wrote(key: Uint8Array): void {
     if (this.#questions.size === 0) return;
     this.#mark(this.#keys.get(key));
     this.#prefixes.visitPrefixes(key, this.#mark);
   }
 
-  /** Reads see all writes of the last entry. */
+  /** Called when reads see all writes of the last entry. */
   applied(): void {
     this.#marked.clear();
     for (const question of this.#due) this.#look(question);
   }
 
-  /** Forgets old questions, which clients renew before that, and looks again at answers of which a record has expired. */
+  /**
+   * Drops subscriptions that their clients have not renewed, and re-evaluates queries whose results contain an expired
+   * record.
+   */
   tick(): void {
     const nowMs = this.#deps.nowMs();
     for (const [client, ofClient] of this.#questions)
@@ -125,7 +131,7 @@ export class WatchedReads {
     for (const client of this.#questions.keys()) this.drop(client);
   }
 
-  /** The tree that has the queries for these keys, and their name there. */
+  /** The tree that indexes the queries for this range, and their key in that tree. */
   #groupOf({ start, end }: Watched): readonly [PrefixTree<Watchers>, Uint8Array] {
     const isKey = end?.at(-1) === 0 && equalBytes(end.subarray(0, -1), start);
     return isKey ? [this.#keys, start] : [this.#prefixes, prefixOf(start, end)];
@@ -150,7 +156,7 @@ export class WatchedReads {
   #forget(client: ClientId, question: Question): void {
     const ofClient = this.#questions.get(client);
     const { nonce } = question.read.statement;
-    // The client may have repeated its question in the meantime.
+    // The client may have replaced the subscription in the meantime.
     if (ofClient?.get(nonce) !== question) return;
     ofClient.delete(nonce);
     if (ofClient.size === 0) this.#questions.delete(client);
@@ -176,7 +182,7 @@ export class WatchedReads {
     question.isLooking = true;
     this.#deps.readSoon(client, {
       run: () => this.#evaluate(question),
-      // The question is still due, so the next `tick` tries again.
+      // The subscription is still due, so the next `tick` tries again.
       refuse: () => (question.isLooking = false),
     });
   }
@@ -205,7 +211,7 @@ export class WatchedReads {
     }
     question.isLooking = false;
     if (changed.length > 0) this.#tell(read, changed);
-    // The client has heard of all changes, and asks anew.
+    // All queries were reported as changed, so the client will subscribe again.
     if (open.size === 0) this.#forget(client, question);
     else if (due.size > 0) this.#look(question);
   }
@@ -217,12 +223,12 @@ export class WatchedReads {
 }
 
 /**
- * Whether another question of the client, which this one renews, shows that the answer is still the same. Then it need
- * not be computed again. An answer that expires is computed again, because the clock of this node may have been set.
+ * Whether the subscription that this one renews shows that the result is unchanged, so that it need not be recomputed.
+ * A result that can expire is always recomputed, because this node's clock may have been adjusted.
  */
 function isUnchanged({ query, seen }: Watched, question: Question, watchers: Watchers): boolean {
   const { client } = question.read.statement;
-  // Only the first query of each question for these keys is compared, which bounds the work.
+  // Only the first query of each subscription for these keys is compared, which bounds the work.
   for (const [other, [place = 0]] of watchers) {
     if (other === question || other.isLooking || other.read.statement.client !== client) continue;
     const same = other.open.get(place);

@@ -1,6 +1,6 @@
 /**
- * The cost of work, in microseconds on a machine of 2020, rounded up (L2). Accounts and turns of the event loop use
- * this table on real nodes and in the simulator, so only the proportions matter.
+ * The cost of work, in microseconds on a machine of 2020, rounded up (L2). Rate limits and the event loop's time budget
+ * use this table, on real nodes and in the simulator, so only the proportions matter.
  */
 export const WORK_US = {
   /** A frame or a ping: read from the stream, decoded, and checked by the core. */
@@ -9,7 +9,7 @@ export const WORK_US = {
   byteRead: 0.0085,
   /** Checking a signature. */
   signature: 70,
-  /** Decoding a signature, or finding it among the verified ones. */
+  /** Decoding a signature, or finding it in the signature cache. */
   signatureRead: 9,
   /** Storing a request in the log, the state and its session. */
   request: 60,

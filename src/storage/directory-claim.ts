@@ -1,7 +1,6 @@
 /**
- * Keeps a second user in this process out of a data directory. LevelDB's lock only works between processes: to refuse
- * its own process, LevelDB opens and closes the lock file, which releases the lock (fcntl(2)). It also compares paths as
- * texts.
+ * Locks a data directory within this process. LevelDB's lock only works between processes: to refuse its own process,
+ * LevelDB opens and closes the lock file, which releases the lock (fcntl(2)). It also compares paths as strings.
  *
  * A claim is an open descriptor of the file `claim`. All threads and all copies of this module share the descriptors of
  * the process, the file has one inode under every path, and Node closes the descriptors of a thread that ends.
@@ -31,7 +30,7 @@ export async function claimDirectory(directory: string, create: boolean): Promis
   for (let attempt = 1; ; attempt++) {
     let file: number | null = openSync(join(directory, CLAIM), flags, 0o644);
     const close = (): void => {
-      // After the first call, the number may belong to another file.
+      // After the first call, the descriptor number may belong to another file.
       if (file !== null) closeSync(file);
       file = null;
     };

@@ -1,4 +1,7 @@
-/** The size of a node's files, for operators. It is measured now and then, because there may be thousands of files. */
+/**
+ * The size of a node's files, for operators. It is measured periodically instead of on request, because there may be
+ * thousands of files.
+ */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../replica/ports.ts';

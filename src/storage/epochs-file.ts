@@ -46,7 +46,7 @@ export async function readKnownEpochs(
   }
 }
 
-/** Replaces the file completely or not at all. */
+/** Replaces the file atomically. */
 export async function writeEpochs(directory: string, proofs: readonly EpochProof[]): Promise<void> {
   const path = join(directory, EPOCHS_FILE);
   await replaceFile(path, formatEpochs(proofs)).catch((error: unknown) => {

@@ -1,11 +1,14 @@
-/** K1: the state at one moment, for as long as a snapshot takes. It is one iterator, so no write waits for it (D7). */
+/**
+ * K1: a point-in-time view of the state, for as long as a snapshot takes. It uses a single iterator, so no write waits
+ * for it (D7).
+ */
 import { compareBytes } from '../base/bytes.ts';
 import type { DatabaseIterator, KeysBetween } from '../machine/database.ts';
 import { RECORDS } from '../machine/layout.ts';
 import type { FrozenState } from '../replica/snapshots/ports.ts';
 import type { StateTables } from './restore-state.ts';
 
-/** The ranges must be read one after another. A round ends early when it has `roundBytes`. */
+/** The ranges must be read one after another. A batch of rows ends early when it has `roundBytes`. */
 export function freeze(database: Pick<StateTables, 'iterator'>, roundBytes: number): FrozenState {
   const records = database.iterator({ ...RECORDS, highWaterMarkBytes: roundBytes });
   const iterator = ({ gte, lt }: KeysBetween): DatabaseIterator => {

@@ -35,15 +35,15 @@ const TABLES_DURING_FLUSH_MAX = 4;
 const TABLES_DURING_QUERY_MAX = 16;
 /** Below that size, writes pause this long for snapshots. Most queries end sooner. */
 const PAUSE_MS = 50;
-/** How long writes go on before a postponed compaction pauses them again. */
+/** How long writes continue before a postponed compaction pauses them again. */
 const RETRY_MS = 1_000;
-/** What the memtable needs for a record besides its key and value, on average. */
+/** The memtable's average overhead per record. */
 const RECORD_BYTES = 24;
 const CLEAR_ROUND = { rows: 4_096, bytes: 131_072 } as const;
 /** No key is this high, so a compaction from here only flushes the memtable. */
 const BEYOND_ALL_KEYS = Uint8Array.of(0xff);
 const JOURNAL = /^(\d+)\.log$/u;
-/** With these methods, abstract-level lets an iterator go on after its snapshot is closed. */
+/** With these methods, abstract-level lets an iterator continue after its snapshot is closed. */
 const NO_REFERENCE_COUNT = { ref: (): void => undefined, unref: (): void => undefined };
 
 class RegisteredSnapshot implements DatabaseSnapshot {
@@ -129,7 +129,7 @@ export class GuardedLevel extends GuardedReader {
   #memtableBytes = 0;
   /** The size of the memtable at which the next flush is attempted. */
   #flushAtBytes: number;
-  /** The flush that the memtable's size caused. It occupies a thread of libuv, so there is only one. */
+  /** The running flush that the memtable's size triggered. It occupies a libuv thread, so only one runs at a time. */
   #flushing: Promise<void> | null = null;
   /** Whether the directory entry of the present journal is durable. LevelDB does not sync it. */
   #isJournalListed = false;
@@ -204,7 +204,7 @@ export class GuardedLevel extends GuardedReader {
     }
   }
 
-  /** Flushes the memtable, and compacts the tables of a range. Writes go on meanwhile. */
+  /** Flushes the memtable, and compacts the tables of a range. Writes continue meanwhile. */
   async compactRange(start: Uint8Array, end: Uint8Array): Promise<void> {
     for (;;) {
       const compaction = await this.#enqueue(() => this.#startCompaction(start, end, PAUSE_MS));
@@ -234,8 +234,8 @@ export class GuardedLevel extends GuardedReader {
   }
 
   /**
-   * Runs while writes are paused, so the snapshots that are taken meanwhile lack none. Resolves when later writes go to
-   * a new memtable, which a new journal shows. Returns null if a stale snapshot stays open for `waitMs`.
+   * Runs while writes are paused, so snapshots that are taken meanwhile are up to date. Resolves when a new journal
+   * shows that later writes go to a new memtable. Returns null if a stale snapshot stays open for `waitMs`.
    */
   async #startCompaction(
     start: Uint8Array,
@@ -251,7 +251,7 @@ export class GuardedLevel extends GuardedReader {
     ended.then(onEnded, onEnded);
     for (;;) {
       const isLastCheck = progress.hasEnded;
-      // Even after an error, writes must not go on before the compaction has replaced the memtable or ended.
+      // Even after an error, writes must not resume before the compaction has replaced the memtable or ended.
       if ((await this.#newestJournal().catch(() => journal)) > journal) break;
       if (isLastCheck) return { ended };
       await sleep(1);

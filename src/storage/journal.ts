@@ -15,8 +15,8 @@ export interface JournalCheck {
 }
 
 /**
- * Unreadable bytes at the end belong to a write that a crash interrupted. If another write follows them, they were
- * synced once, so they are damaged.
+ * Unreadable bytes at the end are a torn write. Unreadable bytes before a later write were synced once, so they are
+ * damage.
  */
 export function checkJournal(bytes: Uint8Array): JournalCheck {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -10,8 +10,8 @@ import process from 'node:process';
 import type { ClassicLevel } from 'classic-level';
 
 /**
- * The repairing process. It ends with the node, which closes its input. LevelDB's repair takes no lock, so it must not
- * run at the same time as the repair of the next start.
+ * The script of the repair process. It exits when the node ends and so closes its input. LevelDB's repair takes no
+ * lock, so it must not overlap with the repair of the next start.
  */
 const REPAIR = `
   process.stdin.on('close', () => process.kill(process.pid, 'SIGKILL')).resume();
@@ -19,7 +19,7 @@ const REPAIR = `
 `;
 /** The exit code with which Node ends after a rejected promise. */
 const REJECTED = 1;
-/** Signals with which somebody else ends a process. They say nothing about a table. */
+/** Signals that come from outside the process, and so do not indicate a damaged table. */
 const ENDED: readonly unknown[] = ['SIGHUP', 'SIGINT', 'SIGKILL', 'SIGTERM'];
 /** LevelDB's repair moves the files that it has replaced to this folder. */
 export const LOST = 'lost';
@@ -38,7 +38,7 @@ function tryRepair(path: string): Promise<'repaired' | 'failed' | 'aborted'> {
   return new Promise((resolve) => {
     execFile(process.execPath, ['-e', REPAIR, library, path], (error) => {
       if (error === null) return resolve('repaired');
-      // If no process can be started, the code is a text.
+      // The code is a string if the process could not be started.
       const isAbort = error.code !== REJECTED && typeof error.code !== 'string';
       resolve(isAbort && !ENDED.includes(error.signal) ? 'aborted' : 'failed');
     });

@@ -13,11 +13,11 @@ export interface LogDatabase {
   iterator(range: ScanRange): DatabaseIterator;
   /** Deletes all pairs of a range. */
   clear(range: KeysBetween): Promise<void>;
-  /** Frees the space of deleted pairs at once, which LevelDB would do later. */
+  /** Frees the space of deleted pairs now, instead of at LevelDB's next compaction. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
   /** How many bytes of tables the pairs of a range take. */
   approximateSize?(start: Uint8Array, end: Uint8Array): Promise<number>;
-  /** Starts a batch, which is written completely or not at all. */
+  /** Starts an atomic batch. */
   batch(): LogBatch;
 }
 
@@ -36,8 +36,8 @@ function plain(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Reads one value. This does not use LevelDB's `get`, which trusts filters without checking their checksums, and which
- * after a repair takes the table that was written last for the newest one.
+ * Reads one value with an iterator. LevelDB's `get` does not check the checksums of its filters, and after a repair it
+ * assumes that the table written last is the newest one.
  */
 export async function read(database: LogDatabase, key: Uint8Array): Promise<Uint8Array | null> {
   for await (const [, value] of scan(database, { gte: key, lt: Uint8Array.of(...key, 0) }))

@@ -45,7 +45,7 @@ export function parentOf({ header: { index, parent } }: Linked): Position {
 /**
  * The entries from index `from` up to `head`, chosen from all entries that are stored there.
  *
- * @throws LostEntries
+ * @throws LostEntriesError
  */
 export function chainTo<T extends Linked>(
   stored: ReadonlyMap<Hash, T>,
@@ -65,7 +65,7 @@ export function chainTo<T extends Linked>(
 
 export interface ChainBounds {
   readonly from: LogIndex;
-  /** The prefix to read. All its entries from `from` on are stored. */
+  /** The head of the chain to read. All its entries from `from` on are stored. */
   readonly to: Position;
   readonly countMax: number;
   /** The most bytes of records to read. At least one entry is read. */
@@ -73,10 +73,10 @@ export interface ChainBounds {
 }
 
 /**
- * The entries of the prefix `to`, ascending from `from`. The prefix is stored, so an entry without siblings belongs to
- * it. Reading can end at such an entry once it has reached a limit, and otherwise continues.
+ * The entries of the chain that ends at `to`, ascending from `from`. The whole chain is stored, so an entry without
+ * siblings must belong to it. After a limit is reached, reading stops at the next such entry.
  *
- * @throws LostEntries
+ * @throws LostEntriesError
  */
 export async function readChain<T extends Linked>(
   database: LogDatabase,
@@ -102,7 +102,7 @@ export async function readChain<T extends Linked>(
   return chainTo(stored, to, from);
 }
 
-/** See `CutLogStore`. A peer names `to`, so a missing entry is no sign of damage. */
+/** `to` comes from a peer, so a missing entry does not indicate damage. */
 export async function readAncestors(
   database: LogDatabase,
   { from, to, bytesMax }: Omit<ChainBounds, 'countMax'>,

@@ -53,7 +53,7 @@ export function errorOf(record: string, reason: string): LogError {
     : new DamageError(record, `cannot be read: ${reason}`);
 }
 
-/** Entries that this node has lost. Their hashes are known, so peers can give them back (D6). */
+/** This node has lost entries. Their hashes are known, so peers can restore them (D6). */
 export class LostEntries extends DamageError {
   readonly from: LogIndex;
   /** The highest lost entry. */
@@ -99,7 +99,7 @@ const AFTER_HALT: Readonly<Record<string, string>> = {
   'restored-copy': 'remove the directory, and let the node return under a new key',
 };
 
-/** E5, B6: the node has stopped for good. It keeps the proof, if its protocol has one. */
+/** E5, B6: the node has stopped permanently. It keeps the proof, if its protocol has one. */
 export class HaltedError extends LogError {
   override readonly name = 'HaltedError';
   readonly code = 'halted';

@@ -1,6 +1,6 @@
 /**
- * The number of durable writes to the log, kept outside the log (D1). With it, a starting node notices if the end of
- * the log, or all of it, is missing. LevelDB would take that for an interrupted write.
+ * The number of durable writes to the log, stored outside the log (D1). It lets a starting node detect that the end of
+ * the log, or all of it, is missing. LevelDB would mistake that for an interrupted write.
  *
  * The file is written after each write to the log, and is not synced itself. So after a power loss it may contain a
  * lower number, but never a higher one. Its bytes are overwritten in place, within one sector.
@@ -22,7 +22,7 @@ import { crc32c } from './journal.ts';
 export interface LogMark {
   /** The number of writes known to be durable; 0 if unknown. */
   readonly writes: number;
-  /** LevelDB has synced this many writes. They count as durable once this call has finished. */
+  /** Records that LevelDB has synced this many writes. They count as durable once this call has finished. */
   advance(writes: number): Promise<void> | void;
 }
 
@@ -43,7 +43,7 @@ export class FileMark implements LogMark {
     const bytes = Buffer.alloc(64);
     const text = bytes.toString('latin1', 0, readSync(this.#file, bytes));
     const { digits = '', check } = LINE.exec(text)?.groups ?? {};
-    // A damaged file says nothing, so only the log counts.
+    // A damaged file counts as zero writes, so the node relies on the log alone.
     this.writes = check === checkOf(digits) ? Number(digits) : 0;
     if (this.writes > 0) return;
     // Gives the file its final size. From now on it is only overwritten.

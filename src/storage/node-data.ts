@@ -25,9 +25,11 @@ export interface NodeData extends AsyncDisposable {
   openParts(): Promise<PartStore>;
   /** Returns null for a node in memory. */
   measureDisk(): Promise<DiskUse | null>;
-  /** The damage that was found in the files of the log and of the state (`OpenedPart`). */
+  /** The damage that was found in the files of the log and of the state, or null for each. */
   readonly damage: { readonly log: string | null; readonly state: string | null };
-  /** Called once the promises of a damaged log are proven. From then on the log counts as undamaged. */
+  /**
+   * Called once recovery has shown that a damaged log has lost no promise. From then on the log counts as undamaged.
+   */
   forgetDamage(): Promise<void>;
   /** Saves the epochs for programs that read the files while the node does not run. */
   saveEpochs(proofs: readonly EpochProof[]): Promise<void>;

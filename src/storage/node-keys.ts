@@ -1,8 +1,8 @@
 /**
- * A node's keys (G4): the key that its configuration lists, and those that may follow it. The node makes one of these
- * when an administrator asks, so that no earlier copy of its directory has it. Another one exists in advance, because
- * administrators of releases before 0.4.0 do not ask. A key that is no longer listed is erased (G8), so that nobody who
- * gets the disk later can sign with it.
+ * A node's keys (G4): the key that its configuration lists, and candidates for the next key. The node generates a
+ * candidate when an administrator requests one, so that no earlier copy of its directory contains it. Another candidate
+ * exists in advance, because releases before 0.4.0 send no such request. A key that is no longer listed is erased (G8),
+ * so that nobody who gets the disk later can sign with it.
  */
 import { existsSync } from 'node:fs';
 import { open, readdir, rename, rm } from 'node:fs/promises';
@@ -21,7 +21,10 @@ const NEXT = 'node.next.key';
 const OLD = 'node.old.key';
 export const KEY_FILES: readonly string[] = [NODE_KEY, NEXT, OLD];
 
-/** The keys that were asked for. Each administrator has a file, so that none can void the change that another prepares. */
+/**
+ * The files of requested keys. Each administrator has a separate file, so that none can invalidate a change that
+ * another is preparing.
+ */
 const REQUESTED = /^node\.next-[0-9a-f]{16}\.key$/u;
 
 export class NodeKeys {
@@ -30,9 +33,9 @@ export class NodeKeys {
   readonly name: string;
   #present: KeyPair;
   #next: KeyPair;
-  /** The keys that were asked for, by the names of their files. */
+  /** The requested keys, by file name. */
   readonly #requested = new Map<string, KeyPair>();
-  /** Files change one after another. */
+  /** Serialises changes to the files. */
   #changing: Promise<unknown> = Promise.resolve();
 
   private constructor(path: string | null, name: string, present: KeyPair, next: KeyPair) {
@@ -96,20 +99,21 @@ export class NodeKeys {
   }
 
   /**
-   * Makes a key for an administrator to list, and stores it. It replaces the last one that was made for this
-   * administrator, unless a configuration lists that one. @throws KeyFileError, DiskError
+   * Generates and stores a key for an administrator to list. It replaces this administrator's previous requested key,
+   * unless a configuration lists that one. @throws KeyFileError, DiskError
    */
   request(administrator: ClientId, isListed: (key: PublicKey) => boolean): Promise<KeyPair> {
     return this.#inTurn(async () => {
       const name = `node.next-${administrator.slice(0, 16)}.key`;
       const last = this.#requested.get(name);
       if (last !== undefined && isListed(last.publicKey)) return last;
-      // From here on the node cannot say that it is ready with the last key, even if a change lists it.
+      // From here on, the node cannot report that it is ready to use the previous key, even if a change lists it.
       this.#requested.delete(name);
       const pair = pairOf(freshBytes(KEY_BYTES));
       if (this.#path !== null) {
         const file = join(this.#path, name);
-        // The key has signed nothing that counts. A file of zeros, after a crash in `erase`, would stop the next start.
+        // The key has signed nothing that counts, so deleting suffices. A crash in `erase` would leave a file of zeros,
+        // which would stop the next start.
         await rm(file, { force: true });
         await writeKeyFile(file, { kind: 'node', name: this.name, secretKey: pair.secretKey });
       }
@@ -118,7 +122,9 @@ export class NodeKeys {
     });
   }
 
-  /** The configuration lists this key now. If it is one of the next keys, it replaces the present key, which is erased. */
+  /**
+   * Called when the configuration lists this key. If it is a candidate, it replaces the current key, which is erased.
+   */
   settle(listed: PublicKey): Promise<void> {
     return this.#inTurn(async () => {
       const [path, pair] = [this.#path, this.pairOf(listed)];

@@ -13,7 +13,7 @@ export class OpenSnapshots {
   /** From the oldest to the newest. */
   readonly #open = new Set<{ readonly writes: bigint }>();
 
-  /** `buffer`: that of the writing thread's object for the same snapshots. */
+  /** `buffer`: the shared memory of the writing thread's counterpart, if this is a reading thread. */
   constructor(buffer?: SharedArrayBuffer) {
     this.buffer = buffer ?? new SharedArrayBuffer(2 * BigInt64Array.BYTES_PER_ELEMENT);
     this.#numbers = new BigInt64Array(this.buffer);

@@ -21,7 +21,7 @@ export interface OldState {
 
 /** Call this before the state is opened. */
 export async function isOutdated(directory: string): Promise<boolean> {
-  // If `CURRENT` is missing or unreadable, the opening finds that the state is new or damaged.
+  // If `CURRENT` is missing or unreadable, opening the database will find that the state is new or damaged.
   const read = (name: string): Promise<string | null> =>
     readFile(join(directory, 'state', name), 'latin1').catch(() => null);
   const current = await read(CURRENT);

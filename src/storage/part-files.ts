@@ -14,7 +14,7 @@ const UNFINISHED = '.new';
 export class PartFiles implements PartStore {
   readonly #path: string;
   readonly #names: Set<string>;
-  /** Writes in progress, because a part may be made and downloaded at the same time. */
+  /** Writes in progress, because a part may be built and downloaded at the same time. */
   readonly #writing = new Map<Hash, Promise<void>>();
   /** Writes wait for deletions, because a part may be needed again while it is deleted. */
   #deleting: Promise<void> = Promise.resolve();

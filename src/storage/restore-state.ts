@@ -1,6 +1,6 @@
 /**
- * K6: replaces the machine's state by a snapshot. Until the last write, the database contains no position, and so no
- * valid state.
+ * K6: replaces the machine's state by a snapshot. The applied position is written last, so an interrupted restore
+ * leaves no valid state.
  */
 import { RecordReader } from '../replica/snapshots/parts.ts';
 import type { PartStore } from '../replica/snapshots/ports.ts';
@@ -19,12 +19,12 @@ export interface IteratorOptions extends KeysBetween {
   readonly snapshot?: DatabaseSnapshot;
   /** If false, the values are empty. */
   readonly values?: boolean;
-  /** A round ends early when it has this many bytes. */
+  /** A batch of rows ends early when it has this many bytes. */
   readonly highWaterMarkBytes?: number;
 }
 
 export interface SeekingIterator extends DatabaseIterator {
-  /** Goes on with the first key that is not below this one. */
+  /** Continues at the first key that is not below this one. */
   seek(key: Uint8Array): void;
 }
 
@@ -40,14 +40,14 @@ const ALL: KeysBetween = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
 const BATCH_BYTES = 4_194_304;
 
 /**
- * Makes LevelDB write its memory to a table, because the next start does not read the state's journals. The range is
- * empty, so no tables are merged.
+ * Flushes LevelDB's memtable, because the next start does not read the state's journals. The range is empty, so no
+ * tables are compacted.
  */
 export async function flush(database: Pick<StateTables, 'compactRange'>): Promise<void> {
   await database.compactRange?.(ALL.lt, ALL.lt);
 }
 
-/** Deletes a state without a position. It was never complete, so nothing in it may be read. */
+/** Deletes a state that has no applied position. It was never complete, so nothing in it may be read. */
 export async function dropUnfinished(database: StateTables): Promise<void> {
   if (database.getSync(APPLIED_KEY) === undefined) await database.clear(ALL);
 }
@@ -55,7 +55,7 @@ export async function dropUnfinished(database: StateTables): Promise<void> {
 export interface RestoreDeps {
   readonly database: StateTables;
   readonly store: Pick<PartStore, 'has' | 'read'>;
-  /** Called when the old state can no longer be read, and the new one not yet. */
+  /** Called when the old state is no longer valid, before the new one is written. */
   readonly onEmptied?: () => void;
 }
 

@@ -40,13 +40,13 @@ import {
 } from './key-files.ts';
 
 const DIRECTORY = 'sealing';
-/** Some 600 keys, in a file of release 0.3.0. */
+/** Enough for about 600 keys. Release 0.3.0 stored several keys in one file. */
 const FILE_BYTES_MAX = 65_536;
 /** How much of a prefix a file's name shows. File systems allow 255 bytes. */
 const NAME_CHARACTERS_MAX = 100;
-/** How long a process may use keys before it looks for newer ones. */
+/** How long a process uses its cached keys before it checks for newer ones. */
 const FRESH_MS = 1_000;
-/** The same while a file is unusable, which it may be only because somebody is copying it. */
+/** The shorter interval while a file is unusable, because the file may be in the middle of a copy. */
 const UNUSABLE_MS = 50;
 
 export interface SealingFile extends SealingKeys {
@@ -59,7 +59,7 @@ interface UnusableFile {
   readonly prefix?: string | undefined;
 }
 
-/** The result of `read`; null if the file system refuses. */
+/** The result of `read`; null after a file system error. */
 function attempt<T>(read: () => T): T | null {
   try {
     return read();
@@ -70,8 +70,9 @@ function attempt<T>(read: () => T): T | null {
 }
 
 /**
- * The folders with the sealing keys for `location`, which is a directory or its genesis document; new keys go to the first.
- * A node's data directory also has those of the cluster's folder around it, where `init` and `dev` make nodes.
+ * The sealing key folders for `location`, which is a directory or its genesis document. New keys go to the first
+ * folder. A node's data directory also uses the keys of the enclosing cluster folder, where `init` and `dev` create
+ * nodes.
  */
 function foldersOf(location: string): readonly [string, ...string[]] {
   const isFile = attempt(() => statSync(location).isFile()) === true;
@@ -117,7 +118,7 @@ function readFolder(folder: string): readonly (SealingFile | UnusableFile)[] {
   try {
     names = readdirSync(folder);
   } catch (error) {
-    // A link to a volume that is not mounted is no proof that there are no keys.
+    // A dangling link may point to a volume that is not mounted, so it does not show that there are no keys.
     const isAbsent =
       ['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '') &&
       attempt(() => lstatSync(folder)) === null;
@@ -149,8 +150,8 @@ function fileNameOf({ prefix, keys }: SealingKeys): string {
 }
 
 /**
- * Makes a sealing key that supersedes the known ones of its prefix from `fromMs` on. Its file lies beside that of the
- * newest one. If that is a link, for example to a volume with backups, so is the new one.
+ * Creates a sealing key that supersedes the known keys of its prefix from `fromMs` on. Its file is placed beside that
+ * of the newest key. If that file is a symbolic link, for example to a volume with backups, the new one is a link, too.
  *
  * @throws KeyFileError, and errors of the file system
  */
@@ -218,7 +219,7 @@ function contentOf({ prefix, keys, fault }: KeyFileState): string {
   return JSON.stringify([prefix, fault, keys.map(({ id, fromMs }) => [id, fromMs])]);
 }
 
-/** A file whose prefix is unknown may be that of any, so it stops the writes of all keys. */
+/** A file with an unknown prefix could apply to any key, so it blocks all writes. */
 function stateOf({ error, prefix }: UnusableFile, known: Map<string, SealingFile>): KeyFileState {
   const before = [...known.values()].findLast(({ path }) => path === error.path);
   return { prefix: prefix ?? before?.prefix ?? '', keys: [], fault: error.message };

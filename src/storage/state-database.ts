@@ -1,8 +1,8 @@
 /**
  * The state's database, with protection against slow scans. LevelDB keeps overwritten and deleted records until it
- * compacts its tables, and a scan walks past all of them. Half a million take 50 ms to find one row, and an entry may
- * scan thousands of times. So this measures the time that scans lose. Once they have lost as much as a compaction takes, it
- * compacts the range in which the last time was lost. This affects only speed, never results.
+ * compacts its tables, and a scan has to skip all of them. Skipping half a million takes 50 ms, and an entry may scan
+ * thousands of times. So this module measures the time that scans lose. Once they have lost as much as a compaction
+ * takes, it compacts the range of the last slow scan. This affects only speed, never results.
  */
 import type {
   DatabaseIterator,
@@ -14,20 +14,20 @@ import { APPLIED_KEY } from '../machine/layout.ts';
 import { flush } from './restore-state.ts';
 import type { StateTables } from './restore-state.ts';
 
-/** A round of a scan: at most `size` rows from the beginning of the range. */
+/** One batch of a scan: at most `size` rows from the beginning of the range. */
 interface Round extends KeysBetween {
   readonly size: number;
 }
 
-/** The size of a round. LevelDB's default is some 70 small items, and each round waits for a thread. */
+/** The size of a batch. LevelDB's default holds about 70 small items, and each batch waits for a thread. */
 const ROUND_BYTES = 131_072;
-/** The usual time for a round, and for each of its rows without the value. */
+/** The usual time for a batch, and for each of its rows without the value. */
 const [ROUND_MS, ROW_MS] = [0.5, 0.002];
 /** The least time that scans must lose before anything is compacted. */
 const LOST_MS_MIN = 50;
-/** How often a slow round is read again, to find out whether reading or waiting took the time. */
+/** How often a slow batch is read again, to find out whether reading or waiting took the time. */
 const PROBES = 3;
-/** The most bytes that a probe reads. The keys of a round have fewer, so that no probe ends early. */
+/** The most bytes that a probe reads. The keys of a batch are smaller, so that no probe ends early. */
 const PROBE_BYTES = 1_048_576;
 /** A key next to the machine's position that never exists. */
 const NOWHERE: Uint8Array = Uint8Array.of(...APPLIED_KEY, 0);
@@ -58,7 +58,10 @@ export function compactingDatabase(database: StateTables, nowMs: () => number): 
   };
 }
 
-/** Has a range compacted once scans have lost enough time. `idle` resolves when no compaction is in progress. */
+/**
+ * Triggers the compaction of a range once scans have lost enough time. `idle` resolves when no compaction is in
+ * progress.
+ */
 export function compactingReader(
   database: ReadableTables,
   deps: CompactingDeps,
@@ -81,7 +84,8 @@ export function compactingReader(
       walks.push(walkedMs - beganMs);
       waits.push(nowMs() - walkedMs);
     }
-    // Compares the fastest reading with the slowest waiting, because each may have waited for a thread or the disk.
+    // Compares the fastest read with the slowest empty read, because any of them may have waited for a thread or the
+    // disk.
     if (Math.min(...walks) > Math.max(...waits) + ROW_MS * rows.length) {
       const beganMs = nowMs();
       await deps.compact(round.gte, rows[round.size - 1]?.[0] ?? round.lt);
@@ -118,7 +122,7 @@ export function compactingReader(
   };
 }
 
-/** Reads only the keys of a round. */
+/** Reads only the keys of a batch. */
 async function probe(database: ReadableTables, { gte, lt, size }: Round): Promise<Rows> {
   const options = { gte, lt, values: false, highWaterMarkBytes: PROBE_BYTES };
   const iterator = database.iterator(options);
@@ -132,8 +136,8 @@ export async function compact(
   start: Uint8Array,
   end: Uint8Array,
 ): Promise<void> {
-  // Each entry writes the machine's position, so every uncompacted table contains it. LevelDB compacts a table that is the
-  // only one with its keys only together with the next one, which this creates.
+  // Each entry writes the machine's position, so every uncompacted table contains that key. LevelDB compacts a table
+  // only if another one overlaps it, so this write creates such a table.
   const batch = database.batch();
   batch.del(NOWHERE);
   await batch.write();

@@ -29,13 +29,15 @@ export class CheckpointEntries {
   #committed: readonly Checkpointed[] = [];
   /** The indexes of the newest snapshots that this process has taken. It has seen every entry above them. */
   #taken: readonly LogIndex[] = [];
-  /** The last applied entry that is neither the order of a backup nor a needed checkpoint entry. */
+  /** The last applied entry that is neither a backup request nor a needed checkpoint entry. */
   #lastWrite: number | null = null;
   /** The newest snapshot that a peer has forwarded. */
   #forwarded: Stable | null = null;
-  /** The peers that have forwarded any. An honest one does so only when its wait for earlier releases is over. */
+  /** The peers that have forwarded a snapshot. An honest peer does so only after its upgrade gate has opened. */
   readonly #forwarders = new Set<NodeId>();
-  /** The snapshot that the core knows to be due, and whether the core times it. */
+  /**
+   * The snapshot that was reported to the core as due, and whether the core suspects a leader that delays its entry.
+   */
   #due: (Stable & { readonly isTimed: boolean }) | null = null;
 
   constructor(deps: CheckpointEntriesDeps, checkpoints: Checkpoints) {
@@ -60,13 +62,13 @@ export class CheckpointEntries {
     this.#taken = [...this.#taken, index].slice(-limits.checkpointsPerVoterMax);
   }
 
-  /** The state was replaced. This class does not see the entries that the node applies to catch up. */
+  /** Called when the state was replaced. This class does not see the entries that the node applies to catch up. */
   reset(): void {
     this.#taken = [];
     this.#lastWrite = null;
   }
 
-  /** Returns whether the entry is the checkpoint entry of a newer snapshot. `isOrdered`: it orders a backup (B1). */
+  /** Returns whether the entry is the checkpoint entry of a newer snapshot. `isOrdered`: it requests a backup (B1). */
   onApplied({ header, content }: Entry, isOrdered: boolean): boolean {
     const stable = content.kind === 'checkpoint' ? stableOf(content) : null;
     if (stable === null || stable.index <= this.#checkpointed) {
@@ -86,12 +88,13 @@ export class CheckpointEntries {
       this.#forwarded = stable;
   }
 
-  /** Tells the core which checkpoint entry is due. */
+  /** Notifies the core of the checkpoint entry that is due. */
   review(): void {
     const { self, epochs, onCheckpointDue } = this.#deps;
     const candidates = this.#candidates();
     const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
-    // A faulty node may pose as an earlier release to the leader alone. So the leader also follows f+1 voters that wait.
+    // A faulty node may pose as an earlier release to the leader alone. So the leader also proceeds once f+1 voters
+    // have forwarded a snapshot.
     const isAwaited = isBlockingSet(epochs.configuration.voters, this.#forwarders);
     const [newest] = isAllowed || isAwaited ? candidates : [];
     if (newest === undefined && this.#due === null) return;
@@ -105,8 +108,8 @@ export class CheckpointEntries {
   }
 
   /**
-   * Forwards the entry that this voter times, because a faulty voter may hide its Checkpoint from the leader, or show it
-   * another one. Must be called regularly.
+   * Sends the certificate for the due entry to all peers, because a faulty voter may hide its Checkpoint from the
+   * leader, or send it another one. Must be called regularly.
    */
   forward(): void {
     if (this.#due?.isTimed !== true) return;

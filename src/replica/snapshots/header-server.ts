@@ -19,7 +19,9 @@ export class HeaderServer {
     this.#deps = deps;
   }
 
-  /** L2: each peer may walk down the log once for each offer. It is charged for all bytes that are read beyond that. */
+  /**
+   * L2: resets the quotas. Each peer may read the log's headers once for each offer, and is charged for further reads.
+   */
   renew(): void {
     this.#lowest.clear();
   }

@@ -1,6 +1,6 @@
 /**
- * K1: remembers how the last snapshot divided the state into stretches of keys, and which stretches were written to
- * since. A snapshot for a backup (B1) reuses the parts of all unchanged stretches.
+ * K1: records how the last snapshot divided the state into key ranges, and which ranges were written to since. A
+ * snapshot for a backup (B1) reuses the parts of all unchanged ranges.
  */
 import { compareBytes } from '../../base/bytes.ts';
 import type { Hash } from '../../consensus/model/ids.ts';
@@ -17,9 +17,9 @@ export interface Stretch extends KeysBetween {
 const UNKNOWN: Stretch = { ...RECORDS, parts: null, bytes: 0 };
 
 export interface Begun {
-  /** The stretches of all keys, in order. */
+  /** The ranges that cover all keys, in order. */
   readonly stretches: readonly Stretch[];
-  /** Called at the end of the snapshot with its stretches. */
+  /** Called with the new snapshot's ranges when it is complete. */
   readonly end: (cut: readonly Stretch[]) => void;
 }
 
@@ -27,12 +27,12 @@ export class LastCut {
   /** How many snapshots have begun. */
   #begun = 0;
   /**
-   * The value of `#begun` when the snapshot began that produced the present stretches. A stretch has changed if it was
-   * written to since.
+   * The value of `#begun` at the start of the snapshot that produced the current ranges. Later writes make a range
+   * dirty.
    */
   #since = 0;
   #stretches: readonly Stretch[] = [UNKNOWN];
-  /** For each stretch, the value of `#begun` at its last write. */
+  /** For each range, the value of `#begun` at its last write. */
   #writtenAt: number[] = [0];
 
   /** Called for each key that an entry writes or deletes, before the next snapshot begins. */
@@ -41,15 +41,13 @@ export class LastCut {
     if (compareBytes(key, RECORDS.gte) >= 0) this.#writtenAt[this.#find(key)] = this.#begun;
   }
 
-  /**
-   * K6: the state was replaced, so all stretches are unknown. This also holds for a snapshot that has already begun.
-   */
+  /** K6: the state was replaced, so all ranges are dirty. This also holds for a snapshot that has already begun. */
   forget(): void {
     this.#stretches = [UNKNOWN];
     this.#writtenAt = [this.#begun];
   }
 
-  /** A snapshot begins. `isWhole`: it reads the whole state, and reuses no parts. */
+  /** Begins a snapshot. `isWhole`: it reads the whole state, and reuses no parts. */
   begin(isWhole: boolean): Begun {
     const since = ++this.#begun;
     const known = (stretch: Stretch, at: number): Stretch =>
@@ -72,7 +70,7 @@ export class LastCut {
     return last;
   }
 
-  /** The place of the stretch that contains this key. */
+  /** The index of the range that contains this key. */
   #find(key: Uint8Array): number {
     let [at, beyond] = [0, this.#stretches.length];
     while (beyond - at > 1) {

@@ -1,4 +1,4 @@
-/** K5: sends peers the parts that they request: one part per turn of the event loop, and peers take turns. */
+/** K5: sends peers the snapshot parts that they request, round-robin, one part per turn of the event loop. */
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
 import { WORK_US } from '../work.ts';

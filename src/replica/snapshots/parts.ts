@@ -55,8 +55,7 @@ export class Cutter {
 }
 
 /**
- * How many parts are written at once. The disk then needs half the time for each part, and the next parts are made in
- * the meantime.
+ * How many parts are written concurrently. This halves the disk time per part, and the next parts are built meanwhile.
  */
 const WRITES_MAX = 4;
 
@@ -87,8 +86,8 @@ export class PartWriter {
   }
 
   /**
-   * Reuses the parts of a stretch. This is possible if the next record of the state is the first one of the stretch.
-   * Returns false if the caller has to add the records.
+   * Reuses the parts of a range, which is possible only at a part boundary. Returns false if the caller has to add the
+   * range's records.
    */
   take(stretch: Stretch): boolean {
     const { parts, bytes } = stretch;
@@ -96,12 +95,12 @@ export class PartWriter {
     if (!parts.every((part) => this.#store.has(part))) return false;
     this.parts.push(...parts);
     this.bytes += bytes;
-    // The stretch begins where the last one ended, so that it also covers keys that are written in between later.
+    // The range begins where the last one ended, so that it also covers keys that are later written into the gap.
     this.stretches.push({ ...stretch, gte: this.#next });
     return true;
   }
 
-  /** The key at which the next stretch begins. */
+  /** The key at which the next range begins. */
   get #next(): Uint8Array {
     return this.stretches.at(-1)?.lt ?? RECORDS.gte;
   }
@@ -120,7 +119,7 @@ export class PartWriter {
     return { snapshot, manifest };
   }
 
-  /** Stores the parts of a stretch that ends below the key `lt`. */
+  /** Stores the parts of a range that ends below the key `lt`. */
   async #keep(cut: readonly Uint8Array[], lt: Uint8Array): Promise<void> {
     const [before, bytesBefore] = [this.parts.length, this.bytes];
     for (const part of cut) {

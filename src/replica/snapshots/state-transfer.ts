@@ -7,14 +7,14 @@ import { Download } from './download.ts';
 import type { DownloadDeps } from './download.ts';
 import type { SnapshotsDeps } from './ports.ts';
 
-/** How long the log, or a download, may bring nothing before the node takes an offer, or another one. */
+/** How long the log or a download may make no progress before the node accepts an offer, or switches to another one. */
 const PATIENCE_MS = 2_000;
-/** The patience with a download doubles with each failure of its source, because the link may be slow. */
+/** A download's timeout doubles with each failure of its source, because the network link may be slow. */
 const DOUBLINGS_MAX = 7;
-/** The patience once the source has answered that it lacks a part. */
+/** The timeout once the source has answered that it lacks a part. */
 const LACKING_MS = 250;
 
-/** The peer that offers a snapshot; null for the snapshot that this node requires by itself. */
+/** The peer that offers a snapshot; null for a snapshot that this node requires without an offer (K4, K7). */
 type Source = NodeId | null;
 type Candidate = readonly [Source, Stable];
 
@@ -29,7 +29,7 @@ export interface StateTransferDeps
   extends
     Pick<SnapshotsDeps, 'epochs' | 'parts' | 'links' | 'digest' | 'clock' | 'log' | 'applied'>,
     Pick<DownloadDeps, 'onBegun' | 'onFailure'> {
-  /** The proven offers of the peers that lack the entry which this node needs next. */
+  /** The verified offers of peers that have deleted the entry which this node needs next. */
   readonly offers: () => ReadonlyMap<NodeId, Stable>;
   readonly onDone: (stable: Stable, manifest: Manifest) => void;
 }
@@ -56,7 +56,7 @@ export class StateTransfer {
     this.#required = stable;
   }
 
-  /** The transfer is over. */
+  /** Ends the transfer, and clears its failure counts. */
   reset(): void {
     this.download?.end();
     this.#present = null;
@@ -79,7 +79,7 @@ export class StateTransfer {
     if (candidates.length === 0) return;
     if (this.#present !== null)
       this.#failures.set(this.#present.source, this.#failuresOf(this.#present.source) + 1);
-    // Sources take turns, and among equals the newest snapshot goes first.
+    // The source with the fewest failures goes first, and among those the one with the newest snapshot.
     const [source, stable] = candidates.toSorted(
       ([a, x], [b, y]) => this.#failuresOf(a) - this.#failuresOf(b) || y.index - x.index,
     )[0] as Candidate;
@@ -87,7 +87,9 @@ export class StateTransfer {
     this.#present = { download: this.#downloadOf(stable), source, epoch };
   }
 
-  /** K6: an offer needs a new proof when an epoch ends, because a thief may have made it with that epoch's keys. */
+  /**
+   * K6: an offer needs a new proof when an epoch ends, because an attacker may have forged it with that epoch's keys.
+   */
   #dropIfUnproven(): void {
     if (this.#present === null || this.#present.source === null) return;
     if (this.#present.epoch === this.#deps.epochs.configuration.epoch) return;
@@ -107,7 +109,7 @@ export class StateTransfer {
 
   #candidates(nowMs: number): readonly Candidate[] {
     const offers = this.#deps.offers();
-    // A single peer may lie about the entries that it keeps. So its offer counts only while the log brings nothing.
+    // A single peer may lie about the entries that it keeps. So its offer counts only while the log makes no progress.
     const isLogGone =
       isBlockingSet(this.#deps.epochs.configuration.voters, new Set(offers.keys())) ||
       nowMs - this.#applied.sinceMs >= PATIENCE_MS;
@@ -116,7 +118,7 @@ export class StateTransfer {
     return candidates;
   }
 
-  /** Goes on with the present download if it is of this snapshot, so that the parts under way are not lost. */
+  /** Continues the current download if it is for this snapshot, so that the parts in flight are not lost. */
   #downloadOf(stable: Stable): Download {
     const { log, clock, applied, onDone } = this.#deps;
     const present = this.download;

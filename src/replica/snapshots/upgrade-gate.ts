@@ -5,16 +5,19 @@ import { isQuorum } from '../../consensus/model/quorum.ts';
 import { knowing } from '../features.ts';
 import type { SnapshotsDeps } from './ports.ts';
 
-/** How long a quorum waits for the other nodes. A faulty node may pose as one of an earlier release for ever. */
+/**
+ * How long a quorum waits for the other nodes. The wait is limited, because a faulty node could pose as an earlier
+ * release forever.
+ */
 const GRACE_MS = 3_600_000;
-/** A new link looks like that of an earlier release until the peer has named its features. */
+/** A newly connected peer looks like an earlier release until it has announced its features. */
 const WARN_AFTER_MS = 10_000;
 
 type UpgradeGateDeps = Pick<SnapshotsDeps, 'self' | 'epochs' | 'links' | 'clock' | 'log'>;
 
 export class UpgradeGate {
   readonly #deps: UpgradeGateDeps;
-  /** When a quorum first knew checkpoint entries. */
+  /** When a quorum first supported checkpoint entries. */
   #upgradedMs = Infinity;
   /** Since when an entry has waited for outdated peers. */
   #waitingSinceMs = Infinity;
@@ -24,7 +27,7 @@ export class UpgradeGate {
     this.#deps = deps;
   }
 
-  /** Whether the log may take its first checkpoint entry. `isNeeded`: a stable snapshot waits for one. */
+  /** Whether the first checkpoint entry may be appended. `isNeeded`: a stable snapshot waits for one. */
   isOpen(isNeeded: boolean): boolean {
     const { self, epochs, clock } = this.#deps;
     const nowMs = clock.now().monotonicMs;
