@@ -184,7 +184,7 @@ export class Connection {
       this.#flushedBytes = flushed;
       this.#flushedMs = now;
     }
-    if (now - this.#flushedMs >= STUCK_MS) this.terminate('takes nothing');
+    if (now - this.#flushedMs >= STUCK_MS) this.terminate('stopped reading');
     else if (this.#pingedMs !== null && now - this.#pingedMs >= watch.silenceMs)
       this.terminate('silent');
     else if (this.#pingedMs === null && now - this.lastHeardMs >= watch.pingIntervalMs)

@@ -6,7 +6,7 @@
  *     No table contains a write that is newer than an open snapshot.
  *
  * - LevelDB never flushes its memtable to a table on its own, because its limit is never reached.
- * - `GuardedLevel` flushes it, at a moment when writes are paused and no open snapshot lacks a write.
+ * - `SafeLevelDb` flushes it, at a moment when writes are paused and no open snapshot lacks a write.
  * - An iterator pins its tables, and needs no snapshot once it exists. So long reads do not count.
  *
  * `test/storage/classic-level.test.ts` checks each assumption about classic-level.
@@ -69,7 +69,7 @@ function innerOf(snapshot: DatabaseSnapshot): LevelSnapshot {
   return (snapshot as RegisteredSnapshot).inner;
 }
 
-/** Reads a database. A thread that does not write it gets `snapshots` from `GuardedLevel.addReader`. */
+/** Reads a database. A thread that does not write it gets `snapshots` from `SafeLevelDb.addReader`. */
 export class GuardedReader implements AsyncDisposable {
   readonly #level: Level;
   readonly #snapshots: OpenSnapshots;

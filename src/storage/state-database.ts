@@ -36,7 +36,7 @@ type ReadableTables = Pick<StateTables, 'getSync' | 'snapshot' | 'iterator'>;
 
 export interface CompactingDeps {
   readonly nowMs: () => number;
-  /** Calls `compact` in the thread that writes the database. */
+  /** Compacts a range, in the thread that writes the database. */
   readonly compact: (start: Uint8Array, end: Uint8Array) => Promise<void>;
 }
 

@@ -221,8 +221,8 @@ test('a request does not get the role of a former administrator by its name', as
 
 test.each([
   [[], 'names no host'],
-  [[''], 'which is no host'],
-  [['.example'], 'which is no host'],
+  [[''], 'which is not a valid host'],
+  [['.example'], 'which is not a valid host'],
   [['n4.example'], 'the host of n4'],
   [['example'], 'the host of n4'],
 ])('a node gets no authority for the hosts %j', async (hosts, reason) => {

@@ -256,7 +256,7 @@ test.each<[string, () => unknown]>([
     'store must be a text or an object with genesis, secretKey, not the number 5',
     () => library.startNode({ store: 5 } as never),
   ],
-  ['see whether the path is right', () => library.readCluster('no-such-directory')],
+  ['check the path', () => library.readCluster('no-such-directory')],
 ])('the error names the mistake: %s', async (message, call) => {
   expect(String(await failureOf(call))).toContain(message);
 });

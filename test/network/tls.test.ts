@@ -226,7 +226,7 @@ describe('L1: peers over TLS', () => {
     });
     stage.knows('beta', await listening(proxy));
     const alpha = await node('alpha', await certificates.of('alpha'));
-    await until(() => logged(alpha, 'dial-failed').some((line) => line.includes('ends TLS')));
+    await until(() => logged(alpha, 'dial-failed').some((line) => line.includes('terminates TLS')));
     expect(heard).not.toHaveBeenCalled();
     proxy.close();
   });
@@ -282,7 +282,7 @@ describe('L1: clients over TLS', () => {
     const { certificate: cert, key } = await certificates.holder('node/alpha');
     const end = await stage.open(beta, true, { ...browser(), cert, key });
     end.sendFrame(initiator(beta, { role: 'peer', id: 'alpha' }).hello);
-    const reason = 'node alpha leaves its channel unsigned';
+    const reason = 'node alpha does not sign the TLS channel binding';
     expect(await end.rejection()).toMatchObject({ code: 'certificate', reason });
   });
 

@@ -89,6 +89,6 @@ describe('the error of a stopped node', () => {
     const damage = new DamagedState('position', 'cut short');
     const error = openingFailure('dir', new HostFailure('machine-failed', '', damage));
     expect(error).toMatchObject({ code: 'data-damaged' });
-    expect(String(error)).toContain('made again from the log');
+    expect(String(error)).toContain('rebuilt from the log');
   });
 });

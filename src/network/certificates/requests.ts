@@ -69,10 +69,10 @@ export async function readOrder(
 
 /** A node's authority is constrained to its hosts. Without a host, or with an empty one, it could certify any name. */
 function nodeFault({ name, hosts }: CertificateSubject): string | null {
-  if (!isNodeId(name)) return `is of no node: ${quoted(name)}`;
+  if (!isNodeId(name)) return `has an invalid node name: ${quoted(name)}`;
   if (hosts.length === 0) return 'names no host';
   const bad = hosts.find((host) => !isHost(host));
-  return bad === undefined ? null : `names ${quoted(bad)}, which is no host`;
+  return bad === undefined ? null : `names ${quoted(bad)}, which is not a valid host`;
 }
 
 function isHost(text: string): boolean {
