@@ -1,4 +1,4 @@
-/** The names and sights that several lessons use. */
+/** The node names, actions and expected events that several lessons share. */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { Action, ClientName, Setup } from '../run/setup.ts';
 import { leaderIn } from '../run/scene.ts';
@@ -6,8 +6,8 @@ import type { Sight, Step } from './lesson.ts';
 import { requestIn } from './lesson.ts';
 
 /**
- * With this seed, n1 is the first leader in plain Raft, too, and signs logs that convict it when it lies. If a change
- * of the protocols leads to another story, test/tools/playground/lessons.test.ts names seeds that still tell this one.
+ * With this seed, n1 is the first leader in both protocols, and its equivocation produces evidence against it. If a
+ * protocol change alters this outcome, test/tools/playground/lessons.test.ts suggests other seeds.
  */
 export const SETUP: Setup = { seed: 41, nodes: 4 };
 

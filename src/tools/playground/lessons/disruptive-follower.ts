@@ -1,4 +1,7 @@
-/** The lesson about a follower that starts needless elections. It shows why a quorum must want a term in Tangaroa. */
+/**
+ * The lesson about a follower that starts needless elections. It shows why a term in Tangaroa begins only when a quorum
+ * asks for it.
+ */
 import { leaderIn } from '../run/scene.ts';
 import type { Scene } from '../run/scene.ts';
 import { answered, BOTH_LED, N1, N4, SETUP, write } from './cast.ts';

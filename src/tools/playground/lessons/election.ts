@@ -1,4 +1,4 @@
-/** The lesson about elections, with and without trust. */
+/** The lesson that compares the elections of plain Raft and Tangaroa. */
 import { hasCommitted, leaderIn } from '../run/scene.ts';
 import { answered, N1, RAFT_LED, SETUP, write } from './cast.ts';
 import type { Lesson } from './lesson.ts';

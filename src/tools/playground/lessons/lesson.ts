@@ -1,16 +1,15 @@
 /**
- * A lesson is a list of steps. Each step explains something and does something to the clusters. It then lets time pass
- * until the reader has seen everything that the step names.
+ * A lesson is a list of steps. Each step shows a text and applies actions to the clusters. The simulation then runs
+ * until all expected events of the step have occurred.
  */
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { Run } from '../run/run.ts';
 import type { ClientView, NodeView, RequestView, Scene } from '../run/scene.ts';
 import type { Action, ClientName, Setup } from '../run/setup.ts';
 
-/** The present state of both clusters. */
 export type Scenes = Readonly<Record<ProtocolName, Scene>>;
 
-/** An event that the reader should see, and how to recognise it. */
+/** An event that a lesson step waits for, with a predicate that detects it. */
 export interface Sight {
   readonly text: string;
   readonly isSeen: (scenes: Scenes) => boolean;
@@ -20,7 +19,7 @@ export interface Step {
   readonly title: string;
   readonly text: string;
   readonly actions?: readonly Action[];
-  /** The cluster to show if the screen has room for only one. */
+  /** The cluster to show if only one fits on the screen. */
   readonly look: ProtocolName;
   readonly sights: readonly Sight[];
 }
@@ -43,12 +42,12 @@ export function scenesOf(run: Run): Scenes {
   return { raft: sceneOf('raft'), tangaroa: sceneOf('tangaroa') };
 }
 
-/** Leads through the steps of a lesson in a run. */
+/** Tracks the current step of a lesson, and advances its run. */
 export class Tour {
   readonly lesson: Lesson;
   readonly #run: Run;
   #seen: ReadonlySet<Sight> = new Set();
-  /** The time at which each step began, up to the present one. */
+  /** The start time of each step, up to the current one. */
   readonly #beganMs: number[] = [0];
 
   constructor(lesson: Lesson, run: Run) {
@@ -56,7 +55,7 @@ export class Tour {
     this.#run = run;
   }
 
-  /** The number of the present step, from 0 on. */
+  /** The zero-based index of the current step. */
   get number(): number {
     return this.#beganMs.length - 1;
   }
@@ -65,12 +64,12 @@ export class Tour {
     return this.lesson.steps[this.number] as Step;
   }
 
-  /** The number of the step that was under way at this moment. */
+  /** The index of the step that was running at this time. */
   numberAt(ms: number): number {
     return this.#beganMs.findLastIndex((beganMs) => beganMs <= ms);
   }
 
-  /** The time at which a step began. It must be the present step or an earlier one. */
+  /** The start time of the current step or an earlier one. */
   beganMs(number: number): number {
     return this.#beganMs[number] ?? 0;
   }
@@ -79,7 +78,7 @@ export class Tour {
     return this.#seen.has(sight);
   }
 
-  /** Whether everything that the step names has been seen. Time then stops until the reader continues. */
+  /** Whether all expected events of the step have occurred. The simulation then pauses until the reader continues. */
   get isDone(): boolean {
     return this.step.sights.every((sight) => this.#seen.has(sight));
   }
@@ -88,12 +87,10 @@ export class Tour {
     return this.number === this.lesson.steps.length - 1;
   }
 
-  /** Begins the first step. */
   begin(): Promise<void> {
     return this.#act();
   }
 
-  /** Begins the next step. */
   next(): Promise<void> {
     this.#seen = new Set();
     this.#beganMs.push(this.#run.nowMs);
@@ -104,7 +101,7 @@ export class Tour {
     for (const action of this.step.actions ?? []) await this.#run.act(action);
   }
 
-  /** Lets time pass up to `toMs`, or until the step is done. */
+  /** Simulates up to `toMs`, or until the step is done. */
   async advance(toMs: number): Promise<void> {
     if (!this.isDone) await this.#run.advance(toMs, () => this.#look());
   }
@@ -117,7 +114,6 @@ export class Tour {
   }
 }
 
-/** Everything that a lesson does to its clusters, from the first step to the last. */
 export function actionsOf({ steps }: Lesson): readonly Action[] {
   return steps.flatMap(({ actions = [] }) => actions);
 }

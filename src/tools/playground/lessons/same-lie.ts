@@ -1,4 +1,4 @@
-/** The lesson in which a leader tells the same lie to a Tangaroa cluster, which tolerates it. */
+/** The lesson in which a leader equivocates in both clusters, and Tangaroa tolerates it. */
 import { hasCommitted, leaderIn, splitsIn } from '../run/scene.ts';
 import type { Scene } from '../run/scene.ts';
 import { answered, BOTH_LED, N1, N2, N3, read, SETUP, write } from './cast.ts';

@@ -1,4 +1,4 @@
-/** The whole page. It connects the parts, and reacts to the reader. */
+/** The playground page. It connects the components and handles the reader's input. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { NOTHING_FIXED } from '../../simulator/plan.ts';
@@ -22,7 +22,7 @@ import { seedForm, seedGuide } from './seed-form.ts';
 import type { Stage } from './stage.ts';
 import { Work } from './work.ts';
 
-/** If the reader prefers no motion, the page shows the next still picture after this time. */
+/** If the reader prefers reduced motion, the page shows still pictures at this interval. */
 const STILL_MS = 900;
 /** "Skip" simulates at most this much time at once. No step of a lesson takes longer. */
 const SKIP_MS = 20_000;
@@ -43,11 +43,12 @@ export class App {
   readonly #chosen = new Set<string>();
   readonly #still = matchMedia('(prefers-reduced-motion: reduce)');
   #place: Place | null = null;
-  /** The result of a seed of the simulator that has ended. */
+  /** The result of the simulator seed on display; null while it runs. */
   #ended: Outcome | SimFailure | null = null;
   #guideShown = '';
   /**
-   * Whether the reader lets time pass or chooses a moment. The page then keeps the picture visible, also on a phone.
+   * Whether the reader has just played or moved the time line. The page then scrolls the picture into view, which
+   * matters on phones.
    */
   #isWatching = false;
   #link = '';
@@ -104,7 +105,7 @@ export class App {
     listenToKeys({ clock: this.#clock, next: () => this.#next() });
   }
 
-  /** Shows the place that an address names. */
+  /** Shows the route in a URL fragment. */
   open(hash: string): void {
     if (hash === this.#link && hash !== '') return;
     this.#link = hash;
@@ -133,7 +134,7 @@ export class App {
 
   #go(place: Place): void {
     const link = linkTo(place);
-    // The browser reports no change if the address stays the same.
+    // The browser fires no `hashchange` event if the URL stays the same.
     if (link === location.hash) this.#do(() => this.#show(place));
     else location.hash = link;
   }
@@ -149,14 +150,14 @@ export class App {
     void this.#work.add(job).then(() => this.#draw());
   }
 
-  /** Whether the present step was played, or is beginning to play. */
+  /** Whether playback of the current step has started. */
   get #hasBegun(): boolean {
     const { stage, isPlaying, shownMs } = this.#player;
     if (stage.type !== 'lesson') return isPlaying;
     return isPlaying || shownMs > stage.tour.beganMs(stage.tour.number);
   }
 
-  /** Continues the lesson; null unless the present step is over and was shown to its end. */
+  /** The callback that continues the lesson; null until the current step has been played to its end. */
   get #goOn(): (() => void) | null {
     const { stage, isAtEnd } = this.#player;
     if (stage.type !== 'lesson' || !isAtEnd || !stage.tour.isDone) return null;
@@ -184,7 +185,7 @@ export class App {
     });
   }
 
-  /** Scrolls to the text, with which each step begins. */
+  /** Scrolls to the text of the step. */
   #showText(): void {
     if (this.#guide.getBoundingClientRect().top < 0) this.#guide.scrollIntoView();
   }
@@ -223,8 +224,7 @@ export class App {
     const { stage } = this.#player;
     if (stage.type !== 'run') return;
     this.#do(async () => {
-      // The time is rounded up. Rounded down, it would be an earlier moment, for which the whole run would have to be
-      // repeated.
+      // Round up: an action at a past time would force a replay of the whole run.
       const atMs = Math.ceil(this.#player.shownMs);
       await stage.run.advance(atMs);
       await stage.run.act(action, atMs);
@@ -235,7 +235,7 @@ export class App {
     });
   }
 
-  /** Keeps the address up to date, so that it always opens the present run. */
+  /** Updates the URL, so that it always reproduces the current run. */
   #keepLink(stage: Stage, atMs: number): void {
     if (stage.type !== 'run') return;
     const { setup, actions } = stage.run;
@@ -247,7 +247,7 @@ export class App {
   #copyLink(): void {
     const { stage, shownMs } = this.#player;
     this.#keepLink(stage, Math.round(shownMs));
-    // Browsers offer no clipboard to pages that came over plain HTTP from another machine.
+    // Browsers offer no clipboard API to pages served over plain HTTP from another machine.
     const clipboard = navigator.clipboard as Clipboard | undefined;
     const copied = clipboard?.writeText(location.href) ?? Promise.reject(new Error('no clipboard'));
     copied.then(
@@ -256,7 +256,7 @@ export class App {
     );
   }
 
-  /** Draws the next picture. */
+  /** Advances playback and draws the next animation frame. */
   async tick(elapsedMs: number): Promise<void> {
     await this.#work.add(() => (this.#player.isPlaying ? this.#playStep(elapsedMs) : undefined));
     this.#draw();
@@ -312,11 +312,11 @@ export class App {
     );
   }
 
-  /** Draws the guide again only if its content has changed, so that the reader's place and input remain. */
+  /** Redraws the guide only if its content has changed, to keep the reader's scroll position and input. */
   #drawGuide(stage: Stage): void {
     const tour = stage.type === 'lesson' ? stage.tour : null;
     const number = tour?.numberAt(this.#player.shownMs) ?? 0;
-    // If the reader watches a step again, all of its sights count as seen.
+    // When the reader replays a step, all of its expected events count as seen.
     const seen = tour?.step.sights.map((sight) => tour.hasSeen(sight)).join();
     const shown = [
       stage.type,
@@ -333,7 +333,7 @@ export class App {
     this.#root.dataset['shown'] = stage.type;
     const look = tour?.lesson.steps[number]?.look;
     if (look !== undefined) this.#clusters.prefer(look);
-    // Screen readers read new steps aloud, but not changes of forms.
+    // Screen readers should announce new steps, but not changes to forms.
     this.#guide.setAttribute('aria-live', stage.type === 'run' ? 'off' : 'polite');
     this.#guide.replaceChildren(...this.#guideOf(stage));
   }

@@ -3,8 +3,8 @@ import { portableDigest } from '../../../crypto/digest.ts';
 import type { Runtime } from '../../simulator/runtime.ts';
 
 /**
- * Waits by sending a message to the page itself. The message arrives after all tasks that are under way, and without
- * the delay of some milliseconds that timers have.
+ * Waits for pending work by posting to a `MessageChannel`. The message arrives after all running tasks, without the
+ * minimum delay of a timer.
  */
 export function browserRuntime(): Runtime {
   const { port1, port2 } = new MessageChannel();

@@ -1,4 +1,4 @@
-/** The controls of time, with the terms of each cluster on a time line. */
+/** The playback controls, and a time line with the terms of each cluster. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { Player } from './player.ts';
 import { SPEEDS } from './player.ts';
@@ -7,10 +7,10 @@ import { Terms } from './terms.ts';
 export interface ClockDeps {
   readonly player: Player;
   readonly restart: () => void;
-  /** Continues a lesson that waits for the reader; null if none does. */
+  /** Returns the callback that continues a paused lesson; null if no lesson is waiting. */
   readonly goOn: () => (() => void) | null;
   readonly changed: () => void;
-  /** Runs a job after those that are under way, and then draws. */
+  /** Queues a job behind the running ones, and then redraws the page. */
   readonly queue: (job: () => Promise<void>) => void;
 }
 
@@ -105,7 +105,7 @@ export class Clock {
   }
 }
 
-/** Icons as lines in a square of 16 units. The key is also the name of the button. */
+/** The SVG path of each button's icon, in a square of 16 units. */
 const ICONS: Readonly<Record<string, string>> = {
   restart: 'M3 3v10M13 3l-7 5 7 5z',
   back: 'M12 3l-6 5 6 5M5 3v10',

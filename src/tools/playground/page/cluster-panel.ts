@@ -60,12 +60,11 @@ export function breachText({ node, rule, says }: BrokenRule): string {
 
 export interface State {
   readonly led: string;
-  /** The most important news for an operator; null if all is well. */
+  /** The most important warning for an operator; null if there is none. */
   readonly news: string | null;
   readonly isSplit: boolean;
 }
 
-/** Describes the state of a cluster in a few words. */
 export function stateOf(scene: Scene): State {
   const leader = leaderIn(scene);
   const led = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}`;

@@ -1,4 +1,4 @@
-/** Both clusters side by side, or one at a time if there is no room for two. */
+/** Shows both clusters side by side, or one at a time on a narrow screen. */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
@@ -28,7 +28,7 @@ export class Clusters {
     this.element = el('section', { id: 'clusters', ...label }, this.#tabs.element);
   }
 
-  /** Chooses the cluster that is shown if there is room for only one. */
+  /** Selects the cluster to show on a narrow screen. */
   prefer(protocol: ProtocolName): void {
     this.#tabs.show(protocol);
   }
@@ -37,7 +37,7 @@ export class Clusters {
   reveal(bottom: number): void {
     const places = [...this.element.querySelectorAll('.cluster > svg')]
       .map((picture) => picture.getBoundingClientRect())
-      // If there is room for only one cluster, the other one is hidden and has no height.
+      // On a narrow screen, one cluster is hidden and has no height.
       .filter(({ height }) => height > 0);
     const top = Math.min(...places.map((place) => place.top));
     const end = Math.max(...places.map((place) => place.bottom));
@@ -66,7 +66,7 @@ export class Clusters {
       chooseNode: this.#deps.chooseNode,
     });
     this.#panels.set(protocol, panel);
-    // Plain Raft stands first, whichever cluster was shown before.
+    // Plain Raft always comes first, whichever cluster was shown before.
     if (protocol === 'raft') this.#tabs.element.after(panel.element);
     else this.element.append(panel.element);
     return panel;
@@ -91,7 +91,7 @@ class Tabs {
     if (text === this.#text) return;
     this.#text = text;
     const only = parts.length === 1 ? parts[0]?.protocol : undefined;
-    // If there is no room for two clusters, the style sheet hides the other one.
+    // On a narrow screen, the style sheet hides the cluster that this attribute does not name.
     this.element.parentElement?.setAttribute('data-shown', only ?? this.#shown);
     this.element.replaceChildren(
       ...states.map(({ protocol, led, news, isSplit }) => {

@@ -39,7 +39,7 @@ export class Details {
     this.element.replaceChildren(el('p', { class: 'hint' }, HINT), this.#legend);
   }
 
-  /** Explains the letters of all messages that have been in the picture. */
+  /** Updates the legend with the abbreviations of all messages shown so far. */
   explainLetters(parts: readonly Part[]): void {
     const all = new Map<string, Set<string>>();
     for (const { watcher } of parts)

@@ -14,7 +14,7 @@ export interface FreePlayDeps {
   readonly copyLink: () => void;
 }
 
-/** A button that needs this many chosen nodes, and makes an action from them. */
+/** A button that creates actions from the selected nodes. It is enabled if `fits` accepts the selection. */
 interface Deed {
   readonly text: string;
   readonly title: string;
@@ -131,7 +131,7 @@ export class FreePlay {
     const shown = [nodes.join(), spare.join(), chosen.join()].join(';');
     if (shown === this.#shown) return;
     this.#shown = shown;
-    // The boxes are only replaced if the nodes have changed, so that the keyboard's focus stays on a box.
+    // Replace the checkboxes only if the nodes have changed, so that they keep the keyboard focus.
     if (nodes.join() !== this.#offered) {
       this.#offered = nodes.join();
       this.#choices.replaceChildren(...nodes.map((id) => this.#choice(id)));

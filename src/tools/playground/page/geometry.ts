@@ -1,4 +1,4 @@
-/** The places of all things in the picture of a cluster. */
+/** The coordinates of nodes, clients and messages in the picture of a cluster. */
 import type { SeenFlight } from '../run/record.ts';
 
 export const SIZE = { width: 360, height: 336 } as const;
@@ -7,7 +7,7 @@ const CENTRE = { x: SIZE.width / 2, y: 148 } as const;
 /** The radius of the ring of nodes. */
 const RADIUS = 102;
 const CLIENTS_Y = 314;
-/** Messages keep to the right of the line between two places. So the reader can tell both directions apart. */
+/** Messages are drawn this far to the right of their link, so that the two directions do not overlap. */
 const ASIDE = 9;
 
 export interface Point {
@@ -15,7 +15,7 @@ export interface Point {
   readonly y: number;
 }
 
-/** The place of a node on the ring. Four nodes form a square that stands on one side. */
+/** The coordinates of a node on the ring. Four nodes form an axis-aligned square. */
 export function nodePoint(at: number, of: number): Point {
   const turn = of === 4 ? -0.375 : -0.25;
   const angle = 2 * Math.PI * (at / of + turn);
@@ -26,13 +26,12 @@ export function clientPoint(at: number, of: number): Point {
   return { x: (SIZE.width * (at + 0.5)) / of, y: CLIENTS_Y };
 }
 
-/** Whether a node's labels stand above it instead of below. */
 export function isAbove({ y }: Point): boolean {
   return y < CENTRE.y;
 }
 
 /**
- * The place of a message on its way from `from` to `to`. `lane`: 0, or a higher number for messages that run beside
+ * The coordinates of a message in flight from `from` to `to`. `lane` is above 0 for a message that is drawn beside
  * others.
  */
 export function flightPoint(
@@ -43,7 +42,7 @@ export function flightPoint(
   const part = arrivesMs === sentMs ? 1 : (ms - sentMs) / (arrivesMs - sentMs);
   const [dx, dy] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(dx, dy) || 1;
-  // The way leads from the edge of one circle to the edge of the other.
+  // The path runs from the edge of one circle to the edge of the other.
   const along = (NODE_RADIUS + part * (length - 2 * NODE_RADIUS)) / length;
   const aside = (ASIDE + 20 * lane) / length;
   return { x: from.x + along * dx - aside * dy, y: from.y + along * dy + aside * dx };

@@ -6,7 +6,7 @@ export interface KeyDeps {
   readonly next: () => void;
 }
 
-/** Elements that use the keys themselves. */
+/** Elements that handle key presses themselves. */
 const TAKERS = 'a, button, input, select, textarea, [role="button"]';
 
 export function listenToKeys({ clock, next }: KeyDeps): void {
@@ -27,7 +27,7 @@ export function listenToKeys({ clock, next }: KeyDeps): void {
   });
 }
 
-/** Makes a shape work like a button, since browsers do not treat shapes as buttons. */
+/** Makes an SVG shape respond to clicks, Enter and the space bar, like a button. */
 export function whenPressed(shape: SVGElement, act: () => void): void {
   shape.addEventListener('click', act);
   shape.addEventListener('keydown', (event) => {

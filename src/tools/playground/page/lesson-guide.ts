@@ -14,8 +14,8 @@ export interface GuideDeps {
 }
 
 /**
- * The text and the buttons of a step. The page draws them again for each step, and whenever the reader has seen another
- * event. `number`: the number of the present step, or of an earlier one that is shown again.
+ * Renders the text and the buttons of a step. The page calls this for each step, and after each expected event.
+ * `number` is the index of the current step, or of an earlier one that is being replayed.
  */
 export function lessonGuide(
   tour: Tour,

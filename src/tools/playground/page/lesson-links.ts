@@ -12,12 +12,11 @@ const BEFORE = 40;
 export class LessonLinks {
   readonly element: HTMLElement;
   readonly #list: HTMLElement;
-  /** The links by the name of the place that they open. */
+  /** The links, by the name of the route that they open. */
   readonly #links: ReadonlyMap<string, HTMLElement>;
 
   /**
-   * `again`: called when the reader chooses the place that is already shown, because the browser reports no change
-   * then.
+   * `again` is called when the reader clicks the current route, because the browser fires no `hashchange` event then.
    */
   constructor(again: () => void) {
     this.#links = new Map([

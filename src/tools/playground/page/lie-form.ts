@@ -1,4 +1,4 @@
-/** The form that makes nodes lie, by any attack of the simulator. */
+/** The form that starts any of the simulator's attacks on the selected nodes. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import { ATTACKS } from '../../simulator/adversary/catalogue.ts';
 import { RAFT_ATTACKS } from '../../simulator/raft/adversary/catalogue.ts';

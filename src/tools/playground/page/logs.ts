@@ -20,7 +20,7 @@ export class Logs {
   /** The versions of each entry by its index, in the order in which they were first seen. */
   readonly #versions = new Map<number, string[]>();
 
-  /** `record`: a new record means another run, in which entries have other names. */
+  /** A new `record` means a new run, so the known versions of entries are cleared. */
   draw(scene: Scene, record: Record): void {
     if (record !== this.#record) this.#versions.clear();
     this.#record = record;

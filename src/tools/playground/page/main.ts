@@ -1,4 +1,4 @@
-/** The playground: opens the place that the address names, and draws it as time passes. */
+/** The playground's entry point: opens the route in the URL, and runs the animation loop. */
 import { el, place } from '../../../monitoring/dashboard/elements.ts';
 import { App } from './app.ts';
 
@@ -6,7 +6,7 @@ const app = new App(place('app'));
 app.open(location.hash);
 addEventListener('hashchange', () => app.open(location.hash));
 
-/** The longest wait for the browser to draw. Some browsers never do, for example those without a screen. */
+/** The longest wait for an animation frame. Some browsers never deliver one, for example headless ones. */
 const PICTURE_MS = 100;
 
 let lastMs = performance.now();

@@ -66,7 +66,7 @@ export class NodeShape {
     );
   }
 
-  /** Updates the ring, which empties until the election timeout has passed. */
+  /** Updates the countdown ring, which is empty when the election timeout expires. */
   tick(ms: number): void {
     const timer = this.#view?.timer ?? null;
     const left = timer === null ? 0 : 1 - (ms - timer.sinceMs) / timer.lastsMs;

@@ -1,4 +1,4 @@
-/** Opens the place that an address names. */
+/** Resolves the route in a URL fragment, and starts its run. */
 import type { Runtime } from '../../simulator/runtime.ts';
 import { SETUP } from '../lessons/cast.ts';
 import { actionsOf, Tour } from '../lessons/lesson.ts';
@@ -12,7 +12,6 @@ import { lessonStage, runStage, seedStage } from './stage.ts';
 
 const PROTOCOLS = ['raft', 'tangaroa'] as const;
 
-/** A new run, without any actions. */
 export const NEW_RUN: Place = { type: 'run', setup: SETUP, actions: [], atMs: 0 };
 
 export function newStage(runtime: Runtime): Stage {
@@ -21,11 +20,11 @@ export function newStage(runtime: Runtime): Stage {
 
 export interface Found {
   readonly place: Place;
-  /** Why this is not the place that the address names; null if it is. */
+  /** Why the requested route was replaced by a fallback; null if it was not. */
   readonly fault: string | null;
 }
 
-/** The place in an address. Without one, this is the first lesson. */
+/** Parses a URL fragment. An empty fragment means the first lesson. */
 export function placeIn(hash: string): Found {
   try {
     const place = readLink(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
@@ -39,7 +38,7 @@ export function placeIn(hash: string): Found {
   }
 }
 
-/** Opens a place. If it has actions, the run repeats all of them first. */
+/** Starts the run of a route, and first replays the route's actions. */
 export async function openPlace(place: Place, runtime: Runtime): Promise<Stage> {
   switch (place.type) {
     case 'lesson':

@@ -1,14 +1,17 @@
 /**
- * The time that the page shows. It passes slowly while there are messages worth reading, and fast while the nodes only
- * wait. Everything that was simulated can be shown again.
+ * Controls playback. Time passes slowly while new messages are in flight, and quickly while the nodes are idle. The
+ * reader can seek to any time that was already simulated.
  */
 import type { Part, Stage } from './stage.ts';
 
-/** How many simulated milliseconds pass in a second. A message is then under way for about a second. */
+/** Simulated milliseconds per real second. At this pace, a message is in flight for about a second. */
 const PACE = 24;
 /** How much faster time passes while there are no new messages. */
 const QUIET = 9;
-/** Browsers draw no pictures for a page in the background, so its time stops after this long. */
+/**
+ * The most real time that one animation frame counts for. Browsers deliver no frames to a background tab, so playback
+ * must not jump afterwards.
+ */
 const FRAME_MS_MAX = 500;
 
 export const SPEEDS: readonly number[] = [0.25, 0.5, 1, 2, 4];
@@ -19,7 +22,7 @@ const STEP_MS_MAX = 5_000;
 export class Player {
   #stage: Stage;
   #shownMs = 0;
-  /** How often the reader has chosen another moment. */
+  /** Counts seeks, so that `goTo` can detect one that happened while it waited. */
   #seeks = 0;
   isPlaying = false;
   speed = 1;
@@ -32,7 +35,7 @@ export class Player {
     return this.#stage;
   }
 
-  /** Shows another stage, beginning at this time. */
+  /** Switches to another run, at this time. */
   show(stage: Stage, atMs: number): void {
     this.#stage = stage;
     this.#shownMs = atMs;
@@ -56,7 +59,7 @@ export class Player {
     this.#shownMs = Math.max(0, Math.min(ms, this.#stage.nowMs()));
   }
 
-  /** Lets time pass. */
+  /** Advances playback by `elapsedMs` of real time. */
   async play(elapsedMs: number): Promise<void> {
     const seconds = Math.min(elapsedMs, FRAME_MS_MAX) / 1_000;
     const pace = PACE * this.speed * (this.isQuiet ? QUIET : 1);

@@ -1,4 +1,4 @@
-/** The picture of a cluster: nodes in a ring, clients below, and the messages under way between them. */
+/** The picture of a cluster: nodes in a ring, clients below, and the messages in flight between them. */
 import { svg } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { SeenFlight } from '../run/record.ts';
@@ -18,7 +18,7 @@ export interface RingDeps {
 export interface Look {
   readonly ms: number;
   readonly showsHeartbeats: boolean;
-  /** Whether time stands still. Then the keyboard can reach the messages. */
+  /** Whether playback is paused. Only then can messages take the keyboard focus. */
   readonly isStill: boolean;
   readonly chosenNodes: ReadonlySet<string>;
   /** The number of the chosen message, if it belongs to this cluster. */

@@ -1,6 +1,5 @@
 /**
- * The run that the page shows: a lesson, free play, or a seed of the simulator. The page treats the time of all three
- * in the same way.
+ * The run that the page plays: a lesson, free play, or a simulator seed. All three have the same playback interface.
  */
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { Tour } from '../lessons/lesson.ts';
@@ -8,7 +7,6 @@ import type { Run } from '../run/run.ts';
 import type { SeedRun } from '../run/seed-run.ts';
 import type { Watcher } from '../run/watcher.ts';
 
-/** A cluster on the stage. */
 export interface Part {
   readonly protocol: ProtocolName;
   readonly watcher: Watcher;
@@ -50,7 +48,7 @@ export function runStage(run: Run): Stage {
   };
 }
 
-/** The run of a seed. It continues by itself, and the page shows the part that is already simulated. */
+/** A seed is simulated in the background, and the page shows the part that is finished. */
 export function seedStage(seed: SeedRun): Stage {
   return {
     type: 'seed',

@@ -32,7 +32,7 @@ export class Terms {
     this.element = el('div', { class: 'terms' }, el('span', { class: 'label' }, label), this.#bar);
   }
 
-  /** `scaleMs`: the time that the whole width stands for. */
+  /** `scaleMs` is the duration that the full width represents. */
   draw(record: Record, nowMs: number, scaleMs: number): void {
     if (record !== this.#record) {
       this.#record = record;

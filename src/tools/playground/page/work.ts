@@ -7,12 +7,11 @@ export class Work {
   readonly #place: HTMLElement;
   #last: Promise<void> = Promise.resolve();
 
-  /** `place`: the element that shows that the page is busy. */
+  /** `indicator` is the element that gets `aria-busy` during a slow job. */
   constructor(place: HTMLElement) {
     this.#place = place;
   }
 
-  /** Runs a job after all earlier ones. */
   add(job: () => Promise<void> | void): Promise<void> {
     const slow = setTimeout(() => this.#place.setAttribute('aria-busy', 'true'), BUSY_MS);
     this.#last = this.#last.then(job).finally(() => {

@@ -1,4 +1,4 @@
-/** Converts actions to words that fit into a link, and back. */
+/** Formats actions as text for a link, and parses that text. */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { ATTACKS } from '../../simulator/adversary/catalogue.ts';
 import { RAFT_ATTACKS } from '../../simulator/raft/adversary/catalogue.ts';
@@ -79,7 +79,7 @@ function readRequest(
   return isValue(value) ? { type, client, node, key, value } : null;
 }
 
-/** Whether a text can be a key: a single word. */
+/** A key is a single word. */
 export function isKey(key: string): boolean {
   return key.length > 0 && [...key].length <= TEXT.keyMax && !/\s/u.test(key);
 }

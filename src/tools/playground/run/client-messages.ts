@@ -8,7 +8,7 @@ import type { Flight } from '../../simulator/network.ts';
 import { CLIENTS } from './setup.ts';
 
 const isClient = (name: string): boolean => CLIENTS.some((client) => client === name);
-/** The names of clients are longer than those of nodes. */
+/** Node names, such as `n1`, are a letter and a number; client names are not. */
 const isNode = (name: string): boolean => /^[a-z]\d+$/u.test(name);
 
 /** Returns null for messages between nodes. */

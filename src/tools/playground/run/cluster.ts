@@ -24,13 +24,13 @@ export class Cluster {
   readonly #world: World;
   readonly #random: Random;
   readonly #clients: PageClient[] = [];
-  /** The lies that have begun and have not ended. */
+  /** The attacks that are active now. */
   readonly #lying = new Set<Lie>();
   readonly #lies: readonly Lie[];
   readonly #cut = new Set<string>();
   readonly #slow = new Set<string>();
 
-  /** `lies`: all lies that will ever begin in this run. */
+  /** `lies` lists all attacks that will ever start in this run. */
   constructor(setup: Setup, protocol: ProtocolName, lies: readonly Lie[], runtime: Runtime) {
     this.protocol = protocol;
     this.#lies = lies;
@@ -64,17 +64,17 @@ export class Cluster {
     return this.#world.scheduler.nextMs ?? Infinity;
   }
 
-  /** Lets all events up to this time happen. */
+  /** Runs all events up to this time. */
   runTo(ms: number): Promise<void> {
     return this.#world.run(ms);
   }
 
-  /** Whether the cluster supports this action. It must know of a lie when it is created. */
+  /** Whether the cluster can apply this action. It can only start attacks that were passed to its constructor. */
   knows(action: Action): boolean {
     return action.type !== 'lie' || this.#lies.includes(action);
   }
 
-  /** Does an action after all other events up to this time. */
+  /** Applies an action after all other events up to this time. */
   async act(action: Action, atMs: number): Promise<void> {
     const { scheduler } = this.#world;
     await this.runTo(atMs);
@@ -156,7 +156,7 @@ export class Cluster {
     return this.#world.nodes.find((node) => node.id === id);
   }
 
-  /** Changes the nodes. Plain Raft cannot do this. */
+  /** Changes the membership. Plain Raft does not support this. */
   #change(change: NodeChange): void {
     this.#world.clients.administrator?.conclude(change);
   }

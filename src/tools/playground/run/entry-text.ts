@@ -53,7 +53,6 @@ export function entryText({ header, content }: Entry): string {
   }
 }
 
-/** Describes the result of a single command. */
 export function resultText(bytes: Uint8Array): string {
   const decoded = decodeResult(bytes);
   if (!decoded.ok) return 'unreadable';

@@ -1,4 +1,4 @@
-/** Lies that have the same meaning in both protocols, each made of attacks of the simulator. */
+/** Pairs of simulator attacks, one for each protocol, that attempt the same thing. */
 import type { Attacks } from './setup.ts';
 
 export interface SameLie {

@@ -1,7 +1,4 @@
-/**
- * Converts the place that a page shows to the part of its address behind the `#`, and back. The link opens the same
- * place for everybody.
- */
+/** Converts a route of the page to a URL fragment, and back. A link reproduces the same run for everybody. */
 import { shown } from '../../../base/text.ts';
 import { attacksIn } from '../../simulator/adversary/drawing.ts';
 import type { Fixed } from '../../simulator/plan.ts';
@@ -25,12 +22,11 @@ export type Place =
   /** A seed of `npm run sim`, with its options. */
   | { readonly type: 'seed'; readonly seed: number; readonly fixed: Fixed };
 
-/** The error for a link that cannot be read. The message says what is wrong. */
 export class LinkError extends Error {
-  override readonly name = 'LinkError';
+  override readonly name = 'PlaygroundLinkError';
 }
 
-/** The latest moment in a link. The reader has to wait until the run has been simulated up to it. */
+/** The latest time that a link may name. It is limited because the page must simulate the run up to it. */
 const LINK_MS_MAX = 3_600_000;
 const ACTIONS_MAX = 200;
 const SEED_MAX = 2 ** 32 - 1;
@@ -49,7 +45,10 @@ export function linkTo(place: Place): string {
   return `#${words.toString()}`;
 }
 
-/** Returns null if the address names no place. @throws LinkError */
+/**
+ * Returns null if the fragment is empty.
+ * @throws PlaygroundLinkError
+ */
 export function readLink(hash: string): Place | null {
   const words = new URLSearchParams(hash.replace(/^#/u, ''));
   if ([...words].length === 0) return null;

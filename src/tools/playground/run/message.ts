@@ -1,7 +1,4 @@
-/**
- * Explains a frame to people: its content in a few words, and its purpose in two sentences, with the rule that it
- * follows.
- */
+/** Explains a frame to the reader: its content, its purpose, and the protocol rule that it follows. */
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { decodePeerMessage } from '../../../wire/peer.ts';
@@ -11,7 +8,7 @@ import { explainRaft } from './raft-messages.ts';
 import type { Flight } from '../../simulator/network.ts';
 import { explainTangaroa } from './tangaroa-messages.ts';
 
-/** The subject of a message. Each subject has its own colour in the picture. */
+/** Each category has its own colour in the picture. */
 export type Subject = 'log' | 'answer' | 'election' | 'doubt' | 'client' | 'proof';
 
 export interface Explained {
@@ -23,9 +20,8 @@ export interface Explained {
   /** The node or client whose signature the message carries; null if it is unsigned. */
   readonly signer: string | null;
   readonly why: string;
-  /** The rule in docs/protocol.md, or in the paper on Raft. */
+  /** The rule in docs/protocol.md, or the section of the Raft paper. */
   readonly rule: string;
-  /** Whether the message only says that nothing has changed. */
   readonly isHeartbeat?: true;
 }
 

@@ -1,4 +1,4 @@
-/** Converts the state of a node's core to the form in which a picture shows it. */
+/** Converts the state of a node's core to a view for the picture. */
 import { toHex } from '../../../base/bytes.ts';
 import type { CoreStatus } from '../../../consensus/core.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
@@ -25,11 +25,11 @@ export type CoreViewed = Pick<
  */
 export class LogView {
   readonly #blocks = new Map<number, Block>();
-  /** The entries, ascending. This stays the same list until something changes. */
+  /** The entries in ascending order. The array keeps its identity until the log changes. */
   blocks: readonly Block[] = [];
   #shown = '';
 
-  /** `texts`: the text of each entry by its name, as far as any node was seen to have it. */
+  /** `texts` caches the description of each entry by its hash, and is shared by all nodes. */
   update(running: SomeCore, texts: Map<string, string>): readonly Block[] {
     const { core, protocol } = running;
     const { accepted, prepared, committed } = core.status();
@@ -60,7 +60,7 @@ export class LogView {
 
 type Found = Omit<Block, 'phase'> | null;
 
-/** Plain Raft names entries by index and term, so this compares their contents, too. */
+/** Plain Raft identifies entries only by index and term, so the view also compares their payloads. */
 const contents = new WeakMap<Entry, string>();
 
 function raftBlock({ log }: RaftState, index: LogIndex): Found {

@@ -13,7 +13,10 @@ import { encodeClientMessage } from '../../../wire/client.ts';
 import { requestText, resultText } from './entry-text.ts';
 import type { Reply, RequestView } from './scene.ts';
 
-/** C4: after this time without an answer, the client asks all nodes. It repeats this at the same interval. */
+/**
+ * C4: after this time without an answer, the client sends the request to all nodes, and repeats that at the same
+ * interval.
+ */
 const PATIENCE_MS = 600;
 
 interface Asked {
@@ -30,10 +33,10 @@ export class PageClient implements HonestClient {
   readonly #leader: () => NodeId | null;
   readonly #asked = new Map<Hash, Asked>();
   #next = 1n;
-  /** The list that `requests` returns; null if it has to be made again after a change. */
+  /** The cached result of `requests`; null after a change. */
   #requests: readonly RequestView[] | null = [];
 
-  /** `leader`: returns the node that the client believes to be the leader. */
+  /** `leader` returns the node that the client takes to be the leader. */
   constructor(id: ClientId, deps: ClientDeps, leader: () => NodeId | null) {
     this.id = id;
     this.#deps = deps;
@@ -48,7 +51,7 @@ export class PageClient implements HonestClient {
     return this.answered === this.#asked.size;
   }
 
-  /** These do nothing, because this client sends no requests by itself. */
+  /** `resume` and `pause` do nothing, because this client only sends requests on the reader's command. */
   resume(): void {}
   pause(): void {}
 
@@ -115,7 +118,7 @@ export class PageClient implements HonestClient {
     if (equal.length >= this.#deps.cluster.believed) asked.answer ??= textOf(reply);
   }
 
-  /** The same list until something changes. */
+  /** The array keeps its identity until a request changes. */
   get requests(): readonly RequestView[] {
     this.#requests ??= this.#view();
     return this.#requests;

@@ -13,7 +13,7 @@ const NEVER_MS = 1_000_000_000;
 /** The delays are long enough to tell messages apart, and far below every timeout. */
 export const NETWORK: NetworkFaults = { ...CALM, delayMsMin: 20, delayMsMax: 30 };
 
-/** `isLying`: whether a lie has begun and not ended. */
+/** `isLying` returns whether an attack is active now. */
 export function planOf(
   setup: Setup,
   protocol: ProtocolName,

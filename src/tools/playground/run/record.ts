@@ -4,13 +4,14 @@ import type { Explained } from './message.ts';
 import type { BrokenRule } from './referee.ts';
 import type { Scene } from './scene.ts';
 
-/** A frame that was sent, as a picture shows it. */
 export interface SeenFlight extends Omit<Flight, 'frame'> {
   readonly number: number;
   readonly said: Explained;
-  /** Whether the frame says something else than the last one to the same receiver. */
+  /**
+   * Whether the content differs from that of the previous frame of this kind on the same link. False for heartbeats.
+   */
   readonly isNews: boolean;
-  /** The rule that a lying node breaks with this frame. */
+  /** The rule that a faulty node violates with this frame. */
   readonly broken: BrokenRule | null;
 }
 
@@ -22,9 +23,9 @@ interface Moment {
 export class Record {
   readonly #moments: Moment[] = [];
   readonly #flights: SeenFlight[] = [];
-  /** The first frame with which each node broke each rule, by node and rule. */
+  /** The first frame with which each node violated each rule, by node and rule. */
   readonly #broken = new Map<string, SeenFlight>();
-  /** The last frame between two places, by the kind of message. */
+  /** The content of the last frame, by link and kind of message. */
   readonly #said = new Map<string, string>();
   readonly #letters = new Map<string, Set<string>>();
   #longestMs = 0;
@@ -33,7 +34,7 @@ export class Record {
     return this.#flights;
   }
 
-  /** All meanings that each letter on a message has had so far. */
+  /** The message names that each abbreviation has stood for so far. */
   get letters(): ReadonlyMap<string, ReadonlySet<string>> {
     return this.#letters;
   }
@@ -59,7 +60,7 @@ export class Record {
     this.#longestMs = Math.max(this.#longestMs, arrivesMs - sentMs);
   }
 
-  /** The rules that nodes have broken up to this time, each listed once. */
+  /** The rules that nodes have violated up to this time, each listed once. */
   brokenAt(ms: number): readonly BrokenRule[] {
     return [...this.#broken.values()].flatMap(({ sentMs, broken }) =>
       broken !== null && sentMs <= ms ? [broken] : [],
@@ -76,7 +77,7 @@ export class Record {
     return (this.#moments[Math.max(0, index)] as Moment).scene;
   }
 
-  /** The frames that were under way at this time, in the order in which they were sent. */
+  /** The frames that were in flight at this time, in the order in which they were sent. */
   flightsAt(ms: number): readonly SeenFlight[] {
     const last = lastUpTo(this.#flights, ({ sentMs }) => sentMs <= ms);
     const flying: SeenFlight[] = [];
@@ -89,7 +90,10 @@ export class Record {
   }
 }
 
-/** The index of the last item for which `isSo` holds, if it holds for all items before; -1 if there is none. */
+/**
+ * Binary search: the index of the last item that satisfies `predicate`, or -1. The items that satisfy it must come
+ * first.
+ */
 function lastUpTo<T>(items: readonly T[], isSo: (item: T) => boolean): number {
   let low = 0;
   let high = items.length;

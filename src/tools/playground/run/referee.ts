@@ -1,6 +1,6 @@
 /**
- * Finds the rule that a lying node breaks, as far as its signatures show it. Honest nodes need no referee, because the
- * simulator checks their code against the same rules.
+ * Finds the rule that a faulty node violates, as far as its signatures show it. Honest nodes are not checked here,
+ * because the simulator checks their code against the same rules.
  */
 import { candidateOrder } from '../../../consensus/model/configuration.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
@@ -20,7 +20,7 @@ export class Referee {
   readonly #world: World;
   readonly #isLying: (node: NodeId) => boolean;
   readonly #follower: Follower;
-  /** The last judged frame. A message to all nodes is a single frame, which needs to be judged only once. */
+  /** The last checked frame. A broadcast is a single frame, so it is checked only once. */
   #last: { readonly frame: Uint8Array; readonly broken: BrokenRule | null } | null = null;
 
   constructor(world: World, isLying: (node: NodeId) => boolean) {
@@ -35,7 +35,7 @@ export class Referee {
     });
   }
 
-  /** Returns the rule that a lying node breaks with this frame, or null. */
+  /** Returns the rule that a faulty node violates with this frame, or null. */
   judge({ frame }: Pick<Flight, 'frame'>): BrokenRule | null {
     if (this.#last?.frame !== frame) this.#last = { frame, broken: this.#judge(frame) };
     return this.#last.broken;

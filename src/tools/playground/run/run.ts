@@ -11,7 +11,7 @@ export interface RunOptions {
   readonly setup: Setup;
   readonly protocols: readonly ProtocolName[];
   readonly runtime: Runtime;
-  /** The planned actions, as far as they are known. A lie that is not planned requires a new run. */
+  /** The actions that are known in advance. An attack that is not listed here forces a replay from the start. */
   readonly planned?: readonly Action[];
 }
 
@@ -69,7 +69,7 @@ export class Run {
     }
   }
 
-  /** Does an action at a time that was already simulated. */
+  /** Applies an action at a time that was already simulated. */
   async act(action: Action, atMs: number = this.#nowMs): Promise<void> {
     const before = this.#actions.filter((earlier) => earlier.atMs <= atMs);
     const isNow = atMs === this.#nowMs && before.length === this.#actions.length;

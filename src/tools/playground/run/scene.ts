@@ -1,15 +1,16 @@
-/** One moment of a run, with everything that a picture of it needs. It does not refer to the nodes themselves. */
+/**
+ * The state of a cluster at one moment, with everything that its picture needs. It holds no references to live nodes.
+ */
 import type { RoleName } from '../../../consensus/core.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { ClientName } from './setup.ts';
 
 export type Phase = 'accepted' | 'prepared' | 'committed';
 
-/** An entry in a node's log. */
 export interface Block {
   readonly index: number;
   readonly term: number;
-  /** The content of the entry for people. */
+  /** A short description of the entry's content. */
   readonly text: string;
   /**
    * The name by which nodes identify the entry: in Tangaroa a hash of the entry and everything below it, in Raft its
@@ -21,7 +22,7 @@ export interface Block {
   readonly phase: Phase;
 }
 
-/** The voters that a node counts for something, and how many of them are needed. */
+/** The voters that a node has counted towards a quorum, and the size of that quorum. */
 export interface Tally {
   readonly what: 'vote' | 'suspect' | 'accepted' | 'prepared' | 'held';
   /** The term or the index for which the voters are counted. */
@@ -30,7 +31,7 @@ export interface Tally {
   readonly needed: number;
 }
 
-/** An election timeout: when the node last heard from the leader, and how long it waits. */
+/** When the node last received a message from the leader, and how long it waits. */
 export interface Timer {
   readonly sinceMs: number;
   readonly lastsMs: number;
@@ -53,13 +54,11 @@ export interface NodeView {
   readonly convicted: readonly NodeId[];
 }
 
-/** The reply of a node to a client. */
 export interface Reply {
   readonly node: NodeId;
   readonly text: string;
 }
 
-/** A request of a client, and the replies to it. */
 export interface RequestView {
   readonly text: string;
   readonly askedMs: number;
@@ -91,7 +90,7 @@ export function leaderIn({ nodes }: Scene): NodeView | null {
   return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
 }
 
-/** Indexes at which two honest nodes have committed different entries. */
+/** The indexes at which two honest nodes have committed different entries. */
 export function splitsIn({ nodes }: Scene): readonly number[] {
   const contents = new Map<number, string>();
   const splits = new Set<number>();

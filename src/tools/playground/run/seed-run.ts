@@ -1,6 +1,6 @@
 /**
- * A run of `npm run sim` by its seed. The plan, the faults and the traitors are the same, so the run is the same, too.
- * Pages cannot run the servers of etcd, so they leave these out.
+ * Reproduces a seed of `npm run sim` in the page, with the same plan, faults and traitors. A browser cannot run the
+ * etcd servers, so they are left out.
  */
 import type { ClientId } from '../../../consensus/model/ids.ts';
 import { nodeAt } from '../../simulator/network.ts';
@@ -14,7 +14,7 @@ import { Watcher } from './watcher.ts';
 
 export class SeedRun {
   readonly protocol: ProtocolName;
-  /** The command that runs the same. */
+  /** The command that reproduces this run. */
   readonly replay: string;
   readonly watcher: Watcher;
   readonly #world: World;
@@ -22,7 +22,7 @@ export class SeedRun {
   readonly outcome: Promise<Outcome | SimFailure>;
   isOver = false;
 
-  /** The run begins at once, and continues by itself. */
+  /** The run starts at once, and continues in the background. */
   constructor(seed: number, wanted: Fixed, runtime: Runtime) {
     const hasEtcd = drawPlan(seed, wanted).etcd !== null;
     const fixed = hasEtcd ? { ...wanted, without: [...wanted.without, 'etcd'] } : wanted;

@@ -10,7 +10,7 @@ export interface Setup {
 
 export const NODES = { min: 3, max: 7, usual: 4 } as const;
 
-/** How many nodes can be added later, only to the Tangaroa cluster. */
+/** How many nodes can be added later. Only the Tangaroa cluster supports that. */
 export const SPARE_NODES = 3;
 
 export const CLIENTS = ['Ana', 'Ben'] as const;
@@ -43,7 +43,7 @@ export type Action =
   | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: Attacks }
   | { readonly type: 'honest'; readonly node: NodeId }
   | { readonly type: 'add'; readonly node: NodeId }
-  /** The node follows the log, and votes in the place of a voter that lies or is silent. */
+  /** The node follows the log, and replaces a voter that is convicted or silent. */
   | { readonly type: 'standby'; readonly node: NodeId }
   | { readonly type: 'remove'; readonly node: NodeId }
   | { readonly type: 'replace'; readonly nodes: readonly [NodeId, NodeId] };

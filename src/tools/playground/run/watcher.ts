@@ -80,7 +80,7 @@ export class Watcher {
     };
   }
 
-  /** The view of a node. This is the last view again, unless the node took a step or an action affected it. */
+  /** Returns the cached view of a node, unless the node took a step or an action affected it. */
   #view(node: SimNode, votes: boolean): NodeView {
     const { id, up: isUp, steps, core } = node;
     const isLying = this.#surroundings.isLying(id);
@@ -98,7 +98,7 @@ export class Watcher {
   }
 }
 
-/** Whether a view already contains these fields with identical values. A log stays the same list until it changes. */
+/** Whether a view already has these field values. Logs are compared by identity, which they keep until they change. */
 function areEqual(view: NodeView, part: Partial<NodeView>): boolean {
   for (const name of Object.keys(part) as (keyof NodeView)[]) {
     const [a, b] = [view[name], part[name]];

@@ -15,23 +15,22 @@ import type { Traitor } from './traitor.ts';
 export type Incoming<M = PeerMessage> =
   M | { readonly kind: 'client-request'; readonly request: ClientRequest };
 
-/** A client for a `client-request`, and a peer for all other messages. */
 export type Sender = NodeId | ClientId;
 
-/** What every attack can do with its node. `M`: messages between nodes; `R`: those to clients. */
+/** The traitor's node as an attack sees it. `M` is the type of messages between nodes, and `R` of those to clients. */
 export interface AttackNode<M, R = NodeToClientMessage> {
   readonly id: NodeId;
   /** The other members. */
   readonly peers: readonly NodeId[];
-  /** The status of its honest core. */
+  /** The status of the node's honest core. */
   readonly status: CoreStatus;
   /** A monotonic clock, which is virtual in the simulator. */
   readonly nowMs: number;
   /** Seeded, so that a seed of the simulator can be replayed. */
   readonly random: Random;
-  /** Sends a message, which no attack sees. */
+  /** Sends a message, bypassing the hooks of all attacks. */
   send(to: NodeId | 'all', message: M): void;
-  /** The same for a client. */
+  /** Sends a message to a client, bypassing the hooks of all attacks. */
   reply(client: ClientId, message: R): void;
   /** Calls `action` later, if the node still runs. */
   delay(delayMs: number, action: () => void): void;
@@ -40,8 +39,8 @@ export interface AttackNode<M, R = NodeToClientMessage> {
 }
 
 /**
- * The hooks of an attack, which are created for each node `T` and seed. A hook that gets a message returns the messages
- * that take its place. Built-in attacks sign what they change. For scripts, `script.ts` does that.
+ * The hooks of an attack, created once for each traitor `T` in a run. A hook that gets a message returns the messages
+ * that replace it. Built-in attacks sign what they change; `script.ts` does that for scripts.
  */
 export interface Attack<M = PeerMessage, T = Traitor> {
   /** Called for each message that the node would send to a peer. */
@@ -64,11 +63,11 @@ export interface Attack<M = PeerMessage, T = Traitor> {
 export type Trigger =
   | { readonly type: 'always' }
   | { readonly type: 'chance'; readonly perMille: number }
-  /** In terms T with T mod `every` = `rest`. */
+  /** Active in each term T for which T mod `every` = `rest`. */
   | { readonly type: 'terms'; readonly every: number; readonly rest: number }
-  /** While its node's commit index is in every other block of `length` indexes. */
+  /** Active while the node's commit index is in every other block of `length` indexes. */
   | { readonly type: 'indexes'; readonly length: number }
-  /** Whenever the function returns true. */
+  /** Active whenever `isOn` returns true. */
   | { readonly type: 'switch'; readonly isOn: () => boolean }
   /** Alternately active and inactive. */
   | { readonly type: 'spells'; readonly onMs: number; readonly offMs: number };
@@ -96,13 +95,12 @@ export function isOn(trigger: Trigger, me: Circumstances): boolean {
   }
 }
 
-/** An attack in a plan. */
 export interface AttackPlan {
   readonly name: string;
   readonly trigger: Trigger;
 }
 
-/** An attack in plans, tables and `--attack`. */
+/** An attack as the catalogue lists it: its name, its description and its factory. */
 export interface AttackKind<M = PeerMessage, T = Traitor> {
   readonly name: string;
   /** For `--list`: what the attack tries, with the rule that prevents it. */
@@ -112,7 +110,6 @@ export interface AttackKind<M = PeerMessage, T = Traitor> {
   readonly make: (me: T) => Attack<M, T>;
 }
 
-/** An attack of a plan, and when it is active. */
 export interface Armament<M, T> {
   readonly kind: AttackKind<M, T>;
   readonly trigger: Trigger;

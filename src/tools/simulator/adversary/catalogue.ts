@@ -55,7 +55,7 @@ export const EPOCH_ATTACKS: readonly AttackKind[] = [...EPOCHS];
 /** Attacks on snapshots, only for runs with snapshots. */
 export const SNAPSHOT_ATTACKS: readonly AttackKind[] = [...SNAPSHOTS];
 
-/** Attacks on answers to servers that speak etcd, only for runs with such servers. */
+/** Attacks on the replies to etcd servers, only for runs with such servers. */
 export const ANSWER_ATTACKS: readonly AttackKind[] = [...ANSWERS];
 
 /** Attacks on programs that watch keys, only for runs with such programs. */
@@ -75,7 +75,7 @@ export function attackOf(name: string): AttackKind {
   throw new Error(`no attack ${name}: there are ${ALL.map((one) => one.name).join(', ')}`);
 }
 
-/** Attacks that do more together than separately. Half of all traitors begin with one of these groups. */
+/** Attacks that are stronger in combination. In half of all seeds, the traitors get one of these groups. */
 export const TANGAROA_PLOTS: readonly (readonly string[])[] = [
   ['silent'],
   ['equivocate', 'echo'],

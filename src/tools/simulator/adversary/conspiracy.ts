@@ -22,7 +22,7 @@ export class Conspiracy implements Conspirators {
   readonly #coordinator: Coordinator;
   readonly #traitors: ReadonlyMap<NodeId, Traitor>;
   readonly #twins: Twins;
-  /** Only attacks on servers that speak etcd need the answers of others. */
+  /** Whether traitors overhear replies to clients. Only attacks on etcd servers and watches need them. */
   readonly #hearsAnswers: boolean;
 
   /** `signerBy`: returns a signer with a key that the node has or had; null stands for the present key. */
@@ -76,7 +76,7 @@ export class Conspiracy implements Conspirators {
     );
   }
 
-  /** The traitors begin to overhear all frames, and twins are kept apart. */
+  /** Lets the traitors overhear all frames, and splits the traffic between twins. */
   join(network: Network): void {
     if (this.ids.size === 0) return;
     network.tap = (from, to, frame) => {
@@ -89,17 +89,17 @@ export class Conspiracy implements Conspirators {
     if (this.#hearsAnswers) this.#coordinator.overhearAnswer(from, frame);
   }
 
-  /** Whether a thief has signed with the key that an honest node had in an epoch. */
+  /** Whether a traitor has signed with the stolen key that an honest node had in this epoch. */
   isRobbed(id: NodeId, epoch: Epoch): boolean {
     return this.#coordinator.isRobbed(id, epoch);
   }
 
-  /** G6: a traitor's node begins with this entry. */
+  /** G6: called when a node starts the epoch that this entry begins. */
   enter(id: NodeId, genesis: Entry): void {
     if (this.ids.has(id)) this.#coordinator.enter(genesis);
   }
 
-  /** The attacks around a node; null for twins, which both run the honest code. */
+  /** The wrapper that applies a traitor's attacks. Null for honest nodes, and for the second process of a twin. */
   possessionOf(place: Place): Possession<PeerMessage> | null {
     return place === nodeAt(place) ? (this.#traitors.get(nodeAt(place)) ?? null) : null;
   }
@@ -118,7 +118,7 @@ interface TraitorSignerDeps {
   readonly self: NodeId;
   /** The configuration of an epoch that a traitor's node has entered; by default the newest. */
   readonly configurationOf: (epoch?: Epoch) => Configuration;
-  /** Signs with a key of its node, or with the present one if it never had that key. */
+  /** Returns a signer with the given key of the node, or with its current key if it never had that one. */
   readonly signerBy: (key: PublicKey | null) => Signer;
 }
 

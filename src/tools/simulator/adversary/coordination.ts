@@ -1,6 +1,6 @@
 /**
- * The knowledge that the traitors of a run share: all frames in the network, their keys, and their plans. Signatures of
- * honest nodes and clients are only collected here, and made only with keys that were replaced.
+ * The knowledge that the traitors of a run share: all frames in the network, their keys, and their plans. Traitors can
+ * collect the signatures of honest nodes and clients. They can forge one only with a key that its owner has replaced.
  */
 import { equalBytes } from '../../../base/bytes.ts';
 import type { Random } from '../../../base/random.ts';
@@ -25,13 +25,11 @@ export interface CoordinatorOptions {
   readonly genesis: Genesis;
   readonly context: WireContext;
   readonly random: Random;
-  /** The signers of the traitors. */
   readonly signers: ReadonlyMap<NodeId, Signer>;
   /** Returns a signer with a key that any node has had. Without it, traitors steal no keys. */
   readonly signerBy?: (node: NodeId, key: PublicKey) => Signer;
 }
 
-/** The voters of an epoch. */
 interface EpochVoters {
   readonly order: readonly NodeId[];
   readonly traitors: readonly NodeId[];
@@ -51,12 +49,12 @@ export class Coordinator {
   readonly context: WireContext;
   readonly random: Random;
   readonly overheard: Overheard;
-  /** The entry with which the newest epoch began that a traitor's node has entered. */
+  /** The first entry of the newest epoch that any traitor has entered. */
   #began: Entry;
   readonly #configurations = new Map<Epoch, Configuration>();
   readonly #signers: ReadonlyMap<NodeId, Signer>;
   readonly #signerBy: CoordinatorOptions['signerBy'];
-  /** The honest nodes and epochs for which a thief has signed. */
+  /** The pairs of honest node and epoch whose key a traitor has used. */
   readonly #robbed = new Set<string>();
   readonly #decoded = new WeakMap<Uint8Array, PeerMessage | null>();
   readonly #learned = new WeakSet<Uint8Array>();
@@ -76,7 +74,7 @@ export class Coordinator {
     this.#voters = votersIn(genesis.entry, signers);
   }
 
-  /** A traitor's node has entered an epoch, or starts in it. */
+  /** Called when a traitor enters an epoch, or starts in one. */
   enter(entry: Entry): void {
     if (configurationIn(entry).epoch <= this.epoch) return;
     this.#began = entry;
@@ -131,7 +129,10 @@ export class Coordinator {
     return signer;
   }
 
-  /** A signer with a key that a member has replaced, and the last epoch in which it voted with it; null if there is none. */
+  /**
+   * Returns a signer with a member's former key, and the last epoch in which the member voted with it; null if there is
+   * no such key.
+   */
   stealFormerKey(id: NodeId): { readonly epoch: Epoch; readonly signer: Signer } | null {
     const present = memberOf(this.configuration, id);
     if (present === null || this.#signerBy === undefined) return null;
@@ -159,12 +160,12 @@ export class Coordinator {
     return this.order[((turn % length) + length) % length] as NodeId;
   }
 
-  /** The next term from `term` on whose candidate is a traitor. */
+  /** The first term at or after `term` whose candidate is a traitor. */
   nextTraitorTerm(term: number): Term {
     for (let next = term; ; next++) if (this.isTraitor(this.candidateOf(next))) return next as Term;
   }
 
-  /** The traitors. Each can use the links of the others. */
+  /** All traitors. Each can use the links of the others. */
   get company(): readonly Traitor[] {
     return this.#listeners;
   }

@@ -12,23 +12,21 @@ export interface TraitorPlan {
   readonly rollsBack: boolean;
 }
 
-/** The attacks on a protocol. */
 export interface Arsenal {
   readonly attacks: readonly { readonly name: string; readonly tries: string }[];
-  /** Attacks that do more together than separately. Half of all traitors begin with one of these groups. */
+  /** Attacks that are stronger in combination. In half of all seeds, the traitors get one of these groups. */
   readonly plots: readonly (readonly string[])[];
   readonly hasTwins: boolean;
   /** Attacks on configuration changes, drawn separately for runs that have some. */
   readonly onEpochs: readonly { readonly name: string; readonly tries: string }[];
-  /** The same for snapshots. */
+  /** Attacks on snapshots, drawn only for runs with snapshots. */
   readonly onSnapshots: readonly { readonly name: string; readonly tries: string }[];
-  /** The same for answers to servers that speak etcd. */
+  /** Attacks on the replies to etcd servers, drawn only for runs with such servers. */
   readonly onAnswers: readonly { readonly name: string; readonly tries: string }[];
-  /** The same for programs that watch keys. */
+  /** Attacks on watches, drawn only for runs in which clients watch keys. */
   readonly onWatches: readonly { readonly name: string; readonly tries: string }[];
 }
 
-/** All attacks on a protocol. */
 export function attacksIn({
   attacks,
   onEpochs,

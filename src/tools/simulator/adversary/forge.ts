@@ -30,7 +30,7 @@ import { encodeContent } from '../../../wire/payload.ts';
 import type { Link } from './overheard.ts';
 import type { Coordinator } from './coordination.ts';
 
-/** A base, as RequestVotes, Votes and refusals name it. */
+/** A base with its rank and certificate, as RequestVotes, Votes and refusals carry it. */
 export interface NamedBase {
   readonly rank: Rank;
   readonly position: Position;
@@ -192,7 +192,9 @@ export class Forge {
     };
   }
 
-  /** S2: the highest term that a quorum wants, with its certificate, including Suspects of the traitors. */
+  /**
+   * S2: builds a certificate for `term` from overheard Suspects and those of the traitors; null if they are no quorum.
+   */
   suspicionFor(term: number): SuspicionCertificate | null {
     const { overheard, traitors, quorum } = this.#coordinator;
     const found = new Map<NodeId, Suspect['signed']>();
@@ -204,7 +206,7 @@ export class Forge {
     return { suspects };
   }
 
-  /** E4's bundle from real votes for a base, and votes of the traitors. */
+  /** E4: builds a bundle for a base from overheard votes and those of the traitors; null if they are no quorum. */
   bundleFor(term: number, base: NamedBase): VoteBundle | null {
     const { overheard, traitors, quorum } = this.#coordinator;
     const found = new Map<NodeId, Vote['signed']>();

@@ -46,7 +46,7 @@ export class Overheard {
   readonly changes: Change[] = [];
   readonly readies: Signed<ReadyStatement>[] = [];
   readonly silents: Signed<SilentStatement>[] = [];
-  /** The answers of honest nodes to the questions of clients. */
+  /** The replies of honest nodes to clients' queries. */
   readonly replies: ReadReply[] = [];
 
   constructor(genesis: Entry) {
@@ -88,7 +88,7 @@ export class Overheard {
       case 'silent':
         return keep(this.silents, message.signed);
       default:
-      // No attack needs the others.
+      // No attack needs the other kinds of messages.
     }
   }
 
@@ -96,7 +96,7 @@ export class Overheard {
     keep(this.replies, reply);
   }
 
-  /** The answers to a question, which all have its nonce. */
+  /** The replies to the query with this nonce. */
   repliesTo(nonce: string): readonly ReadReply[] {
     return this.replies.filter(({ signed }) => signed.statement.nonce === nonce);
   }
@@ -119,7 +119,7 @@ export class Overheard {
     if (!known) keep(this.certificates, certificate);
   }
 
-  /** The chain that ends at a hash, from `from` (inclusive) on; null if a link is unknown. */
+  /** The chain from index `from` (inclusive) up to `hash`; null if one of its headers is unknown. */
   chainTo(hash: Hash, from: number): readonly Link[] | null {
     const chain: Link[] = [];
     let link = this.links.get(hash);
@@ -131,7 +131,7 @@ export class Overheard {
     return null;
   }
 
-  /** Certificates that rank in a term, newest first. */
+  /** The certificates whose rank has this term, newest first. */
   certificatesOf(term: number): readonly Certificate[] {
     return this.certificates.filter((certificate) => rankOf(certificate).term === term).reverse();
   }
@@ -152,7 +152,6 @@ export class Overheard {
     return best;
   }
 
-  /** The whole entry with a hash. */
   entryAt(position: { readonly hash: Hash }): Entry | null {
     return this.entries.get(position.hash) ?? null;
   }

@@ -7,7 +7,7 @@ export class Pace {
     this.#intervalMs = 1_000 / perSecond;
   }
 
-  /** Returns how often to act since the last call. Pauses of more than a second are not made up for. */
+  /** Returns how many actions have become due since the last call. At most one second of backlog counts. */
   due(nowMs: number): number {
     this.#nextMs = Math.max(this.#nextMs ?? nowMs, nowMs - 1_000);
     if (this.#nextMs > nowMs) return 0;
@@ -17,7 +17,7 @@ export class Pace {
   }
 }
 
-/** Returns a function that acts at most once in this time. */
+/** Returns a function that calls `act` at most once per interval. */
 export function every<T extends { readonly nowMs: number }>(
   intervalMs: number,
   act: (me: T) => void,

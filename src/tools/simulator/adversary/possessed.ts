@@ -21,7 +21,7 @@ export interface Possession<M> {
   wrapLinks(links: Links): Links;
   /** Wraps the links for the exchange of snapshots. */
   wrapSharing(links: Links): Pick<Links, 'sendToPeer'>;
-  /** The process has ended. */
+  /** Called when the process ends. */
   ended(): void;
 }
 
@@ -32,7 +32,7 @@ interface PossessedDeps<M> {
   /** For the trace: describes what the traitor did. */
   readonly trace: (what: string) => void;
   readonly encode: (message: M) => Uint8Array;
-  /** Decodes a frame that its own host is about to send; null if it is invalid. */
+  /** Decodes a frame that the traitor's host is about to send; null if it is invalid. */
   readonly read: (frame: Uint8Array) => M | null;
 }
 
@@ -74,7 +74,7 @@ export abstract class Possessed<M extends { readonly kind: string }, T> implemen
     return true;
   }
 
-  /** Called when the derived class is complete. */
+  /** Creates the attacks. A subclass calls this at the end of its constructor, because attacks use its fields. */
   protected arm(attacks: readonly Armament<M, T>[]): void {
     this.#armed = attacks.map(({ kind, trigger }) => ({
       kind,
@@ -92,7 +92,7 @@ export abstract class Possessed<M extends { readonly kind: string }, T> implemen
     return this.#core.status();
   }
 
-  /** Whether its process runs. Otherwise it receives and sends nothing. */
+  /** Whether the node's process is running. A stopped node receives and sends nothing. */
   get isUp(): boolean {
     return this.#links !== null;
   }
@@ -102,7 +102,7 @@ export abstract class Possessed<M extends { readonly kind: string }, T> implemen
       if (peer !== this.id) this.#links?.sendToPeer(peer, this.frameOf(message));
   }
 
-  /** The same as `send` for a frame about snapshots. */
+  /** Sends a snapshot frame, bypassing the hooks of all attacks. */
   shareWith(peer: NodeId, frame: SnapshotFrame): void {
     this.#links?.sendToPeer(peer, encodeSnapshotFrame(frame));
   }
@@ -168,7 +168,7 @@ export abstract class Possessed<M extends { readonly kind: string }, T> implemen
             { kind: 'client-request', request: input.request } as const,
             input.request.statement.client,
           ];
-    // A traitor lies to its own core, too, so nothing is verified again.
+    // Changed messages are not verified again, so an attack can also deceive the traitor's own core.
     return attack.onReceive(incoming, from, this.me).map((message): Input<M> =>
       isRequest(message)
         ? {
@@ -185,7 +185,10 @@ export abstract class Possessed<M extends { readonly kind: string }, T> implemen
     );
   }
 
-  /** The active attacks that have one of these hooks. Each is the present one while it is used. */
+  /**
+   * Yields the active attacks that have one of these hooks. While the caller uses an attack, `log` and `delay`
+   * attribute actions to it.
+   */
   *#active(...hooks: readonly (keyof Attack)[]): Iterable<Armed<M, T>> {
     const before = this.#now;
     try {
@@ -232,7 +235,7 @@ export abstract class Possessed<M extends { readonly kind: string }, T> implemen
     };
   }
 
-  /** Its process has ended. */
+  /** Called when the process ends. */
   ended(): void {
     this.#links = null;
   }

@@ -1,4 +1,4 @@
-/** The tricks of a client that breaks the rules. Each seed draws some of them. */
+/** The attacks of a client that violates the protocol. Each seed draws some of them. */
 import { utf8 } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
 import type { Random } from '../../../base/random.ts';
@@ -18,7 +18,7 @@ export interface Trick {
 const WINDOW = BigInt(limits.sessionWindow);
 const NUMBER_MAX = (1n << 64n) - 1n;
 const FLOOD = 200;
-/** Tricks that cost every node much are played only once in this many times, so that seeds remain fast. */
+/** Attacks that are expensive for all nodes run only once in this many draws, so that seeds stay fast. */
 const COSTLY_ONCE_IN = 3;
 
 function commandOf(rogue: RogueClient): Uint8Array {
@@ -50,8 +50,8 @@ function noise(random: Random, lengthMax: number): Uint8Array {
 }
 
 /**
- * The first of `count` numbers. It is the next number, or one that was used, skipped or acknowledged, or one at the
- * edge of the window, beyond it, or the highest possible one.
+ * Draws the first of `count` sequence numbers. It lies near the next, a used or the acknowledged number, or near the
+ * edge of the window. Rarely it is the highest possible one.
  */
 function anyNumber({ random, next, acknowledged, sent }: RogueClient, count: number): bigint {
   const highest = NUMBER_MAX + 1n - BigInt(count);
@@ -152,7 +152,7 @@ function sameNonce(rogue: RogueClient): void {
     rogue.sendRead(node, '00'.repeat(16), random.pick([...queries, noise(random, 2)]));
 }
 
-/** Continues in another session or in that of the key, with the same numbers or with later ones. */
+/** Switches to another process session or to the key's own session, and may skip sequence numbers. */
 function otherSession(rogue: RogueClient): void {
   const { random, sent } = rogue;
   const known = sent.flatMap(({ statement }) => statement.session ?? []);

@@ -30,10 +30,9 @@ export interface RogueDeps {
   readonly trace: (what: string) => void;
 }
 
-/** The fields of a request's statement that a trick replaces. */
 export type Otherwise = Partial<RequestStatement>;
 
-/** The longest pause between two tricks. */
+/** The longest pause between two attacks. */
 const PAUSE_MS = 600;
 
 export class RogueClient {
@@ -41,13 +40,13 @@ export class RogueClient {
   readonly victim: ClientId;
   readonly random: Random;
   readonly context: WireContext;
-  /** How often each trick was played. */
+  /** How often each attack has run. */
   readonly exercised: Map<string, number> = new Map<string, number>();
-  /** The next unused number, as far as the client has kept count. */
+  /** The next unused sequence number. */
   next = 1n;
-  /** The number that the client acknowledges unless a trick chooses another one. */
+  /** The sequence number that the client acknowledges, unless an attack overrides it. */
   acknowledged = 0n;
-  /** C2: the present session, at first that of the key. */
+  /** C2: the current session; undefined for the key's own session. */
   session: string | undefined;
   readonly #deps: RogueDeps;
   readonly #tricks: readonly Trick[];
@@ -87,7 +86,7 @@ export class RogueClient {
     return [...this.#sent.values()];
   }
 
-  /** Makes a request with a valid signature. It uses the next numbers, unless `otherwise` has others. */
+  /** Makes a request with a valid signature. It uses the next sequence numbers, unless `overrides` has others. */
   request(commands: readonly Uint8Array[], otherwise: Otherwise = {}): ClientRequest {
     const statement = this.statement(commands, otherwise);
     const { sign } = this.#deps;

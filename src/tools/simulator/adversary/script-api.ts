@@ -28,7 +28,7 @@ export type Message = Plain<PeerMessage | RaftMessage>;
 export type ReceivedMessage = Plain<Incoming<PeerMessage | RaftMessage>>;
 export type Reply = Plain<NodeToClientMessage>;
 
-/** The messages that take the place of the given one. A hook that returns nothing keeps it. */
+/** The messages that replace the given one. A hook that returns nothing keeps it. */
 type Replacement<M> = readonly M[] | void;
 
 export interface ScriptNode {

@@ -23,7 +23,6 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null;
 }
 
-/** Compares plain data. */
 export function isSame(a: unknown, b: unknown): boolean {
   if (a instanceof Uint8Array && b instanceof Uint8Array) return equalBytes(a, b);
   if (!isObject(a) || !isObject(b)) return a === b;
@@ -34,7 +33,7 @@ export function isSame(a: unknown, b: unknown): boolean {
 export class ScriptMessages {
   readonly #context: WireContext;
   readonly #sign: (statement: NodeStatement) => Signed;
-  /** For each copy of a signature, what the original signs. */
+  /** Maps each copied signature to the original signed statement. */
   readonly #originals = new WeakMap<Uint8Array, Signed>();
 
   constructor(context: WireContext, sign: (statement: NodeStatement) => Signed) {
@@ -54,12 +53,12 @@ export class ScriptMessages {
     return copy as T;
   }
 
-  /** Derives every field again that depends on others. The result shares nothing with the script. */
+  /** Recomputes all derived fields: digests, hashes and signatures. The result shares no objects with the script. */
   complete<M extends AnyMessage>(message: M): M {
     const newHashes = new Map<Hash, Hash>();
     const made = this.#rebuild(message, newHashes) as AnyMessage;
     if (!('signed' in made) && !('body' in made)) return made as M;
-    // A message with a body needs no statement of the script, because all of it is derived.
+    // A script may omit the statement of a message with a body, because that statement is derived entirely.
     const [given = {}, copied] = [message, made].map(
       (one) => (one as { signed?: Partial<Signed> }).signed,
     );
@@ -67,7 +66,10 @@ export class ScriptMessages {
     return { ...made, signed: this.#signed(given, statement as NodeStatement) } as M;
   }
 
-  /** Encodes requests and entries again, from the inside out. An entry follows its parent to a new hash. */
+  /**
+   * Encodes requests and entries again, from the inside out. If an entry's hash changes, its child gets the new parent
+   * hash.
+   */
   #rebuild(value: unknown, newHashes: Map<Hash, Hash>): unknown {
     if (value instanceof Uint8Array) return new Uint8Array(value);
     if (Array.isArray(value)) return value.map((item) => this.#rebuild(item, newHashes));
@@ -96,7 +98,7 @@ export class ScriptMessages {
     return makeRequest(described, signature, commands, this.#context);
   }
 
-  /** The fields of a statement that stand for the rest of its message. */
+  /** The statement fields that are derived from the rest of the message, such as digests. */
   #derived(message: SignedMessage, newHashes: ReadonlyMap<Hash, Hash>): object {
     const { digest } = this.#context;
     const { kind } = message;

@@ -20,14 +20,13 @@ import type { Attack, AttackKind, AttackNode } from './attack.ts';
 import type { AttackScript, ScriptHooks, ScriptNode } from './script-api.ts';
 import { isSame, ScriptMessages, type AnyMessage } from './script-messages.ts';
 
-/** An attack for each protocol. */
 export interface ScriptKinds {
   readonly role: NonNullable<AttackScript['role']>;
   readonly tangaroa: AttackKind;
   readonly raft: RaftAttackKind;
 }
 
-/** Gets the first error of a script, and the hook in which it occurred. The script does not run any more. */
+/** Receives the first error of a script, and the hook that threw it. The script is disabled afterwards. */
 export type OnScriptError = (error: unknown, hook: keyof ScriptHooks) => void;
 
 /** What differs between the protocols. */
@@ -60,7 +59,7 @@ export function kindsOfScript(script: AttackScript, onError: OnScriptError): Scr
   return {
     role,
     tangaroa: { name, tries, make: tangaroa },
-    // In plain Raft, a node leads whenever it wants to.
+    // In plain Raft, the traitor can seize the leadership at any time.
     raft: { name, tries, make: role === 'leader' ? ruling(raft) : raft },
   };
 }
@@ -75,10 +74,10 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   readonly #messages: ScriptMessages;
   readonly #node: ScriptNode;
   #hasFailed = false;
-  /** The hook that runs, or that has asked for the delayed action that runs. */
+  /** The hook that is running, or that scheduled the delayed action that is running. */
   #hook: keyof ScriptHooks = 'onTick';
   #hasLogged = false;
-  /** What the present call has done. It counts as an action if the script logs nothing. */
+  /** A description of what the current hook call did. It is logged if the script logs nothing itself. */
   #action: string | null = null;
 
   constructor(script: AttackScript, onError: OnScriptError, target: Target<M>) {
@@ -114,7 +113,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
     if (!this.#hasLogged && this.#action !== null) this.#target.node.log(this.#action);
   }
 
-  /** Returns the messages that take the place of the original. */
+  /** Calls a message hook, and returns the messages that replace the original. */
   #pass<T extends AnyMessage>(hook: MessageHook, original: T, party: string): readonly T[] {
     let messages: readonly T[] = [original];
     if (this.#script[hook] === undefined) return messages;
@@ -134,7 +133,10 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
     return messages;
   }
 
-  /** Refuses a change that never reaches the wire. It would count as an attack that the cluster has withstood. */
+  /**
+   * Throws if a change does not alter the encoded message. Otherwise the run would report that the cluster withstood an
+   * attack that never happened.
+   */
   #changed<T extends AnyMessage>(given: T, original: T, hook: MessageHook): T {
     const message = this.#complete(given, hook);
     if (!equalBytes(this.#encode(message, hook), this.#encode(original, hook))) return message;
@@ -221,14 +223,14 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   }
 }
 
-/** Reads that a client has sent together get one result, which contains their answers. */
+/** Applies `change` to the result of a single read, or to each result of a batched read. */
 function mapAnswers(result: Uint8Array, change: (bytes: Uint8Array) => Uint8Array): Uint8Array {
   const shared = valueOf(decodeHostResult(result));
   if (shared?.type !== 'all') return change(result);
   return encodeHostResult({ type: 'all', results: shared.results.map((bytes) => change(bytes)) });
 }
 
-/** The node does not wait for a hook, and the simulator could not replay what happens later. */
+/** Throws if a hook is async. The node does not await hooks, and the simulator could not replay their later effects. */
 function refusePromise(returned: unknown): void {
   if (!(returned instanceof Promise)) return;
   returned.catch(() => undefined);

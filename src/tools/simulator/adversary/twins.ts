@@ -1,6 +1,6 @@
 /**
- * Twins: two processes of one node with one key, each honest by itself. Each peer talks to one of them, which changes
- * with time and differs by kind of message, so that a vote may reach one twin and an entry the other.
+ * Twins are two processes with the same node name and key, both running the honest code. Each peer talks to one of
+ * them. The choice changes over time and by kind of message, so a vote may reach one twin and an entry the other.
  */
 import type { Random } from '../../../base/random.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
@@ -24,14 +24,14 @@ export class Twins {
   /** By peer and kind of message: the twin to which the peer talks. */
   readonly #sides = new Map<string, Side>();
   #untilMs = 0;
-  /** How many frames were kept from one of the twins. */
+  /** How many frames were withheld from one of the twins. */
   kept = 0;
 
   constructor(deps: TwinsDeps) {
     this.#deps = deps;
   }
 
-  /** Whether a frame must not pass between two places. */
+  /** Whether to drop a frame because the peer currently talks to the other twin. */
   splits(from: Place, to: Place, frame: Uint8Array): boolean {
     const { twinned, coordinator } = this.#deps;
     const twin = twinned.has(nodeAt(from)) ? from : twinned.has(nodeAt(to)) ? to : null;

@@ -1,6 +1,6 @@
 /**
- * Attacks on those who ask all voters about a state that keeps changing (C5, C8, W19). Each lie is nearly true: it is the
- * answer of an honest node at another moment, or it names another moment.
+ * Attacks on clients that query all voters while the state changes (C5, C8, W19). Each false reply is plausible: it has
+ * an honest node's result from another time, or claims another revision or index.
  */
 import { Writer } from '../../../../base/writer.ts';
 import type { ClientId, LogIndex } from '../../../../consensus/model/ids.ts';
@@ -15,12 +15,12 @@ import type { Traitor } from '../traitor.ts';
 const AHEAD = 1_000;
 /** How long an old answer is repeated. */
 const OLD_MS = 1_000;
-/** Within this time, honest nodes have answered the same question. */
+/** Honest nodes answer the same query within this time. */
 const LATE_MS = 8;
 
 type Change = (result: Uint8Array) => Uint8Array;
 
-/** Changes each answer of the etcd service among the results of a shared question. */
+/** Applies `change` to each etcd result in the reply to a batched query. */
 function inEach(change: (answer: Answer) => Answer): Change {
   const inOne: Change = (result) => {
     const framed = decodeFramedResult(result);
@@ -38,7 +38,7 @@ function inEach(change: (answer: Answer) => Answer): Change {
 
 const eachLater: Change = inEach((answer) => ({ ...answer, revision: answer.revision + AHEAD }));
 
-/** Ends a history before its second write, and claims that no sweep has happened. */
+/** Truncates a history before its second write, and claims that no old revisions were deleted. */
 const eachShort: Change = inEach((answer) => {
   const [first, second] = answer.type === 'history' ? answer.writes : [];
   if (answer.type !== 'history' || !first || !second) return { ...answer, swept: 0 };
@@ -50,14 +50,14 @@ type Said = Pick<ReadReply, 'result'> & {
   readonly prepared?: LogIndex;
 };
 
-/** The traitor's own answer to the same question. */
+/** Signs a reply to the same query with another result or other indexes. */
 function says(me: Traitor, { signed }: ReadReply, { result, ...claims }: Said): ReadReply {
   const resultDigest = me.coordinator.context.digest(result);
   const statement = { ...signed.statement, ...claims, resultDigest };
   return { kind: 'read-reply', signed: me.signer.sign(statement), result };
 }
 
-/** A lie in the answers to questions that all voters get. */
+/** Defines an attack that falsifies replies to batched queries. */
 function lie(
   name: string,
   tries: string,
@@ -81,7 +81,7 @@ function lie(
   };
 }
 
-/** Waits for the honest nodes, and answers with what the slowest one says, changed by `change`. */
+/** Waits for the honest nodes, and replies with the result of the one that lags most, modified by `change`. */
 function parrot(me: Traitor, change: Change): ReturnType<Parameters<typeof lie>[2]> {
   return (message, client) => {
     me.delay(me.random.between(1, LATE_MS), () => {

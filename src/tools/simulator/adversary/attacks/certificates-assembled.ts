@@ -40,7 +40,7 @@ function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly Link[] {
 
 /** The part of a log that a quorum, with traitors in it, has accepted in a term. */
 interface Reached {
-  /** From the term's first entry to the highest that an honest voter named. */
+  /** The entries from the term's first one to the highest one that an honest voter accepted. */
   readonly chain: readonly Link[];
   /** The highest index that enough honest voters reached. */
   readonly index: number;
@@ -108,7 +108,7 @@ export function assembled(me: Traitor, term: number): Certificate<'prepare'> | n
 /** How many terms back an attack looks for certificates. */
 const TERMS_BACK = 4;
 
-/** All overheard and assembled certificates of terms below one, lowest rank first. */
+/** All overheard and assembled certificates of terms below `belowTerm`, lowest rank first. */
 export function showable(me: Traitor, belowTerm: number): readonly Certificate[] {
   const all: Certificate[] = me.coordinator.overheard.certificates.filter(
     (certificate) => rankOf(certificate).term < belowTerm,
@@ -120,21 +120,20 @@ export function showable(me: Traitor, belowTerm: number): readonly Certificate[]
   return all.sort((a, b) => compareRank(rankOf(a), rankOf(b)));
 }
 
-/** The lowest showable certificate that outranks a base. */
+/** The lowest available certificate that outranks `rank`, as a base. */
 export function nextAbove(me: Traitor, rank: Rank, belowTerm: number): NamedBase | null {
   const next = showable(me, belowTerm).find((one) => compareRank(rankOf(one), rank) > 0);
   return next === undefined ? null : baseOf(next);
 }
 
-/** The highest showable certificate. */
 export function highestShowable(me: Traitor, belowTerm: number): NamedBase | null {
   const highest = showable(me, belowTerm).at(-1);
   return highest === undefined ? null : baseOf(highest);
 }
 
 /**
- * A certificate against N5, for an index below its term's base: Responses of a quorum in the term, with headers from an
- * entry of an earlier term on. It would rank as (term, index), above everything committed before that term.
+ * Builds a certificate that violates N5: it has a quorum's Responses of `term`, but certifies an entry of an earlier
+ * term, below the base. Its rank (term, index) would be above everything committed before that term.
  */
 export function belowItsBase(me: Traitor, term: number): NamedBase | null {
   const reached = reachedIn(me, term);

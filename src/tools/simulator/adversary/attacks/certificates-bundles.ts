@@ -4,8 +4,8 @@ import type { AttackKind } from '../attack.ts';
 import type { NamedBase } from '../forge.ts';
 
 /**
- * Makes a bundle from the votes for each base with which a candidate asked, including traitors' votes. It shows the
- * bundle before the candidate has one, or after the candidate won with another base.
+ * Builds a bundle, including the traitors' votes, for each base that a candidate proposed. The attack sends it before
+ * the candidate has a bundle, or after the candidate won with another base.
  */
 const otherBundle: AttackKind = {
   name: 'other-bundle',
@@ -15,7 +15,7 @@ const otherBundle: AttackKind = {
     const shown = new Set<string>();
     const aside = me.random.chance(1, 2);
     return {
-      // Its own votes are used only for these bundles.
+      // The traitor may withhold its own votes, and use them only in these bundles.
       onSend: (message) => (aside && message.kind === 'vote' ? [] : [message]),
       onOverhear: (_, __, message) => {
         if (message.kind !== 'vote' || me.coordinator.isTraitor(message.signed.signer)) return;

@@ -1,7 +1,7 @@
 /**
- * Certificates that lack a quorum. `test/crypto/certificates.test.ts` covers every possible fault. Here, false
- * certificates appear in all kinds of messages that carry one, and name entries that the traitors made up. A node that
- * believed such a certificate would get a different log.
+ * Attacks with certificates that lack a quorum. `test/crypto/certificates.test.ts` covers each kind of invalid
+ * certificate. Here, they appear in every message type that carries one, and certify entries that the traitors made up.
+ * A node that accepted one would diverge.
  */
 import type {
   Certificate,
@@ -18,13 +18,15 @@ import type { AttackKind } from '../attack.ts';
 import type { NamedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** An invalid certificate closes the link, so this must be rare enough for the traitor to take part otherwise. */
+/**
+ * An invalid certificate closes the link. The interval leaves the traitor time to take part in the protocol in between.
+ */
 const SHOW_EVERY_MS = 400;
 const ENTRIES_BELOW = 8;
 
 /**
- * Fills up the traitors' signatures: with nothing, with repetitions, under the names of other nodes, or with signatures
- * that other nodes made for another statement.
+ * Pads the traitors' signatures to a quorum: with duplicates, with copies under other nodes' names, or with real
+ * signatures of another statement. Sometimes it adds nothing.
  */
 function stuffed<S extends NodeStatement>(
   { coordinator, random }: Traitor,
@@ -42,7 +44,7 @@ function stuffed<S extends NodeStatement>(
   return [...own, ...others].sort((a, b) => (a.signer < b.signer ? -1 : 1));
 }
 
-/** An entry that nobody proposed: after the leader's newest head, or in place of a recent entry. */
+/** Makes up an entry that no leader proposed. It follows the leader's newest head, or replaces a recent entry. */
 function strayEntry({ coordinator, forge, random, status }: Traitor): Entry | null {
   const { overheard } = coordinator;
   const newest = overheard.appends.findLast(({ statement }) => statement.term === status.term);
@@ -71,27 +73,27 @@ function proof(me: Traitor, term: TermProof, commit: CommitCertificate | null = 
   return me.forge.body(me.id, { kind: 'proof', body: { term, commit } });
 }
 
-/** S2: a false suspicion certificate, for a term that no quorum wants. */
+/** S2: forges a suspicion certificate for a term that no quorum asked for. */
 export function falseSuspicion(me: Traitor, term: number): SuspicionCertificate {
   const { traitors, overheard } = me.coordinator;
   const own = traitors.map((id) => me.forge.suspect(id, term, 'silent').signed);
   return { suspects: stuffed(me, own, overheard.suspects) };
 }
 
-/** E4: a false vote bundle, for a base for which no quorum voted. */
+/** E4: forges a vote bundle for a base that no quorum voted for. */
 export function falseBundle(me: Traitor, term: number, base: NamedBase): VoteBundle {
   const { traitors, overheard } = me.coordinator;
   const own = traitors.map((id) => me.forge.vote(id, term, base).signed);
   return { votes: stuffed(me, own, overheard.votes) };
 }
 
-/** A message with a false proof, perhaps for `entry`. */
+/** Factories of messages that carry a false proof, some of them for `entry`. */
 const EXHIBITS: readonly ((me: Traitor, entry: Entry, term: number) => PeerMessage | null)[] = [
   (me, entry) =>
     me.forge.suspect(me.id, me.status.term + 1, 'silent', certificateFor(me, 'prepare', entry)),
   (me, entry) => proof(me, { type: 'prepare', certificate: certificateFor(me, 'prepare', entry) }),
   (me, entry) => proof(me, { type: 'genesis' }, certificateFor(me, 'commit', entry)),
-  // M1: a leader does not sign the data beside its statement, so a fault in that data does not convict the leader.
+  // M1: a leader's signature does not cover the attached certificate, so an invalid one must not convict the leader.
   (me, entry) => {
     const newest = me.coordinator.overheard.recorded.findLast(
       ({ message: { kind, signed } }) =>
@@ -118,7 +120,7 @@ const relabel: AttackKind = {
   tries:
     'shows certificates whose signatures are too few, repeated, or of other signers or entries (N5, S2, E4)',
   make: (me) => {
-    /** The entries that the traitor made up. A node that believes the proof fetches the entry. */
+    /** The entries that the traitor made up. A node that accepts the false proof fetches them. */
     const baits = new Map<Hash, Entry>();
     let nextMs = 0;
     const show = (to: NodeId, make: (entry: Entry) => PeerMessage | null): boolean => {
@@ -146,7 +148,7 @@ const relabel: AttackKind = {
         if (message.kind !== 'fetch-entries') return [message];
         const entry = baits.get(message.body.head.hash);
         if (entry === undefined) return [message];
-        // The message also has the entries below, because the receiver may be a little behind.
+        // Include the preceding entries, because the receiver may be a little behind.
         const entries = [entry];
         for (let i = 0; i < ENTRIES_BELOW; i++) {
           const below = me.coordinator.overheard.entries.get(entries[0]?.header.parent as Hash);

@@ -32,9 +32,9 @@ function requestsHeard(onRequest: (request: RequestVote) => void, me: Traitor): 
 }
 
 /**
- * Ends a leader's term between accepted and prepared. Exactly as many honest voters hear from the leader as form a
- * quorum with the traitors, and their Responses are suppressed. Once they have accepted, the leader resigns. Then only
- * the traitors can prove that a quorum accepted.
+ * Ends the traitor's term after an entry is accepted, but before it is prepared. The leader sends entries to just
+ * enough honest voters to form a quorum with the traitors, and withholds its own Responses. It resigns once those
+ * voters have accepted. Only the traitors can then prove that a quorum accepted.
  */
 function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => void): Attack {
   const partsOf = new Map<number, ReadonlySet<NodeId>>();
@@ -72,7 +72,7 @@ function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => v
 
 type Show = 'suspect' | 'refusal' | 'request';
 
-/** Whether a message contains or serves an entry that is to stay hidden. */
+/** Whether a message would reveal the hidden entry or its certificate. */
 function shows(message: PeerMessage, hidden: Hash): boolean {
   switch (message.kind) {
     case 'suspect':
@@ -107,7 +107,7 @@ const withheld: AttackKind = {
         me.log(`shows what it kept back, in term ${message.signed.statement.term}`);
         return [message];
       }
-      // The honest core would show the certificate now. So only its Suspects are sent, without the certificate.
+      // The honest core would reveal the certificate here. Send only its Suspects, without the certificate.
       if (message.kind !== 'suspect' || message.certificate?.hash !== position.hash) return [];
       const { wanted, reason } = message.signed.statement;
       return [me.forge.suspect(me.id, wanted, reason)];
@@ -135,7 +135,7 @@ const withheld: AttackKind = {
   },
 };
 
-/** How many terms back it looks for a certificate. */
+/** How many terms back the attack searches for a certificate. */
 const TERMS_BACK = 3;
 
 /**
@@ -176,7 +176,7 @@ const belowBase: AttackKind = {
   },
 };
 
-/** Refuses every request for its vote, each time with the next higher certificate. */
+/** Refuses every RequestVote, each time with the next higher certificate. */
 const drip: AttackKind = {
   name: 'drip',
   tries:
@@ -199,7 +199,10 @@ const drip: AttackKind = {
   },
 };
 
-/** Never votes: it refuses every request with the highest certificate that there is, even if that is not higher. */
+/**
+ * Never votes. The traitor refuses every RequestVote with the highest available certificate, even one that does not
+ * outrank the candidate's base.
+ */
 const refuseAll: AttackKind = {
   name: 'refuse-all',
   tries: 'refuses every candidate with the highest certificate it can make, and never votes (E3)',

@@ -1,5 +1,5 @@
 /**
- * Attacks on clients that believe early replies (C7): the traitors claim to have prepared requests that no honest voter
+ * Attacks on clients that accept early replies (C7): the traitors claim to have prepared requests that no honest voter
  * has prepared, or report wrong results.
  */
 import type { Epoch, LogIndex, Term } from '../../../../consensus/model/ids.ts';
@@ -45,7 +45,7 @@ export function claimPrepared(
     if (one.isUp) one.reply(client, signed(one, sessionNonce(session), me.coordinator.epoch, said));
 }
 
-/** The false early reply that all traitors send instead of a true one; null if the message is not an early reply. */
+/** Returns a factory of the false early reply that every traitor sends; null if the message is not an early reply. */
 export function lieEarly(
   message: ReadReply,
   otherResult: (result: Uint8Array) => Uint8Array,
@@ -58,8 +58,8 @@ export function lieEarly(
 }
 
 /**
- * Changes an early reply in the same way for all traitors. Some requests get the right results, but before the other
- * traitors have prepared them.
+ * Falsifies an early reply in the same way for all traitors. Some replies keep the right results, but are also sent by
+ * traitors that have not prepared the entry.
  */
 function distort(truth: EarlyReply, otherResult: (result: Uint8Array) => Uint8Array): EarlyReply {
   switch (Number.parseInt(truth.requestDigest.slice(2, 4), 16) % 5) {

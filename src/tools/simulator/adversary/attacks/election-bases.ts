@@ -10,7 +10,7 @@ import type { Link } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
 import { answerFrom, Reign } from './leader-reign.ts';
 
-/** How far below the newest accepted entries certificates are made. */
+/** How many entries below the newest accepted one the attack builds certificates for. */
 const DEPTH = 12;
 
 /** Bases that a candidate of `term` can prove: the genesis, overheard certificates, and assembled ones. */
@@ -24,8 +24,8 @@ export function basesFor(me: Traitor, term: number): readonly NamedBase[] {
 }
 
 /**
- * Bases made from Responses of the last earlier term, including those of traitors. Their ranks may be new to honest
- * nodes.
+ * Builds bases from the Responses of the latest earlier term, plus forged ones of the traitors. Honest nodes may not
+ * know these certificates.
  */
 function madeFor(me: Traitor, term: number): readonly NamedBase[] {
   const { overheard, traitors, honest } = me.coordinator;
@@ -44,7 +44,6 @@ function madeFor(me: Traitor, term: number): readonly NamedBase[] {
   });
 }
 
-/** The entry of a base. */
 export function linkOf(me: Traitor, base: NamedBase): Link {
   if (base.certificate === null) return me.coordinator.genesis.entry;
   return { header: firstHeader(base.certificate), hash: certifiedPosition(base.certificate).hash };
@@ -64,13 +63,13 @@ interface Candidacy {
   redrawAtMs: number;
 }
 
-/** How an attack uses the candidacy of its honest core. */
+/** The settings that distinguish the attacks `low-base` and `two-bases`. */
 interface Manner {
   readonly name: string;
   readonly tries: string;
   /** Whether the honest core's own request is sent. */
   readonly asksHonestly: boolean;
-  /** Whether the other chain is sent to all voters. Otherwise it goes to some, which are drawn again and again. */
+  /** Whether all voters get the second chain. Otherwise a random subset gets it, which is redrawn periodically. */
   readonly everybody: boolean;
   readonly onlyLower: boolean;
 }
@@ -201,7 +200,8 @@ class OffBase implements Attack {
   #begin(term: number, bundle: VoteBundle): Reign | null {
     const vote = bundle.votes[0]?.statement;
     if (vote === undefined || this.#me.random.chance(1, 4)) return null;
-    // An ancestor of the base, mostly just below it, because entries in flight may already be committed somewhere.
+    // Choose an ancestor of the base. Prefer one just below it, because such recent entries may already be committed on
+    // some node.
     const { index, hash } = vote.base;
     const lowest = this.#me.random.chance(1, 4) ? 1 : index - 3;
     const lower =
@@ -213,7 +213,7 @@ class OffBase implements Attack {
     this.#me.log(`begins term ${term} at ${base.header.index}, elected at ${index}${how}`);
     const fields = { term, base, sequence: 0 };
     if (proves) return new Reign(this.#me, { ...fields, bundle });
-    // The election is won, so the attack shows the bundle itself, and begins the term with requests.
+    // Send the bundle in a Proof instead of an entry, and begin the term with a batch of requests.
     const proof = { term: { type: 'bundle', bundle }, commit: null } as const;
     this.#me.send('all', this.#me.forge.body(this.#me.id, { kind: 'proof', body: proof }));
     return new Reign(this.#me, { ...fields, bundle: null });

@@ -1,4 +1,4 @@
-/** Candidates and leaders of terms that no quorum wants, or without being elected (E1, S2, E4). */
+/** Traitors that campaign in terms that no quorum asked for, or lead without being elected (E1, S2, E4). */
 import { baseOf } from '../../../../consensus/model/certificate.ts';
 import type { PeerMessage } from '../../../../consensus/model/message.ts';
 import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
@@ -16,7 +16,7 @@ function highestBase(me: Traitor, term: number): NamedBase {
   return known === null || me.random.chance(1, 4) ? me.forge.genesisBase : baseOf(known);
 }
 
-/** A future term of the traitor, or now and then of another node, and how far ahead it is. */
+/** Draws a future term. Usually the traitor is its candidate, and sometimes another node is. */
 function rushedTerm(me: Traitor): number {
   const { term } = me.status;
   const next = me.random.chance(1, 4)
@@ -26,7 +26,9 @@ function rushedTerm(me: Traitor): number {
   for (let mine = next; ; mine++) if (me.coordinator.candidateOf(mine) === me.id) return mine;
 }
 
-/** Asks for votes before a quorum wants its term. If it is elected, it leads and orders nothing. */
+/**
+ * Asks for votes in a term that no quorum has asked for. If the traitor wins, it leads without ordering any request.
+ */
 class RushIn implements Attack {
   readonly #me: Traitor;
   readonly #asked = new Map<number, NamedBase>();
@@ -89,7 +91,7 @@ const rushIn: AttackKind = {
   make: (me) => new RushIn(me),
 };
 
-/** Leads terms without a vote bundle: its own present ones, and future ones. */
+/** Leads the traitor's current or future terms without a valid vote bundle. */
 class Unelected implements Attack {
   readonly #me: Traitor;
   #nextMs = 0;

@@ -17,7 +17,7 @@ import { accusation } from './suspicion-evidence.ts';
 
 type Successor = Extract<Content, { kind: 'configuration' }>;
 
-/** Next epochs from signed changes, for this epoch or for another one. */
+/** Configuration entries built from overheard signed changes, of this epoch or another one. */
 function signed(me: Traitor): readonly Successor[] {
   return me.coordinator.overheard.changes.map(({ configuration, digest, signatures }) => ({
     kind: 'configuration',
@@ -26,7 +26,7 @@ function signed(me: Traitor): readonly Successor[] {
   }));
 }
 
-/** A Ready of each node that it has sent in this epoch. */
+/** A random subset of this epoch's overheard Ready statements, at most one for each signer. */
 function readies(me: Traitor): readonly Signed<ReadyStatement>[] {
   const ofEpoch = me.coordinator.overheard.readies.filter(
     ({ statement }) => statement.epoch === me.coordinator.epoch,
@@ -35,7 +35,7 @@ function readies(me: Traitor): readonly Signed<ReadyStatement>[] {
   return [...new Map(some.map((one) => [one.signer, one])).values()].sort(bySigner);
 }
 
-/** G7, G9: next epochs that are justified by statements of different times, or by too few nodes. */
+/** G7, G9: configuration entries that are justified by statements from different times, or from too few nodes. */
 function gathered(me: Traitor): readonly Successor[] {
   const { configuration: present, overheard } = me.coordinator;
   const ready = readies(me);
@@ -55,7 +55,7 @@ function gathered(me: Traitor): readonly Successor[] {
   return [...steps, { kind: 'configuration', configuration, reason }];
 }
 
-/** G10: next epochs in which a standby has the vote of an honest node, because of evidence that proves nothing. */
+/** G10: configuration entries that give an honest voter's seat to a standby, justified by invalid evidence. */
 function accused(me: Traitor): readonly Successor[] {
   const { configuration: present } = me.coordinator;
   const evidence = accusation(me);
@@ -67,7 +67,10 @@ function accused(me: Traitor): readonly Successor[] {
   return [{ kind: 'configuration', configuration, reason }];
 }
 
-/** Replaces the end of the epoch that the core proposes by another end, or a batch by an end. */
+/**
+ * Randomly replaces entries by a configuration entry from `of`. With `isOfEnds` it replaces entries that end the epoch,
+ * and otherwise ordinary ones.
+ */
 function ending(of: (me: Traitor) => readonly Successor[], isOfEnds: boolean): Rewrite {
   return (entry, parent, me) => {
     if (endsEpoch(entry) !== isOfEnds || entry.header.kind === 'term') return entry;

@@ -11,7 +11,7 @@ import { formerKey } from './former-key.ts';
 
 const EVERY_MS = 200;
 
-/** Its Ready with a false field, drawn again for each peer. */
+/** Signs the traitor's Ready again with one false field, drawn separately for each peer. */
 function misstated(me: Traitor, { signed }: Ready): Ready {
   const { statement } = signed;
   const changes = me.random.pick([
@@ -63,7 +63,10 @@ const falseSilent: AttackKind = {
   }),
 };
 
-/** Messages of an earlier epoch, with its key: a Response for the newest entry, and a Suspect for later terms. */
+/**
+ * Messages of an earlier epoch, signed with that epoch's key: a Response for the newest entry, and a Suspect for the
+ * next term.
+ */
 function saidIn(me: Traitor, epoch: Epoch): readonly PeerMessage[] {
   const { overheard } = me.coordinator;
   const newest = overheard.responses.at(-1)?.statement.accepted ?? NONE;
@@ -97,7 +100,10 @@ const oldEpochs: AttackKind = {
   }),
 };
 
-/** Inputs that the core does not receive. So it leads as if no node wanted another configuration. */
+/**
+ * The message kinds that the attack hides from the core, so that the leader never sees a reason to change the
+ * configuration.
+ */
 const UNHEARD: readonly string[] = ['forward-change', 'ready', 'silent'];
 
 const ignoreChanges: AttackKind = {

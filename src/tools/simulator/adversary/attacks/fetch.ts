@@ -22,7 +22,7 @@ function junk(me: Traitor, what: string): Hash {
   return me.coordinator.context.digest(utf8(`${me.nowMs} ${what}`));
 }
 
-/** Entries after a real one or a made-up one, of the present term, with real requests. */
+/** Makes up entries of the current term with real requests. They follow `parent`, or a hash that does not exist. */
 function madeUp(me: Traitor, from: number, parent: Link | null): readonly Entry[] {
   const { requests } = me.coordinator.overheard;
   const { header, hash } = parent ?? me.coordinator.genesis.entry;
@@ -110,7 +110,7 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
   },
 };
 
-/** How often the same answer is sent. Only an answer that brings something new counts. */
+/** How many copies of an answer the attack sometimes sends. The receiver must count only the first as progress. */
 const COPIES = 3;
 const HINT_EVERY_MS = 250;
 

@@ -11,7 +11,7 @@ const SUSPECTS_PER_SECOND = 200;
 const CANDIDACIES_PER_SECOND = 50;
 const FAR_PER_SECOND = 20;
 
-/** Each Suspect wants a higher term than the one before, so each has to be verified (M6). */
+/** Each Suspect asks for a higher term than the one before, so the receiver has to verify each (M6). */
 const suspectFlood: AttackKind = {
   name: 'suspect-flood',
   tries: 'wants a higher term hundreds of times a second, for ever (S1, S2: a voter counts once)',
@@ -30,7 +30,10 @@ const suspectFlood: AttackKind = {
   },
 };
 
-/** Asks for votes with only its own Suspect. Each request is invalid, and closes the link until it dials again. */
+/**
+ * Asks for votes with only the traitors' Suspects as proof. Each request is invalid, so the receiver closes the link
+ * until the traitor redials.
+ */
 const voteFlood: AttackKind = {
   name: 'vote-flood',
   tries: 'asks for votes in one of its terms after another, for ever (S2: a quorum opens a term)',
@@ -61,7 +64,7 @@ function ownTermBelow(me: Traitor, term: number): number {
   for (let own = term; ; own--) if (me.coordinator.candidateOf(own) === me.id) return own;
 }
 
-/** All messages that name a term, in turn, with terms up to the highest number. */
+/** One sender for each message type that carries a term. Each uses the highest possible term. */
 const FAR: readonly ((me: Traitor, head: Position) => void)[] = [
   (me) => me.send('all', me.forge.suspect(me.id, limits.termMax, 'silent')),
   (me, head) => me.send('all', me.forge.response(me.id, limits.termMax, head, head)),

@@ -1,4 +1,4 @@
-/** A thief who has the keys that honest voters have replaced (G10, V1). */
+/** An attacker that has stolen the former keys of honest voters (G10, V1). */
 import { exchanged } from '../../../../consensus/model/exchange.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
 import { NONE } from '../../../../consensus/model/position.ts';
@@ -12,11 +12,11 @@ import { Equivocation, forking } from './leader-equivocation.ts';
 
 const EVERY_MS = 200;
 
-/** Valid evidence against an honest voter, under a key that it had before; null if none has changed its key. */
+/** Builds valid evidence against an honest voter, signed with its former key; null if no voter has changed its key. */
 function framed({ coordinator }: Traitor): EvidenceBody | null {
   for (const culprit of coordinator.honest) {
     const stolen = coordinator.stealFormerKey(culprit);
-    // Each epoch gets other statements, so that its voters verify them, and remember their signatures (M6).
+    // Use different statements in each epoch, so that its voters verify them and cache their signatures (M6).
     if (stolen !== null) return contradiction(culprit, stolen, (coordinator.epoch + 1) as LogIndex);
   }
   return null;
@@ -35,7 +35,7 @@ function contradiction(
   return { culprit, epoch, index, first: accepting('1'), second: accepting('2') };
 }
 
-/** Replaces a batch by an entry that gives the vote of the robbed node to a standby. */
+/** Replaces a batch by an entry that gives the framed voter's seat to a standby. */
 const exchanging: Rewrite = (entry, parent, me) => {
   const { configuration: present, overheard } = me.coordinator;
   const evidence = entry.header.kind === 'batch' && present.target === null ? framed(me) : null;

@@ -1,4 +1,4 @@
-/** A second chain in one term, which differs entry for entry from the one that a traitor's honest core leads. */
+/** A fork of the log within one term. It has one entry for each entry that the traitor's honest core proposes. */
 import type { Entry } from '../../../../consensus/model/entry.ts';
 import { positionOf } from '../../../../consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../../../consensus/model/ids.ts';
@@ -12,7 +12,7 @@ import type { AppendEntriesStatement, Signed } from '../../../../consensus/model
 import type { Link } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** Returns the entry for the second chain, after `parent`; the same entry if it is to stay. */
+/** Returns the fork's version of an entry, following `parent`. Returning `entry` itself keeps it unchanged. */
 export type Rewrite = (entry: Entry, parent: Link, me: Traitor) => Entry;
 
 export interface ChainOptions {
@@ -35,11 +35,11 @@ export class SecondChain {
   readonly #others = new Map<Hash, Entry>();
   /** Every entry of this chain that the attack made. */
   readonly #own = new Map<Hash, Entry>();
-  /** The entries of both chains from where they differ, ascending. */
+  /** Pairs of corresponding entries of both chains, ascending from the fork point. */
   readonly #pairs: { readonly first: Entry; readonly other: Entry }[] = [];
   readonly #seen = new Set<Hash>();
   readonly #appends = new WeakMap<AppendEntries, AppendEntries>();
-  /** The leader's statements by the head that they name. */
+  /** The leader's signed statements, by the hash of their head. */
   readonly #statements = new Map<Hash, Signed<AppendEntriesStatement>>();
 
   constructor(me: Traitor, { term, common, rewrite }: ChainOptions) {
@@ -59,7 +59,7 @@ export class SecondChain {
     return other === undefined ? position : positionOf(other);
   }
 
-  /** The leader's message for this chain: with the same sequence, and the common entries unchanged. */
+  /** Translates an AppendEntries to this chain. The sequence and the common entries stay unchanged. */
   append(message: AppendEntries): AppendEntries {
     const known = this.#appends.get(message);
     if (known !== undefined) return known;
@@ -73,8 +73,8 @@ export class SecondChain {
   }
 
   /**
-   * The message for a voter that was on another chain. It contains all entries of the requested chain from where the
-   * two chains differ.
+   * Builds the AppendEntries for a voter that switches chains. It contains all entries of the chosen chain from the
+   * fork point on.
    */
   whole(message: AppendEntries, which: 'first' | 'other'): AppendEntries {
     const told = which === 'first' ? message : this.append(message);
@@ -98,7 +98,7 @@ export class SecondChain {
     entries: readonly Entry[],
   ): AppendEntries {
     const { term, sequence } = signed.statement;
-    // A certificate for the first chain would reveal it.
+    // Drop a certificate for the first chain, because it would reveal the fork.
     const proof = commit === null || this.#others.has(commit.hash) ? null : commit;
     const fields = { term, previous, head, sequence };
     const message = this.#me.forge.append(this.#me.id, fields, entries, proof);
@@ -129,7 +129,10 @@ export class SecondChain {
   }
 }
 
-/** Entries up to the requested head, from those made here and those overheard, with the statement that names it. */
+/**
+ * Answers a fetch with the entries up to the requested head, taken from `own` and from overheard ones, and with the
+ * leader's statement for that head.
+ */
 export function serve(
   me: Traitor,
   { from, head }: FetchEntriesBody,
@@ -151,7 +154,7 @@ export function serve(
   return me.forge.body(me.id, { kind: 'entries', body });
 }
 
-/** The position of the entry before, with as much of it as a successor needs. */
+/** A stand-in for the entry's parent, with just the fields that are needed to build a child. */
 function below({ header }: Entry): Link {
   const index = (header.index - 1) as LogIndex;
   return { header: { ...header, index }, hash: header.parent };

@@ -75,7 +75,7 @@ function claimed(me: Traitor, claim: Claim, { signed }: AppendEntries): CommitCe
 
 const CLAIM_EVERY_MS = 700;
 
-/** The claims do not go with every message, because each invalid message closes the link for a while. */
+/** Attaches a false certificate only to some messages, because each invalid message closes the link for a while. */
 export function claiming(claims: readonly Claim[]): AttackKind['make'] {
   return (me) => {
     let lastMs = 0;

@@ -15,7 +15,7 @@ import { SecondChain, type Rewrite } from './leader-chain.ts';
 
 type Flavour = 'time' | 'order' | 'others';
 
-/** The same entry with a later timestamp, its requests in another order, or other requests. */
+/** Rewrites an entry with a later timestamp, and optionally with reordered or different requests. */
 function rewriteAs(flavour: Flavour, laterMs: number): Rewrite {
   return (entry: Entry, parent: Link, me: Traitor): Entry => {
     const { header, content } = entry;
@@ -46,7 +46,6 @@ function otherRequests(
  */
 type Company = 'drawn' | 'alone' | 'together';
 
-/** How a traitor equivocates in a term. */
 export interface Style {
   readonly chains: number;
   readonly flavour: Flavour;
@@ -56,19 +55,18 @@ export interface Style {
   /** After this time, the voters' chains are drawn again; 0 means never within a term. */
   readonly redrawMs: number;
   /**
-   * Which voters learn that the traitor has prepared an entry: all, or one on each chain, so that only this voter may
-   * commit.
+   * Which voters learn that the traitor has prepared an entry: all of them, or one on each chain. In the second case,
+   * only that voter may commit.
    */
   readonly prepares: 'all' | 'one';
 }
 
-/** The chains of a term. */
 export interface Plan {
   /** A description of how the other chains differ, for the trace. */
   readonly what?: string;
   /** How many entries of the term all chains share. */
   readonly common: number;
-  /** For each other chain, how it is made from the chain of the honest core. */
+  /** One rewrite for each fork, which derives it from the chain of the honest core. */
   readonly rewrites: readonly Rewrite[];
   /** Draws a chain for each voter; 0 is the chain of the honest core. */
   readonly draw: (draws: number) => ReadonlyMap<NodeId, number>;
@@ -82,7 +80,7 @@ function planIn(style: Style, me: Traitor): Plan {
   return { ...style, rewrites, draw: (draws) => sidesFor(me, style, draws) };
 }
 
-/** Shows these voters another chain, and keeps them on it. */
+/** Returns a plan that keeps the given voters on one fork for the whole term. */
 export function forking(
   { coordinator }: Traitor,
   told: readonly NodeId[],
@@ -172,7 +170,7 @@ export class Equivocation implements Attack {
       case 'append-entries-response':
         return message.signed.statement.term === this.#term ? this.#response(to, message) : message;
       case 'entries':
-        // Serving its first chain would convict it.
+        // Serving the first chain to a voter on a fork would convict the traitor.
         return message.body.leader?.signer === this.#me.id && this.#chainOf(to)?.hasForked === true
           ? null
           : message;
@@ -193,8 +191,8 @@ export class Equivocation implements Attack {
   }
 
   /**
-   * The accepted position in the Response is on the peer's chain. The prepared position goes to all voters, or only to
-   * those that may commit.
+   * Translates the traitor's Response to the peer's chain. Depending on the plan, all voters or only selected ones get
+   * a prepared position.
    */
   #response(to: NodeId, { signed }: AppendEntriesResponse): AppendEntriesResponse {
     const chain = this.#chainOf(to);
@@ -225,7 +223,7 @@ function sidesFor(me: Traitor, style: Style, draws: number): ReadonlyMap<NodeId,
     : drawSides(me, style);
 }
 
-/** Puts at least two honest voters, if there are two, on different chains; otherwise it would not equivocate. */
+/** Assigns voters to chains so that at least two honest voters, if there are two, get different ones. */
 function drawSides(me: Traitor, { chains, company }: Style): ReadonlyMap<NodeId, number> {
   const { random, coordinator } = me;
   const one = random.pick(coordinator.honest);
@@ -242,7 +240,7 @@ function drawLucky(me: Traitor, sides: ReadonlyMap<NodeId, number>): ReadonlySet
   return new Set([...bySide.values()].map((peers) => me.random.pick(peers)));
 }
 
-/** Like `equivocate`, but always in the same style. */
+/** Like the attack `equivocate`, but with a fixed style. */
 export function equivocationIn(style: Style): AttackKind['make'] {
   return (me) => new Equivocation(me, () => planIn(style, me));
 }

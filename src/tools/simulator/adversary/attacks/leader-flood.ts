@@ -10,7 +10,7 @@ import { answerFrom, Reign } from './leader-reign.ts';
 
 const FLOOD_MESSAGES = 4;
 const FLOOD_EACH = 50;
-/** More than the header of an entry, and its share of the message. */
+/** An upper bound for the overhead of one entry in a message, including its header. */
 const ENTRY_BYTES = 1_024;
 
 /** Endless entries, far beyond N1's window, in valid messages. */
@@ -19,7 +19,7 @@ class Flood implements Attack {
   #reign: Reign | null = null;
   /** The sequence of the last message that the core may send in this term. */
   #after = 0;
-  /** How many messages of the core with requests go out first. */
+  /** How many of the core's messages with requests pass before the next flood. */
   #waits = 0;
 
   constructor(me: Traitor) {

@@ -23,7 +23,7 @@ function drawMangle(me: Traitor): Plan {
   return planOf(me, what, told, first ? 0 : random.pick([1, 1, 2, 4, 10]));
 }
 
-/** Like `mangle`, but always with the same fault for all voters, as soon as possible. */
+/** Like the attack `mangle`, but sends all voters the same invalid entry, as early as possible. */
 export function mangling(what: string): AttackKind['make'] {
   return (me) => new Equivocation(me, () => planOf(me, what, me.coordinator.honest, 0));
 }

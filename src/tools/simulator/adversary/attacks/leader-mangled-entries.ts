@@ -23,7 +23,7 @@ interface Changes {
   readonly payload?: Uint8Array;
 }
 
-/** The present configuration again, which no administrator signed. */
+/** A copy of the current configuration for the next epoch, with an invalid administrator signature. */
 function unsigned(present: Configuration): Extract<Content, { kind: 'configuration' }> {
   const configuration = { ...present, epoch: (present.epoch + 1) as Epoch };
   const signatures = present.clients
@@ -36,7 +36,6 @@ function unsigned(present: Configuration): Extract<Content, { kind: 'configurati
   };
 }
 
-/** An entry with some of its fields changed. */
 function changed(entry: Entry, parent: Link, me: Traitor, changes: Changes): Entry {
   const { header } = entry;
   const content = changes.content ?? entry.content;
@@ -53,7 +52,7 @@ function changed(entry: Entry, parent: Link, me: Traitor, changes: Changes): Ent
   return makeEntry(fields, payload, content, me.coordinator.context.digest);
 }
 
-/** A request with the signature of another one, or with an invalid one. */
+/** A request with a changed statement under the original signature, which is then invalid. */
 function forged(
   request: ClientRequest,
   me: Traitor,
@@ -87,7 +86,7 @@ function withHeader(change: (header: Header, parent: Link) => Partial<Header>): 
     changed(entry, parent, me, { header: change(entry.header, parent) });
 }
 
-/** Replacements for an entry, by their fault. */
+/** The rewrites that make an entry invalid, by the name of the defect. */
 export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
   // Faults in requests (C1, C2).
   ['altered request', withRequests((requests) => requests.map(flipped))],
@@ -174,7 +173,6 @@ export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
   ],
 ]);
 
-/** Faults of a term's first entry. */
 export const FIRST_ENTRY: readonly string[] = [
   "another term's bundle",
   'no term entry',
@@ -182,7 +180,7 @@ export const FIRST_ENTRY: readonly string[] = [
   'other epoch',
 ];
 
-/** Faults of other entries. Requests that no client made would do the most harm, so they come more often. */
+/** Forged requests would do the most harm, so they are listed several times and drawn more often. */
 export const LATER_ENTRIES: readonly string[] = [
   ...MANGLES.keys(),
   'forged request',

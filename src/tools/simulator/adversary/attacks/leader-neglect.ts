@@ -1,6 +1,4 @@
-/**
- * Leaders that stay in office but neglect their work: for all clients, for a single client, or for some voters (S1).
- */
+/** Leaders that keep their leadership but ignore all clients, a single client, or some voters (S1). */
 import type { ClientId, NodeId } from '../../../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../../../consensus/model/quorum.ts';
 import type { AttackKind, Incoming } from '../attack.ts';
@@ -11,8 +9,8 @@ function leads(me: Traitor): boolean {
 }
 
 /**
- * Orders requests only after a part of the request timeout, which the leader computes with the exponent of S3. Ordering
- * too late would be the attack `starve`.
+ * Delays requests by a fraction of the request timeout, including the backoff of S3. The attack `starve` covers longer
+ * delays.
  */
 export function stalling(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
   return (me) => {
@@ -47,7 +45,7 @@ const stall: AttackKind = {
 
 type Says = 'heartbeats' | 'nothing';
 
-/** Leads and orders nothing, and in some terms sends even less. */
+/** Leads without ordering any request. In some terms, the leader also withholds its heartbeats. */
 export function starving(drawSays: (me: Traitor) => Says): AttackKind['make'] {
   return (me) => {
     let term = 0;
@@ -147,7 +145,6 @@ const dark: AttackKind = {
   make: leavingOut((me) => me.random.between(1, faultsIn(me))),
 };
 
-/** Ignores as many voters as may be faulty, in every term. */
 export const leaveFaultsOut: AttackKind['make'] = leavingOut(faultsIn);
 
 export const LEADER_NEGLECT: readonly AttackKind[] = [stall, starve, censor, dark];

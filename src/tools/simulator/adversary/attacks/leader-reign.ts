@@ -1,4 +1,7 @@
-/** A chain that a traitor leads without its honest core, from any base, with anything as the proof of its election. */
+/**
+ * Lets a traitor act as a leader without its honest core, from any base, and with any bundle as the proof of its
+ * election.
+ */
 import type { Content, Entry, VoteBundle } from '../../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type {
@@ -15,18 +18,18 @@ import { serve } from './leader-chain.ts';
 
 export interface ReignOptions {
   readonly term: number;
-  /** Its first entry follows this one. */
+  /** The entry that the chain builds on. */
   readonly base: Link;
-  /** The bundle in its entry of kind `term`; null: the term begins with other entries. */
+  /** The bundle for the entry of kind `term`. If null, the term begins without such an entry. */
   readonly bundle: VoteBundle | null;
-  /** The sequence of the last AppendEntries that its core signed in this term. */
+  /** The sequence of the last AppendEntries that the traitor's core signed in this term. */
   readonly sequence: number;
-  /** Whether it only sends heartbeats. */
+  /** Whether the leader only sends heartbeats. */
   readonly ordersNothing?: boolean;
 }
 
 const HEARTBEAT_MS = 100;
-/** Long enough for everything that can go wrong in a term. */
+/** These limits leave enough entries and time to expose a bug within one term. */
 const ENTRIES_MAX = 60;
 const LASTS_MS = 10_000;
 
@@ -111,7 +114,7 @@ export class Reign {
   }
 }
 
-/** Answers fetches for a reign's chain, and passes all other inputs on to the honest core. */
+/** Answers fetches for the false leader's chain, and passes all other inputs on to the honest core. */
 export function answerFrom(
   me: Traitor,
   reign: Reign | null,

@@ -1,26 +1,24 @@
-/** Leaders that resign with terms that no rotation leads to (S1 `resigned`, S2). */
+/** Leaders that resign too early, or in favour of a term other than the next one (S1 `resigned`, S2). */
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { every } from '../pace.ts';
 
 const RESIGN_EVERY_MS = 150;
 
-/**
- * A term that is far ahead: from a few terms, which is too far for a busy cluster, up to terms that no quorum must ever
- * want.
- */
+/** Draws a term beyond the next one: from two terms ahead up to values that no quorum may ever ask for. */
 function absurdTerm(me: Traitor, term: number): number {
   const { length } = me.coordinator.order;
   return me.random.pick([term + 2, term + length - 1, term + length, term + 1_000, 2 ** 40]);
 }
 
 /**
- * Resigns with false terms: in the traitor's own terms, in those of other leaders, and in those that no node has
- * opened.
+ * Sends resignations that ask for wrong terms. It does so for the traitor's own terms, other leaders' terms, and terms
+ * that have not begun.
  */
 function inflating(drawTraitors: (me: Traitor) => boolean): AttackKind['make'] {
   return (me) => {
-    // If it could choose its successor, it would always choose the next traitor, and none of them would order anything.
+    // In this variant the traitor names the next traitor's term, and orders nothing. If nodes obeyed, only traitors
+    // would lead.
     const choosesTraitors = drawTraitors(me);
     return {
       onInput: (input) => {
@@ -46,10 +44,13 @@ const inflate: AttackKind = {
   make: inflating((me) => me.random.chance(1, 2)),
 };
 
-/** Only names absurd terms, and never chooses its successor. */
+/** The variant of `inflate` that names only absurd terms, and never the term of another traitor on purpose. */
 export const inflateOnly: AttackKind['make'] = inflating(() => false);
 
-/** Resigns as soon as it may lead, so that each term of a traitor is lost, and increases the exponent of S3. */
+/**
+ * Resigns in each term in which the traitor is the candidate. Each such term is wasted, and increases the backoff of
+ * S3.
+ */
 function quitting(drawWaitsMs: (me: Traitor) => number): AttackKind['make'] {
   return (me) => {
     let quitted = 0;
@@ -79,7 +80,6 @@ const quit: AttackKind = {
   make: quitting((me) => me.random.pick([0, 0, 100, 1_000])),
 };
 
-/** Resigns at the moment when its term begins. */
 export const quitAtOnce: AttackKind['make'] = quitting(() => 0);
 
 export const LEADER_RESIGN: readonly AttackKind[] = [inflate, quit];

@@ -7,7 +7,7 @@ import { encodeCommands, makeRequest } from '../../../../wire/request.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** A forged request closes the link. */
+/** Forgeries are rare, because each one closes the link. */
 const FORGE_EVERY_MS = 500;
 const REPEAT_EVERY_MS = 100;
 /** The size of an occasional request that is as large as possible. */

@@ -69,8 +69,8 @@ const replay: AttackKind = {
 };
 
 /**
- * Keeps a dead leader alive: the traitor stops leading, and repeats its own old heartbeats, or those of a leader that
- * fell silent.
+ * Makes a silent leader look alive by replaying its last heartbeats. That leader is another node, or the traitor itself
+ * after it stops leading.
  */
 const ghost: AttackKind = {
   name: 'ghost',
@@ -79,7 +79,7 @@ const ghost: AttackKind = {
     const heartbeats: AppendEntries[] = [];
     let newestMs = 0;
     let nextMs = 0;
-    /** In its own term, it leads for this many entries, and then falls silent. */
+    /** In its own terms, the traitor proposes this many entries and then falls silent. */
     const leadsFor = me.random.between(1, 8);
     let led = { term: 0, entries: 0 };
     return {
@@ -93,7 +93,7 @@ const ghost: AttackKind = {
         if (message.kind !== 'append-entries' || message.signed.signer !== from) return;
         const { term, sequence } = message.signed.statement;
         const known = heartbeats.at(-1)?.signed.statement ?? { term: 0, sequence: 0 };
-        // Its own repetitions do not count as new.
+        // Ignore replayed heartbeats.
         if (term < known.term || (term === known.term && sequence <= known.sequence)) return;
         if (term > known.term) heartbeats.length = 0;
         newestMs = me.nowMs;
@@ -115,7 +115,7 @@ const ghost: AttackKind = {
 const GHOST_HEARTBEATS = 16;
 const GHOST_AFTER_MS = 200;
 
-/** Sends nodes that are behind the oldest proofs that there are, or none. */
+/** Sends lagging nodes an old Proof instead of the current one, or none. */
 const staleProofs: AttackKind = {
   name: 'stale-proofs',
   tries: 'answers nodes that are behind with old Proofs, or with none (M4, M5)',

@@ -37,7 +37,7 @@ const selective: AttackKind = {
   },
 };
 
-/** Like `silent`, for single kinds of messages. */
+/** Drops only certain kinds of messages. */
 const mute: AttackKind = {
   name: 'mute',
   tries: 'never sends one or two kinds of messages (votes, Responses, fetch answers …)',

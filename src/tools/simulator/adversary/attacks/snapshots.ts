@@ -92,7 +92,9 @@ const noCheckpointEntries: AttackKind = {
   }),
 };
 
-/** Claims to have no log, and names another entry, or another state at the true entry. */
+/**
+ * Falsifies an offer: it claims that the log was compacted, and may name a wrong checkpoint entry or a wrong snapshot.
+ */
 function misoffered(me: Traitor, offer: Offer): Offer {
   const { checkpoints, commit } = offer;
   const snapshot = me.coordinator.context.digest(utf8(`${me.nowMs}`));

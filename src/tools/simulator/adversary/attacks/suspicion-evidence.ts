@@ -1,4 +1,4 @@
-/** False accusations of honest nodes: invalid evidence, and faults with another node's statement. */
+/** Attacks that accuse honest nodes: with invalid evidence, or by attaching invalid data to their signed statements. */
 import type { LogIndex } from '../../../../consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../../../consensus/model/message.ts';
 import type { EvidenceBody, Testimony } from '../../../../consensus/model/testimony.ts';
@@ -14,13 +14,10 @@ import { every } from '../pace.ts';
 
 type Said = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
 
-/** Invalid evidence closes the link. */
+/** Accusations are rare, because invalid evidence closes the link. */
 const ACCUSE_EVERY_MS = 400;
 
-/**
- * The two positions of a statement, the higher one first. Index 0 means no entry. All voters name it, with different
- * hashes.
- */
+/** The two positions in a statement, the higher one first. Index 0 means no entry, and its hash proves nothing. */
 function positionsIn({ statement }: Said): readonly [Position, Position] {
   return statement.kind === 'append-entries'
     ? [statement.head, statement.previous]
@@ -59,7 +56,10 @@ function against(index: LogIndex, signed: Said, second: Testimony): EvidenceBody
   return { culprit, epoch: statement.epoch, index, first: { signed, headers: [] }, second };
 }
 
-/** M1: an honest leader's statement with other entries or another certificate, which is the sender's fault. */
+/**
+ * M1: an honest leader's statement with wrong or missing entries. The receiver must blame the sender, and not the
+ * leader.
+ */
 function misquoted(me: Traitor): PeerMessage | null {
   const { recorded } = me.coordinator.overheard;
   const quoted = recorded.findLast(
@@ -78,7 +78,7 @@ function misquoted(me: Traitor): PeerMessage | null {
   const other = me.forge.entry(parent, last.header.term, content, last.header.timestamp);
   if (me.random.chance(1, 2))
     return { ...quoted, entries: [...quoted.entries.slice(0, -1), other] };
-  // The same in a fetch answer, whose chain ends elsewhere than at the leader's head.
+  // Misquote the leader in a fetch answer instead: its entries do not end at the signed head.
   const body = { entries: [other], headers: [], leader: quoted.signed, commit: null };
   return me.forge.body(me.id, { kind: 'entries', body });
 }

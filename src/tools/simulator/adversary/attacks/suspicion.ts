@@ -1,4 +1,4 @@
-/** Attacks on the counting of Suspects: absurd terms, and agreeing with every wish. */
+/** Attacks on the counting of Suspects: the traitor asks for absurd terms, and joins every suspicion. */
 import { limits } from '../../../../base/limits.ts';
 import type { SuspectReason } from '../../../../consensus/model/statement.ts';
 import { SUSPECT_REASONS } from '../../../../consensus/model/statement.ts';
@@ -8,13 +8,13 @@ import { every } from '../pace.ts';
 
 const WANT_EVERY_MS = 75;
 
-/** Terms that never make sense, lowest first. A node that entered one could never return. */
+/** Draws a term that is too far ahead. Terms never decrease, so a node that entered it could not return. */
 function absurdTerm(me: Traitor): number {
   const { term } = me.status;
   return me.random.pick([term + 2, term + 5, term + 64, 1_000_000, 2 ** 40, limits.termMax]);
 }
 
-/** Always wants another term, with every reason, and now and then one that cannot be reached. */
+/** Keeps asking for the next term, with random reasons, and sometimes for an absurd term. */
 const wantTerms: AttackKind = {
   name: 'want-terms',
   tries:
@@ -27,7 +27,7 @@ const wantTerms: AttackKind = {
       me.send('all', me.forge.suspect(me.id, term, reason));
     };
     return {
-      // The Suspects of its core are dropped, so only those of the attack are sent.
+      // Drop the core's Suspects, so that only those of the attack are sent.
       onSend: (message) => (message.kind === 'suspect' ? [] : [message]),
       onOverhear: (_, __, message) => {
         if (message.kind !== 'suspect' || me.coordinator.isTraitor(message.signed.signer)) return;

@@ -58,8 +58,8 @@ function lieAbout(me: Traitor, { signed, results }: ClientReply): ClientReply {
 }
 
 /**
- * C10: a false reply under a shared signature, the same from all traitors. Some have the right results under the path of
- * another reply, which closes the link.
+ * C10: falsifies a shared reply, in the same way for all traitors. Some keep the right results under a wrong hash tree
+ * path, which closes the link.
  */
 function lieShared(me: Traitor, truth: SharedReply): SharedReply {
   const { digest } = me.coordinator.context;
@@ -128,7 +128,7 @@ const lie: AttackKind = {
   },
 };
 
-/** A result with other items, and with another revision. */
+/** Changes the value or the revision in a result. */
 export function falsified(bytes: Uint8Array): Uint8Array {
   const decoded = decodeResult(bytes);
   if (!decoded.ok) return bytes;
@@ -165,7 +165,7 @@ function plausible(command: Command, revision: Revision, found: Uint8Array | nul
   }
 }
 
-/** The results of a request that was not executed, as if the entry at `index` had done so. */
+/** Makes up results for a request that was not executed, as if the entry at `index` had executed it. */
 export function invented(
   { commands }: ClientRequest,
   index: number,
@@ -178,7 +178,6 @@ export function invented(
   });
 }
 
-/** A claim that a request was executed. */
 export function claimOf(
   epoch: Epoch,
   { statement, digest }: ClientRequest,
@@ -218,7 +217,7 @@ export const misreport: AttackKind['make'] = (me) => ({
     message.kind === 'client-reply' || message.kind === 'shared-reply' ? [] : [message],
 });
 
-/** Changes a byte of each answer about the state, which clients compare with those of others. */
+/** Flips a bit in each reply to a batched query. Clients must notice when they compare it with other nodes' replies. */
 export const misread: AttackKind['make'] = (me) => ({
   onReply: (message, client) => {
     if (message.kind !== 'read-reply' || message.result[0] !== HOST_QUERY_CODE.all)
@@ -233,7 +232,7 @@ export const misread: AttackKind['make'] = (me) => ({
   },
 });
 
-/** Tells clients that their requests are done, and drops them. */
+/** Acknowledges requests to their clients, and drops them. */
 export const pretend: AttackKind['make'] = (me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request') return [message];

@@ -9,7 +9,7 @@ import type { AttackKind } from '../attack.ts';
 import type { NamedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** The positions that a message of an honest node names: the heads of a chain. */
+/** The positions in an AppendEntries, or in an honest node's Response. */
 function namedIn(message: PeerMessage, me: Traitor): readonly Position[] {
   if (message.kind === 'append-entries') return [message.signed.statement.head];
   if (message.kind !== 'append-entries-response' || me.coordinator.isTraitor(message.signed.signer))
@@ -22,8 +22,9 @@ function namedIn(message: PeerMessage, me: Traitor): readonly Position[] {
 type Audience = 'all' | 'chain' | 'one';
 
 /**
- * Completes every quorum that lacks one voter, on all chains of an equivocating leader, before any voter has accepted.
- * If a single node gets the Response, it has a certificate that no other node knows.
+ * Claims to have accepted and prepared every position that it overhears, on all chains of an equivocating leader. This
+ * completes any quorum that lacks one voter. If only one node gets the Response, that node holds a certificate that no
+ * other node knows.
  */
 const echo: AttackKind = {
   name: 'echo',

@@ -1,12 +1,12 @@
-/** Attacks on clients that watch keys (C9): false wake-ups, and none at all. */
+/** Attacks on clients that watch keys (C9): false change notifications, and withheld ones. */
 import type { ReadReply } from '../../../../consensus/model/message.ts';
 import { decodeChanged, encodeChanged } from '../../../../wire/watch-query.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** More queries than a question has in these runs. */
+/** The indexes of all queries in a subscription. No subscription in these runs has more. */
 const ALL: readonly number[] = Array.from({ length: 8 }, (_, place) => place);
-/** How often a client is woken for nothing after each true wake-up. */
+/** How many false notifications follow each true one. */
 const TIMES = 20;
 const EVERY_MS = 50;
 
