@@ -1,7 +1,7 @@
 /**
- * The directed ending of a seed with snapshots and changes (K4, K6). A healed cluster never needs a voter that is
- * behind, so this ending makes it need one. That voter misses a truncation and an epoch. Then f voters stop permanently,
- * the others restart, and the cluster must commit again.
+ * A scripted final scenario for seeds with snapshots and configuration changes (K4, K6). A healed cluster never needs a
+ * lagging voter, so this scenario makes it need one. That voter misses a log truncation and an epoch. Then f voters
+ * stop permanently, the others restart, and the cluster must commit again.
  */
 import type { Random } from '../../base/random.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
@@ -13,7 +13,7 @@ import { nodeAt } from './network.ts';
 import type { SimNode } from './node/node.ts';
 import type { World } from './world.ts';
 
-/** If a step of the preparation takes longer, for example because of traitors, the seed has no such ending. */
+/** The timeout of each setup step. If it expires, for example because of traitors, the scenario is skipped. */
 const STEP_MS = 20_000;
 const ENTRIES_DEMANDED = 10;
 
@@ -25,7 +25,10 @@ export interface Cast {
   readonly staying: readonly SimNode[];
 }
 
-/** Returns whether the ending was played to its end. @throws Violation if the cluster then commits no more */
+/**
+ * Returns whether the scenario ran to its end.
+ * @throws InvariantViolation if the cluster then stops committing
+ */
 export async function playEnding(world: World, random: Random): Promise<boolean> {
   const cast = drawCast(world, random);
   if (cast === null) return false;
@@ -44,7 +47,7 @@ export async function playEnding(world: World, random: Random): Promise<boolean>
   return ending.demandProgress();
 }
 
-/** Traitors are among the nodes that leave. Null if the voters tolerate no fault. */
+/** Assigns the roles. All traitors are among the nodes that leave. Returns null if the voters tolerate no fault. */
 function drawCast(world: World, random: Random): Cast | null {
   const { voters } = world.history.configuration;
   const traitors = world.nodes.filter(({ isHonest }) => !isHonest);
@@ -57,12 +60,11 @@ function drawCast(world: World, random: Random): Cast | null {
   return { behind: take(), leaving, staying };
 }
 
-/** The steps of the ending. */
 export class Ending {
   readonly #world: World;
   readonly #cast: Cast;
   readonly #random: Random;
-  /** The nodes that get no frames about snapshots from those that leave. */
+  /** The nodes that get no snapshot frames from the leaving nodes. */
   readonly #deaf = new Set<string>();
 
   constructor(world: World, cast: Cast, random: Random) {
@@ -71,7 +73,7 @@ export class Ending {
     this.#random = random;
   }
 
-  /** One voter is down while the others delete the entries that it needs. */
+  /** Crashes one voter, and runs until the others have deleted the entries that it needs. */
   leaveBehind(): Promise<boolean> {
     const { behind, staying } = this.#cast;
     const needed = behind.status.accepted.index + 1;
@@ -86,7 +88,9 @@ export class Ending {
     return this.#runUntil(() => agreement.highest >= goal);
   }
 
-  /** From now on the node learns of no quorum that includes a leaving voter, unless the log tells it. */
+  /**
+   * Drops snapshot frames from the leaving voters to this node. It then learns of their checkpoints only from the log.
+   */
   hideCheckpointsFrom({ id }: SimNode): void {
     this.#deaf.add(id);
     this.#world.network.splits = (from, to, frame) => this.#isHidden(from, to, frame);
@@ -99,7 +103,10 @@ export class Ending {
     return this.#runUntil(() => this.#cast.staying.every(({ status }) => status.epoch > epoch));
   }
 
-  /** The leaving nodes stop while they send the Responses for a later entry. Only `reached` get these. */
+  /**
+   * Crashes the leaving nodes while they send their Responses for a later entry. Only the nodes in `reached` get those
+   * Responses.
+   */
   async stopWhileResponding(entriesLater: number, reached: readonly SimNode[]): Promise<void> {
     const { network, scheduler, checkers, context } = this.#world;
     const last = checkers.agreement.highest + entriesLater;
@@ -116,7 +123,7 @@ export class Ending {
     await this.#runUntil(() => isStopping, 3_000);
   }
 
-  /** The leaving nodes are gone, the others restart, and the voter that is behind returns. */
+  /** Stops the leaving nodes, restarts the others, and starts the lagging voter. */
   restart({ losesWrites, losesParts }: Record<'losesWrites' | 'losesParts', boolean>): void {
     const { behind, leaving, staying } = this.#cast;
     this.#world.network.splits = (from, to) => this.#isLeaving(from) || this.#isLeaving(to);
@@ -129,7 +136,10 @@ export class Ending {
     for (const node of [...staying, behind]) node.start();
   }
 
-  /** Returns false if a standby has taken the vote of a remaining voter (G9), so that nothing can be demanded. */
+  /**
+   * Throws unless the cluster commits again. Returns false if a standby has replaced a remaining voter (G9), because
+   * the scenario then proves nothing.
+   */
   async demandProgress(): Promise<boolean> {
     const { protocol, history, checkers } = this.#world;
     const { behind, staying } = this.#cast;

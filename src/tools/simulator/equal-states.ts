@@ -1,6 +1,6 @@
 /**
- * The final check of a run with snapshots: equal nodes have equal records, even if their states were restored from
- * parts of different nodes.
+ * The final check of a run with snapshots: nodes at the same index have equal records, even if they restored their
+ * states from different peers.
  */
 import { compareBytes, toHex } from '../../base/bytes.ts';
 import { RECORDS } from '../../machine/layout.ts';
@@ -25,7 +25,7 @@ export async function demandEqualStates({ honestNodes, checkers }: World): Promi
   }
 }
 
-/** The records of its state, without the marks by which a node finds some of them. */
+/** The records of a node's state, without its local index entries. */
 async function recordsOf({ directory }: SimNode): Promise<DiskImage> {
   const image = await directory.state.image();
   return image.filter(([key]) => compareBytes(key, RECORDS.gte) >= 0);

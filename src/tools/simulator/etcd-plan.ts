@@ -1,21 +1,21 @@
-/** How a seed serves programs that speak etcd (W). */
+/** The etcd servers and clients of a seed (rules W). */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
 import { drawTrigger, type Arsenal } from './adversary/drawing.ts';
 
 export interface EtcdPlan {
-  /** The honest nodes that have a server beside them. */
+  /** The honest nodes that run an etcd server. */
   readonly servers: readonly NodeId[];
-  /** How many servers run without a node (W19). */
+  /** How many gateways there are, which are servers without a node (W19). */
   readonly gateways: number;
   /** How many programs write and read, besides those that watch or hold leases. */
   readonly programs: number;
   /** A program's longest pause between two calls. */
   readonly thinkMsMax: number;
-  /** Whether some values are so large that lists of them come in several portions. */
+  /** Whether some values are so large that a range response takes several pages. */
   readonly hasLargeValues: boolean;
-  /** Lies in answers that every traitor tells, besides its other attacks. */
+  /** The attacks on read replies that every traitor runs, besides its other attacks. */
   readonly attacks: readonly AttackPlan[];
   /** Whether traitors have only these attacks. Then the cluster answers more calls. */
   readonly liesAlone: boolean;
@@ -23,7 +23,7 @@ export interface EtcdPlan {
   readonly seals: boolean;
 }
 
-/** The names of the clients that the servers use. That of a node's server has the node's name (W1). */
+/** The client names of the etcd servers. A node's server uses the name of its node (W1). */
 export function serverNames({ servers, gateways }: EtcdPlan): readonly string[] {
   return [...servers, ...Array.from({ length: gateways }, (_, i) => `gateway-${i + 1}`)];
 }
@@ -39,7 +39,7 @@ export function drawEtcd(
   const attacks = onAnswers.filter(() => fixed.attacks === null && random.chance(1, 2));
   return {
     servers,
-    // Nodes may leave, and somebody has to end the leases.
+    // There is always a gateway, because nodes may leave and some server has to expire the leases.
     gateways: servers.length === 0 ? 2 : 1,
     programs: random.between(4, 8),
     thinkMsMax: random.pick([20, 100, 300]),

@@ -1,10 +1,10 @@
-/** Causes faults during the storm, as the plan and the seed determine. */
+/** Injects the faults of the plan during the fault phase of a run (the "storm"), at times that the seed determines. */
 import type { Random } from '../../base/random.ts';
 import type { Place } from './network.ts';
 import type { SimNode } from './node/node.ts';
 import type { World } from './world.ts';
 
-/** How many faults of each kind happened, so that runs without any are noticed. */
+/** The kinds of faults. A run counts each kind, so that one that never occurs is noticed. */
 export type FaultKind =
   | 'crashes'
   | 'blackouts'
@@ -93,13 +93,16 @@ export class Storm {
     else go();
   }
 
-  /** The node stays away long enough for the other nodes to delete the entries that it needs next. */
+  /** Keeps a node down long enough for the others to delete the entries that it needs next. */
   #stayAway(node: SimNode): void {
     node.crash(this.#random);
     this.#world.scheduler.after(this.#random.between(1_000, 8_000), () => node.start());
   }
 
-  /** The first honest node also loses its parts of snapshots, if other nodes have them. */
+  /**
+   * Crashes a node and deletes its state. The first honest node may also lose its snapshot parts, if other voters have
+   * them.
+   */
   #loseState(node: SimNode): void {
     const { honestNodes, scheduler, history } = this.#world;
     if (!node.up) return;
@@ -169,7 +172,7 @@ export class Storm {
     return plan.traitors.some(({ node: at, rollsBack }) => rollsBack && nodeIds[at] === node.id);
   }
 
-  /** A traitor copies its disk, or restarts with the copy. */
+  /** Copies a traitor's disk, or restarts the traitor from the last copy. */
   #rollBack(node: SimNode): void {
     if (!node.up) return;
     if (this.#random.chance(1, 2)) return node.backUp();
@@ -199,13 +202,13 @@ export class Storm {
   }
 }
 
-/** Ends all faults: the network is whole and fast, the clocks agree, and all disks and nodes work. Attacks continue. */
+/** Ends all faults: links are restored, clocks agree, and all disks and nodes work. Attacks continue. */
 export function heal(world: World): void {
   const { healedDelayMsMax } = world.plan;
   world.network.faults = {
     ...world.network.faults,
     lossPerMille: 0,
-    // A slow network is slow for all, so that no election succeeds by chance.
+    // A slow network delays every frame, so that no election succeeds through a few lucky fast frames.
     delayMsMin: Math.max(1, Math.floor(healedDelayMsMax / 2) - 10),
     delayMsMax: healedDelayMsMax,
     tailPerMille: 0,

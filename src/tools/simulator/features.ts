@@ -98,8 +98,8 @@ function ofSnapshots(
 }
 
 /**
- * The longest delay of a healed network, and of a network that stays slow. In the second one, nothing fits into the
- * base timeouts.
+ * The longest delay after healing: in a normal network, and in one that stays slow. The slow one exceeds the base
+ * timeouts.
  */
 export const HEALED_DELAY_MS = 20;
 export const SLOW_FOR_GOOD_MS = 1_000;
@@ -149,7 +149,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   ),
   'beside-nodes': flag(
     'areBesideNodes',
-    'each client is that of a node, which hears of its writes before the others do (N3)',
+    'each client is that of a node, which learns of its writes before the others do (N3)',
     'tangaroa',
   ),
   programs: amount(
@@ -163,7 +163,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   watches: {
     protocol: 'tangaroa',
-    what: 'they also watch keys, while traitors wake them for nothing or let them sleep (C9)',
+    what: 'they also watch keys, while traitors send false notifications or withhold true ones (C9)',
     isOn: ({ watches, programs }) => watches !== null && programs > 0,
     off: (plan) => ({ ...plan, watches: null }),
   },
@@ -192,7 +192,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   ),
   snapshots: {
     protocol: 'tangaroa',
-    what: 'nodes cut their states every few entries, and then their logs; a node that was away needs a state (K1 to K7)',
+    what: 'nodes take a snapshot every few entries, and truncate their logs; a node that was away needs a snapshot (K1 to K7)',
     isOn: ({ snapshots }) => snapshots !== null,
     off: (plan) => ({ ...plan, snapshots: null }),
   },

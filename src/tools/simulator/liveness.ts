@@ -61,8 +61,8 @@ function concernedBy(world: World): readonly SimNode[] {
 }
 
 /**
- * How long programs that speak etcd may still wait when the cluster has answered all other clients: they call each
- * server once more, over a network that may stay slow, and the last leases end.
+ * The extra time that etcd clients get after all other clients are answered. They call each server once more, perhaps
+ * over a slow network, and the last leases must expire.
  */
 const PROGRAMS_MS = 180_000;
 

@@ -1,4 +1,4 @@
-/** Creates entries with Tangaroa's names, for tests. */
+/** Creates entries with Tangaroa's chained hashes, for tests and attacks. */
 import type { Content, Entry } from '../../consensus/model/entry.ts';
 import type { Header } from '../../consensus/model/header.ts';
 import { hashChain, nameEntry } from '../../consensus/model/entry.ts';

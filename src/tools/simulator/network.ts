@@ -1,6 +1,6 @@
 /**
- * Links that lose, delay, duplicate and reorder frames, and partitions of any shape. A process listens at a *place*: a
- * node's own name, or that of a twin, a second process under the same name and key.
+ * Links that lose, delay, duplicate and reorder frames, and partitions of any shape. A process listens at an address:
+ * its node's name, or that of a twin, which is a second process with the same name and key.
  */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -9,12 +9,12 @@ import { isSnapshotFrame } from '../../wire/snapshot.ts';
 import type { Scheduler } from './scheduler.ts';
 
 export interface NetworkFaults {
-  /** Frames that are lost, of a thousand. */
+  /** How many of a thousand frames are lost. */
   readonly lossPerMille: number;
   readonly duplicatePerMille: number;
   readonly delayMsMin: number;
   readonly delayMsMax: number;
-  /** Frames that take up to ten times the longest delay, of a thousand. */
+  /** How many of a thousand frames take up to ten times the longest delay. */
   readonly tailPerMille: number;
 }
 
@@ -26,7 +26,7 @@ export const CALM: NetworkFaults = {
   tailPerMille: 0,
 };
 
-/** A frame under way from one process to another, or between a node and a client. */
+/** A frame between two nodes, or between a node and a client. */
 export interface Flight {
   readonly from: string;
   readonly to: string;
@@ -36,7 +36,7 @@ export interface Flight {
 }
 
 export interface Shaper {
-  /** The time that a frame takes instead of `delayMs`. */
+  /** Returns the delay of a frame, which replaces the drawn `delayMs`. */
   delayMs(frame: Pick<Flight, 'from' | 'to' | 'frame'>, delayMs: number): number;
   /** S5: the round trip as `from` has measured it. */
   roundTripMs(from: Place, to: Place): number | undefined;
@@ -53,7 +53,7 @@ export function nodeAt(place: Place): NodeId {
 export interface NetworkDeps {
   readonly scheduler: Scheduler;
   readonly random: Random;
-  /** Called when frames can pass between two places again in both directions. */
+  /** Called when frames can pass between two addresses again in both directions. */
   readonly reconnected: (a: Place, b: Place) => void;
 }
 
@@ -67,15 +67,14 @@ export class Network {
   /** Links `from>to` that one end has closed (L2), and when they can be used again. Both directions are listed. */
   readonly #closed = new Map<string, number>();
   /**
-   * For each link `from>to`, when the process at `to` last had a whole link. On a whole link, both ends exchange signs
-   * of life all the time.
+   * For each link `from>to`, when it last worked in both directions. This stands in for the keep-alives of real links.
    */
   readonly #heardMs = new Map<string, number>();
   faults: NetworkFaults = CALM;
   frames = 0;
   /** A fingerprint of what was delivered where, in order. */
   schedule = 0;
-  /** Called for every frame that is sent, once for each receiving place. Traitors overhear the network by this. */
+  /** Called for every sent frame, once for each receiving address. Traitors use it to overhear the network. */
   tap: ((from: Place, to: Place, frame: Uint8Array) => void) | null = null;
   /** Called for every frame that is not lost, when it is sent. */
   watch: ((flight: Flight) => void) | null = null;
@@ -83,7 +82,7 @@ export class Network {
   lagMs: ReadonlyMap<string, number> = new Map();
   /** Models slow processors and links, for tests of timing. */
   shaper: Shaper | null = null;
-  /** Returns whether a frame must not pass between two places, besides partitions. This keeps twins apart. */
+  /** An additional filter that returns whether to drop a frame. Twins use it to split their traffic. */
   splits: ((from: Place, to: Place, frame: Uint8Array) => boolean) | null = null;
 
   constructor(places: readonly Place[], deps: NetworkDeps) {
@@ -95,7 +94,7 @@ export class Network {
     this.#deps = deps;
   }
 
-  /** Sets the receiver of frames for a place; null if its process has ended. */
+  /** Sets the receiver of frames for an address; null if its process has ended. */
   listen(place: Place, receive: Receive | null): void {
     if (receive === null) this.#receivers.delete(place);
     else this.#receivers.set(place, receive);
@@ -120,7 +119,7 @@ export class Network {
     );
   }
 
-  /** S5: the mean round trip. Pings would only add events. */
+  /** S5: the mean round trip, computed directly because simulated pings would only add events. */
   #roundTripMs(from: Place, to: Place): number | undefined {
     if (this.shaper !== null) return this.shaper.roundTripMs(from, to);
     const lagMs = (this.lagMs.get(`${from}>${to}`) ?? 0) + (this.lagMs.get(`${to}>${from}`) ?? 0);
@@ -141,7 +140,7 @@ export class Network {
     return until !== undefined && until > this.#deps.scheduler.nowMs;
   }
 
-  /** Sends a frame to every place of a node. Returns false if none can be reached. */
+  /** Sends a frame to every process of a node. Returns false if none can be reached. */
   send(from: Place, to: NodeId, frame: Uint8Array): boolean {
     let reached = false;
     for (const place of this.#placesOf.get(to) ?? [])
@@ -198,7 +197,7 @@ export class Network {
     return perMille > 0 && this.#deps.random.chance(perMille, 1000);
   }
 
-  /** L2: an end closes the link, and dials again after a while. Frames under way are lost. */
+  /** L2: one end closes the link, and redials after a while. Frames in flight are lost. */
   close(a: Place, b: Place, forMs: number): void {
     const { scheduler, reconnected } = this.#deps;
     const until = scheduler.nowMs + forMs;

@@ -26,9 +26,9 @@ export interface Plan {
   readonly sharesKeys: boolean;
   /** C7: whether these processes ask for early replies. */
   readonly repliesEarly: boolean;
-  /** N3: whether each client is that of a node, as for programs that speak etcd. */
+  /** N3: whether each client belongs to a node, like the client of a node's etcd server. */
   readonly areBesideNodes: boolean;
-  /** The time with faults, and the time in which a healed cluster must have answered everything. */
+  /** The duration of the fault phase. */
   readonly stormMs: number;
   readonly network: NetworkFaults;
   /** The longest delay after the faults. A slow network stays slow, which S3 and F1 must handle. */
@@ -61,7 +61,7 @@ export interface Plan {
   readonly traitors: readonly TraitorPlan[];
   /** How many clients use the client library, besides the others. */
   readonly programs: number;
-  /** R2: whether these want receipts of some calls. */
+  /** R2: whether the library's clients ask for receipts in some calls. */
   readonly receipts: boolean;
   /** How many rogue clients there are, besides the others. */
   readonly rogueClients: number;
@@ -69,11 +69,11 @@ export interface Plan {
   readonly changes: ChangePlan | null;
   /** Snapshots and shortened logs (K1 to K7); null if logs keep everything. */
   readonly snapshots: SnapshotPlan | null;
-  /** Servers for programs that speak etcd; null for none. */
+  /** The etcd servers and clients; null for none. */
   readonly etcd: EtcdPlan | null;
   /** X1: whether clients put values that expire. */
   readonly expiry: boolean;
-  /** C9: the lies that every traitor tells those who watch keys; null if no program does. */
+  /** C9: the attacks that every traitor runs against watches; null if no client watches keys. */
   readonly watches: readonly AttackPlan[] | null;
 }
 
@@ -89,13 +89,13 @@ export interface Fixed {
   readonly healedDelayMs: number | null;
   /** Whether every seed changes its configuration. Otherwise only some do. */
   readonly changes: boolean;
-  /** The same for snapshots. */
+  /** Whether every seed takes snapshots. Otherwise only some do. */
   readonly snapshots: boolean;
-  /** The same for servers that speak etcd. */
+  /** Whether every seed runs etcd servers. Otherwise only some do. */
   readonly etcd: boolean;
-  /** The same for programs that watch keys whose values expire. */
+  /** Whether every seed watches keys whose values expire. Otherwise only some do. */
   readonly watches: boolean;
-  /** Names of `FEATURES` and attacks that are removed from the drawn plan. */
+  /** The names of features and attacks that are removed from the drawn plan. */
   readonly without: readonly string[];
 }
 
@@ -113,12 +113,11 @@ export const NOTHING_FIXED: Fixed = {
   without: [],
 };
 
-/** The nodes of the genesis document. */
 export function nodeNames(count: number): readonly NodeId[] {
   return Array.from({ length: count }, (_, i) => `n${i + 1}` as NodeId);
 }
 
-/** The plan of a seed, with the fixed values. */
+/** Draws the plan of a seed, and applies the overrides. */
 export function drawPlan(seed: number, fixed: Fixed): Plan {
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
@@ -129,7 +128,7 @@ export function drawPlan(seed: number, fixed: Fixed): Plan {
   return fixed.without.reduce(leaveOut, { ...plan, traitors, snapshots, etcd });
 }
 
-/** Makes a generator for each part of the plan. So a new part does not change the others. */
+/** Returns a separate generator for each part of the plan, so that adding a part does not change the others. */
 type Generators = (thing: string) => Random;
 
 function generatorsOf(seed: number): Generators {
@@ -159,8 +158,8 @@ function leaveOut(plan: Plan, name: string): Plan {
 }
 
 /**
- * How often a seed has a certain feature, independent of the others: once in this many seeds. Features that leave
- * little time for others are rarer.
+ * A seed has a feature with a probability of one in this many, independently of other features. Features that slow a
+ * run down are rarer.
  */
 const OFTEN = 2;
 const RARELY = 4;

@@ -19,19 +19,19 @@ import { RAFT_ATTACKS, RAFT_PLOTS } from './raft/adversary/catalogue.ts';
 
 export interface ProtocolProfile {
   readonly title: string;
-  /** Numbers of nodes, each listed as often as its probability demands. */
+  /** The cluster sizes to draw from. A size that is listed several times is more likely. */
   readonly sizes: readonly number[];
   readonly arsenal: Arsenal;
   readonly parameters: Parameters;
-  /** The longest durations of a storm in seconds, of which one is drawn. */
+  /** The upper limits for the fault phase in seconds, of which one is drawn. */
   readonly storms: readonly number[];
   /** The longest pauses of a client between two requests, of which one is drawn. */
   readonly thinksMsMax: readonly number[];
   /** How many of the voters may be faulty. */
   readonly liars: Faults;
-  /** Whether it tolerates rogue clients. */
+  /** Whether the protocol tolerates rogue clients. */
   readonly hasRogueClients: boolean;
-  /** Whether its timeouts grow until they suit a slow network. */
+  /** Whether the protocol's timeouts back off until they suit a slow network. */
   readonly outwaits: boolean;
 }
 
@@ -40,7 +40,7 @@ export const PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> = {
     title: 'Tangaroa',
     sizes: [4, 4, 4, 4, 5, 7, 3, 1],
     parameters: DEFAULT_PARAMETERS,
-    // Most storms are short. Problems usually appear early, and more short storms can be run.
+    // Most fault phases are short, because bugs usually appear early and short runs allow more seeds.
     storms: [2, 2, 4, 4, 6, 6, 10, 10, 20],
     thinksMsMax: [60, 500, 1_500],
     arsenal: {
@@ -59,7 +59,7 @@ export const PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> = {
   raft: {
     title: 'Plain Raft',
     sizes: [3, 3, 3, 4, 5, 5, 7, 1],
-    // Short timeouts, so that a storm has many elections.
+    // Short timeouts, so that a fault phase has many elections.
     parameters: {
       ...DEFAULT_PARAMETERS,
       heartbeatIntervalMs: 100,

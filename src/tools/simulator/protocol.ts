@@ -28,10 +28,10 @@ import type { Scheduler } from './scheduler.ts';
 import type { Trace } from './trace.ts';
 import type { WatchDeps } from './node/observed.ts';
 
-/** The parts of a world that exist before its nodes. */
+/** The parts of a simulated cluster that exist before its nodes. */
 export interface Grounds {
   readonly plan: Plan;
-  /** Whether checkers observe the run. False on the page that shows clusters. */
+  /** Whether checkers observe the run. False in the playground's lessons and free play. */
   readonly isChecked: boolean;
   readonly random: Random;
   /** The generator for traitors. */
@@ -62,13 +62,12 @@ export type SomeCore =
   | { readonly protocol: 'tangaroa'; readonly core: OpenCore<PeerMessage, TangaroaState> }
   | { readonly protocol: 'raft'; readonly core: OpenCore<RaftMessage, RaftState> };
 
-/** A running replica. */
 export interface Running {
   readonly running: SomeCore;
   readonly replica: AnyReplica;
-  /** Shows the checkers the complete state of an honest node's core, besides the report of its host. */
+  /** Passes the host's status and the core's whole state to the checkers, if the node is honest. */
   look(status: HostStatus): void;
-  /** The process has ended. */
+  /** Called when the process ends. */
   ended(): void;
 }
 
@@ -77,7 +76,7 @@ export interface Conspirators {
   readonly ids: ReadonlySet<NodeId>;
   /** How often each attack acted. */
   readonly exercised: ReadonlyMap<string, number>;
-  /** The traitors begin to overhear all frames. */
+  /** Lets the traitors overhear all frames. */
   join(network: Network): void;
   /** Called for every frame from a node to a client. */
   overhearAnswer?(from: NodeId, frame: Uint8Array): void;

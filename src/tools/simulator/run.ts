@@ -1,4 +1,7 @@
-/** Runs one seed: a storm, and then a healed cluster that must answer everything and agree. Some seeds go on to a directed ending. */
+/**
+ * Runs one seed: a fault phase, after which the healed cluster must answer every request and converge. Some seeds then
+ * run the lagging-voter scenario.
+ */
 import { Random } from '../../base/random.ts';
 import { forShell } from '../../base/text.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
@@ -24,13 +27,13 @@ export interface Outcome {
   readonly elections: number;
   readonly viewLosses: number;
   readonly entries: number;
-  /** How much the protocol's checkers have examined. */
+  /** Counts of what the checkers have checked. */
   readonly tallies: Readonly<Record<string, number>>;
   /** How long after healing everything was answered and equal, in virtual milliseconds, and the limit. */
   readonly healedMs: number;
   readonly boundMs: number;
   readonly simulatedMs: number;
-  /** Events of the scheduler. */
+  /** How many events the scheduler ran. */
   readonly steps: number;
   /** A fingerprint of the order in which frames were delivered. If it differs, the schedule was different. */
   readonly schedule: number;
@@ -39,7 +42,7 @@ export interface Outcome {
 /** A failed seed: the violation, the command that replays it, and the actions of each node. */
 export class SimFailure extends Error {
   override readonly name = 'SimFailure';
-  /** The checker that noticed; `error` for another exception. */
+  /** The checker that found the violation; `error` for any other exception. */
   readonly checker: string;
   /** What the checker observed. */
   readonly broken: string;
@@ -65,7 +68,10 @@ export class SimFailure extends Error {
   }
 }
 
-/** If more nodes are faulty than the protocol tolerates, this says how many it tolerates, and names their attacks. */
+/**
+ * If more nodes are faulty than the protocol tolerates, returns a preamble that states the limit and lists their
+ * attacks.
+ */
 function beyondPromises({ plan, nodeIds, isBetrayed, scripts }: World): string {
   if (!isBetrayed) return '';
   const { title, liars, arsenal } = PROFILES[plan.protocol];
@@ -81,12 +87,11 @@ function beyondPromises({ plan, nodeIds, isBetrayed, scripts }: World): string {
   return `${title} stands ${stood} among ${plan.nodes} nodes. ${lies.join('')}What breaks:\n`;
 }
 
-/** The command that runs a seed again. */
 export function replayOf(seed: number, fixed: Fixed): string {
   return `npm run sim -- --seed ${seed}${optionsOf(fixed)}`;
 }
 
-/** The command-line options for the fixed values. */
+/** The command-line options for the overrides. */
 function optionsOf({
   protocol,
   nodes,

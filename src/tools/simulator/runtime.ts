@@ -3,11 +3,10 @@ import type { Digest } from '../../consensus/model/ids.ts';
 import type { ScriptKinds } from './adversary/script.ts';
 import type { World } from './world.ts';
 
-/** The programs of a run that speak etcd. */
 export interface Programs {
   /** How many calls were answered. */
   readonly answered: number;
-  /** What the programs still wait for; empty once everything was answered. */
+  /** Describes what the clients still wait for; empty once everything was answered. */
   readonly missing: readonly string[];
   resume(): void;
   pause(): void;
@@ -18,7 +17,7 @@ export interface Runtime {
   readonly digest: Digest;
   /** Resolves after all microtasks, including those that they start. */
   readonly settled: () => Promise<void>;
-  /** Opens the servers and programs that speak etcd; null if the plan has none. Pages cannot run them. */
+  /** Opens the etcd servers and clients; null if the plan has none. A browser cannot run them. */
   readonly openPrograms: (world: World) => Programs | null;
   /** Attack scripts, by the paths with which the plan names them. */
   readonly scripts?: ReadonlyMap<string, ScriptKinds>;

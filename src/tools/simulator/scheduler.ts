@@ -26,7 +26,7 @@ export class Scheduler {
     this.#add(delayMs, run);
   }
 
-  /** The same, unless the returned function is called first. */
+  /** Like `after`, but returns a function that cancels the event. */
   timer(delayMs: number, run: () => void): () => void {
     const event = this.#add(delayMs, run);
     return () => (event.run = null);

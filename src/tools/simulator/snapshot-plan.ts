@@ -6,7 +6,7 @@ import { drawTrigger } from './adversary/drawing.ts';
 import type { AttackPlan } from './adversary/attack.ts';
 
 export interface SnapshotPlan {
-  /** Small sizes, so that logs are cut often, and states have many parts. */
+  /** Small sizes, so that logs are truncated often and snapshots have many parts. */
   readonly sizes: SnapshotSizes;
   /** Whether disks lose the state of honest nodes, and one of these also its parts of snapshots. */
   readonly losesStates: boolean;
@@ -14,7 +14,7 @@ export interface SnapshotPlan {
   readonly damagesLogs: boolean;
   /** Whether administrators order snapshots (B1): one after each entry whose index is a multiple of `BACKUP_EVERY`. */
   readonly makesBackups: boolean;
-  /** Whether a seed with changes of the configuration has the directed ending. */
+  /** Whether a seed with configuration changes ends with the lagging-voter scenario. */
   readonly hasEnding: boolean;
   /** Attacks on snapshots that every traitor has. */
   readonly attacks: readonly AttackPlan[];

@@ -49,7 +49,10 @@ import { watchCore } from './node/observed.ts';
  */
 const EPOCHS_TO_END = 6;
 
-/** C10: entries have few requests here, and some of them are to be crowded. */
+/**
+ * C10: the number of requests from which an entry gets shared replies. It is low, because simulated entries have few
+ * requests.
+ */
 const CROWDED_REQUESTS = 2;
 
 export class SimTangaroa implements SimProtocol {
@@ -109,8 +112,8 @@ export class SimTangaroa implements SimProtocol {
     const { isChecked } = this.#grounds;
     const eagerEntries = this.#grounds.plan.batchesWait ? limits.eagerEntries : limits.window;
     const { self, configuration } = options;
-    // B6: a traitor does not stop when peers show it its own old messages. On the page that shows clusters, no node
-    // does. A node that begins to lie there must have sent the same messages before.
+    // B6: traitors do not halt when they detect a rollback. In the playground no node does, because any node may become
+    // a traitor later and must behave identically until then.
     const isHonest = !this.conspiracy.ids.has(self);
     const noticesCopies = isChecked && isHonest;
     const { epochs, linkKeys } = deps;
@@ -215,7 +218,7 @@ export class SimTangaroa implements SimProtocol {
     const lowestBackoff = Math.min(...honest.map(({ backoff }) => backoff));
     const { history, plan } = this.#grounds;
     const { parameters, voters } = history.configuration;
-    // G10: besides, each traitor may be replaced.
+    // G10: each traitor may also be replaced, which takes another epoch.
     const exchanges = plan.changes?.replacesConvicted === true ? faultsTolerated(voters.length) : 0;
     const epochs = plan.changes === null ? 1 : EPOCHS_TO_END + exchanges;
     return epochs * tangaroaBoundMs(parameters, voters.length, lowestBackoff);
@@ -224,7 +227,7 @@ export class SimTangaroa implements SimProtocol {
 
 const NO_NODES: ReadonlyMap<ClientId, NodeId> = new Map();
 
-/** For each client that belongs to a node, that node. */
+/** Assigns each client to a node, in round-robin order. */
 function besideNodes({ clients, voters }: Configuration): ReadonlyMap<ClientId, NodeId> {
   return new Map(clients.map(({ id }, at) => [id, voters[at % voters.length] as NodeId]));
 }

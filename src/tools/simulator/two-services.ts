@@ -1,6 +1,6 @@
 /**
- * A machine with both services, for runs in which programs speak etcd while the other clients use the key-value service.
- * The first byte of a command tells the services apart, and so does that of a record.
+ * A state machine with both services, for runs with etcd clients and key-value clients. The first byte of a command or
+ * of a record's key selects the service.
  */
 import { etcdMachine } from '../../etcd/machine/machine.ts';
 import { SPACE } from '../../etcd/machine/records.ts';
@@ -35,7 +35,10 @@ class TwoServices implements RawMachine {
     return result;
   }
 
-  /** The key-value service numbers its writes, and the checker `Requests` knows only those. */
+  /**
+   * Hides the etcd service's writes from the key-value service. The latter numbers its writes, and the model of
+   * `LinearizabilityChecker` counts only those.
+   */
   #numbered(context: RawContext): RawContext {
     const { state, client, budget, scanReads, findMark, isPast, index, now, sealed } = context;
     const foreign = this.#foreign;

@@ -7,7 +7,7 @@ import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';
 
 const found = new Map<number, Uint8Array[]>();
 
-/** The valid key number `number`, from 0, after `firstSeed`. */
+/** Returns the valid key with the zero-based index `number`, searching from `firstSeed`. */
 export function validKey(firstSeed: number, number: number): Uint8Array {
   const keys = found.get(firstSeed) ?? [];
   found.set(firstSeed, keys);

@@ -31,20 +31,20 @@ import { SimTangaroa } from './tangaroa.ts';
 import { Trace } from './trace.ts';
 import { twoServices } from './two-services.ts';
 
-/** The virtual time between two looks at the status of all nodes. */
+/** The virtual time between two polls of all nodes' status. */
 const LOOK_EVERY_MS = 100;
 /** An operator starts a new node within this time after it was added. */
 const INSTALL_MS_MAX = 1_000;
 const EPOCH_2026_MS = 1_790_000_000_000;
 
-/** Options for the page that shows a run. Tests use the defaults. */
+/** Options for the playground and for special tests. */
 interface WorldOptions {
   /** Whether violations end the run; default true. */
   readonly isChecked?: boolean;
   /** A separate generator for traitors. With it, a run is the same as one without traitors until they begin to lie. */
   readonly traitorRandom?: Random;
   readonly makeClient?: (id: ClientId, deps: ClientDeps) => HonestClient;
-  /** Makes the machine of another service than the one for which the plan draws clients. */
+  /** Creates the state machine, to run a service other than the plan's default. */
   readonly makeMachine?: () => RawMachine;
 }
 
@@ -72,7 +72,7 @@ export class World implements Surroundings {
   readonly nodes: readonly SimNode[];
   readonly clients: Clients;
   readonly elections: Set<number> = new Set<number>();
-  /** Called after every event, when everything that the event began has ended. */
+  /** Called after every event, once all microtasks that it started have run. */
   watch: (() => void) | null = null;
   #lookedMs = 0;
 
@@ -126,7 +126,7 @@ export class World implements Surroundings {
     return new SimNode({ place, keys: this.keysOf(id), isFounder }, this);
   }
 
-  /** Starts nodes after a while that a configuration lists for the first time, or with the key of a new directory. */
+  /** After a random delay, starts the nodes that a configuration lists for the first time, or with a new key. */
   #install({ members }: Configuration): void {
     for (const { id, publicKey, nextKey } of members) {
       const node = this.node(id);
@@ -243,7 +243,6 @@ function makeGenesisOf(plan: Plan, { all }: ClientKeys, digest: Digest): Genesis
   );
 }
 
-/** Creates the protocol of the plan. */
 function makeProtocol(grounds: Grounds): SimProtocol {
   switch (grounds.plan.protocol) {
     case 'tangaroa':

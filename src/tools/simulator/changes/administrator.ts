@@ -36,15 +36,15 @@ const PATIENCE_MS = 300;
 
 export class Administrator {
   readonly #deps: AdministratorDeps;
-  /** The changes wanted for the epoch that the client knows, the newest last. */
+  /** The pending changes for the epoch that the administrator knows, the newest last. */
   #wanted: readonly Change[] = [];
   /**
-   * Whether only those changes are still made that finish the run: the last one, and those that complete a change of
+   * Whether the run is ending. The administrator then makes only its last change, and those that complete a change of
    * voters.
    */
   #isConcluding = false;
   #last: NextChange | null = nextChange;
-  /** Since when the administrator knows the present epoch. */
+  /** When the administrator learned of the current epoch. */
   #sinceMs = 0;
   /** How many epochs began with this administrator's changes. */
   changed = 0;
@@ -55,7 +55,7 @@ export class Administrator {
     this.#repeat();
   }
 
-  /** Whether all wanted changes have happened. */
+  /** Whether all requested changes are in force. */
   get idle(): boolean {
     return this.#isConcluding && this.#wanted.length === 0 && this.#finalChange === 'done';
   }
@@ -73,7 +73,7 @@ export class Administrator {
     return finalChange(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
   }
 
-  /** Asks for one last change, and whatever is needed to complete it. */
+  /** Requests one last change, and whatever is needed to complete it. */
   conclude(last: NextChange = nextChange): void {
     this.#isConcluding = true;
     this.#last = last;
@@ -91,7 +91,7 @@ export class Administrator {
     scheduler.after(random.below(pauseMsMax), () => {
       if (this.#isConcluding) return;
       if (random.chance(1, 20)) this.#loseDisk();
-      // Makes another change for the same epoch. The change that is ordered first ends the epoch.
+      // Sometimes submit a second change for the same epoch. The one that is ordered first ends the epoch.
       if (this.#wanted.length === 0 || random.chance(1, 6)) this.#want(nextChange);
       this.#pause();
     });
@@ -109,11 +109,12 @@ export class Administrator {
     const wanted = choose(present, this.#deps);
     if (wanted === null) return;
     const next = { ...present, ...wanted, epoch: (present.epoch + 1) as Epoch };
-    // Every client refuses an invalid configuration. A key may return under another name.
+    // Real clients refuse invalid configurations, too. A draw can be invalid because a key may return under another
+    // name.
     if (checkConfiguration(next) !== null) return;
     const change = this.#sign(next);
     trace(`wants ${change.digest.slice(0, 8)} as epoch ${describe(next)}`);
-    // Nodes that have an abandoned change keep it.
+    // Sometimes abandon the earlier changes. Nodes that already have one may still order it.
     this.#wanted = random.chance(1, 2) ? [change] : [...this.#wanted, change];
     this.#send();
   }

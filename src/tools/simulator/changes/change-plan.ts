@@ -27,9 +27,8 @@ const THIEF = 'former-key';
 const NEWCOMERS = ['m1', 'm2', 'p1', 'p2'] as readonly string[] as readonly NodeId[];
 
 export interface ChangesWanted {
-  /** The number of nodes in the genesis. */
   readonly nodes: number;
-  /** Fixed values: how many traitors, and their attacks. */
+  /** The number of traitors and their attacks, if the caller fixes them; null leaves them to the seed. */
   readonly traitors: number | null;
   readonly attacks: readonly string[] | null;
 }

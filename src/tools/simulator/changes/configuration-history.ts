@@ -31,7 +31,7 @@ export class ConfigurationHistory {
     return this.#epochs.configuration;
   }
 
-  /** Returns epochs for clients and administrators, which follow the changes by themselves. */
+  /** Returns a new list of epochs with only the genesis. Clients and administrators extend their own lists. */
   begin(): Epochs {
     return new Epochs(this.#genesis);
   }
@@ -40,7 +40,10 @@ export class ConfigurationHistory {
     this.#listeners.push(listener);
   }
 
-  /** Checks the proof that an honest node stores. Returns null, or why it does not prove the known successor. */
+  /**
+   * Verifies and records the proof that an honest node stores. Returns null, or the reason why the proof is invalid or
+   * conflicts with a known one.
+   */
   note(proof: EpochProof): string | null {
     const { epoch } = this.configuration;
     const begins = proof.entry.header.epoch + 1;
@@ -56,8 +59,8 @@ export class ConfigurationHistory {
   }
 
   /**
-   * Follows a proof with this cluster's keys. Notes the new clients at once, because a traitor may prove an epoch to
-   * them before an honest node enters it.
+   * Verifies a proof and adds it to `epochs`. New clients are recorded at once, because a traitor may prove an epoch
+   * before any honest node enters it.
    */
   follow(epochs: Epochs, proof: EpochProof): string | null {
     const fault = epochs.follow(proof, this.#options, { ed25519: fakeEd25519 });
@@ -69,7 +72,7 @@ export class ConfigurationHistory {
     for (const client of clients) this.#clients.set(client.id, client);
   }
 
-  /** A client as it was last listed, if it ever was. */
+  /** The latest record of a client; null if no configuration ever listed it. */
   client(id: ClientId): ClientRecord | null {
     return this.#clients.get(id) ?? null;
   }

@@ -1,6 +1,6 @@
 /**
- * The last changes of a run. In the end, no change of voters is under way, and the configuration lists the key on every
- * member's disk.
+ * The last changes of a run. Afterwards no change of voters is in progress, and the configuration lists every member's
+ * current key.
  */
 import { joining, keyIn } from '../../../consensus/model/change.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
@@ -8,7 +8,7 @@ import type { Configuration, Member } from '../../../consensus/model/configurati
 import type { NextChange, Means } from './next-change.ts';
 import { bringBack, cancel, isLost } from './next-node-change.ts';
 
-/** G7: if all are ready and the leader does not act for this long, another one is named. */
+/** G7: if a change of voters takes longer than this, the administrator names another first leader. */
 const READY_MS_MAX = 15_000;
 
 export interface ChangeProgress {
@@ -20,7 +20,7 @@ export interface ChangeProgress {
 
 const leadAnother: NextChange = ({ voters }, { random }) => ({ first: random.pick(voters) });
 
-/** The next change. */
+/** Returns the next change that is needed to finish the run, or whether to wait. */
 export function finalChange(
   present: Configuration,
   { sinceMs, last }: ChangeProgress,

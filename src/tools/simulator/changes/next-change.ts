@@ -30,7 +30,7 @@ function byName(clients: readonly ClientRecord[]): readonly ClientRecord[] {
 /** C1: a client that returns gets another id. */
 export const addClient: NextChange = ({ epoch, clients }, means) => {
   const { random, clientKeys } = means;
-  // The keys of these clients are valid points.
+  // Only rogue clients are excluded, since a change must list valid public keys.
   const mayCome = clientKeys.all.filter(({ kind }) => kind !== 'rogue');
   const absent = mayCome.filter(({ name }) => clients.every((client) => client.name !== name));
   if (absent.length === 0) return null;
@@ -38,7 +38,7 @@ export const addClient: NextChange = ({ epoch, clients }, means) => {
   return { clients: byName([...clients, added]) };
 };
 
-/** The program continues with another key, and so as another client. */
+/** Replaces a client by one with another key, and therefore another id. */
 export function rekeyClient(name: string, by: string): NextChange {
   return ({ epoch, clients }, means) => {
     const others = clients.filter((client) => client.name !== name);
@@ -52,7 +52,7 @@ export function rekeyClient(name: string, by: string): NextChange {
   };
 }
 
-/** Clients whose results are checked until the end stay. */
+/** Never removes a client whose results are checked at the end of the run. */
 export const removeClient: NextChange = ({ clients, administrators }, { random, clientKeys }) => {
   const admins = clients.filter(({ role }) => role === 'admin').length;
   const mayLeave = clients.filter((client) => {
@@ -67,8 +67,8 @@ export const removeClient: NextChange = ({ clients, administrators }, { random, 
 };
 
 /**
- * P1, Q1: changes roles and limits, so that nodes begin to count used space, stop, and begin again. No limit is low
- * enough to be reached, because requests would fail.
+ * P1, Q1: changes roles and space limits, so that nodes start and stop tracking used space. The limits are too high to
+ * be reached, because requests would then fail.
  */
 const changeRights: NextChange = ({ clients, epoch }, { random, clientKeys }) => {
   const some = clients.filter((client) => clientKeys.of(client).kind === 'rogue');
@@ -110,7 +110,7 @@ const CHANGES: readonly NextChange[] = [
   changeNothing,
 ];
 
-/** A random change that is possible now. */
+/** Draws a change that applies to the current configuration. */
 export const nextChange: NextChange = (present, means) => {
   for (;;) {
     const isOfNodes = means.movesNodes && means.random.chance(2, 3);

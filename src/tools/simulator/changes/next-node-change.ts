@@ -8,13 +8,12 @@ import type { NodeId } from '../../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../../consensus/model/quorum.ts';
 import type { SimKeys } from '../node/keys.ts';
 
-/** A node, whether it is a member or not. */
 export interface Candidate {
   readonly id: NodeId;
   readonly isHonest: boolean;
   /**
-   * Whether the node's directory belongs to a configuration. The node is a member, or does not know yet that it was
-   * removed.
+   * Whether a configuration has listed the node's data directory. The node is then a member, or has not yet learned of
+   * its removal.
    */
   readonly isInstalled: boolean;
   readonly keys: SimKeys;
@@ -34,11 +33,11 @@ export type NodeChange = (
 
 type Lists = Pick<Configuration, 'voters' | 'target' | 'standbys' | 'suspended'>;
 
-/** Changed records of some nodes, with only the changed fields. */
+/** The changed fields of some members' records. */
 type Fresh = ReadonlyMap<NodeId, Partial<Member>>;
 const NOTHING: Fresh = new Map();
 
-/** The members that stay, and the new ones. */
+/** Applies a change of the node lists, and rebuilds the member records to match. */
 function listing(
   present: Configuration,
   change: Partial<Lists>,
@@ -106,7 +105,7 @@ function some<T>(items: readonly T[], count: number, { random }: NodeMeans): rea
   return taken;
 }
 
-/** Replaces `leaving` of the present voters by `joining` other nodes. */
+/** Replaces `leaving` random voters by `joining` random new nodes. */
 export function aim(leaving: number, joining: number): NodeChange {
   return (present, means) => {
     const gone = some(present.voters, leaving, means);
@@ -118,7 +117,7 @@ export function aim(leaving: number, joining: number): NodeChange {
   };
 }
 
-/** Replaces certain voters by certain nodes that are not members yet. */
+/** Replaces the given voters by the given new nodes. */
 export function replaceVoters(gone: readonly NodeId[], coming: readonly NodeId[]): NodeChange {
   return (present, means) => {
     const fresh = coming.map((id) => candidateOf(means, id));
@@ -132,7 +131,7 @@ export function replaceVoters(gone: readonly NodeId[], coming: readonly NodeId[]
   };
 }
 
-/** Removes a certain node, whether it votes or not. */
+/** Removes a node, whether it votes or not. */
 export function remove(id: NodeId): NodeChange {
   const without = (ids: readonly NodeId[]): readonly NodeId[] => ids.filter((each) => each !== id);
   return (present, means) => {
@@ -169,7 +168,7 @@ export const addStandby: NodeChange = (present, means) => {
   return fresh === undefined ? null : standBy(fresh.id)(present, means);
 };
 
-/** Lets a certain node stand by that is not a member yet. */
+/** Adds a node that is not a member yet as a standby. */
 export function standBy(id: NodeId): NodeChange {
   return (present, means) => {
     const standbys = [...present.standbys, id].sort();
@@ -181,7 +180,7 @@ export function standBy(id: NodeId): NodeChange {
   };
 }
 
-/** G10: a suspended node is removed, or stands by under another key. */
+/** G10: removes a suspended node, or makes it a standby with a new key. */
 const release: NodeChange = (present, means) => {
   const id = means.random.pick(present.suspended);
   const suspended = present.suspended.filter((each) => each !== id);
@@ -196,13 +195,12 @@ const release: NodeChange = (present, means) => {
 const dropStandbys: NodeChange = (present) =>
   present.standbys.length === 0 ? null : listing(present, { standbys: [] });
 
-/** Cancels a change. */
 export const cancel: NodeChange = (present) =>
   present.target === null ? null : listing(present, { target: null });
 
-/** D1, G4: a node that has lost its disk returns with the key of its new one. */
+/** D1, G4: lists the new keys of nodes that have lost their disks. */
 export const bringBack: NodeChange = (present, means) => {
-  // If its listing was cancelled, it first has to learn that (G8).
+  // A node whose addition was cancelled must first learn of that (G8).
   const lost = means.candidates.filter((each) => !each.isInstalled && isLost(present, each));
   if (lost.length === 0) return null;
   const isVoting = lost.some(({ id }) => present.voters.includes(id));
@@ -231,7 +229,7 @@ const WHILE_NOT_JOINT: readonly NodeChange[] = [
   bringBack,
 ];
 
-/** A possible change of nodes now; null if there is none. */
+/** Draws a membership change that is possible now; null if the drawn one does not apply. */
 export const changeNodes: NodeChange = (present, means) => {
   // A change of voters takes time, and is sometimes cancelled.
   if (present.target !== null) return means.random.chance(1, 6) ? cancel(present, means) : null;
@@ -242,7 +240,7 @@ export const changeNodes: NodeChange = (present, means) => {
   return means.random.pick(WHILE_NOT_JOINT)(present, means);
 };
 
-/** Voters that may lose their disks, because the remaining ones can still decide. */
+/** The honest members that may lose their disks without exceeding the f tolerated faults. */
 export function expendable(present: Configuration, means: NodeMeans): readonly Candidate[] {
   const { voters, standbys, target } = present;
   const faulty = means.candidates.filter(

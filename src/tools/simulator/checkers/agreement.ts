@@ -28,7 +28,7 @@ export class Agreement implements Checker {
       throw new Violation(this.name, `${node} came back on another chain at ${committed.index}`);
   }
 
-  /** The highest index that any honest node ever committed, up to which nothing may be lost. */
+  /** The highest index that any honest node has committed. No entry up to it may be lost. */
   get highest(): number {
     return this.#highest;
   }

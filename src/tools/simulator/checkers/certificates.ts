@@ -16,7 +16,10 @@ export class Certificates implements Checker {
   readonly #outsiderOf: (epoch: Epoch) => ProofVerifier;
   checked = 0;
 
-  /** `outsider`: the verifier of each epoch, or of the only one. */
+  /**
+   * `outsider` verifies with public keys alone. Pass one verifier, or a function that returns the verifier of each
+   * epoch.
+   */
   constructor(outsider: ProofVerifier | ((epoch: Epoch) => ProofVerifier)) {
     this.#outsiderOf = typeof outsider === 'function' ? outsider : () => outsider;
   }
@@ -52,7 +55,7 @@ export class Certificates implements Checker {
       case 'drop':
       case 'vote':
       case 'halt':
-      // The checker `Succession` examines the proofs of epochs.
+      // `SuccessionChecker` verifies the proofs of epochs.
       case 'epoch':
     }
   }

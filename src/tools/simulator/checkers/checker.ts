@@ -1,6 +1,6 @@
 /**
- * Checkers observe honest nodes, and report violations. Each checker has its own file and state, and throws a
- * `Violation` at once. Traitors are not checked, because the protocol promises nothing about them.
+ * Checkers observe honest nodes and verify invariants. Each checker has its own file and state, and throws an
+ * `InvariantViolation` at once. Traitors are not checked, because the protocol guarantees nothing about them.
  */
 import type { CoreStatus, Effect, Now } from '../../../consensus/core.ts';
 import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
@@ -12,7 +12,7 @@ import type { MachineEntry, Outcome } from '../../../machine/machine.ts';
 import type { HostStatus } from '../../../replica/status.ts';
 import { DamageError } from '../../../storage/log-errors.ts';
 
-/** What each checker demands of honest nodes; `npm run sim -- --list` prints it. */
+/** The invariant of each checker, as `npm run sim -- --list` prints it. */
 export const CHECKERS = {
   agreement: 'one chain of committed entries, on every honest node, across restarts',
   survival:
@@ -26,7 +26,7 @@ export const CHECKERS = {
   specification:
     'the rules of src/tools/simulator/specification allow each signature and each commit of an honest node, whose disk has what it promises, and each read of the client library',
   succession:
-    'each epoch has one configuration, whichever node proves it, and no honest node speaks in an epoch that its disk is past',
+    'each epoch has one configuration, whichever node proves it, and no honest node signs in an epoch older than the one on its disk',
   clocks: "the log's time is ahead of some honest clock by no more than the allowed drift",
   convictions: 'no honest node is convicted by evidence, or called rogue, by an honest one',
   exchanges:
@@ -41,16 +41,16 @@ export const CHECKERS = {
   'local reads': 'local reads of one node never go back while its process runs',
   receipts: 'what a client gets as a receipt proves its request to anybody (R3)',
   answers:
-    'a client that believes f+1 equal replies gets an answer to what it asked, and the client library gives up no call',
+    'a client that accepts f+1 equal replies gets an answer to its request, and no call of the client library fails',
   'etcd answers':
     'each answer to a program that speaks etcd shows one state, which its header names, and which is no older than promised; no write is executed twice',
-  'etcd watches': 'a watch hears each event once, in order',
+  'etcd watches': 'a watch receives each event once, in order',
   'etcd leases': 'no lease ends before its time, and none lives for ever',
   links: 'no honest node closes its link to an honest node or client',
-  running: 'no honest node stops by itself, except because of its disk',
+  running: 'no honest node stops, except after a disk failure',
   liveness:
     'after the faults every request is answered, and all honest nodes reach the same state, within the bound',
-  promises: 'plain Raft: a vote and a term are durable before others hear of them',
+  promises: 'plain Raft: a vote and a term are durable before a message reveals them',
   'election safety':
     'plain Raft: a term has at most one leader, which leads it only until it restarts',
   'append-only': 'plain Raft: a leader never overwrites or drops an entry of its log',
@@ -66,7 +66,6 @@ export const CHECKERS = {
 } as const;
 export type CheckerName = keyof typeof CHECKERS;
 
-/** A broken promise, with the checker that noticed it. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly checker: CheckerName;
@@ -78,22 +77,25 @@ export class Violation extends Error {
 }
 
 /**
- * D1: converts the error of a node that could not start. If a node finds its own log damaged, it has lost promises,
- * which is a violation. Any other error is a bug of the simulator.
+ * D1: converts the error of a node that could not start. A node that finds its own log damaged has lost durable data,
+ * which is a violation. Any other error is a bug in the simulator.
  */
 export function failureOf(node: NodeId, error: unknown): Error {
   const known = error instanceof Error ? error : new Error(String(error));
-  // A host that catches up names the damage as the cause of its failure.
+  // During catch-up, the host wraps the damage error as the cause of its own error.
   const isDamage = known instanceof DamageError || known.cause instanceof DamageError;
   return isDamage ? new Violation('running', `${node} cannot start: ${known.message}`) : known;
 }
 
-/** A host stopped by itself. It must only do so after a failed write, or because a checker threw an error in it. */
+/**
+ * Converts the error with which a host stopped. Returns null after a disk failure, which is the only legitimate reason
+ * to stop.
+ */
 export function stopOf(node: NodeId, error: unknown, hasDiskFailed: boolean): Error | null {
   const { cause, message } = failureOf(node, error);
-  // For bugs like these, the stack says more than the fact that the node stopped.
+  // For programming errors, the original stack is more useful than a violation.
   if (cause instanceof TypeError || cause instanceof ReferenceError) return cause;
-  // After a checker has thrown in a machine, the machine's later errors have that violation as their cause.
+  // If a checker threw inside a state machine, the machine's later errors have that violation as their cause.
   for (let inner = cause; inner instanceof Error; inner = inner.cause)
     if (inner instanceof Violation) return inner;
   return hasDiskFailed ? null : new Violation('running', `${node} stopped: ${message}`);
@@ -106,14 +108,12 @@ export interface Applied {
   readonly stateDigest: string;
 }
 
-/** What a node's disk holds at this moment. */
 export interface StoredData {
   /** The durable parts of snapshots. */
   readonly parts: { readonly files: ReadonlyMap<Hash, Uint8Array> };
   hasEntry(position: Position): boolean;
 }
 
-/** A line that a node logs. */
 export interface Report {
   readonly code: string;
   readonly text: string;
@@ -126,23 +126,26 @@ export interface Report {
  */
 export interface Checker<M = never, S = never> {
   readonly name: CheckerName;
-  /** How many things it has checked, for the summary. */
+  /** Counts of what the checker has checked, for the summary. */
   readonly tallies?: Readonly<Record<string, number>>;
   /** A node has read its disk and is about to run. */
   started?(node: NodeId, recovered: Recovered): void;
   /** A node's process has ended. Data that was not durable may be lost. */
   ended?(node: NodeId): void;
-  /** Records that are being written. */
+  /** A node has started to write these records. */
   storing?(node: NodeId, records: readonly StoreRecord[]): void;
-  /** The same records, once they are durable. */
+  /** The records of an earlier `storing` event are now durable. */
   stored?(node: NodeId, records: readonly StoreRecord[]): void;
   /** A process has opened its log. The log begins at `base` (K4) and ends in `epoch`. */
   opened?(node: NodeId, base: BaseRecord | null, data: StoredData, epoch: Epoch): void;
   /** A node has deleted parts of snapshots. */
   swept?(node: NodeId): void;
-  /** A node has lost its directory, and got a new one with another key. Its promises were made with the old one. */
+  /**
+   * A node has lost its data directory, and got a new one with another key. Its earlier promises do not bind the new
+   * key.
+   */
   erased?(node: NodeId): void;
-  /** G8: a node stopped for good, because it is no longer listed from that epoch on. */
+  /** G8: a node has stopped permanently, because it is not a member from `epoch` on. */
   left?(node: NodeId, epoch: Epoch): void;
   /** C7: the machine is about to execute an entry that is prepared, and not committed yet. */
   prepared?(node: NodeId, entry: MachineEntry): void;
@@ -160,7 +163,7 @@ export interface Checker<M = never, S = never> {
   /** Entries that the core reports as committed. */
   committed?(node: NodeId, entries: readonly Entry[]): void;
   reported?(node: NodeId, report: Report): void;
-  /** Called now and then, with the node's status and its core's whole state. */
+  /** Called periodically, with the node's status and the whole state of its core. */
   looked?(node: NodeId, status: HostStatus, state: S): void;
   /** The run has ended: every request was answered, and all honest nodes are equal. */
   finished?(): void;

@@ -16,9 +16,7 @@ type Events = Required<Omit<Checker, 'name' | 'tallies' | OfProtocol>>;
 /** The checkers for code that is independent of a protocol's messages. */
 export type Watchers = Omit<Checkers<never, never>, OfProtocol>;
 
-/**
- * The checkers that work with every protocol, and those for the messages `M` and the core's state `S` of one protocol.
- */
+/** Combines the protocol-independent checkers with those for one protocol's messages `M` and core state `S`. */
 export class Checkers<M, S> {
   readonly agreement: Agreement = new Agreement();
   readonly requests: Requests = new Requests();
@@ -43,7 +41,7 @@ export class Checkers<M, S> {
     this.#all.push(checker);
   }
 
-  /** How many things were checked, for the summary. */
+  /** Counts of what the checkers have checked, for the summary. */
   get tallies(): Readonly<Record<string, number>> {
     return Object.assign({}, ...this.#all.map(({ tallies = {} }) => tallies)) as Record<
       string,

@@ -38,7 +38,7 @@ export class Convictions implements Checker {
     if (code === 'rogue') this.accused(node, detail['culprit'] as NodeId, text);
   }
 
-  /** S1 `rogue`: a node accused another one. */
+  /** S1 `rogue`: called when a node accuses another one. */
   accused(node: NodeId, culprit: NodeId, text: string): void {
     if (this.#isHonest(culprit))
       throw new Violation(this.name, `${node} calls honest ${culprit} rogue: ${text}`);

@@ -1,6 +1,6 @@
 /**
- * C5, C8: holds each read that the client library serves without the log to the rules for readers, and the honest voters
- * that answered it to theirs (`specification/rules.ts`). Also checks that no lie makes a read wait.
+ * C5, C8: checks each quorum read of the client library, and the honest voters' replies to it, against
+ * `specification/rules.ts`. Also checks that a false reply cannot make a read wait.
  */
 import type { CountedAnswers } from '../../../client/ports.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
@@ -21,7 +21,7 @@ export interface Electorates {
 export class CountedReads implements Checker {
   readonly name = 'specification';
   #reads = 0;
-  /** The highest index of an entry that an honest node has held. The genesis is the first. */
+  /** The highest index that any honest node has stored. The genesis has index 1. */
   #highest = 1;
 
   get tallies(): Readonly<Record<string, number>> {
@@ -34,7 +34,9 @@ export class CountedReads implements Checker {
         this.#highest = Math.max(this.#highest, record.entry.header.index);
   }
 
-  /** A reader may ask voters to wait for an entry that exists, or for the next one. Any other may never come. */
+  /**
+   * A reader may ask voters to wait for an existing entry, or for the next one. A later entry might never be written.
+   */
   asked({ query }: Pick<Read, 'query'>): void {
     const awaited = decodeAwaitedQuery(query);
     if (awaited.ok && awaited.value.since > this.#highest + 1)

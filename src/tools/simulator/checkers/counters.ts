@@ -6,13 +6,11 @@
 import { Violation } from './checker.ts';
 
 interface Counter {
-  /** The highest value in any answer so far. */
   told: bigint;
-  /** How many increments were requested. */
   asked: bigint;
 }
 
-/** Checks the answer to a call. It is created when the call begins. */
+/** Checks the result of a call. Create it when the call begins. */
 type Check = (value: bigint) => void;
 
 export class Counters {

@@ -1,6 +1,6 @@
 /**
  * V1: once an honest node has accepted two contradicting statements of one signer and (epoch, term), it holds evidence
- * against that signer. This checker finds the contradictions by itself, from the messages alone.
+ * against that signer. This checker finds the contradictions independently, from the messages alone.
  */
 import { limits } from '../../../base/limits.ts';
 import type { CoreStatus } from '../../../consensus/core.ts';
@@ -15,7 +15,7 @@ import type {
 import type { Checker } from './checker.ts';
 import { Violation } from './checker.ts';
 
-/** Nodes remember more, because they also learn from certificates, which do not count here. */
+/** The checker remembers half as many indexes as a node, because a node also fills its memory from certificates. */
 const REMEMBERED: number = limits.witnessedIndexesMax / 2;
 
 type Statement = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
@@ -29,7 +29,7 @@ interface Taken {
 /** E1: the candidate of a term, honest or not. */
 type CandidateOf = (epoch: Epoch, term: Term) => NodeId | null;
 
-/** What a process has accepted in its present term, by kind and signer; the newest last. */
+/** The positions that a process has received in its current term, by kind and signer, the newest last. */
 interface Book {
   readonly epoch: number;
   readonly term: number;
@@ -40,7 +40,7 @@ export class Equivocation implements Checker<PeerMessage> {
   readonly name = 'equivocation';
   readonly #candidateOf: CandidateOf;
   readonly #books = new Map<NodeId, Book>();
-  /** How many contradictions the nodes had to find, and did. */
+  /** How many contradictions the checker has found. */
   found = 0;
 
   constructor(options: { readonly candidateOf: CandidateOf }) {

@@ -1,50 +1,46 @@
 /**
- * Judges what programs that speak etcd are told: each answer shows one state, which its header names, and which is not
- * older than promised (W11).
+ * Checks the responses that etcd clients receive. Each must show the state at the revision in its header, and must not
+ * be staler than W11 allows.
  */
 import { Violation } from './checker.ts';
 import type { EtcdHistory } from './etcd-history.ts';
 import { asText, run, valuesIn, type Shown, type Step } from './etcd-model.ts';
 
-/** A server as its programs know it. */
 export interface Told {
   readonly name: string;
-  /** W13: whether it reads the state of one node, which may turn out to be wrong. */
+  /** W13: whether the server reads a single node's state, which that node may later replace. */
   readonly mayReplaceState: boolean;
-  /** The newest revision in any of its answers. */
+  /** The highest revision in any response of this server. */
   told: number;
 }
 
-/** A call that shows a state. */
 export interface Call {
   readonly who: string;
   readonly at: Told;
   readonly step: Step;
-  /** Whether the program accepts an older state. Default: no. */
+  /** Whether the client accepts a stale state. Default: false. */
   readonly isSerializable?: boolean;
-  /** The revision that the program wants to see. Default: the newest. */
+  /** The revision that the client asks for. Default: the newest. */
   readonly revision?: number;
 }
 
-/** An error as a program gets it. */
 export interface Failure {
   readonly message: string;
   /** W18: whether the server may have written something. */
   readonly mayHaveWritten: boolean;
 }
 
-/** Judges what comes of a call. */
 export interface Judge {
-  /** `header`: the revision that the answer's header names. */
+  /** `header` is the revision in the response's header. */
   readonly answered: (header: number, shown: Shown) => void;
   readonly failed: (failure: Failure) => void;
 }
 
 export class EtcdAnswers {
   readonly history: EtcdHistory;
-  /** The newest revision that any program was told of. */
+  /** The highest revision that any client has seen. */
   told = 1;
-  /** The revisions of writes, with the calls that were told of them. */
+  /** The call that each revision was attributed to. No two calls may claim the same revision. */
   readonly #claimed = new Map<number, string>();
 
   readonly #trace: (who: string, what: string) => void;
@@ -59,7 +55,7 @@ export class EtcdAnswers {
     at.told = Math.max(at.told, revision);
   }
 
-  /** Called when a program makes a call. */
+  /** Called when a client starts a call. */
   begin(call: Call): Judge {
     const { who, at, step, isSerializable = false, revision } = call;
     const { name, nowMs } = this.history;
@@ -97,7 +93,7 @@ export class EtcdAnswers {
     const { name, model } = this.history;
     const { states, events } = model;
     const told = asText(shown);
-    // Either the call has made this revision, or it has written nothing.
+    // Either the call created this revision, or it wrote nothing.
     const made = run(step, states[header - 1] ?? new Map(), header);
     const hasWritten = made.events.length > 0 && asText(made.events) === asText(events[header]);
     if (hasWritten && revision === undefined && asText(made.shown) === told) {

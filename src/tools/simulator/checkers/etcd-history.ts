@@ -1,6 +1,6 @@
 /**
- * Knows the order of all writes of the etcd service. The first honest node that executes an entry shows it, and a plain
- * model executes the entry, too.
+ * Records the order of all writes to the etcd service. When the first honest node executes an entry, a reference model
+ * executes it, too.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { decodeCommand, type Command } from '../../../etcd/machine/command.ts';
@@ -25,23 +25,23 @@ export class EtcdHistory implements Checker {
   readonly nowMs: () => number;
   readonly #open: (command: Command) => Command;
   #highest = 0;
-  /** What has to be judged once the model has a revision. */
+  /** Checks that wait until the model reaches a revision, by that revision. */
   readonly #waiting = new Map<number, (() => void)[]>();
-  /** Each written value, with its revision. Programs write each value once. */
+  /** The revision at which each value was written. Clients write each value only once. */
   readonly #written = new Map<string, number>();
-  /** The values that will never be written, with the reason. */
+  /** The values that must never be written, with the reason. */
   readonly #refused = new Map<string, string>();
   /** When the leases were last renewed. */
   readonly #renewedMs = new Map<bigint, number>();
   readonly #revoked = new Set<bigint>();
   /** The highest revision up to which a prepared entry compacts. */
   #compacting = 0;
-  /** The answers which said that a revision is compacted before the model had executed the compaction. */
+  /** Responses that reported a revision as compacted before the model had executed the compaction. */
   readonly #calledCompacted: { readonly revision: number; readonly is: string }[] = [];
   /** How many answers and events were checked. */
   readonly tallies = { 'etcd answers': 0, 'etcd events': 0 };
 
-  /** `open`: W21: opens the sealed values of a command. */
+  /** W21: `open` decrypts the sealed values of a command. */
   constructor(nowMs: () => number, open: (command: Command) => Command = (command) => command) {
     this.nowMs = nowMs;
     this.#open = open;
@@ -69,7 +69,7 @@ export class EtcdHistory implements Checker {
 
   #execute(node: NodeId, ordered: Command, result: Uint8Array, index: number): void {
     const made = decodeFramedResult(result);
-    // A command without room in its entry has no effect, and is ordered again.
+    // A command that exceeds its entry's budget has no effect, and is ordered again.
     if (!made.ok || made.value.type === 'error') return;
     const command = this.#open(ordered);
     const isRefused = made.value.type === 'rejected';
@@ -96,7 +96,7 @@ export class EtcdHistory implements Checker {
     return true;
   }
 
-  /** The model has this revision. */
+  /** Called when the model reaches this revision. */
   reached(revision: number): void {
     for (const { key, value } of this.model.events[revision] ?? []) {
       if (value === null) continue;
@@ -113,7 +113,7 @@ export class EtcdHistory implements Checker {
     this.#waiting.delete(revision);
   }
 
-  /** Calls `judge` once the model has this revision. C7: a program may be told of it earlier. */
+  /** Calls `check` once the model reaches this revision. C7: a client may see the revision before the model does. */
   when(revision: number, judge: () => void): void {
     if (revision <= this.model.revision) return judge();
     const waiting = this.#waiting.get(revision);
@@ -121,7 +121,7 @@ export class EtcdHistory implements Checker {
     else waiting.push(judge);
   }
 
-  /** W18: a program was told that its call has not written this value, so nobody ever may. */
+  /** W18: a response said that the call did not write this value, so the value must never appear. */
   refused(value: string, why: string): void {
     this.#refused.set(value, why);
     this.#checkRefused(value);
@@ -134,7 +134,10 @@ export class EtcdHistory implements Checker {
     throw new Violation(this.name, `${why}, and ${value} was written at revision ${revision}`);
   }
 
-  /** A program was told that a revision is compacted. C7: it may learn of a compaction before the model does. */
+  /**
+   * Called when a response reports a revision as compacted. C7: a client may learn of a compaction before the model
+   * does.
+   */
   saidCompacted(revision: number, is: string): void {
     if (revision < this.#compacting) this.#calledCompacted.push({ revision, is });
     else this.#checkCompacted(revision, is);
@@ -146,7 +149,7 @@ export class EtcdHistory implements Checker {
       throw new Violation(this.name, `${is}, and only ${compacted} is compacted`);
   }
 
-  /** A program is about to revoke a lease. */
+  /** Called before a client revokes a lease. */
   revokes(lease: bigint): void {
     this.#revoked.add(lease);
   }

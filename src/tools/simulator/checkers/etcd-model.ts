@@ -1,6 +1,6 @@
 /**
- * A plain model of the etcd service: all states by revision, as maps. Tests compare the machine with it, and the checker
- * `EtcdAnswers` compares what programs are told.
+ * A reference model of the etcd service: the state at each revision, as a map. Tests compare the state machine with it,
+ * and `EtcdResponseChecker` compares the responses to clients.
  */
 import { compareBytes, fromUtf8, utf8 } from '../../../base/bytes.ts';
 import type { Command } from '../../../etcd/machine/command.ts';
@@ -8,13 +8,13 @@ import type { Compare, Delete, Put, Relation } from '../../../etcd/machine/trans
 import { writesTwice } from '../../../etcd/machine/overlap.ts';
 import { includes, NO_LEASE, type Keys } from '../../../etcd/machine/write.ts';
 
-/** Longer values are not shown. Programs begin each of them with a text of its own. */
+/** Longer values are abbreviated. Clients give each value a unique prefix, so that it stays identifiable. */
 const LONG_BYTES = 64;
 
 /** A key with its value, or an event of a watch. Keys and values are texts. */
 export interface Item {
   readonly key: string;
-  /** Null for a deletion, which has no other numbers than its revision. */
+  /** Null for a deletion, in which only `key` and `modified` are meaningful. */
   readonly value: string | null;
   readonly created: number;
   readonly modified: number;
@@ -31,7 +31,7 @@ export interface Range {
   readonly limit: number;
 }
 
-/** A transaction of a program, which may also read. The commands of the machine cannot. */
+/** A client's transaction. Unlike a command of the state machine, it may contain reads. */
 export interface Branches {
   readonly type: 'transaction';
   readonly compares: readonly Compare[];
@@ -39,24 +39,22 @@ export interface Branches {
   readonly else: readonly Step[];
 }
 
-/** Whether the program wants to see what a write replaced. */
+/** etcd's `prev_kv`: whether the response includes the item that a write replaced. */
 interface Curious {
   readonly isCurious?: boolean;
 }
 
 export type Step = (Put & Curious) | (Delete & Curious) | Range | Branches;
 
-/** What a program is shown of a step. */
 export type Shown =
   | { readonly type: 'put'; readonly previous: Item | null }
   | { readonly type: 'delete'; readonly deleted: number; readonly previous: readonly Item[] }
   | { readonly type: 'range'; readonly items: readonly Item[]; readonly count: number }
   | { readonly type: 'transaction'; readonly held: boolean; readonly shown: readonly Shown[] };
 
-/** The effect of a step on a state. */
 export interface Effect {
   readonly items: Items;
-  /** The writes, in their order; empty for a step that only reads. */
+  /** The writes in their order; empty for an operation that only reads. */
   readonly events: readonly Item[];
   readonly shown: Shown;
 }
@@ -89,7 +87,10 @@ function holds(compare: Compare, items: Items): boolean {
   return numbers.every((own) => isRelated(Number(own - compare.number), relation));
 }
 
-/** Runs a step on the state before it. `revision`: that of its writes. @throws Refused */
+/**
+ * Runs an operation on the state `before`. Its writes get `revision`.
+ * @throws EtcdModelRefusal
+ */
 export function run(
   step: Step,
   before: Items,
@@ -135,7 +136,7 @@ export function run(
         return { type: 'range', items: shown, count: found.length };
       }
       case 'transaction': {
-        // All compares are judged before the first write (W2).
+        // All comparisons are evaluated before the first write (W2).
         const held = one.compares.every((compare) => holds(compare, before));
         const shown = (held ? one.then : one.else).map(doAll);
         return { type: 'transaction', held, shown };
@@ -150,7 +151,7 @@ export function deletion(key: string, modified: number): Item {
   return { key, value: null, created: 0, modified, version: 0, lease: NO_LEASE };
 }
 
-/** A key or value as text. Of a long value it has only the beginning and the length. */
+/** Decodes a key or value. A long value is abbreviated to its beginning and its length. */
 export function textOf(bytes: Uint8Array): string {
   if (bytes.length <= LONG_BYTES) return fromUtf8(bytes) ?? '';
   return `${fromUtf8(bytes.subarray(0, LONG_BYTES))}… (${bytes.length} bytes)`;
@@ -178,7 +179,10 @@ export class EtcdModel {
     return this.states[this.revision] as Items;
   }
 
-  /** Executes a command of the log. @throws Refused */
+  /**
+   * Executes a command of the log.
+   * @throws EtcdModelRefusal
+   */
   apply(command: Command, index: number): void {
     switch (command.type) {
       case 'transaction':
@@ -232,13 +236,12 @@ export class EtcdModel {
   }
 }
 
-/** The values that a step would write. */
 export function valuesIn(step: Step): readonly string[] {
   if (step.type === 'put') return step.value === null ? [] : [textOf(step.value)];
   return step.type === 'transaction' ? [...step.then, ...step.else].flatMap(valuesIn) : [];
 }
 
-/** Anything as JSON, to compare it and to show it. */
+/** Serializes a value as JSON, for comparisons and messages. */
 export function asText(value: unknown): string {
   const text = JSON.stringify(value, (_, one: unknown) => {
     if (typeof one === 'bigint') return Number(one);

@@ -1,4 +1,4 @@
-/** Judges what a watch hears: each event once, in order, and whole revisions (W12). */
+/** Checks that a watch receives each event once, in order, and in whole revisions (W12). */
 import { utf8 } from '../../../base/bytes.ts';
 import { includes, type Keys } from '../../../etcd/machine/write.ts';
 import { Violation } from './checker.ts';
@@ -9,14 +9,14 @@ export interface Watch {
   readonly who: string;
   readonly at: Told;
   readonly keys: Keys;
-  /** The first revision that the program wants to hear of. */
+  /** The first revision that the client asks for. */
   readonly from: number;
 }
 
 export class Hearing {
   readonly #watch: Watch;
   readonly #answers: EtcdAnswers;
-  /** The first revision of which the program has heard nothing. */
+  /** The first revision that the client has not received. */
   next: number;
 
   constructor(watch: Watch, answers: EtcdAnswers) {
@@ -25,7 +25,7 @@ export class Hearing {
     this.next = watch.from;
   }
 
-  /** A message says that these are all further events up to a revision. */
+  /** Called for a response that claims to contain all further events up to the revision `upTo`. */
   hears(events: readonly Item[], upTo: number): void {
     const { who, at, keys } = this.#watch;
     const { history } = this.#answers;

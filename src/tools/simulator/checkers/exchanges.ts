@@ -1,4 +1,4 @@
-/** Holds each exchange of a convicted voter to the rules of the specification (G10). */
+/** Checks each replacement of a convicted voter against the rules of the specification (G10). */
 import type { Configuration } from '../../../consensus/model/configuration.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
@@ -16,7 +16,7 @@ interface Options {
 export class Exchanges implements Checker {
   readonly name = 'exchanges';
   readonly #options: Options;
-  /** The epochs that an exchange began. */
+  /** The epochs that began with such a replacement. */
   readonly #begun = new Set<number>();
 
   constructor(options: Options) {

@@ -7,7 +7,6 @@ import type { QueryResult } from '../queries.ts';
 import type { Applied, Checker } from './checker.ts';
 import { Violation } from './checker.ts';
 
-/** A question without an answer so far. */
 export interface Asked {
   readonly node: NodeId;
   readonly life: number;

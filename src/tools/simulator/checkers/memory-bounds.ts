@@ -12,8 +12,8 @@ export interface MemoryOptions {
 }
 
 /**
- * The most entries above the commit index. The entry that opens a term has room beyond the window, and after a restart
- * the entries may count as uncommitted again.
+ * The most entries above the commit index. Entries that open a term may exceed the window, and after a restart
+ * committed entries may count as uncommitted again.
  */
 function heldMax(voters: number): number {
   return limits.heldEntriesMax + voters + 1 + limits.certificateSpacing;
@@ -67,7 +67,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryOptions): Bounds 
     'chain.pathBytes': HELD_BYTES_MAX,
     'chain.recent': 2 * limits.recentHeaders,
     'tally.voters': voters,
-    // When a voter changes chains, its two placed Responses return to those that wait.
+    // When a voter changes chains, its two Responses that were matched to entries become unmatched again.
     'tally.responses': limits.unplacedPerVoterMax + 2,
     // Each voter's Responses, and the leader's AppendEntries.
     'witness.signers': voters + 1,
@@ -86,13 +86,13 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryOptions): Bounds 
   };
 }
 
-/** The statement and the signature of a request. */
+/** The smallest request: its statement and its signature. */
 export const REQUEST_BYTES_MIN: number = 82 + 64;
 
 /** Bounds for fields inside received or created values, by the name of the field. */
 function valueBounds({ voters, clients }: MemoryOptions): Bounds {
   return {
-    // The voters in a configuration that administrators want (G3).
+    // The fields of a configuration that administrators have proposed (G3).
     voters,
     target: voters,
     standbys: voters,

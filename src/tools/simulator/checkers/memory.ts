@@ -25,8 +25,8 @@ export interface MemoryBounds {
 const INSIDE_PAYLOAD = 'content';
 
 /**
- * The whole state is checked only once in this many looks. It is large, and unbounded growth would continue until the
- * next check.
+ * The whole state is walked only once in this many polls, because it is large. Unbounded growth would still be visible
+ * at the next walk.
  */
 const LOOKS_PER_WALK = 24;
 
@@ -72,7 +72,7 @@ export class Memory<S extends object> implements Checker<never, S> {
     return this.#bounds.state[path] ?? this.#bounds.values[field];
   }
 
-  /** The sizes that an object with private fields reports. */
+  /** Checks the sizes that an object with private fields reports. */
   #sizes(node: NodeId, path: string, value: object): void {
     const sizes: unknown = 'sizes' in value ? value.sizes : undefined;
     if (typeof sizes !== 'object' || sizes === null)
@@ -97,7 +97,7 @@ function sizeOf(value: object): number | null {
   return value instanceof Map || value instanceof Set ? value.size : null;
 }
 
-/** Whether all of an object's fields are visible: it has no class with private ones. */
+/** Whether all fields of an object are visible, that is, its class has no private fields. */
 function isOpen(value: object): boolean {
   return !('sizes' in value) && !String(value.constructor).includes('#');
 }

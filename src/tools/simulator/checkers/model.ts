@@ -1,6 +1,6 @@
 /**
- * A plain model of the key-value machine, with maps, and without a window, an overlay or encoded bytes. Tests compare
- * the machine with it, and the checker `Requests` does so in every seed.
+ * A reference model of the key-value machine, built from plain maps. Tests compare the machine with it, and
+ * `LinearizabilityChecker` does so in every seed.
  */
 import { toHex, fromHex, compareBytes } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
@@ -80,7 +80,7 @@ class Session {
   }
 }
 
-/** The sessions of one client: its own, under the empty name, and those of its processes. */
+/** The sessions of one client: the key's own session under the empty name, and one for each process. */
 class Client {
   readonly sessions: Map<string, Session> = new Map([['', new Session(0n)]]);
   /** When the client's newest process began. */
@@ -135,7 +135,7 @@ export class Model {
     this.#order = 0;
     this.#nowMs = nowMs;
     this.written = [];
-    // X1: what expires with this entry is gone for all its commands.
+    // X1: values that expire at this entry's timestamp are deleted before its commands run.
     for (const [key, cell] of this.cells) if (this.#isOver(cell)) this.cells.delete(key);
     const outcomes = requests.map((request) => this.#request(request));
     for (const client of forgotten) this.clients.delete(client);

@@ -16,13 +16,13 @@ import { Violation } from './checker.ts';
 import { Model } from './model.ts';
 import { ShownValues } from './shown-values.ts';
 
-/** The result of a request: the true one, or the one that a client was told. */
+/** The result of a request: the correct one, or the one that a client received. */
 interface Made {
   readonly index: number;
   readonly results: readonly Uint8Array[];
 }
 
-/** A signed request. `Moments` count all requests and answers. */
+/** A signed request. `moment` is a logical clock that counts all requests and answers. */
 interface Asked {
   readonly name: string;
   readonly moment: number;
@@ -40,8 +40,8 @@ export class Requests implements Checker {
   #moments = 0;
 
   /**
-   * A client has signed a request. `name`: the client and its first number. A rogue client may sign the same request
-   * again, which then counts from the first time.
+   * Called when a client has signed a request. `name` identifies it in messages. If a rogue client signs the same
+   * request again, the first time counts.
    */
   asked(digest: string, name: string): void {
     if (this.#asked.has(digest)) return;
@@ -55,8 +55,8 @@ export class Requests implements Checker {
   }
 
   /**
-   * An honest node has executed an entry. For later nodes, the checker `state` compares their state with that of the
-   * first one.
+   * Runs the model when the first honest node executes an entry. `EqualStateChecker` compares the other nodes with that
+   * one.
    */
   executed(node: NodeId, entry: MachineEntry, outcomes: readonly Outcome[]): void {
     const { index, forgotten, timestamp } = entry;
@@ -130,8 +130,8 @@ export class Requests implements Checker {
     for (const [digest, { name, answer }] of this.#asked) {
       if (answer === null) continue;
       const made = this.#executed.get(digest);
-      // C7: a client may learn that an entry is committed before any node does. The limit is the number of entries that
-      // voters accept ahead.
+      // C7: a client may learn that an entry is committed before any node does, but only as far ahead as voters may
+      // accept entries.
       const ahead = answer.index - this.#highest;
       if (made === undefined && ahead > 0 && ahead <= limits.acceptAheadMax) continue;
       if (made !== undefined && isSame(made, answer)) continue;

@@ -1,7 +1,7 @@
 /**
- * C5, C9, X1: judges what the client library shows of some keys. Each answer names an entry, and must show the value after
- * that entry. It may not be older than what any honest node had executed when the read began. So no value is shown that
- * was replaced, or that had expired by the time of the log.
+ * C5, C9, X1: checks the values that the client library returns for some keys. Each result names an entry, and must
+ * have the value after that entry. That entry must be at least as new as any that an honest node had executed when the
+ * read began. So no result has a replaced or expired value.
  */
 import { toHex, utf8 } from '../../../base/bytes.ts';
 import type { GetAnswer } from '../../../client/api.ts';
@@ -9,17 +9,16 @@ import { revisionIndex, revisionOrder } from '../../../client/answers.ts';
 import { Violation } from './checker.ts';
 import type { Cell, Model } from './model.ts';
 
-/** The keys that programs put and watch. */
 export const SHOWN_KEYS: readonly string[] = ['told 0', 'told 1'];
 
 interface Version {
   /** The entry that changed the key. */
   readonly index: number;
-  /** What the key had before, between and after the commands of the entry. */
+  /** The key's values before, between and after the commands of the entry. */
   readonly cells: readonly (Cell | null)[];
 }
 
-/** Checks an answer. It is created when the read begins. */
+/** Checks the result of a read. Create it when the read begins. */
 export type CheckShown = (answer: GetAnswer) => void;
 
 export class ShownValues {
@@ -36,7 +35,7 @@ export class ShownValues {
     return { 'values shown': this.#checked };
   }
 
-  /** An honest node has executed an entry, and the model, too. */
+  /** Called after an honest node and the model have executed an entry. */
   executed(index: number, timestamp: number, { written }: Model): void {
     this.#highest = index;
     for (const [key, versions] of this.#versions) {
@@ -62,7 +61,7 @@ export class ShownValues {
       this.#when(index, () => {
         const version = this.#versions.get(key)?.findLast((each) => each.index <= index);
         const { cells } = version as Version;
-        // A read that was ordered in the log stands between the commands of its entry.
+        // A read that went through the log may see the value between two commands of its entry.
         const right = (version?.index === index ? cells : cells.slice(-1)).map(textOfCell);
         if (!right.includes(shown))
           throw new Violation(this.name, `${is}, and it was ${right.join(', then ')}`);
@@ -70,7 +69,9 @@ export class ShownValues {
     };
   }
 
-  /** Whether this is the newest value of a key. X3: one that has expired since is gone, although no entry says so. */
+  /**
+   * Whether this is the newest value of a key. X3: an expired value counts as deleted, even before an entry deletes it.
+   */
   isNewest(key: string, answer: GetAnswer, nowMs: number): boolean {
     const cell = this.#versions.get(key)?.at(-1)?.cells.at(-1) ?? null;
     const hasExpired = (cell?.expiresAtMs ?? Infinity) <= nowMs;

@@ -15,9 +15,9 @@ import { Violation } from './checker.ts';
 
 interface Disk {
   readonly data: StoredData;
-  /** The beginning of the log, from the moment at which its write begins; null for the genesis. */
+  /** The log's base record, set as soon as its write starts; null for the genesis. */
   base: BaseRecord | null;
-  /** The durable beginning of the log; null also after the disk has lost the parts of its snapshot. */
+  /** The log's durable base record. Null for the genesis, and after the disk has lost parts of its snapshot. */
   whole: BaseRecord | null;
   /** The commit index of the node; 0 until it has read its log, and repaired it (D6). */
   committed: number;
@@ -31,7 +31,7 @@ export class Snapshots implements Checker {
   readonly #committed = new Map<number, Entry>();
   /** The index at which each epoch has ended. */
   readonly #ends = new Map<number, number>();
-  /** B3: whether the run began with a log that names no checkpoint entry. */
+  /** B3: whether the run began from a restored backup, whose log names no checkpoint entry. */
   #isRestored = false;
   #cuts = 0;
   #fetched = 0;
@@ -79,7 +79,9 @@ export class Snapshots implements Checker {
     }
   }
 
-  /** Entries are deleted as soon as the log begins above them. */
+  /**
+   * Entries below a new base record may be deleted as soon as its write starts, so the check cannot wait for `stored`.
+   */
   storing(node: NodeId, records: readonly StoreRecord[]): void {
     for (const record of records) if (record.type === 'base') this.#begins(node, record.record);
   }
@@ -97,7 +99,7 @@ export class Snapshots implements Checker {
     disk.base = base;
   }
 
-  /** Why a new beginning of the log would not let this disk prove its snapshot, or null. */
+  /** Returns why this disk could not prove its snapshot with the new base record, or null. */
   #proofFault({ header, checkpoints, commit }: BaseRecord, { committed }: Disk): string | null {
     if (commit === undefined) return this.#isRestored ? null : 'no checkpoint entry';
     const { epoch, index } = checkpointOf(checkpoints);

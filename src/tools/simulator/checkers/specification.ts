@@ -15,10 +15,13 @@ import type { Entry } from '../specification/rules.ts';
 import type { Applied, Checker } from './checker.ts';
 import { Violation } from './checker.ts';
 
-/** Everything that a disk ever had. Dropped data was durable when it was promised. */
+/**
+ * Everything that a disk has ever held. Data that was deleted later still counts, because it was durable when the node
+ * promised it.
+ */
 interface Disk {
   readonly has: Set<string>;
-  /** The term in which the node started again. */
+  /** The term in which the node restarted. */
   restarted: string | null;
 }
 
@@ -57,12 +60,12 @@ export class Specification implements Checker {
       disk.has.add(`certificate ${certificate?.hash}`);
     disk.restarted = term === null ? null : termOf(term);
     if (disk.restarted !== null) disk.has.add(disk.restarted);
-    // A single voter begins a term by a Suspect that it may never have sent.
+    // A sole voter begins a term with its own Suspect, which it may never have sent.
     if (term?.proof.type === 'suspicion')
       this.#demand(this.#follower.signed(term.proof.certificate.suspects));
   }
 
-  /** K4: the state at the log's beginning contains all entries up to there. */
+  /** K4: the snapshot at the log's base covers all entries up to the base. */
   opened(node: NodeId, base: BaseRecord | null): void {
     const { has } = this.#diskOf(node);
     for (const { statement } of base?.checkpoints ?? [])

@@ -1,6 +1,6 @@
 /**
- * Honest nodes have equal states at equal indexes. It compares the machine's digest of all writes, including sessions,
- * and the signed snapshots (K2), which cover every record.
+ * Checks that honest nodes have equal states at equal indexes. It compares the machine's digest of all writes,
+ * including sessions, and the signed snapshots (K2), which cover every record.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';

@@ -26,8 +26,8 @@ export class Succession implements Checker {
   }
 
   /**
-   * The last write of the earlier process may have become durable after it ended. The node signs snapshots (K2) before
-   * it runs.
+   * The epoch may have advanced, because the previous process's last write can become durable after it ended. The epoch
+   * is needed before `started`, because a node signs snapshots (K2) while it starts.
    */
   opened(node: NodeId, _base: BaseRecord | null, _data: StoredData, epoch: Epoch): void {
     const before = this.#entered.get(node) ?? epoch;

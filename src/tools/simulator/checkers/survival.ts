@@ -27,7 +27,10 @@ export class Survival implements Checker {
   readonly #committed = new Map<number, { readonly hash: Hash; readonly epoch: Epoch }>();
   /** The newest epoch in which an entry was committed. */
   #newest = 0 as Epoch;
-  /** Nodes that have lost a disk, or have left the cluster. The entries on that disk count until then. */
+  /**
+   * Nodes that have lost a disk or left the cluster. They count as holders, since the protocol is not responsible for
+   * that loss.
+   */
   readonly #erased = new Set<NodeId>();
 
   /** `options`: the voters of each epoch, or of the only one. */
@@ -47,12 +50,12 @@ export class Survival implements Checker {
       if (of < epoch) this.#demandHolders(node, 'leaves behind', index, epoch);
   }
 
-  /** A drop may take effect as soon as it is requested, and a write only when it is reported. */
+  /** A deletion may take effect as soon as it is requested, whereas a write counts only once it is durable. */
   storing(node: NodeId, records: readonly StoreRecord[]): void {
     for (const record of records) if (record.type === 'drop') this.#dropping(node, record.position);
   }
 
-  /** In the order of the records, because one write may drop an entry and store it again. */
+  /** Applies the records in order, because one write may drop an entry and store it again. */
   stored(node: NodeId, records: readonly StoreRecord[]): void {
     for (const record of records) {
       if (record.type === 'entry') this.#holdersOf(record.entry.hash).add(node);
@@ -61,7 +64,7 @@ export class Survival implements Checker {
     }
   }
 
-  /** K4: a snapshot contains everything committed up to it. The checker `Snapshots` verifies that it is complete. */
+  /** K4: a snapshot covers all entries committed up to its index. `SnapshotChecker` verifies that it is complete. */
   opened(node: NodeId, base: BaseRecord | null): void {
     const upTo = base?.checkpoints[0]?.statement.index ?? 0;
     for (const [index, { hash }] of this.#committed)
@@ -87,7 +90,7 @@ export class Survival implements Checker {
     }
   }
 
-  /** Demands enough holders among the voters of the entry's epoch, or of a later one. */
+  /** Throws unless enough voters hold the entry. It counts the voters of the entry's epoch, or of the epoch `later`. */
   #demandHolders(node: NodeId, does: string, index: number, later: Epoch | null = null): void {
     const { hash, epoch } = this.#committed.get(index) as { hash: Hash; epoch: Epoch };
     const { voters, quorum, traitors } = this.#optionsOf(later ?? epoch);
@@ -104,7 +107,10 @@ export class Survival implements Checker {
     return holders;
   }
 
-  /** The node holds exactly what it has read, above the oldest header that it remembers. */
+  /**
+   * After a restart, a node holds exactly the entries that it recovered. Entries below its oldest recovered header are
+   * not checked.
+   */
   started(node: NodeId, { genesis, recent, tail }: Recovered): void {
     const linked = [genesis, ...recent, ...tail];
     for (const { hash } of linked) this.#holdersOf(hash).add(node);

@@ -8,8 +8,8 @@ import { serverNames } from '../etcd-plan.ts';
 import { validKey } from '../valid-keys.ts';
 
 /**
- * The kinds of clients. `program`: uses the client library. `server`: serves programs that speak etcd. `guest`: an
- * honest client that is not in the genesis, but is listed by a later change.
+ * The kinds of clients. `program` uses the client library. `server` is the client of an etcd server. `guest` is an
+ * honest client that a later change adds.
  */
 export type ClientKind = 'honest' | 'program' | 'server' | 'rogue' | 'guest' | 'administrator';
 
@@ -26,7 +26,7 @@ const FIRST_KEYS: Readonly<Record<ClientKind, number>> = {
   honest: 1_000,
   program: 1_500,
   server: 1_700,
-  // Numbered after the honest ones.
+  // Rogue clients continue the numbering of the honest ones.
   rogue: 1_000,
   guest: 2_000,
   administrator: 3_000,
@@ -38,7 +38,8 @@ const ADMINISTRATORS = 3;
 function keyHolder(kind: ClientKind, number: number, name?: string): KeyHolder {
   const isClient = kind === 'honest' || kind === 'rogue';
   const first = FIRST_KEYS[kind];
-  // Nodes do not check the genesis's keys, but a removed client may return by a change, which is checked.
+  // Nodes validate the keys in a change, but not those in the genesis. So a client that a change may add needs a valid
+  // key.
   const secretKey = isClient ? testSecretKey(first + number) : validKey(first, number);
   return {
     kind,

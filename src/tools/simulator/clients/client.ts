@@ -77,7 +77,6 @@ const PATIENCE_MS = 400;
 /** The longest delay of a repeated request. */
 const LATE_MS = 2_000;
 
-/** A request in flight. */
 interface Flight {
   readonly request: ClientRequest;
   readonly frame: Uint8Array;
@@ -90,7 +89,7 @@ export class SimClient implements HonestClient {
   readonly #deps: ClientDeps;
   readonly #workload: Workload;
   #numbering: Numbering;
-  /** The requests in flight, the oldest number first. */
+  /** The requests in flight, the lowest sequence number first. */
   readonly #flights = new Map<Hash, Flight>();
   readonly #reads = new Map<string, Asked>();
   #leader: NodeId;
@@ -145,7 +144,7 @@ export class SimClient implements HonestClient {
     });
   }
 
-  /** The process ends, and another one with the same key begins. It does not wait for the requests in flight. */
+  /** Simulates a restart: a new process with the same key begins, and abandons the requests in flight. */
   #restart(): void {
     const waiting = this.#flights.size;
     this.#flights.clear();
@@ -154,7 +153,10 @@ export class SimClient implements HonestClient {
     for (let i = 0; i < waiting; i++) this.#goOn();
   }
 
-  /** C7, C10: asks for early replies, and under load perhaps only for those of some nodes. The questions may get lost. */
+  /**
+   * C7, C10: asks every node for early replies. Under load, some sessions want them from only f+1 nodes. These queries
+   * may get lost.
+   */
   #askForEarlyReplies(): void {
     const { session } = this.#numbering;
     const { cluster, makeRead, send, repliesEarly } = this.#deps;
@@ -170,7 +172,7 @@ export class SimClient implements HonestClient {
     }
   }
 
-  /** Sends a request. Returns false if the window has no room (C2). */
+  /** Sends a request. Returns false if the window is full (C2). */
   #issue(): boolean {
     if (!this.#numbering.hasRoom(this.#oldest)) return false;
     const calls = this.#workload.request();
@@ -243,7 +245,7 @@ export class SimClient implements HonestClient {
     }
   }
 
-  /** The client was removed, so no node answers it any more. */
+  /** Stops a client that was removed, because no node answers it any more. */
   #retire(): void {
     this.pause();
     this.#flights.clear();
@@ -303,8 +305,8 @@ export class SimClient implements HonestClient {
       this.#deps.checkers.requests.replied(from, message);
     const flight = this.#flights.get(statement.requestDigest);
     if (flight === undefined) return;
-    // C2: this client has neither reused nor abandoned a number. So its requests can only be void because of another
-    // process with the same key.
+    // C2: this client never reuses or abandons a sequence number. So only another process with the same key can make
+    // its requests void.
     const isOutdone = this.#deps.isProcess && isSuperseded(message);
     if (isHonest && statement.index === 0 && !isOutdone)
       throw new Violation(

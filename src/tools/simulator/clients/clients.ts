@@ -34,7 +34,7 @@ export class Clients {
   readonly #rogues: readonly RogueClient[];
   /** For each connection that was closed: when it can be used again. */
   readonly #closed = new Map<string, number>();
-  /** The clients that are shaking hands with a node. */
+  /** The clients whose handshake with a node is in progress. */
   readonly #connecting = new Set<ClientId>();
   #areActive = false;
   readonly #receivers = new Map<ClientId, Pick<HonestClient, 'receive'>>();
@@ -85,7 +85,7 @@ export class Clients {
     }
   }
 
-  /** How often each trick of a rogue client was played. */
+  /** How often each attack of a rogue client has run. */
   get exercised(): ReadonlyMap<string, number> {
     const sums = new Map<string, number>();
     for (const { exercised } of this.#rogues)
@@ -93,7 +93,10 @@ export class Clients {
     return sums;
   }
 
-  /** C2: makes the honest clients that use a key: one as in earlier releases, up to three processes, or both. */
+  /**
+   * C2: creates the honest clients that share a key. One may use the key's own session, as earlier releases do, and the
+   * others use process sessions.
+   */
   #makeAll(id: ClientId): readonly HonestClient[] {
     const { plan, random } = this.#world;
     const shared = [[false], [true], [true, true], [false, true, true]];
@@ -224,12 +227,12 @@ export class Clients {
     });
   }
 
-  /** From now on, `receiver` gets the nodes' answers to a client of the genesis, because it uses that client's key. */
+  /** Routes the nodes' replies for a client of the genesis to `receiver`, which uses that client's key. */
   receiveFor(client: ClientId, receiver: Pick<HonestClient, 'receive'>): void {
     this.#receivers.set(client, receiver);
   }
 
-  /** A node answers a client. */
+  /** Delivers a node's frame to a client. */
   answer(from: NodeId, client: ClientId, frame: Uint8Array): void {
     const world = this.#world;
     if (this.#lost(from, client)) return;
@@ -249,7 +252,7 @@ export class Clients {
   }
 
   /**
-   * L2: a node closes its connection to a rogue client. Frames under way are lost, and the connection stays closed for
+   * L2: a node closes its connection to a rogue client. Frames in flight are lost, and the connection stays closed for
    * a while.
    */
   close(node: NodeId, client: ClientId): void {

@@ -50,7 +50,7 @@ export class KnownEpochs {
     return this.configuration.clients.some((client) => client.id === id);
   }
 
-  /** Follows proofs of epochs. Returns whether a later epoch is known now. Invalid proofs are ignored. */
+  /** Applies proofs of epochs, and ignores invalid ones. Returns whether the epoch advanced. */
   follow(proofs: readonly EpochProof[]): boolean {
     const before = this.epoch;
     for (const proof of proofs) this.#deps.history.follow(this.#epochs, proof);

@@ -49,8 +49,8 @@ export function openLibrary(id: ClientId, world: World): TangaroaClient {
   };
   const connect = (_address: string, events: ConnectionEvents, name?: string): Connection => {
     const node = name as NodeId;
-    // These objects belong to a process of the node. If they are replaced, the process has ended, and its connections
-    // with it.
+    // `epochs` belongs to the node's current process. If it is replaced, that process has ended and this connection is
+    // closed.
     const { epochs, keys } = world.node(node);
     let isAccepted = false;
     let isOver = false;

@@ -1,7 +1,6 @@
 /**
- * C2: how a simulated client numbers its requests. In the session of a key, which clients of earlier releases use, the
- * numbers follow each other within the window. In the session of a process, the numbers are times of a clock that may
- * be wrong.
+ * C2: assigns the sequence numbers of a simulated client's requests. In the key's own session, which earlier releases
+ * use, they ascend within the window. In a process session, they are readings of a clock that may be wrong.
  */
 import type { Random } from '../../../base/random.ts';
 import { limits } from '../../../base/limits.ts';
@@ -18,7 +17,7 @@ export class Numbering {
   readonly #scheduler: Scheduler;
   #next = 1n;
   #aheadMs: number;
-  /** The first numbers of its requests, from the oldest outstanding request on. */
+  /** The first sequence number of each request, from the oldest outstanding request on. */
   #since: readonly bigint[] = [];
 
   constructor(scheduler: Scheduler, random: Random, isOfProcess: boolean) {
@@ -33,15 +32,15 @@ export class Numbering {
     return BigInt(Math.floor((this.#scheduler.nowMs + this.#aheadMs) * 1_000)) + 1n;
   }
 
-  /** Whether nodes remember one request more than those since `oldest`. */
+  /** Whether the client may send another request without making nodes forget the result of `oldest`. */
   hasRoom(oldest: bigint = this.#next): boolean {
     this.#since = this.#since.filter((first) => first >= oldest);
     return this.session === undefined || this.#since.length < limits.processRequestsMax;
   }
 
   /**
-   * Takes numbers for `count` commands; null if the window has no room. `oldest`: the lowest outstanding number.
-   * `leaps`: whether to skip as many numbers as allowed.
+   * Allocates sequence numbers for `count` commands; null if the window is full. `oldest` is the lowest outstanding
+   * number. With `leaps`, it skips as many numbers as allowed.
    */
   take(count: number, oldest: bigint = this.#next, leaps: boolean): Numbers | null {
     const acknowledged = oldest - 1n;
@@ -56,7 +55,7 @@ export class Numbering {
     return this.session === undefined ? numbers : { session: this.session, ...numbers };
   }
 
-  /** Another process with the key has begun since, or its clock is ahead of this one. */
+  /** Called when a newer process with the same key has superseded this one. Moves the clock ahead of that process. */
   superseded(): void {
     this.#aheadMs += CLOCK_MS;
   }

@@ -1,6 +1,6 @@
 /**
- * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum (C5).
- * Some of its calls want a receipt (R2). It may also watch keys (C9).
+ * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum
+ * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9).
  */
 import type { TangaroaClient } from '../../../client/client.ts';
 import { TangaroaError } from '../../../client/errors.ts';
@@ -57,7 +57,7 @@ export class Program implements HonestClient {
     this.#goOn(this.#library);
   }
 
-  /** Does nothing, because the library follows epochs and receives answers by itself. */
+  /** `follow` and `receive` do nothing, because the library handles epochs and replies itself. */
   follow(): void {}
   receive(): void {}
 
@@ -72,7 +72,7 @@ export class Program implements HonestClient {
           this.#underWay--;
           this.#goOn(library);
         },
-        // The error is thrown at a place where the run notices it.
+        // Rethrow in a scheduler event, so that the run fails instead of leaving an unhandled rejection.
         (error: unknown) =>
           scheduler.after(0, () => {
             throw error;

@@ -6,7 +6,7 @@ import { SHOWN_KEYS } from '../checkers/shown-values.ts';
 import type { ShownValues } from '../checkers/shown-values.ts';
 import type { World } from '../world.ts';
 
-/** Some expire while the cluster has no leader. */
+/** The short lifetimes let some values expire while the cluster has no leader. */
 const TTLS_MS = [50, 400, 3_000];
 
 export class Spectator {
@@ -21,7 +21,7 @@ export class Spectator {
     this.#shown = world.checkers.requests.shown;
   }
 
-  /** Whether each watch has heard of the newest change. */
+  /** Whether each watch has received the newest change. */
   get isUpToDate(): boolean {
     return SHOWN_KEYS.every((key) => {
       const answer = this.#last.get(key);
@@ -52,7 +52,7 @@ export class Spectator {
     }
   }
 
-  /** Makes a call. */
+  /** Makes a random delete, get or put. */
   async call(library: TangaroaClient, timeoutMs: number): Promise<void> {
     const { random, plan } = this.#world;
     const key = random.pick(SHOWN_KEYS);

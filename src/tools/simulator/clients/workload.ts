@@ -8,26 +8,25 @@ import { COUNTER_MAX } from '../../../key-value/value.ts';
 
 const COUNTERS = 4;
 const SHARED_KEYS = 3;
-/** Some are shorter than the time between two entries. */
+/** Some lifetimes are shorter than the time between two entries. */
 const TTLS_MS = [1, 30, 300, 3_000];
 const RELATIONS: readonly Relation[] = ['equal', 'equal', 'equal', 'not-equal', 'less', 'greater'];
 
-/** A command on one key. */
 export interface Call {
   readonly key: string;
   readonly command: Operation | Transaction;
 }
 
-/** The habits of a client, drawn once. */
+/** Drawn once for each client. */
 export interface Habits {
   /** The most requests in flight. */
   readonly inFlightMax: number;
   readonly commandsMax: number;
-  /** How many of eight commands increment counters that no other command uses. */
+  /** How many of eight commands use a counter key, which is only incremented and read. */
   readonly countersOfEight: number;
   /** How many of a hundred requests skip numbers. They skip as many as the window of C2 allows. */
   readonly leapsOfHundred: number;
-  /** X1: whether some of its values expire. */
+  /** X1: whether some of the client's values expire. */
   readonly lendsValues: boolean;
 }
 
@@ -55,7 +54,7 @@ export class Workload {
     this.#random = random;
   }
 
-  /** The commands of one request. */
+  /** Draws the commands of one request. */
   request(): readonly Call[] {
     const { countersOfEight, commandsMax } = this.#habits;
     const count = this.#random.between(1, commandsMax);

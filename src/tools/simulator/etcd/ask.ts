@@ -1,4 +1,4 @@
-/** Calls whose answers show a state, and what all programs need to make them. */
+/** Makes key-value calls to an etcd server and checks their responses. All simulated etcd clients use this. */
 import type { Random } from '../../../base/random.ts';
 import { EtcdError } from '../../../etcd/api/errors.ts';
 import { Violation } from '../checkers/checker.ts';
@@ -10,7 +10,7 @@ import { operationOf, shownIn } from './messages.ts';
 export interface ProgramDeps {
   readonly random: Random;
   readonly answers: EtcdAnswers;
-  /** The servers that run now. */
+  /** The servers that are running now. */
   readonly servers: () => readonly Endpoint[];
   readonly sleep: (ms: number) => Promise<void>;
 }
@@ -22,12 +22,15 @@ interface Ask extends Call {
 }
 
 interface Answer {
-  /** The revision that the header names. */
+  /** The revision in the response's header. */
   readonly header: number;
   readonly shown: Shown;
 }
 
-/** Makes a call, and lets the checker judge what comes of it. @throws EtcdError, Gone */
+/**
+ * Makes a call, and passes its response or error to the checker.
+ * @throws EtcdError, ServerGoneError
+ */
 export async function ask(call: Ask, answers: EtcdAnswers): Promise<Answer> {
   const judge = answers.begin(call);
   try {
@@ -78,7 +81,9 @@ export function revisionOf({
   return header?.revision.toNumber() ?? 0;
 }
 
-/** Returns whether the work succeeded. After an error of a server, programs go on, perhaps at another one. */
+/**
+ * Returns whether the call succeeded. Expected server errors return false, so that the client can retry at any server.
+ */
 export async function succeeds(work: Promise<unknown>): Promise<boolean> {
   try {
     await work;

@@ -1,6 +1,4 @@
-/**
- * A server at which programs call: its services, without connections. Requests and answers are encoded, as gRPC does it.
- */
+/** A simulated etcd server: the real services, without connections. Requests and responses are encoded as for gRPC. */
 import { concatBytes } from '../../../base/bytes.ts';
 import { answerWhole, callOf, type Caller } from '../../../etcd/api/calls.ts';
 import { asEtcdError, endOf, EtcdError } from '../../../etcd/api/errors.ts';
@@ -17,7 +15,7 @@ const METHODS: ReadonlyMap<string, Method> = new Map(
 );
 
 const REACHED = { host: '127.0.0.1', port: 2379, isSecure: false };
-/** No answer is so large that its memory matters. */
+/** A memory budget without a limit, because no response here is large. */
 const SHARE = { add: () => undefined, give: () => undefined, isScarce: false };
 
 /** The messages of the calls that programs make. */
@@ -38,14 +36,13 @@ type Name = keyof Messages;
 type Request<N extends Name> = Sent<Messages[N][0]>;
 export type Response<N extends Name> = Received<Messages[N][1]>;
 
-/** The server ended, so nobody knows the outcome of the call. */
+/** The server has stopped, so the outcome of the call is unknown. */
 export class Gone extends Error {
-  override readonly name = 'Gone';
+  override readonly name = 'ServerGoneError';
 }
 
-/** A stream of requests and responses. */
 export interface Stream {
-  /** Resolves when the server ends it, or is gone. */
+  /** Resolves when the server ends the stream, or stops. */
   readonly ended: Promise<void>;
   end(): void;
 }
@@ -57,7 +54,7 @@ function methodOf(name: Name): Method {
 export interface EndpointDeps {
   readonly inner: OpenServices;
   readonly mayReplaceState: boolean;
-  /** Ends what the services use. */
+  /** Closes the resources that the services use. */
   readonly close: () => void;
 }
 
@@ -79,7 +76,7 @@ export class Endpoint implements Told {
     deps.inner.start();
   }
 
-  /** The process ends, and with it all calls. */
+  /** Simulates the end of the server's process, which fails all open calls. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -88,7 +85,10 @@ export class Endpoint implements Told {
     this.#deps.close();
   }
 
-  /** `patience`: resolves when the program stops waiting. @throws EtcdError, Gone */
+  /**
+   * `deadline` resolves when the client stops waiting.
+   * @throws EtcdError, ServerGoneError
+   */
   async call<N extends Name>(
     name: N,
     request: Request<N>,
@@ -143,7 +143,8 @@ export class Endpoint implements Told {
   }
 
   /**
-   * Opens a stream with one request, and those of `later`. `hear` resolves once the program has taken the response.
+   * Opens a stream, and sends `request` followed by those of `later`. `onResponse` resolves once the client has
+   * consumed the response.
    */
   stream<N extends Name>(
     name: N,
@@ -183,7 +184,7 @@ export class Endpoint implements Told {
   }
 }
 
-/** A message as the other end gets it, with all fields. */
+/** Encodes and decodes a message, which fills in its default fields as on a real connection. */
 function arrived(type: Method['request'], message: Message): Message {
   return type.decode(type.encode(message).finish());
 }
@@ -192,7 +193,7 @@ function decoded({ response }: Method, buffers: readonly Uint8Array[]): Message 
   return response.decode(concatBytes(...buffers).subarray(PREFIX_BYTES));
 }
 
-/** The error that the program gets. Errors of the server itself are thrown as they are. */
+/** Converts an error to the one that the client gets. Unexpected errors pass through unchanged. */
 function failure(error: unknown, caller: Caller): Error {
   const known = asEtcdError(error);
   return known === null ? (error as Error) : endOf(known, caller);

@@ -1,4 +1,7 @@
-/** A program that holds one lease after another, each with a key, and renews it in time, until it stops. */
+/**
+ * An etcd client that holds one lease after another, each with a key. It renews each lease for a while, and then
+ * revokes it or lets it expire.
+ */
 import { utf8 } from '../../../base/bytes.ts';
 import { int64 } from '../../../etcd/api/messages/numbers.ts';
 import { succeeds, type ProgramDeps } from './ask.ts';
@@ -14,7 +17,7 @@ export class Holder {
   #lease: bigint;
   #isPaused = false;
 
-  /** `lease`: the first one. The program also uses the numbers after it. */
+  /** `lease` is the first lease id. Later leases get the following ids. */
   constructor(name: string, lease: bigint, deps: ProgramDeps) {
     this.name = name;
     this.#lease = lease;
@@ -42,7 +45,7 @@ export class Holder {
     const key = utf8(`${PREFIX}-${this.name}`);
     await server.call('KV.put', { key, value: utf8(`${this.name}-${lease}`), lease: ID });
     while (!this.#isPaused) {
-      // Sometimes the program is late, perhaps just when its lease is ending.
+      // Sometimes the client renews late, perhaps just as its lease expires.
       const pauseMs = (random.chance(1, 5) ? seconds + random.below(3) : seconds / 2) * SECOND_MS;
       await sleep(pauseMs);
       if (!(await this.#renew(server, ID))) return;

@@ -1,4 +1,4 @@
-/** Requests and answers of programs in the messages of etcd. */
+/** Converts the model's operations to etcd requests, and etcd responses to the model's form. */
 import { utf8 } from '../../../base/bytes.ts';
 import { int64 } from '../../../etcd/api/messages/numbers.ts';
 import type { Received, Sent } from '../../../etcd/api/messages/types.ts';
@@ -85,7 +85,6 @@ export function eventOf({ type, kv }: Received<'Event'>): Item {
   return type === 1 ? deletion(item.key, item.modified) : item;
 }
 
-/** What the answer to an operation shows. */
 export function shownIn({
   response_range: range,
   response_put: put,
@@ -107,7 +106,7 @@ export function shownIn({
   };
 }
 
-/** All keys that begin with a text. */
+/** The range of keys that begin with `prefix`, starting at `from`. */
 export function prefixed(prefix: string, from: string = prefix): Keys {
   const last = prefix.charCodeAt(prefix.length - 1);
   const end = `${prefix.slice(0, -1)}${String.fromCharCode(last + 1)}`;

@@ -1,4 +1,4 @@
-/** A program that makes random calls, one after another, at any server. */
+/** An etcd client that makes random calls, one after another, at random servers. */
 import { utf8 } from '../../../base/bytes.ts';
 import type { Compare, Put } from '../../../etcd/machine/transaction-layout.ts';
 import { NO_LEASE, type Keys } from '../../../etcd/machine/write.ts';
@@ -10,19 +10,22 @@ import { only, prefixed } from './messages.ts';
 const KEYS = 6;
 export const PREFIX = 'k';
 export const ALL: Keys = prefixed(PREFIX);
-/** Three such values do not fit into one portion of an answer. */
+/** Three values of this size do not fit into one page of a response. */
 const LARGE_BYTES = 400_000;
 const LARGE_KEYS = 3;
-/** How long programs wait that leave soon. */
+/** The longest deadline of a call that the client cancels early. */
 const SOON_MS = 100;
-/** The pause before a program tries again, as client libraries have one. */
+/** The pause before a retry, as in real client libraries. */
 export const RETRY_MS = 200;
 
 export interface Habits {
   /** The longest pause between two calls. */
   readonly thinkMsMax: number;
   readonly hasLargeValues: boolean;
-  /** Whether every server has to answer at the end. Calls time out in a network that stays slow. */
+  /**
+   * Whether every server must answer a call at the end of the run. False if the network stays slow, because calls then
+   * time out.
+   */
   readonly insists: boolean;
 }
 
@@ -57,7 +60,7 @@ export class Program {
     if (this.#habits.insists) for (const { name } of servers()) await this.#insist(name);
   }
 
-  /** Asks a server until it answers. */
+  /** Retries a call to a server until it succeeds. */
   async #insist(name: string): Promise<void> {
     for (;;) {
       const server = this.#deps.servers().find((each) => each.name === name);
@@ -76,9 +79,9 @@ export class Program {
     if (dice < 13) return this.#ask(server, this.#put());
     if (dice < 16) return this.#ask(server, this.#deletion());
     if (dice < 19) return this.#ask(server, this.#range(), { isSerializable });
-    // The header names the newest revision, also if the server knows the one that is read.
+    // The header must have the newest revision, even when the call reads an older one.
     if (dice < 21) return this.#ask(server, this.#range(), { revision: this.#recent() });
-    // Another server may have told it of this revision.
+    // The client may have learned this revision from another server.
     if (dice < 25)
       return this.#ask(server, this.#range(), { isSerializable: true, revision: answers.told });
     if (dice < 29) return this.#list(server, isSerializable);
@@ -112,7 +115,7 @@ export class Program {
     for (const { key, value } of shown.items) if (value !== null) this.#saw.set(key, value);
   }
 
-  /** Lists all keys in portions, which show the revision of the first one. */
+  /** Lists all keys in pages, which are all read at the revision of the first page. */
   async #list(server: Endpoint, isSerializable: boolean): Promise<void> {
     const { random, sleep } = this.#deps;
     let from = PREFIX;
@@ -127,13 +130,13 @@ export class Program {
     }
   }
 
-  /** Programs compact what they do not need any more, which others may be reading. */
+  /** Compacts up to a recent revision, which other clients may still be reading. */
   async #compact(server: Endpoint): Promise<void> {
     const revision = this.#recent();
     await server.call('KV.compact', { revision, physical: this.#deps.random.chance(1, 2) });
   }
 
-  /** One of the last revisions that programs were told of. */
+  /** Draws one of the last revisions that clients have seen. */
   #recent(): number {
     const { random, answers } = this.#deps;
     return Math.max(1, answers.told - random.below(10));
@@ -143,7 +146,7 @@ export class Program {
     return `${PREFIX}${this.#deps.random.below(KEYS)}`;
   }
 
-  /** One key, or the last ones. */
+  /** Draws a single key, or the range from a key to the last one. */
   #some(): Keys {
     return this.#deps.random.chance(2, 3) ? only(this.#key()) : prefixed(PREFIX, this.#key());
   }
@@ -169,7 +172,7 @@ export class Program {
     return this.#deps.random.chance(1, 2) ? this.#put() : this.#range();
   }
 
-  /** "If the key has this value, do one thing, otherwise another." Some of these things are such transactions, too. */
+  /** Draws a transaction that compares one key's value. Its branches may contain nested transactions. */
   #transaction(operation: () => Step): Branches {
     const { random } = this.#deps;
     const key = this.#key();

@@ -1,4 +1,4 @@
-/** The servers and programs of a run that speak etcd. */
+/** Starts the etcd servers and etcd clients of a run. */
 import { EtcdAnswers } from '../checkers/etcd-answers.ts';
 import { EtcdHistory } from '../checkers/etcd-history.ts';
 import { HEALED_DELAY_MS } from '../features.ts';
@@ -34,7 +34,7 @@ export function openPrograms(world: World): Programs | null {
     ...nodes.flatMap(({ endpoint }) => endpoint ?? []),
     ...gateways,
   ];
-  // A server ends with the process of its node.
+  // When a process ends, `servers()` closes the etcd server of its node.
   checkers.add({ name: history.name, ended: () => void servers() });
   const deps = (): ProgramDeps => ({
     answers,
@@ -75,7 +75,7 @@ export function openPrograms(world: World): Programs | null {
         one.run().then(() => void busy.delete(one.name), fail);
       }
       for (const one of watchers) one.run().catch(fail);
-      // The last leases end while the other programs still work.
+      // Stop the lease holders early, so that the last leases expire while the other clients still work.
       scheduler.after(plan.stormMs, () => {
         for (const one of holders) one.pause();
       });

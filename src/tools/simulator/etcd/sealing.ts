@@ -1,4 +1,4 @@
-/** W21: servers of a run that seal the values of their programs, and the log as the holder of the key reads it. */
+/** W21: the sealing key of a run's etcd servers, with which the checkers also decrypt the log. */
 import { fromHex, utf8 } from '../../../base/bytes.ts';
 import { Random } from '../../../base/random.ts';
 import { Sealer } from '../../../client/sealing/sealer.ts';
@@ -9,7 +9,7 @@ import { makeSealingKey } from '../../../wire/sealing-file.ts';
 
 const SECRET: Uint8Array = fromHex(portableDigest(utf8('the programs'))) as Uint8Array;
 
-/** A sealer for all keys. */
+/** Creates a sealer for the empty prefix, which covers all keys. */
 export function simulatedSealer(): Sealer {
   const keys = [makeSealingKey(SECRET, 0, portableDigest)];
   const files = [{ prefix: '', keys }];
@@ -19,7 +19,7 @@ export function simulatedSealer(): Sealer {
   return new Sealer(() => files, { randomBytes, wallMs: () => 0 });
 }
 
-/** The same command with plain values. */
+/** Returns a function that decrypts the sealed values in a command. */
 export function openedWith(sealer: Sealer): (command: Command) => Command {
   const open = <O extends Command | Operation>(command: O): O => {
     if (command.type === 'transaction')

@@ -1,4 +1,7 @@
-/** Opens servers in a simulated cluster, with the parts of real ones: that of a node (W9), and a gateway (W19). */
+/**
+ * Opens etcd servers in a simulated cluster, built from the production components: a node's server (W9), and a gateway
+ * (W19).
+ */
 import type { TangaroaClient } from '../../../client/client.ts';
 import type { Sealer } from '../../../client/sealing/sealer.ts';
 import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
@@ -40,7 +43,7 @@ function servicesOf(
   });
 }
 
-/** `progress`: that of the node's present process. */
+/** `progress` belongs to the node's current process. */
 function openBeside(
   id: NodeId,
   progress: ProgressFeed,
@@ -59,7 +62,7 @@ function openBeside(
       askStatus: () => undefined,
     },
   );
-  // Messages between threads arrive later.
+  // Deliver asynchronously, like a message between threads.
   const stop = shareProgress(progress, shared, (now) =>
     scheduler.after(0, () => node.hear({ type: 'progress', progress: now })),
   );
@@ -72,7 +75,7 @@ function openBeside(
   return new Endpoint(id, { inner, close, mayReplaceState: true });
 }
 
-/** The server beside a node. It starts and ends with the node's process. */
+/** The etcd server of a node. It starts and ends with the node's process. */
 export class NodeServer {
   readonly id: NodeId;
   readonly #world: World;

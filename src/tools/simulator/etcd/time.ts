@@ -1,9 +1,9 @@
-/** The simulated clock and seeded chance of a server that speaks etcd. */
+/** The simulated clock and seeded randomness of an etcd server. */
 import type { Time } from '../../../etcd/api/state/times.ts';
 import type { World } from '../world.ts';
 
 const PARTS = 2 ** 32;
-/** During the storm, a server now and then pauses for longer than some leases last. */
+/** During the fault phase, a server sometimes pauses for longer than the TTL of a lease. */
 const PAUSE_MS = { min: 1_000, max: 9_000 } as const;
 const PAUSES_ONE_IN = 50;
 

@@ -1,4 +1,7 @@
-/** A program that lists keys, and watches them from there on. When its stream ends, it continues at any server. */
+/**
+ * An etcd client that lists keys, and then watches them from that revision. When its stream ends, it resumes at any
+ * server.
+ */
 import type { Sent } from '../../../etcd/api/messages/types.ts';
 import { Hearing } from '../checkers/etcd-watches.ts';
 import { ask, revisionOf, succeeds, type ProgramDeps } from './ask.ts';
@@ -6,7 +9,7 @@ import type { Endpoint, Response, Stream } from './endpoint.ts';
 import { boundsOf, eventOf } from './messages.ts';
 import { ALL, RETRY_MS } from './program.ts';
 
-/** Now and then the program is slow to take a message. */
+/** The longest time that the client sometimes takes to consume a response. */
 const SLOW_MS = 1_000;
 /** The longest time between two requests for progress. */
 const PROGRESS_MS = 1_000;
@@ -21,7 +24,7 @@ export class Watcher {
     this.#deps = deps;
   }
 
-  /** The newest revision up to which the program has heard everything. */
+  /** The revision up to which the client has received all events. */
   get heard(): number {
     return (this.#hearing?.next ?? 1) - 1;
   }

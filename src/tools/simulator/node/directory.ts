@@ -43,27 +43,27 @@ export class SimDirectory {
     return this.log.level.getSync(entryKey(position)) !== undefined;
   }
 
-  /** The machine loses power. */
+  /** Simulates a power failure. */
   crash(random: Random): void {
     this.log.crash(random);
     this.state.crash(random);
     this.parts.close();
   }
 
-  /** The directory is deleted. */
+  /** Called when the directory is deleted. */
   close(): void {
     this.log.close();
     this.state.close();
     this.parts.close();
   }
 
-  /** Damages the state, and with `withParts` the parts of snapshots. No process may use it. */
+  /** Deletes the state, and with `withParts` also the snapshot parts. No process may be using the directory. */
   async loseState(withParts: boolean): Promise<void> {
     await this.state.load([]);
     if (withParts) this.parts.load(new Map());
   }
 
-  /** D6: removes or damages one of these entries. No process may use the directory. */
+  /** D6: removes or damages one entry that `isDamaged` selects. No process may be using the directory. */
   async damageLog(isDamaged: (entry: Position) => boolean, random: Random): Promise<void> {
     const image = await this.log.image();
     const entries = image.filter(([key]) => {
@@ -89,7 +89,7 @@ export class SimDirectory {
     };
   }
 
-  /** The next start uses the last backup, if there is one. */
+  /** Makes the next start use the last backup, if there is one. */
   rollBack(): void {
     this.#isOld = this.#backup !== null;
   }

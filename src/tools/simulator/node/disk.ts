@@ -62,18 +62,18 @@ export class SimDisk {
     this.#options = options;
   }
 
-  /** The database for a process until the next crash. After that its writes have no effect and never end. */
+  /** Opens the database for a process. After a crash, writes through this handle have no effect and never complete. */
   open(): SimDatabase {
     this.hasFailed = false;
     return new SimDatabase(this, ++this.#session);
   }
 
-  /** The database as another thread of the present process reads it. */
+  /** Opens another handle for the current process, as its etcd thread would. */
   reader(): SimDatabase {
     return new SimDatabase(this, this.#session);
   }
 
-  /** The process has ended, so its pending operations never end. */
+  /** Called when the process ends. Its pending operations never complete. */
   close(): void {
     this.#session++;
   }
@@ -92,13 +92,13 @@ export class SimDisk {
     this.#unsynced = [];
   }
 
-  /** A copy of its whole content. */
+  /** Returns a copy of the whole content. */
   async image(): Promise<DiskImage> {
     await this.#level.open();
     return await this.#level.iterator().all();
   }
 
-  /** Restores an earlier content, while no process uses it. */
+  /** Restores an earlier content. No process may be using the disk. */
   async load(image: DiskImage): Promise<void> {
     this.#session++;
     this.#unsynced = [];

@@ -11,7 +11,7 @@ export class Interruption {
     this.#pending = null;
   }
 
-  /** The process is at an interruptible point. */
+  /** Called at each interruptible point. */
   touch(): void {
     if (this.#pending === null || this.#pending.left-- > 0) return;
     const { act } = this.#pending;

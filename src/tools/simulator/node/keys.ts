@@ -60,12 +60,12 @@ export class SimKeys {
     return equalBytes(this.next.publicKey, publicKey) ? this.next : null;
   }
 
-  /** A key that could be read from any disk that this node ever had. */
+  /** Finds any key pair that this node ever had, as an attacker with its old disks could. */
   stolen(publicKey: PublicKey): KeyPair | null {
     return this.#known.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;
   }
 
-  /** G8: this key is listed now. If it is the next one, it replaces the present one. */
+  /** G8: called with the key that the configuration lists. If that is the next key, it becomes the current one. */
   settle(listed: PublicKey): Promise<void> {
     if (this.pairOf(listed) !== this.next) return Promise.resolve();
     this.#present = this.next;
@@ -73,7 +73,7 @@ export class SimKeys {
     return Promise.resolve();
   }
 
-  /** The node gets a new directory. */
+  /** Creates new keys, for a new data directory. */
   renew(): void {
     this.#present = this.#make();
     this.#next = null;

@@ -41,8 +41,8 @@ export class SimNode {
   readonly isHonest: boolean;
   readonly keys: SimKeys;
   /**
-   * The proofs of epochs in the node's files. Null while no configuration lists a key of its directory; until then the
-   * node does not start.
+   * The proofs of epochs in the node's files. Null until a configuration lists one of the node's keys; the node does
+   * not start before that.
    */
   #proofs: readonly EpochProof[] | null;
   readonly #world: Surroundings;
@@ -53,7 +53,9 @@ export class SimNode {
   #status: CoreStatus;
   readonly #interruption = new Interruption();
   #failure: Error | null = null;
-  /** E5: whether the node stopped for good, with a proof that more nodes are faulty than the protocol tolerates. */
+  /**
+   * E5: whether the node has halted permanently, with a proof that more nodes are faulty than the protocol tolerates.
+   */
   #isHalted = false;
   #isOldCopy = false;
   /** The difference between this node's wall clock and the true time, and how much it grows per second. */
@@ -119,7 +121,9 @@ export class SimNode {
     this.#proofs = proofs;
   }
 
-  /** The directory is replaced by a new one with new keys, which a configuration may list later (`tangaroa join`). */
+  /**
+   * Replaces the data directory by an empty one with new keys, which a configuration may list later (`tangaroa join`).
+   */
   #renew(): void {
     this.#isOldCopy = false;
     this.#process?.end();
@@ -137,7 +141,7 @@ export class SimNode {
   }
 
   /**
-   * B6: the disk returns to its last copy. The node has to notice this, and then returns like a node that has lost its
+   * B6: rolls the disk back to its last copy. The node must detect this, and then rejoins like a node that has lost its
    * disk.
    */
   goBack(): void {
@@ -148,7 +152,7 @@ export class SimNode {
     this.start();
   }
 
-  /** What the node tells a server beside it; null unless the node runs. */
+  /** The progress feed for the node's etcd server; null unless the node is running. */
   get progress(): ProgressFeed | null {
     return this.#process?.progress ?? null;
   }
@@ -157,7 +161,7 @@ export class SimNode {
     return this.#directory;
   }
 
-  /** Damages the disk, except for the log. */
+  /** Deletes the node's state, and with `withParts` its snapshots. The log stays intact. */
   loseState(withParts: boolean): void {
     this.trace(`loses its state${withParts ? ' and all snapshots' : ''}`);
     this.#work(() => this.#directory.loseState(withParts));
@@ -206,15 +210,13 @@ export class SimNode {
     });
   }
 
-  /**
-   * Whether a node cannot start any more because it is a traitor and has damaged its own disk. Such a node stays down.
-   */
+  /** Keeps a traitor down that cannot start any more, because it has damaged its own disk. */
   #perishes({ message }: Error): void {
     this.trace(`stays away: ${message}`);
     if (this.up) this.#process?.end();
   }
 
-  /** A traitor does not send proofs of epochs to peers that lack them. */
+  /** Called when the link to a peer comes up. Only honest peers send the proofs of epochs that this node lacks. */
   connected(peer: NodeId): void {
     const process = this.#process;
     if (process === null) return;
@@ -229,7 +231,7 @@ export class SimNode {
     return this.#process?.logFrom ?? 1;
   }
 
-  /** The epochs that the links of its process know; null unless the node runs. */
+  /** The epochs that the links of the node's process know; null unless the node is running. */
   get epochs(): Epochs | null {
     return this.up ? (this.#process?.epochs ?? null) : null;
   }
@@ -247,7 +249,7 @@ export class SimNode {
     if (this.up) this.#process?.host?.resign();
   }
 
-  /** The process ends between two instructions. */
+  /** Kills the process at once. Unsynced writes may be lost. */
   crash(random: Random): void {
     if (!this.up) return;
     this.trace('crashes');
@@ -270,7 +272,7 @@ export class SimNode {
     this.#work(() => this.#directory.backUp());
   }
 
-  /** The storm has ended: nothing interrupts the node any more, and its disk works and is fast. */
+  /** Ends the node's faults: cancels planned crashes, repairs its disk, and corrects its clock. */
   calm(): void {
     this.#interruption.cancel();
     this.#directory.log.failure = null;
@@ -280,8 +282,8 @@ export class SimNode {
   }
 
   /**
-   * The host stopped by itself. This is right after a failed write, and irrelevant for a traitor. Otherwise it is a
-   * violation.
+   * Handles a host that stopped with an error. That is expected after a failed write, and ignored for a traitor.
+   * Otherwise it is a violation.
    */
   #died(process: NodeProcess | null, error: unknown): void {
     if (process?.isAlive !== true) return;
@@ -317,7 +319,7 @@ export class SimNode {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Returns the node's report, and shows it and the state of its core to the checkers. */
+  /** Returns the node's status, and passes it and the core's state to the checkers. */
   look(): HostStatus | null {
     const status = this.#process?.look() ?? null;
     if (status !== null) this.#status = status.core;
@@ -329,8 +331,8 @@ export class SimNode {
   }
 
   /**
-   * L2: an honest peer never sends anything that closes a link. The exception is a link that has not proven the newest
-   * keys or epoch, because its successor will do so.
+   * L2: closing a link to an honest peer is a violation, unless this node does not know the peer's newest key or epoch
+   * yet. A new link would then prove those.
    */
   #closesPeer(peer: NodeId, reason: string): void {
     this.trace(`closes its link to ${peer}: ${reason}`);

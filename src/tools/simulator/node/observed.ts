@@ -83,8 +83,8 @@ export function watchStore(
 }
 
 /**
- * Watches signatures that are made outside of a replica. No replica ends if a checker throws there, so `fail` gets the
- * error.
+ * Reports signatures that are made outside a replica. No replica would catch a checker's error there, so it goes to
+ * `fail`.
  */
 export function watchSigner(
   { id, isWatched }: WatchDeps,
@@ -104,7 +104,6 @@ export function watchSigner(
 /** The parts of a machine that a simulated node needs, including those for snapshots. */
 export type SimMachine = Pick<Executor, keyof Executor>;
 
-/** Watches the parts of snapshots on the node's disk. */
 export function watchParts(
   disk: PartDisk,
   { id, isWatched, touch }: WatchDeps,
@@ -120,7 +119,7 @@ export function watchParts(
   };
 }
 
-/** `isJudged`: returns whether checkers may see the results. */
+/** `isChecked` returns whether the checkers may see the results. */
 export function watchMachine(
   machine: SimMachine,
   isJudged: () => boolean,

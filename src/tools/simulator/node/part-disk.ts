@@ -28,7 +28,7 @@ export class PartDisk {
     return new Map(this.#files);
   }
 
-  /** Restores an earlier content, or none, while no process uses it. */
+  /** Restores an earlier content, or an empty one. No process may be using the disk. */
   load(files: ReadonlyMap<Hash, Uint8Array>): void {
     this.#files = new Map(files);
   }
@@ -37,7 +37,10 @@ export class PartDisk {
     this.#session++;
   }
 
-  /** The view of a process until it crashes; then its writes never end. `touch` is called where a crash may happen. */
+  /**
+   * Opens the store for a process. After a crash, its writes never complete. `touch` is called wherever a crash may
+   * happen.
+   */
   open(touch: () => void): PartStore {
     const { digest } = this.#deps;
     const session = ++this.#session;

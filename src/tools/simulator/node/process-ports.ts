@@ -47,7 +47,7 @@ export function clockOf(
   };
 }
 
-/** The links of a process. `known`: the epochs that links have proven. */
+/** `known` holds the epochs that the links have proven. */
 export function linksOf(
   { place, world, watch, closesPeer, closesClient }: ProcessPortsDeps,
   known: Epochs,
@@ -66,7 +66,7 @@ export function linksOf(
     closePeer: closesPeer,
     closeClient: closesClient,
     enter: (proof) => {
-      // If there are checkers, one of them judges and records the proof instead.
+      // In a run with checkers, `SuccessionChecker` verifies and records the proof instead.
       if (!world.isChecked && world.isHonest(watch.id)) world.history.note(proof);
       if (configurationIn(proof.entry).epoch > known.configuration.epoch) known.add(proof);
     },

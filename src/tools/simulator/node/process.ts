@@ -39,12 +39,12 @@ export interface NodeProcessDeps extends ProcessPortsDeps {
   /** G5: the proofs of epochs in the node's files, if the node joined later. */
   readonly proofs: readonly EpochProof[];
   readonly directory: SimDirectory;
-  /** Called when the link to a peer works again. It tells the process that is then running on this node. */
+  /** Called when the link to a peer works again. It notifies whichever process is then running on this node. */
   readonly connected: (peer: NodeId) => void;
   readonly reports: (level: string, report: Report) => void;
-  /** Called when the host stopped by itself. */
+  /** Called when the host has stopped with an error. */
   readonly died: (process: NodeProcess, error: unknown) => void;
-  /** G8: called when the host stopped for good, because the node was removed and is not needed any more. */
+  /** G8: called when the host has stopped permanently, because the node was removed and is not needed any more. */
   readonly retired: (process: NodeProcess, reason: string) => void;
 }
 
@@ -77,7 +77,7 @@ export class NodeProcess {
     return this.#known;
   }
 
-  /** What the node tells a server beside it; null unless the process runs. */
+  /** The progress feed for the node's etcd server; null unless the process is running. */
   get progress(): ProgressFeed | null {
     return this.#isAlive ? this.#progress : null;
   }
@@ -117,8 +117,8 @@ export class NodeProcess {
       wallMs: () => clock.now().wallMs,
       onWrite: (key) => lastCut.written(key),
     });
-    // Whether the checker `Requests` judges the results. Its model only knows the key-value service. After a crash, the
-    // process must not be judged, because it may still read the rest of its disk.
+    // Whether `LinearizabilityChecker` checks the results. Its model only knows the key-value service. A crashed
+    // process is not checked, because it may still read what remains of its disk.
     const isJudged = (): boolean => this.#isAlive && service.name === 'key-value';
     const machine = watchMachine(executor, isJudged, watch, checkers);
     const openParts = (): Promise<PartStore> =>
@@ -230,14 +230,14 @@ export class NodeProcess {
     return (level, code, text, detail = {}) => reports(level, { code, text, detail });
   }
 
-  /** G5: the proofs of the epochs above one. */
+  /** G5: the proofs of the epochs after `epoch`. */
   proofsAfter(epoch: Epoch): readonly EpochProof[] {
     return this.#known?.proofsAfter(epoch) ?? [];
   }
 
   /**
-   * Whether the link to a peer is still proven. This is not the case if the peer has got another key since, or if there
-   * is a later epoch. In that epoch, entries that this node needs may have been deleted (K6).
+   * Whether this process knows the peer's current key. With snapshots it must also know the newest epoch, in which
+   * entries that it needs may have been deleted (K6).
    */
   hasProven(peer: NodeId): boolean {
     const { world } = this.#deps;
@@ -267,7 +267,7 @@ export class NodeProcess {
     });
   }
 
-  /** The link to a peer works. */
+  /** Notifies the host that the link to a peer is up. */
   meet(peer: NodeId): void {
     this.#host?.peerConnected(peer);
     this.#host?.peerTakesSnapshots(peer);
@@ -286,7 +286,7 @@ export class NodeProcess {
     }
   }
 
-  /** The process ends between two instructions. */
+  /** Kills the process at once. */
   end(): void {
     const { place, world, watch } = this.#deps;
     this.#isAlive = false;
@@ -295,7 +295,7 @@ export class NodeProcess {
     world.network.listen(place, null);
   }
 
-  /** Returns the node's report, and shows the checkers the state of its core. Null unless the process runs. */
+  /** Returns the node's status, and passes the core's state to the checkers. Null unless the process is running. */
   look(): HostStatus | null {
     if (!this.#isAlive || this.#running === null) return null;
     const status = this.#running.replica.status();

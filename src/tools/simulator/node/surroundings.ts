@@ -1,4 +1,4 @@
-/** The world as a simulated node sees it. */
+/** The parts of the simulation that a simulated node can use. */
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { RawMachine } from '../../../machine/raw.ts';

@@ -1,6 +1,4 @@
-/**
- * Plain Raft in the simulator: messages are unsigned, clients believe the node that they ask, and a majority decides.
- */
+/** Plain Raft in the simulator: messages are unsigned, clients trust the node that they ask, and a majority decides. */
 import { limits } from '../../../base/limits.ts';
 import type { Parameters } from '../../../consensus/model/configuration.ts';
 import type { Signature } from '../../../consensus/model/ids.ts';
@@ -55,8 +53,8 @@ export class SimRaft implements SimProtocol {
   }
 
   /**
-   * Checkers of promises that plain Raft only keeps without faulty nodes. With a faulty node, they would soon fail. The
-   * other checkers then show the consequences.
+   * The checkers of invariants that plain Raft only keeps without faulty nodes. With a traitor they would fail at once,
+   * before the other checkers can show the harm to users.
    */
   #ofHonestClusters(): readonly Checker<RaftMessage, State>[] {
     const { genesis, nodeIds: voters } = this.#grounds;
@@ -79,7 +77,7 @@ export class SimRaft implements SimProtocol {
     ];
   }
 
-  /** A single faulty node is shown with Raft as in the paper, where only the leader gets Responses. */
+  /** With a traitor, the run uses Raft as in the paper, where only the leader gets Responses. */
   get #responses(): 'leader' | 'all' {
     const { allHear, traitors } = this.#grounds.plan;
     return allHear && traitors.length === 0 ? 'all' : 'leader';
@@ -150,13 +148,13 @@ export class SimRaft implements SimProtocol {
 }
 
 /**
- * The most successive elections without a winner. A second candidate may split the votes if it begins before it hears
- * of the first one: within three delays and a sync, which are 110 ms of the 400 over which timeouts are spread. Among
- * seven nodes, this happens in at most six of seven elections. So this many in a row happen less than once in a million
+ * The most successive elections without a winner. A second candidate may split the vote if it starts before the first
+ * one's request arrives. That window is three delays and a sync: 110 ms of the 400 ms over which timeouts are spread.
+ * Among seven nodes, at most six of seven elections split. So this many in a row occur less than once in a million
  * runs.
  */
 const ELECTIONS = 100;
-/** Message delays and syncs one after another: pre-vote, vote, and first entry. */
+/** The number of sequential message delays in an election: a round trip each for pre-vote, vote and first entry. */
 const LEGS = 6;
 
 /**

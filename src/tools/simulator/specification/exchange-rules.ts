@@ -1,6 +1,6 @@
 /**
- * G10: the rules for the exchange of a convicted voter, in the form of `rules.ts`. The checker `exchanges` holds every
- * exchange that a node commits to them.
+ * G10: the rules for replacing a convicted voter, in the form of `rules.ts`. `VoterReplacementChecker` checks every
+ * committed replacement against them.
  */
 import type { Rule } from './rules.ts';
 import { faultsOf } from './rules.ts';

@@ -1,9 +1,10 @@
 /**
- * Tries everything that voters may answer to a reader while one epoch follows another. It looks for a read that misses
- * a write which was committed before it.
+ * A model checker for reads during an epoch change. It enumerates all replies that voters may give, and searches for a
+ * read that misses a write committed before it.
  *
- * The log has three entries: an old one, the one that ends epoch 0, and the write, in epoch 1. The reader may hear each
- * voter several times, and the voter goes on meanwhile. A traitor says anything, in each epoch in which it votes.
+ * The log has three entries: an old one, the one that ends epoch 0, and the write, in epoch 1. The reader may get
+ * several replies from a voter, which makes progress in between. A traitor may give any reply, in each epoch in which
+ * it votes.
  */
 import type { Answer, Read } from './rules.ts';
 import { faultsOf, quorumOf, READ_RULES, SHOW_RULE } from './rules.ts';
@@ -11,11 +12,11 @@ import { faultsOf, quorumOf, READ_RULES, SHOW_RULE } from './rules.ts';
 const END = 2;
 const WRITE = 3;
 
-/** What an honest voter says, as it goes on. */
+/** The replies of an honest voter at each stage of its progress. */
 const STAGES: readonly Omit<Answer, 'voter'>[] = [
   { epoch: 0, prepared: 1, applied: 1 },
   { epoch: 0, prepared: END, applied: 1 },
-  // The state contains the end of the epoch, and the voter does not know the next one.
+  // The voter has applied the end of the epoch, but has not entered the next one.
   { epoch: 0, prepared: END, applied: END },
   { epoch: 1, prepared: END, applied: END },
   { epoch: 1, prepared: WRITE, applied: END },
@@ -32,7 +33,7 @@ const LIES = [0, 1].flatMap((epoch) =>
 
 export interface Change {
   readonly voters: number;
-  /** How many voters epoch 1 exchanges. */
+  /** How many voters epoch 1 replaces. */
   readonly replaced: number;
 }
 
@@ -45,14 +46,14 @@ export interface Found {
 
 interface Voter {
   readonly name: string;
-  /** Whether it votes in epoch 0, and in epoch 1. */
+  /** Whether the node votes in epoch 0, and in epoch 1. */
   readonly votes: readonly [boolean, boolean];
   readonly isTraitor: boolean;
-  /** The stage at which it is when the reader asks. */
+  /** The voter's index in `STAGES` when the read begins. */
   readonly stage: number;
 }
 
-/** `without`: a rule that nobody follows. */
+/** `without` names a rule to disable. */
 export function exploreReads(
   { voters: n, replaced }: Change,
   without: string | null = null,
@@ -75,7 +76,7 @@ export function exploreReads(
   return { states, stale: null };
 }
 
-/** Everything that a voter may say from now on. */
+/** All replies that a voter may give from now on. */
 function answersOf({ name: voter, votes, isTraitor, stage }: Voter): readonly Answer[] {
   const said = isTraitor ? LIES : STAGES.slice(stage);
   return said.filter(({ epoch }) => votes[epoch]).map((one) => ({ ...one, voter }));
@@ -86,7 +87,7 @@ function statesOf(n: number, replaced: number): readonly (readonly Voter[])[] {
   let states: readonly (readonly Voter[])[] = [[]];
   for (let at = 0; at < n + replaced; at++) {
     const votes = [at < n, at >= replaced] as const;
-    // Stages in which a node does not vote are all alike.
+    // The stages in which a node does not vote are equivalent, so only one is tried.
     const stages = STAGES.flatMap(({ epoch }, stage) => (votes[epoch] ? [stage] : []));
     const gone = votes[1] ? [] : [STAGES.length];
     const voter = { name: `n${at + 1}`, votes };

@@ -19,7 +19,7 @@ export interface Size {
   readonly variants: number;
   /** Whether leaders may end the epoch (G2). */
   readonly ends?: boolean;
-  /** Another size of a quorum than section 1 demands. */
+  /** Overrides the quorum size of section 1. */
   readonly quorum?: number;
   readonly traitors?: number;
 }
@@ -48,7 +48,7 @@ const NEW_VOTER: Voter = { isTraitor: false, signed: [] };
 const TRAITOR: Voter = { isTraitor: true, signed: [] };
 
 /**
- * `without`: a rule that no voter follows. Rules of conduct are always left out, to show that agreement does not need
+ * `without` names a rule to disable. Rules with `isConduct` are always disabled, to show that agreement does not need
  * them.
  */
 export function explore(
@@ -86,7 +86,7 @@ class Explorer {
     const voters = Array.from({ length: n - traitors }, () => NEW_VOTER);
     const start = { term: 0, round: 'prepare', voters, committed: [], before: null } as const;
     const states = [this.#enterTerm({ ...start, event: '' })];
-    // The newest state is tried first, because a disagreement takes many signatures.
+    // Search depth first, because a disagreement takes many signatures.
     for (let state = states.pop(); state !== undefined; state = states.pop()) {
       if (isForked(state.committed)) return { states: this.#seen.size, fork: historyOf(state) };
       if (this.#seen.size > statesMax) break;
@@ -111,7 +111,7 @@ class Explorer {
     return term < this.#size.terms ? [this.#enterTerm(state), ...signed] : signed;
   }
 
-  /** Entries that only differ by their letter are equivalent, so `b` is only accepted after `a`. */
+  /** Symmetry reduction: entries that differ only in their letter are equivalent, so `b` is only accepted after `a`. */
   #isFirstOfItsKind({ does, entry }: Step, voters: readonly Voter[]): boolean {
     if (does !== 'accept') return true;
     const isSeen = (one: Entry): boolean =>
@@ -182,9 +182,8 @@ class Explorer {
   }
 
   /**
-   * The key of a state. Two states have the same key if the same steps can follow. Voters have no names. When a round
-   * is over, only the entries that a quorum accepted matter. When a term is over, only what the votes of the next term
-   * show matters.
+   * The key of a state. Two states have the same key if the same steps can follow, so voters' names are left out. After
+   * a round, only the entries that a quorum accepted matter. After a term, only the votes of the next term matter.
    */
   #keyOf({ term, round, voters, committed }: State): string {
     const isOver = this.#rules.some(({ rule }) => rule === 'E3 (lower terms)');

@@ -1,6 +1,6 @@
 /**
- * Checks the program against the rules. Whatever a node signs or commits has to be a step that the rules allow after
- * all earlier signatures.
+ * Checks the implementation against the specification. Whatever a node signs or commits has to be a step that the rules
+ * allow after all earlier signatures.
  */
 import type { Linked } from '../../../consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
@@ -30,7 +30,6 @@ interface Named extends Entry {
   readonly below: Named | null;
 }
 
-/** A step that a rule forbids. */
 export interface Breach {
   readonly node: NodeId;
   readonly rule: Rule;
@@ -43,7 +42,7 @@ export class Follower {
   readonly #entries = new Map<Hash, Named>();
   readonly #committed = new Set<Entry>();
   readonly #epochs = new Map<Epoch, Map<NodeId, Voter>>();
-  /** How many steps were judged. */
+  /** How many steps were checked. */
   steps = 0;
 
   constructor(options: FollowerOptions) {
@@ -76,14 +75,17 @@ export class Follower {
     return log;
   }
 
-  /** A message leaves its sender. Only now do other nodes know the signatures in it. */
+  /**
+   * Called when a message leaves its sender. Its signatures count only from then on, because other nodes could not know
+   * them before.
+   */
   sent(message: PeerMessage): readonly Breach[] {
     if (message.kind === 'append-entries') this.learn(message.entries);
     if (message.kind === 'entries') this.learn(message.body.entries);
     return this.signed([...suspectsIn(message), message.signed]);
   }
 
-  /** Judges signatures that other nodes know, or that count because they are on the disk of a restarted node. */
+  /** Checks signatures that were sent, or that were found on the disk of a restarted node. */
   signed(all: readonly Signed[]): readonly Breach[] {
     return all.flatMap(({ signer, statement }) => {
       if (!('epoch' in statement)) return [];
@@ -133,7 +135,10 @@ export class Follower {
     return [{ node, rule, text }];
   }
 
-  /** The steps in a statement, as far as the rules mention them. Entries that no node has shown yet are left out. */
+  /**
+   * The steps of the specification that a statement implies. Steps for entries that no node has stored or sent yet are
+   * left out.
+   */
   #stepsIn(statement: NodeStatement & { readonly epoch: Epoch }): readonly Step[] {
     const step = (does: Step['does'], hash: Hash, term: number, certified = term) => {
       const entry = this.#entries.get(hash);
@@ -176,7 +181,7 @@ export class Follower {
   }
 }
 
-/** M5: a Suspect may leave its signer only as a part of the proof of a term, and not by itself. */
+/** M5: a Suspect may be sent only inside the proof of a term, so these embedded signatures count, too. */
 function suspectsIn(message: PeerMessage): readonly Signed[] {
   if (message.kind === 'request-vote') return message.suspicion?.suspects ?? [];
   const proof = message.kind === 'proof' ? message.body.term : null;

@@ -8,20 +8,20 @@
  * that ended this one.
  * Clients that write need no rule of their own. An early reply says that a voter has prepared an entry. So a client that
  * waits for a quorum of early replies does the same as a node that commits (C7). All other replies say that the voter has
- * committed the entry and executed the request (`TELL_RULE`). So of f+1 equal ones, one comes from an honest node that
+ * committed the entry and executed the request (`COMMITTED_REPLY_RULE`). So of f+1 equal ones, one comes from an honest node that
  * has done so (C3), whoever chose these voters, and whether each signed one reply or a hash tree of many (C10).
- * Reads have rules (`READ_RULES`), because a question may be under way while one epoch follows another.
+ * Reads have rules (`QUORUM_READ_RULES`), because a question may be under way while one epoch follows another.
  * `explore-reads.ts` tries them, and the checker `specification` holds every read of the client library to them.
  * The following is not covered here, but tested in the simulator:
  * - Voters remember what they signed (N3, D1). The checker `specification` compares each message with its signer's
  *   disk.
- * - Every request is answered. There is no proof of this. `tangaroaBoundMs` says how long it may take after the faults.
+ * - Every request is answered. There is no proof of this. `tangaroaLivenessBoundMs` says how long it may take after the faults.
  * - Which nodes may be in the next configuration (G3, G7, G9), and that no node sends messages in an epoch that is over
  *   (G6). `exchange-rules.ts` has the rules for the place of a convicted voter (G10).
  * - The content of entries and snapshots, and the spreading of evidence.
  */
 
-/** An entry of the log names everything below it (section 1). The epoch begins with its genesis. */
+/** An entry identifies the whole log up to it (section 1). Each epoch begins with its genesis entry. */
 export interface Entry {
   /** The name of the entry in reports. */
   readonly name: string;
@@ -67,12 +67,12 @@ export const faultsOf = (n: number): number => Math.floor((n - 1) / 3);
 export const quorumOf = (n: number): number => Math.floor((n + faultsOf(n)) / 2) + 1;
 
 export interface Rule {
-  /** The number of the rule in docs/protocol.md, with a word if that number has several rules. */
+  /** The number of the rule in docs/protocol.md, with a suffix if several rules share that number. */
   readonly rule: string;
   readonly says: string;
   readonly binds: readonly Step['does'][];
   /**
-   * Whether agreement does not depend on the rule. Such a rule keeps terms in order, or keeps honest nodes from signing
+   * Set if agreement does not depend on the rule. Such a rule keeps terms in order, or keeps honest nodes from signing
    * something that would convict them.
    */
   readonly isConduct?: true;
@@ -182,7 +182,8 @@ export const RULES: readonly Rule[] = [
     allows: ({ entry }, _, { genesis }) => entry.kind === 'term' || !hasEnd(entry.below, genesis),
   },
 
-  // In the second round, voters say that a quorum has accepted the entry. So every later leader learns of it.
+  // In the second round, voters confirm that a quorum has accepted the entry. This ensures that every later leader
+  // learns of the entry.
   {
     rule: 'N4 (prepare)',
     says: 'A voter prepares an entry only if a quorum has accepted it.',
@@ -225,23 +226,23 @@ export const TELL_RULE: Pick<Rule, 'rule' | 'says'> & {
   },
 };
 
-/** C5: what a voter says to a reader. */
+/** C5: a voter's reply to a read. */
 export interface Answer {
   readonly voter: string;
   readonly epoch: number;
-  /** The index of the last entry in the state that it shows. */
+  /** The index of the last entry in the state that the voter read. */
   readonly applied: number;
-  /** The index of the last entry that it has prepared. */
+  /** The index of the last entry that the voter has prepared. */
   readonly prepared: number;
 }
 
 /** A linearizable read that the log does not order. */
 export interface Read {
-  /** The index of an entry that the reader knows to be committed, and that suffices; null if it does not know one. */
+  /** The index of a committed entry that is recent enough for this read; null if the reader knows none. */
   readonly since: number | null;
-  /** Answers to the question that show what was committed before it. */
+  /** The replies that bound what was committed before the read began. */
   readonly heard: readonly Answer[];
-  /** The answers with the result. */
+  /** The replies that carry the result. */
   readonly counted: readonly Answer[];
   /** How many voters the epoch has. */
   readonly voters: number;
@@ -301,12 +302,15 @@ export function forbids(
   return broken ?? null;
 }
 
-/** A voter after a further step. A statement about a log is also about each part of that log. */
+/**
+ * Returns the voter with one more signed step. A step about a log implies the same step about each prefix, so those are
+ * dropped.
+ */
 export function sign({ isTraitor, signed }: Voter, step: Step): Voter {
   return { isTraitor, signed: [...signed.filter((one) => !isPartOf(one, step)), step] };
 }
 
-/** Whether `one` says no more than `step`. A vote is only about its base. */
+/** Whether `step` implies `one`. A vote implies nothing about the prefixes of its base. */
 export function isPartOf(one: Step, step: Step): boolean {
   if (one.does !== step.does || one.term !== step.term) return false;
   return one.does === 'vote'
@@ -314,14 +318,12 @@ export function isPartOf(one: Step, step: Step): boolean {
     : contains(step.entry, one.entry);
 }
 
-/** Whether the log that ends with `log` contains `entry`. */
 export function contains(log: Entry, entry: Entry): boolean {
   let at: Entry | null = log;
   while (at !== null && at.index > entry.index) at = at.below;
   return at === entry;
 }
 
-/** Whether one of two logs continues the other. */
 export function agree(a: Entry, b: Entry): boolean {
   return a.index >= b.index ? contains(a, b) : contains(b, a);
 }
@@ -370,7 +372,7 @@ function signedIn(
   return steps.map(({ entry }) => entry);
 }
 
-/** The base of the part of a log that belongs to this term. */
+/** The last entry of `log` before those of `term`. */
 function baseOf(log: Entry, term: number): Entry {
   let base = log;
   while (base.term === term && base.below !== null) base = base.below;

@@ -28,7 +28,7 @@ export function raftAttackOf(name: string): RaftAttackKind {
   throw new Error(`no attack ${name}: there are ${RAFT_ATTACKS.map((one) => one.name).join(', ')}`);
 }
 
-/** Attacks that do more together than separately. */
+/** Attacks that are stronger in combination. */
 export const RAFT_PLOTS: readonly (readonly string[])[] = [
   ['usurp'],
   ['two-faced'],

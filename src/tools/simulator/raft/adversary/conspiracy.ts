@@ -47,7 +47,7 @@ export class RaftConspiracy implements Conspirators {
   #overhear(from: Place, to: Place, frame: Uint8Array): void {
     const message = readRaft(frame, this.#grounds.context);
     if (message === null) return;
-    // The messages of a traitor do not show what other nodes have.
+    // Learn only from honest nodes, because a traitor's messages may be false.
     if (!this.ids.has(nodeAt(from))) this.#overheard.learn(nodeAt(from), nodeAt(to), message);
     for (const traitor of this.#traitors.values()) traitor.overhear(nodeAt(from), to, message);
   }

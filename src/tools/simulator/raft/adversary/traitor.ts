@@ -1,4 +1,4 @@
-/** A traitor's node in plain Raft. Messages are not signed, so all nodes believe them. */
+/** A traitor's node in plain Raft. Messages are unsigned, so other nodes cannot verify its claims. */
 import type { Random } from '../../../../base/random.ts';
 import { utf8 } from '../../../../base/bytes.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
@@ -64,7 +64,7 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
     return this;
   }
 
-  /** An entry that no client requested, after any other entry. */
+  /** Makes up an entry that follows `previous`. */
   entry(previous: Mark, term: Term, requests: readonly ClientRequest[]): Entry {
     const content = { kind: 'batch', requests } as const;
     const fields = {
@@ -78,7 +78,7 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
     return nameEntry(fields, encodeContent(content), content, this.context.naming);
   }
 
-  /** A request that its client never made. */
+  /** Forges a request in the name of a client. */
   request(client: ClientId, commands: readonly Command[]): ClientRequest {
     const encoded = commands.map(encodeCommand);
     const first = this.overheard.nextNumber(client);

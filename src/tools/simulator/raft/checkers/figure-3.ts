@@ -14,7 +14,7 @@ export class ElectionSafety implements Checker<RaftMessage> {
   readonly #leaders = new Map<Term, string>();
   readonly #lives = new Map<NodeId, number>();
 
-  /** A leader that restarts leads its term only if it is elected again, which would be a violation. */
+  /** Counts restarts. A leader that leads the same term again after a restart counts as a second leader. */
   started(node: NodeId): void {
     this.#lives.set(node, (this.#lives.get(node) ?? 0) + 1);
   }
@@ -101,13 +101,13 @@ export class LogMatching implements Checker<RaftMessage> {
 
 interface Elected {
   readonly node: NodeId;
-  /** Its log when it was elected. */
+  /** The leader's log when it was elected. */
   readonly log: readonly Hash[];
 }
 
 interface Committed {
   readonly hash: Hash;
-  /** The lowest term in which a node reported it as committed. It may have been committed earlier. */
+  /** The lowest term in which a node reported the entry as committed. It may have been committed earlier. */
   readonly term: Term;
 }
 
@@ -203,7 +203,7 @@ function shown({ header, content }: Entry): string {
 class Logs {
   readonly #logs = new Map<NodeId, Hash[]>();
 
-  /** Names by index; index 0 means no entry. */
+  /** The hashes of a node's entries by index; index 0 is unused. */
   of(node: NodeId): readonly Hash[] {
     return this.#logs.get(node) ?? [];
   }

@@ -10,7 +10,10 @@ import type { HostStatus } from '../../../../replica/status.ts';
 import type { Checker } from '../../checkers/checker.ts';
 import { Violation } from '../../checkers/checker.ts';
 
-/** Everything that a disk ever had. Dropped data was durable when it was promised. */
+/**
+ * Everything that a disk has ever held. Data that was deleted later still counts, because it was durable when the node
+ * promised it.
+ */
 interface Kept {
   term: Term;
   readonly votes: Map<Term, NodeId>;
@@ -77,7 +80,7 @@ export class Promises implements Checker<RaftMessage, State> {
     }
   }
 
-  /** A process only knows what its disk has. */
+  /** The term and vote in memory must not contradict those on the disk. */
   looked(node: NodeId, _status: HostStatus, { term, votedFor }: State): void {
     const kept = this.#of(node);
     if (term < kept.term)

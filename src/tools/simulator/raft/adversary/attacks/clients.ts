@@ -1,4 +1,4 @@
-/** Attacks between clients and the log: plain Raft believes requests and answers from any node. */
+/** Attacks on clients' requests and replies, which plain Raft accepts from any node. */
 import { utf8 } from '../../../../../base/bytes.ts';
 import type { ClientReply } from '../../../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../../../consensus/model/request.ts';
@@ -28,7 +28,6 @@ const forger: RaftAttackKind = {
   }),
 };
 
-/** A reply to a request that was not executed. */
 export function pretendedReply(me: RaftTraitor, request: ClientRequest): ClientReply {
   const index = me.status.committed.index + 1;
   const results = invented(request, index);
@@ -38,7 +37,7 @@ export function pretendedReply(me: RaftTraitor, request: ClientRequest): ClientR
   return { kind: 'client-reply', signed, results };
 }
 
-/** Gives clients false answers. A client of plain Raft believes the node that it asked. */
+/** Acknowledges requests and drops them. A client of plain Raft trusts the node that it asked. */
 export const falseWord: RaftAttackKind = {
   name: 'false-word',
   tries:

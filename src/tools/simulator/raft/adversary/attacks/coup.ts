@@ -1,4 +1,4 @@
-/** Lets a traitor lead any term, because voters believe what it says about its log. */
+/** Lets a traitor win any election, because voters trust what it claims about its log. */
 import type { Entry } from '../../../../../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../../../../../consensus/model/ids.ts';
 import type { Mark } from '../../../../../consensus/raft/log.ts';
@@ -22,7 +22,10 @@ export class Coup {
     this.#wins = wins;
   }
 
-  /** Asks for votes in the next term, as in a leadership transfer, so that voters agree although they hear a leader. */
+  /**
+   * Asks for votes in the next term, as in a leadership transfer, so that voters grant them although a leader is
+   * active.
+   */
   begin(voters: readonly NodeId[]): void {
     const { overheard } = this.#me;
     this.#term = (overheard.term + 1) as Term;
@@ -40,7 +43,7 @@ export class Coup {
       });
   }
 
-  /** Keeps the answers to this term's messages from its own core. */
+  /** Counts the votes, and hides this term's votes and Responses from the traitor's own core. */
   onReceive(message: Incoming<RaftMessage>, from: Sender): readonly Incoming<RaftMessage>[] {
     if (message.kind === 'forward' || message.kind === 'client-request') return [message];
     if (this.#term === 0 || message.term !== this.#term) return [message];

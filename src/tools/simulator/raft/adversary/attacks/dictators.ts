@@ -19,7 +19,10 @@ interface Dictator {
   readonly tell: (victim: NodeId, entry: Entry) => void;
 }
 
-/** Repeated coups. `reign` sends entries that begin `below` entries under the last known commit index. */
+/**
+ * Wins fraudulent elections repeatedly. After each, `lead` sends entries that begin `below` entries under the last
+ * known commit index.
+ */
 function coups(below: number, reign: (dictator: Dictator) => void): Make {
   return fromBelow((me) => {
     const pace = new Pace(COUPS_PER_SECOND);

@@ -1,4 +1,7 @@
-/** Traitors that cause endless elections: terms, votes and transfers are believed from any node. */
+/**
+ * Traitors that cause endless elections. Plain Raft accepts terms, vote requests and leadership transfers from any
+ * node.
+ */
 import { limits } from '../../../../../base/limits.ts';
 import type { LogIndex, Term } from '../../../../../consensus/model/ids.ts';
 import { Pace } from '../../../adversary/pace.ts';

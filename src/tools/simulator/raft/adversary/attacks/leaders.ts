@@ -1,10 +1,10 @@
-/** Traitors that lead: followers believe their entries, and their commit index. */
+/** Traitors that seize the leadership. Followers trust their entries and their commit index. */
 import type { LogIndex, NodeId } from '../../../../../consensus/model/ids.ts';
 import type { RaftAttackKind } from '../traitor.ts';
 import { Coup, dictate } from './coup.ts';
 import { twoFaces } from './dictators.ts';
 
-/** The shortest time between two coups. */
+/** The shortest time between two fraudulent elections. */
 const PAUSE_MS = 400;
 
 /**

@@ -82,7 +82,7 @@ export function stalling(perMille: number): Make {
   });
 }
 
-/** Executes everything, and tells clients other results. */
+/** Executes every request, but sends clients wrong results. */
 export const misreport: Make = ruling((me) => ({
   onReply: (message, client) => {
     if (message.kind !== 'client-reply') return [message];
@@ -132,7 +132,7 @@ function altered(
   return makeRequest({ ...statement, commandsDigest }, UNSIGNED, others, me.context);
 }
 
-/** Orders other values than clients wrote, and reports success. */
+/** Replaces the values that clients write, and reports success. */
 export const alter: Make = ruling((me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request' || !leads(me)) return [message];
@@ -145,7 +145,7 @@ export const alter: Make = ruling((me) => ({
   },
 }));
 
-/** An entry with the same name and another content. */
+/** An entry with the same index and term, but other values. */
 function anotherVersion(me: RaftTraitor, entry: Entry): Entry {
   if (entry.content.kind !== 'batch') return entry;
   const requests = entry.content.requests.map((request) => altered(me, request, 'fake'));
@@ -185,8 +185,8 @@ export function forging(choose: (me: RaftTraitor) => ClientId, key: string): Mak
     return {
       onInput: (input) => {
         if (input.type === 'requested') rememberNumbers(me, input.request);
-        // A session only accepts high numbers that it has not seen. So nothing would be executed before the traitor has
-        // overheard one.
+        // Wait until the traitor has overheard one of the client's sequence numbers, because a session only accepts
+        // unused, recent ones.
         const isTime = input.type === 'tick' && leads(me) && me.overheard.nextNumber(client) > 1n;
         if (!isTime || pace.due(me.nowMs) === 0) return input;
         const put = { type: 'put', key: utf8(key), value: utf8('forged') } as const;

@@ -1,6 +1,6 @@
 /**
- * Lets a traitor's honest core lead: it is told that the leader handed over (3.10), so it campaigns at once, and no
- * voter refuses. An attack then changes its messages as a leader.
+ * Makes a traitor's honest core the leader. The core gets a forged leadership transfer (Raft dissertation, 3.10), so it
+ * campaigns at once, although a leader is active. An attack then changes its messages.
  */
 import type { Input } from '../../../../../consensus/core.ts';
 import type { NodeId } from '../../../../../consensus/model/ids.ts';
@@ -12,8 +12,8 @@ import type { RaftTraitor } from '../traitor.ts';
 export type RaftAttack = Attack<RaftMessage, RaftTraitor>;
 
 /**
- * Its first campaign may depose a leader whose newest entries it lacks; after the second all logs agree. Then it waits,
- * because on a busy machine an election takes time, and another campaign would interrupt it.
+ * The traitor campaigns twice in quick succession, because the first campaign may fail for lack of the newest entries.
+ * Then it pauses, so that it does not interrupt a slow election on a busy machine.
  */
 const AGAIN_MS = 400;
 const PAUSE_MS = 1_500;
@@ -22,7 +22,7 @@ export function leads(me: RaftTraitor): boolean {
   return me.status.role === 'leader';
 }
 
-/** The input of its core in place of a tick. */
+/** Builds a `received` input that replaces a tick. */
 export function told(
   { now }: Input<RaftMessage>,
   from: NodeId,
@@ -31,7 +31,7 @@ export function told(
   return { type: 'received', now, from, message: message as Verified<RaftMessage> };
 }
 
-/** An attack by a node that leads whenever it wants. */
+/** Wraps an attack so that the traitor seizes the leadership whenever it does not lead. */
 export function ruling(make: (me: RaftTraitor) => RaftAttack): (me: RaftTraitor) => RaftAttack {
   return (me) => {
     let nextMs = -Infinity;
@@ -54,7 +54,7 @@ export function ruling(make: (me: RaftTraitor) => RaftAttack): (me: RaftTraitor)
   };
 }
 
-/** An attack that needs another leader: if the traitor leads, it first hands over. */
+/** Wraps an attack that needs another leader: if the traitor leads, it first transfers the leadership. */
 export function fromBelow(make: (me: RaftTraitor) => RaftAttack): (me: RaftTraitor) => RaftAttack {
   return (me) => {
     let handedOver = -1;

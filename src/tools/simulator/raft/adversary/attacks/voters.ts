@@ -33,7 +33,10 @@ function agree(
   return [];
 }
 
-/** Its own core hears no leader, and must not campaign with an outdated log. */
+/**
+ * The traitor's core gets no messages from the leader, so it would campaign with an outdated log. The attacks drop
+ * these messages.
+ */
 function isCampaign(message: RaftMessage): boolean {
   return message.kind === 'request-vote';
 }
@@ -47,13 +50,13 @@ const yesMan: RaftAttackKind = {
   }),
 };
 
-/** The shortest time between two attempts, and until unsuccessful candidates try again. */
+/** The shortest time between two attempts, and the delay before a candidate is made to try again. */
 const PAUSE_MS = 500;
 const AGAIN_MS = 60;
 
 /**
- * While an entry is being sent, it makes just enough nodes campaign that they do not accept it. The leader commits it
- * with the others and the traitor's false answer. Then the traitor's vote elects a node without the entry.
+ * While an entry is in flight, the traitor makes just enough nodes campaign, so that they reject it. The leader commits
+ * the entry with the traitor's false acknowledgement. The traitor's vote then elects a node without the entry.
  */
 const kingmaker: RaftAttackKind = {
   name: 'kingmaker',
