@@ -1,8 +1,8 @@
 /** `npm run attack`: attacks a live cluster, and reports which promises it kept. `--help` explains the options. */
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { Children } from '../../bench/cluster/children.mjs';
-import { asUsage, STANDARD_OUTPUT, tellFailure, UsageError } from '../../bench/flags.mjs';
+import { Children } from '../../bench/cluster/children.ts';
+import { asUsage, STANDARD_OUTPUT, tellFailure, UsageError } from '../../bench/flags.ts';
 import type { PlayRequest, Request, Telling } from './arguments.ts';
 import { readArguments } from './arguments.ts';
 import type { LabAttack } from './attack.ts';

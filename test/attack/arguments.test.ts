@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { UsageError } from '../../bench/flags.mjs';
+import { UsageError } from '../../bench/flags.ts';
 import type { PlayRequest } from '../../scripts/attack/arguments.ts';
 import { DEFAULTS, readArguments } from '../../scripts/attack/arguments.ts';
 import { commandOf, roundCommand } from '../../scripts/attack/report/command.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { readArguments } from '../../bench/arguments.mjs';
-import { parseSubject } from '../../bench/cluster/subjects.mjs';
-import { UsageError } from '../../bench/flags.mjs';
+import { readArguments } from '../../bench/arguments.ts';
+import { parseSubject } from '../../bench/cluster/subjects.ts';
+import { UsageError } from '../../bench/flags.ts';
 
 const REPORTS = ['workloads', 'overhead'];
 const read = (...args: string[]) => readArguments(args, REPORTS);

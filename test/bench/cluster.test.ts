@@ -1,15 +1,14 @@
 /** Tests with real idle processes which ends count as failures, and that none is left. */
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Children } from '../../bench/cluster/children.mjs';
-import { startNodeCluster } from '../../bench/cluster/node-cluster.mjs';
+import { Children } from '../../bench/cluster/children.ts';
+import { makeCluster } from '../../bench/cluster/process-cluster.ts';
 
-const IDLE = new URL('../fixtures/bench/idle.mjs', import.meta.url);
-const load = { driver: IDLE, target: null };
+const IDLE = fileURLToPath(new URL('../fixtures/bench/idle.mjs', import.meta.url));
 let directory = '';
 let stop = new AbortController();
 let children = new Children(stop.signal);
@@ -25,8 +24,16 @@ afterEach(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-const start = (...args: string[]) =>
-  startNodeCluster(directory, [{ name: 'one', program: IDLE, args }], load, children);
+function start(...args: string[]) {
+  const logFile = join(directory, 'one.log');
+  const spawn = () => children.spawn('one', process.execPath, [IDLE, ...args], { logFile });
+  return makeCluster({
+    driver: '',
+    target: null,
+    starts: [{ name: 'one', start: spawn }],
+    loopDelay: () => Promise.resolve(null),
+  });
+}
 
 const isAlive = (pid: number) => {
   try {
@@ -54,14 +61,6 @@ test('an expected kill is no failure, and the process can restart', async () => 
   await expect(cluster.failure).rejects.toThrow(/SIGKILL/u);
 });
 
-test('a process reports the delay of its event loop', async () => {
-  const cluster = start();
-  // A process that is still starting on a busy machine reports nothing.
-  await expect
-    .poll(async () => (await cluster.loopDelays())['one'], { timeout: 60_000 })
-    .toBeGreaterThanOrEqual(0);
-});
-
 test('after a stop, no process is left, and none can be started', async () => {
   const cluster = start();
   const [{ pid } = { pid: 0 }] = cluster.processes();
@@ -69,17 +68,4 @@ test('after a stop, no process is left, and none can be started', async () => {
   await children.end();
   expect(isAlive(pid)).toBe(false);
   expect(() => start()).toThrow(/stopped/u);
-});
-
-test('a process ends by itself when the benchmark has ended', async () => {
-  const child = children.spawn(
-    'one',
-    process.execPath,
-    ['--import', new URL('../../bench/cluster/preload.mjs', import.meta.url).href, IDLE.pathname],
-    { logFile: join(directory, 'log'), ipc: true },
-  );
-  child.process.send('loop-delay');
-  await once(child.process, 'message');
-  child.process.disconnect();
-  expect(await child.ended).toMatch(/SIGTERM/u);
 });

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
-import { connect, dataHash } from '../../bench/load/drivers/cometbft.mjs';
+import { connect, dataHash } from '../../bench/load/drivers/cometbft.ts';
 
 interface Question {
   id: number;

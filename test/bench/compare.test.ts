@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { areApart, compareRuns, markOf, oddsApart } from '../../bench/figures/compare.mjs';
+import { areApart, compareRuns, markOf, oddsApart } from '../../bench/figures/compare.ts';
 
 const figure = (min: number, median: number, max: number) => ({ min, median, max });
 

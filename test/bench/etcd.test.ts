@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { syncsIn } from '../../bench/load/drivers/etcd.mjs';
+import { syncsIn } from '../../bench/load/drivers/etcd.ts';
 
 test('a write of the log of etcd is one sync, a commit of its database two', () => {
   const metrics = [

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { figuresOf } from '../../bench/figures/figures.mjs';
-import { summarizeLatency } from '../../bench/figures/statistics.mjs';
-import type { Measurement } from '../../bench/load/window.mjs';
+import { figuresOf } from '../../bench/figures/figures.ts';
+import { summarizeLatency } from '../../bench/figures/statistics.ts';
+import type { Measurement } from '../../bench/load/window.ts';
 
 const node = {
   name: 'node1',

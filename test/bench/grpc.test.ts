@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http2';
 import type { Http2Server, ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
-import { openChannel } from '../../bench/load/drivers/grpc.mjs';
-import type { Channel } from '../../bench/load/drivers/grpc.mjs';
-import { encodeFrame, FrameReader, FRAME } from '../../bench/load/drivers/http2-frames.mjs';
+import { openChannel } from '../../bench/load/drivers/grpc.ts';
+import type { Channel } from '../../bench/load/drivers/grpc.ts';
+import { encodeFrame, FrameReader, FRAME } from '../../bench/load/drivers/http2-frames.ts';
 
 let server: Http2Server | null = null;
 let channel: Channel | null = null;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { linearTicks, logTicks, makeScale, niceStep } from '../../bench/html/scale.mjs';
-import { element, escapeText } from '../../bench/html/svg.mjs';
+import { linearTicks, logTicks, makeScale, niceStep } from '../../bench/html/scale.ts';
+import { element, escapeText } from '../../bench/html/svg.ts';
 
 describe('text', () => {
   test('is escaped in contents and attributes', () => {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
-import { openLine } from '../../bench/cluster/line.mjs';
+import { openLine } from '../../bench/cluster/line.ts';
 
 const DELAY_MS = 30;
 /** Timers count whole milliseconds. */

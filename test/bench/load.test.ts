@@ -1,10 +1,10 @@
 /** Tests the loops with clients that answer on command. It checks counts, never times. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { closedLoop } from '../../bench/load/closed.mjs';
-import { openLoop } from '../../bench/load/open.mjs';
-import { KEYS, everyKey, sourceOf } from '../../bench/load/sources.mjs';
-import { Window } from '../../bench/load/window.mjs';
+import { closedLoop } from '../../bench/load/closed.ts';
+import { openLoop } from '../../bench/load/open.ts';
+import { KEYS, everyKey, sourceOf } from '../../bench/load/sources.ts';
+import { Window } from '../../bench/load/window.ts';
 
 const driver = {
   clients: [],

@@ -1,15 +1,15 @@
 /** Tests that pages and texts show every result, and escape everything that could run. */
 import { describe, expect, test } from 'vitest';
-import { figuresOf } from '../../bench/figures/figures.mjs';
-import { summarizeLatency } from '../../bench/figures/statistics.mjs';
-import { htmlPage } from '../../bench/html/page.mjs';
-import { REPORTS, reportNamed, sectionsOf } from '../../bench/reports/index.mjs';
-import { bundleText } from '../../bench/reports/ratios.mjs';
-import { FORMAT, makeResult } from '../../bench/run/result.mjs';
-import type { MeasuredRow, Result } from '../../bench/run/result.mjs';
-import { splitTable } from '../../bench/text/table.mjs';
-import { comparisonSection, terminalText } from '../../bench/text/terminal.mjs';
-import { AT_REST, closed, fromClients, open } from '../../bench/workloads.mjs';
+import { figuresOf } from '../../bench/figures/figures.ts';
+import { summarizeLatency } from '../../bench/figures/statistics.ts';
+import { htmlPage } from '../../bench/html/page.ts';
+import { REPORTS, reportNamed, sectionsOf } from '../../bench/reports/index.ts';
+import { bundleText } from '../../bench/reports/ratios.ts';
+import { FORMAT, makeResult } from '../../bench/run/result.ts';
+import type { MeasuredRow, Result } from '../../bench/run/result.ts';
+import { splitTable } from '../../bench/text/table.ts';
+import { comparisonSection, terminalText } from '../../bench/text/terminal.ts';
+import { AT_REST, closed, fromClients, open } from '../../bench/workloads.ts';
 
 const HOSTILE = '<img src=x onerror=alert(1)>';
 

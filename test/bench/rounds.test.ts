@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { killAfterMs, sharesOf } from '../../bench/run/kills.mjs';
-import { bySubject, inOrder } from '../../bench/run/rounds.mjs';
-import { parseSubject } from '../../bench/cluster/subjects.mjs';
-import { closed } from '../../bench/workloads.mjs';
+import { killAfterMs, sharesOf } from '../../bench/run/kills.ts';
+import { bySubject, inOrder } from '../../bench/run/rounds.ts';
+import { parseSubject } from '../../bench/cluster/subjects.ts';
+import { closed } from '../../bench/workloads.ts';
 
 const [a, b] = [parseSubject('raft:3'), parseSubject('tangaroa:4')];
 const row = (subject: typeof a, inFlight: number) => {

@@ -4,16 +4,20 @@
  * @module-tag long
  */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Result } from '../../bench/run/result.mjs';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { Children } from '../../bench/cluster/children.ts';
+import { startNodeCluster } from '../../bench/cluster/node-cluster.ts';
+import { compiledModuleUrl } from '../../bench/paths.ts';
+import type { Result } from '../../bench/run/result.ts';
 
-const MAIN = fileURLToPath(new URL('../../bench/main.mjs', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../scripts/bench.mjs', import.meta.url));
 const SMALL = ['--seconds', '0.3', '--warm-up', '0.01', '--rounds', '1', '--minutes', '5'];
 let directory = '';
 
@@ -89,5 +93,33 @@ test('wrong arguments end the command with exit code 2 before anything starts', 
   await expect(bench(['overhead', '--subjects=paxos:3'])).rejects.toMatchObject({
     code: 2,
     stderr: expect.stringContaining("'paxos:3' is not a subject") as string,
+  });
+});
+
+describe('the module that each node preloads', () => {
+  const IDLE = new URL('../fixtures/bench/idle.mjs', import.meta.url);
+  const children = new Children(new AbortController().signal);
+
+  // The launcher compiles the module.
+  beforeAll(async () => void (await bench(['--help'])));
+  afterEach(() => children.end());
+
+  test('reports the delay of the event loop', async () => {
+    const programs = [{ name: 'one', program: IDLE, args: [] }];
+    const cluster = startNodeCluster(directory, programs, { driver: IDLE, target: null }, children);
+    // A process that is still starting on a busy machine reports nothing.
+    await expect
+      .poll(async () => (await cluster.loopDelays())['one'], { timeout: 60_000 })
+      .toBeGreaterThanOrEqual(0);
+  });
+
+  test('ends the process when the benchmark has ended', async () => {
+    const args = ['--import', compiledModuleUrl('cluster/preload').href, fileURLToPath(IDLE)];
+    const logFile = join(directory, 'log');
+    const child = children.spawn('one', process.execPath, args, { logFile, ipc: true });
+    child.process.send('loop-delay');
+    await once(child.process, 'message');
+    child.process.disconnect();
+    expect(await child.ended).toMatch(/SIGTERM/u);
   });
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { dueAtMs, dueUntil } from '../../bench/load/schedule.mjs';
+import { dueAtMs, dueUntil } from '../../bench/load/schedule.ts';
 
 test('the first operation is due at once, then one every 1/rate seconds', () => {
   expect(dueUntil(1_000, -0.1)).toBe(0);

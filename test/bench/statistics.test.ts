@@ -6,7 +6,7 @@ import {
   percentile,
   spread,
   summarizeLatency,
-} from '../../bench/figures/statistics.mjs';
+} from '../../bench/figures/statistics.ts';
 
 test('a percentile is one of the values, by nearest rank', () => {
   const ascending = Array.from({ length: 100 }, (_, at) => at + 1);

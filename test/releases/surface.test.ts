@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { REPORTS } from '../../bench/reports/index.mjs';
+import { REPORTS } from '../../bench/reports/index.ts';
 import { ATTACKS } from '../../scripts/attack/catalogue.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { buildProgram } from '../../src/cli/program.ts';

@@ -2,7 +2,7 @@
  * W19: plays the same attack against a cluster with the etcd service, where a program reads, writes and watches behind
  * a gateway.
  */
-import type { Worker } from '../../../bench/cluster/worker.mjs';
+import type { Worker } from '../../../bench/cluster/worker.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { RealGateway } from '../../cluster/real-gateway.ts';
 import type { RogueReport } from '../attack.ts';

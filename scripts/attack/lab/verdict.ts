@@ -1,5 +1,5 @@
 /** Computes the result of one attack from its rounds. */
-import { median } from '../../../bench/figures/statistics.mjs';
+import { median } from '../../../bench/figures/statistics.ts';
 import { faultsOf } from '../../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { LabAttack } from '../attack.ts';

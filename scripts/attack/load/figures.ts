@@ -2,7 +2,7 @@
  * Computes the figures of a stretch of time from the load's operations. Times are `performance.now()` of the load's
  * process.
  */
-import { percentile } from '../../../bench/figures/statistics.mjs';
+import { percentile } from '../../../bench/figures/statistics.ts';
 import type { LoadClient } from './client.ts';
 
 /** The parts of a client that the figures need. */

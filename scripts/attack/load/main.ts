@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { clientKeyOf, NEWCOMER } from '../lab/cluster.ts';
-import { serveParent } from '../../../bench/cluster/worker.mjs';
+import { serveParent } from '../../../bench/cluster/worker.ts';
 import { LoadClient } from './client.ts';
 import type { Phase, PhaseFigures } from './figures.ts';
 import { curveOf, figuresOf, PHASES } from './figures.ts';

@@ -1,6 +1,6 @@
 /** One attack on the page: its description, the curve, and the outcome. */
-import { element } from '../../../bench/html/svg.mjs';
-import type { Markup } from '../../../bench/html/svg.mjs';
+import { element } from '../../../bench/html/svg.ts';
+import type { Markup } from '../../../bench/html/svg.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { Result, RunOptions } from '../result.ts';
 import { roundCommand } from './command.ts';

@@ -1,8 +1,8 @@
 /** A chart of the throughput before, during and after an attack. */
-import { median } from '../../../bench/figures/statistics.mjs';
-import { lineChart } from '../../../bench/html/line-chart.mjs';
-import { niceStep } from '../../../bench/html/scale.mjs';
-import type { Series } from '../../../bench/html/line-chart.mjs';
+import { median } from '../../../bench/figures/statistics.ts';
+import { lineChart } from '../../../bench/html/line-chart.ts';
+import { niceStep } from '../../../bench/html/scale.ts';
+import type { Series } from '../../../bench/html/line-chart.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { Result, RoundResult } from '../result.ts';
 import { labelOf } from './words.ts';

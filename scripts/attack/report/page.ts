@@ -1,8 +1,8 @@
 /** The results as one HTML page, with the curve of each attack. */
-import { htmlDocument, htmlTable } from '../../../bench/html/document.mjs';
-import { element } from '../../../bench/html/svg.mjs';
-import type { Markup } from '../../../bench/html/svg.mjs';
-import { machineLine } from '../../../bench/machine/machine.mjs';
+import { htmlDocument, htmlTable } from '../../../bench/html/document.ts';
+import { element } from '../../../bench/html/svg.ts';
+import type { Markup } from '../../../bench/html/svg.ts';
+import { machineLine } from '../../../bench/machine/machine.ts';
 import type { Report, Result } from '../result.ts';
 import { attackCard } from './card.ts';
 import type { Subject } from './card.ts';

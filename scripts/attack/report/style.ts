@@ -1,6 +1,6 @@
 /** The styles of the lab's page, in addition to those that all pages share. */
-import { element } from '../../../bench/html/svg.mjs';
-import type { Markup } from '../../../bench/html/svg.mjs';
+import { element } from '../../../bench/html/svg.ts';
+import type { Markup } from '../../../bench/html/svg.ts';
 import type { Verdict } from '../result.ts';
 
 export function badge(verdict: Verdict): Markup {

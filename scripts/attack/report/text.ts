@@ -1,6 +1,6 @@
 /** The results for a terminal: a table, and a sentence for everything that did not hold. */
-import { machineLine } from '../../../bench/machine/machine.mjs';
-import { formatTable, wrapped } from '../../../bench/text/table.mjs';
+import { machineLine } from '../../../bench/machine/machine.ts';
+import { formatTable, wrapped } from '../../../bench/text/table.ts';
 import type { Report, Result } from '../result.ts';
 import { FIGURES } from './columns.ts';
 import { againCommand, commandOf } from './command.ts';

@@ -1,5 +1,5 @@
 /** Figures and sentences that the terminal and the page share. */
-import { median } from '../../../bench/figures/statistics.mjs';
+import { median } from '../../../bench/figures/statistics.ts';
 import { faultsOf } from '../../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { Group } from '../attack.ts';

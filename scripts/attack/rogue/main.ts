@@ -13,7 +13,7 @@ import { attackNamed } from '../catalogue.ts';
 import { attackOfScript } from '../script-attack.ts';
 import { isOfScript, scriptErrorOf } from '../script-file.ts';
 import type { CompiledScript, ScriptError } from '../script-file.ts';
-import { serveParent } from '../../../bench/cluster/worker.mjs';
+import { serveParent } from '../../../bench/cluster/worker.ts';
 import { Members } from './members.ts';
 import { Notes } from './witness.ts';
 

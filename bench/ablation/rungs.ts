@@ -1,0 +1,184 @@
+/**
+ * The steps (rungs) from plain Raft to the whole protocol, one mechanism at a time, assembled from the project's own
+ * parts. Each rung defines how to assemble a node (`Composition`), and which answers clients believe (`MakeTrust`). All
+ * have four nodes, where a majority and a quorum are both three.
+ */
+import { randomBytes } from 'node:crypto';
+import { Random } from '../../src/base/random.ts';
+import { configurationIn } from '../../src/consensus/model/entry.ts';
+import { createRaft } from '../../src/consensus/raft/core.ts';
+import { Keyring } from '../../src/crypto/keyring.ts';
+import { makeSigner } from '../../src/crypto/sign.ts';
+import { Verifier } from '../../src/crypto/verify.ts';
+import { raftTrust, tangaroaTrust } from '../../src/client/trust.ts';
+import type { MakeTrust } from '../../src/client/trust.ts';
+import type { RaftMessage } from '../../src/consensus/raft/message.ts';
+import type { Ed25519 } from '../../src/crypto/ed25519.ts';
+import { ReplyToAsker } from '../../src/replica/reply-policy.ts';
+import { Replica } from '../../src/replica/replica.ts';
+import { raftWire } from '../../src/replica/raft.ts';
+import { nativeDigest } from '../../src/platform/native-crypto.ts';
+import type { Measures } from '../../src/replica/measures.ts';
+import type { PeerWire } from '../../src/replica/protocol.ts';
+import { compose, composeTangaroa } from '../../src/server/protocols.ts';
+import type { Composition } from '../../src/server/protocols.ts';
+import type { NodeData } from '../../src/storage/node-data.ts';
+import { encodeBody } from '../../src/wire/body.ts';
+import { encodeContent } from '../../src/wire/payload.ts';
+import { namingOf } from '../../src/wire/protocol.ts';
+import { requestsChecked, signedWire } from './signed-wire.ts';
+
+type RaftWire = PeerWire<RaftMessage>;
+
+interface Rung {
+  /** what is passed to `node.js` and to the load */
+  id: string;
+  /** for tables: what this rung adds to the one before */
+  name: string;
+  /** which genesis `init` makes for it: it says how entries are named */
+  genesis: 'raft' | 'tangaroa';
+  compose: (data: NodeData, ed25519: Ed25519) => Composition;
+  makeTrust: MakeTrust;
+}
+
+const digest = nativeDigest;
+
+function verifierOf({ genesis }: NodeData, ed25519: Ed25519 | null): Verifier {
+  const { configuration, entry, clusterId } = genesis;
+  const keyring = new Keyring({ configuration, genesis: entry });
+  return new Verifier({ keyring, clusterId, digest }, { ed25519 });
+}
+
+const unsignedVerifier = (data: NodeData) => verifierOf(data, null);
+
+function unsignedSigner({ self, keys, genesis: { clusterId } }: NodeData) {
+  const { secretKey } = keys.present;
+  return makeSigner({ self, secretKey, clusterId, digest }, { ed25519: null, encodeBody });
+}
+
+/** Counts signatures in the node's report, as Tangaroa's own signer does. */
+function counting(ed25519: Ed25519, measures: Measures | undefined): Ed25519 {
+  return {
+    ...ed25519,
+    sign: (message, secretKey) => {
+      if (measures !== undefined) measures.counters.signatures++;
+      return ed25519.sign(message, secretKey);
+    },
+  };
+}
+
+/** Raft's core over hash-chained entries, with the mechanism that the rung adds. */
+function chainedRaft({
+  wrap = (wire) => wire,
+  verifier = unsignedVerifier,
+  responses = 'leader',
+}: {
+  wrap?: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire;
+  /** of clients' requests */
+  verifier?: (data: NodeData, ed25519: Ed25519) => Verifier;
+  responses?: 'leader' | 'all';
+}): Rung['compose'] {
+  return (data, ed25519) => {
+    const naming = namingOf('tangaroa', digest);
+    const random = new Random(randomBytes(4).readUInt32LE());
+    return {
+      naming,
+      makeReplica: (recovered, deps) => {
+        const options = { self: data.self, configuration: configurationIn(recovered.genesis) };
+        return new Replica(options, {
+          ...deps,
+          core: createRaft(
+            { ...options, responses },
+            { naming, encodeContent, random },
+            recovered,
+            deps.clock.now(),
+          ),
+          wire: wrap(raftWire(deps), data, counting(ed25519, deps.measures)),
+          verifier: verifier(data, ed25519),
+          signer: unsignedSigner(data),
+          replyPolicy: new ReplyToAsker(),
+        });
+      },
+    };
+  };
+}
+
+const signed: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire = (
+  wire,
+  data,
+  ed25519,
+) => signedWire(wire, data, { ed25519, digest });
+
+const signedAndChecked: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire = (
+  wire,
+  data,
+  ed25519,
+) => requestsChecked(signed(wire, data, ed25519), verifierOf(data, ed25519));
+
+/** The whole core, but only the node that a client asked answers it, without a signature. */
+const tangaroaOneReply: Rung['compose'] = (data, ed25519) =>
+  composeTangaroa(data, ed25519, (honest) => ({
+    ...honest,
+    signer: unsignedSigner(data),
+    replyPolicy: new ReplyToAsker(),
+  }));
+
+/** Signs requests, and believes the first answer. */
+const signsOnly: MakeTrust = (options, deps) => ({
+  ...raftTrust(options, deps),
+  sign: tangaroaTrust(options, deps).sign,
+});
+
+export const RUNGS: readonly Rung[] = [
+  { id: 'raft', name: 'plain Raft', genesis: 'raft', compose, makeTrust: raftTrust },
+  {
+    id: 'chain',
+    name: '+ hash chain',
+    genesis: 'tangaroa',
+    compose: chainedRaft({}),
+    makeTrust: raftTrust,
+  },
+  {
+    id: 'peers',
+    name: '+ signatures on peer messages',
+    genesis: 'tangaroa',
+    compose: chainedRaft({ wrap: signed }),
+    makeTrust: raftTrust,
+  },
+  {
+    id: 'clients',
+    name: '+ client signatures',
+    genesis: 'tangaroa',
+    compose: chainedRaft({ wrap: signedAndChecked, verifier: verifierOf }),
+    makeTrust: signsOnly,
+  },
+  {
+    id: 'broadcast',
+    name: '+ broadcast Responses',
+    genesis: 'tangaroa',
+    compose: chainedRaft({ wrap: signedAndChecked, verifier: verifierOf, responses: 'all' }),
+    makeTrust: signsOnly,
+  },
+  {
+    id: 'phases',
+    name: '+ second phase, certificates, proven elections',
+    genesis: 'tangaroa',
+    compose: tangaroaOneReply,
+    makeTrust: signsOnly,
+  },
+  {
+    id: 'tangaroa',
+    name: '+ reply verification: Tangaroa',
+    genesis: 'tangaroa',
+    compose,
+    makeTrust: tangaroaTrust,
+  },
+];
+
+/** @throws Error for an id that is none */
+export function rungOf(id: string): Rung {
+  const rung = RUNGS.find((each) => each.id === id);
+  if (rung === undefined)
+    throw new Error(`'${id}' is no rung: ${RUNGS.map((each) => each.id).join(', ')}`);
+  return rung;
+}

@@ -1,0 +1,93 @@
+/**
+ * Adds signatures to plain Raft: an envelope with the sender's signature around each frame, and, if the rung demands
+ * it, a check of the clients' signatures on the requests inside. `raftWire` knows nothing of this.
+ */
+import { decode } from '../../src/base/binary.ts';
+import { Writer } from '../../src/base/writer.ts';
+import type { Digest, NodeId } from '../../src/consensus/model/ids.ts';
+import type { RaftMessage } from '../../src/consensus/raft/message.ts';
+import type { Ed25519 } from '../../src/crypto/ed25519.ts';
+import { UNSIGNED } from '../../src/crypto/sign.ts';
+import type { Verifier } from '../../src/crypto/verify.ts';
+import type { PeerWire } from '../../src/replica/protocol.ts';
+import type { NodeData } from '../../src/storage/node-data.ts';
+
+type Wire = PeerWire<RaftMessage>;
+
+const SIGNATURE_BYTES = UNSIGNED.length;
+
+/**
+ * Turns each frame into signer ‖ signature ‖ frame. The signature covers the frame's digest, as Tangaroa's statements
+ * contain digests of what travels beside them. The sender signs a frame once for all receivers, and each receiver
+ * verifies it.
+ */
+export function signedWire(
+  inner: Wire,
+  { self, keys: own, genesis }: NodeData,
+  { ed25519, digest }: { ed25519: Ed25519; digest: Digest },
+): Wire {
+  const { secretKey } = own.present;
+  const keys = new Map(genesis.configuration.members.map(({ id, publicKey }) => [id, publicKey]));
+  const envelopes: WeakMap<
+    RaftMessage,
+    { signer: NodeId; signature: Uint8Array; signed: Uint8Array }
+  > = new WeakMap();
+  const signedBytes = (frame: Uint8Array) => new Writer(32).hex(digest(frame)).finish();
+  return {
+    ...inner,
+    encode: (message) => {
+      const frame = inner.encode(message);
+      const signature = ed25519.sign(signedBytes(frame), secretKey);
+      return new Writer(frame.length + 128).text(self).raw(signature).raw(frame).finish();
+    },
+    decode: (bytes) => {
+      const opened = decode(bytes, (reader) => ({
+        signer: reader.text() as NodeId,
+        signature: reader.raw(SIGNATURE_BYTES).slice(),
+        frame: reader.raw(reader.remaining),
+      }));
+      if (!opened.ok) return opened;
+      const { signer, signature, frame } = opened.value;
+      const message = inner.decode(frame);
+      if (message.ok)
+        envelopes.set(message.value, { signer, signature, signed: signedBytes(frame) });
+      return message;
+    },
+    verify: (message, proven) => {
+      const envelope = envelopes.get(message);
+      const key = envelope && keys.get(envelope.signer);
+      if (envelope === undefined || key === undefined)
+        return { type: 'unknown', reason: 'signed by no node of the configuration' };
+      return ed25519.verify(envelope.signature, envelope.signed, key)
+        ? inner.verify(message, proven)
+        : { type: 'invalid', reason: `bad signature of ${envelope.signer}` };
+    },
+  };
+}
+
+/** A follower accepts only requests that their clients signed, whoever passes them on (N2). */
+export function requestsChecked(inner: Wire, verifier: Verifier): Wire {
+  return {
+    ...inner,
+    verify: (message, proven) => {
+      for (const request of requestsOf(message)) {
+        const verdict = verifier.request(request);
+        if (verdict.type !== 'verified') return verdict;
+      }
+      return inner.verify(message, proven);
+    },
+  };
+}
+
+function requestsOf(message: RaftMessage) {
+  switch (message.kind) {
+    case 'forward':
+      return message.requests;
+    case 'append-entries':
+      return message.entries.flatMap(({ content }) =>
+        content.kind === 'batch' ? content.requests : [],
+      );
+    default:
+      return [];
+  }
+}

@@ -1,0 +1,107 @@
+/** The command line of the benchmark. */
+import { parseDuration } from '../src/cli/input/values.ts';
+import { parseFlags, positive, UsageError, wholeNumber } from './flags.ts';
+
+/** null: a report's own */
+export type Options = ReturnType<typeof readArguments>;
+
+const DEFAULT_REPORT = 'workloads';
+/** The longest delay to simulate. No link on Earth takes longer, not even one by satellite. */
+const DELAY_MS_MAX = 1_000;
+
+const FLAGS = {
+  seconds: { type: 'string' },
+  'warm-up': { type: 'string' },
+  rounds: { type: 'string' },
+  minutes: { type: 'string' },
+  kills: { type: 'string' },
+  puts: { type: 'string' },
+  keys: { type: 'string' },
+  'value-bytes': { type: 'string' },
+  clients: { type: 'string' },
+  delay: { type: 'string' },
+  'in-flight': { type: 'string' },
+  rates: { type: 'string' },
+  subjects: { type: 'string' },
+  data: { type: 'string' },
+  directory: { type: 'string' },
+  json: { type: 'string' },
+  html: { type: 'string' },
+  chart: { type: 'string' },
+  compare: { type: 'string' },
+  from: { type: 'string' },
+  quick: { type: 'boolean', default: false },
+  processes: { type: 'boolean', default: false },
+  help: { type: 'boolean', short: 'h', default: false },
+} as const;
+
+function wholeNumbers(
+  flag: string,
+  text: string | undefined,
+  max: number,
+): readonly number[] | null {
+  if (text === undefined) return null;
+  const numbers = text.split(',').map((one) => wholeNumber(flag, one.trim(), max) ?? 0);
+  if (new Set(numbers).size !== numbers.length)
+    throw new UsageError(`${flag} names one number twice: '${text}'`);
+  return numbers;
+}
+
+/** @returns milliseconds */
+function delay(text: string | undefined): number | null {
+  if (text === undefined) return null;
+  try {
+    const delayMs = parseDuration(text);
+    if (delayMs <= DELAY_MS_MAX) return delayMs;
+  } catch {
+    // The error below reports it.
+  }
+  throw new UsageError(`--delay takes a time from 1ms to ${DELAY_MS_MAX}ms, not '${text}'`);
+}
+
+function subjects(text: string | undefined): readonly string[] | null {
+  if (text === undefined) return null;
+  const names = text.split(',').map((name) => name.trim());
+  if (new Set(names).size !== names.length)
+    throw new UsageError(`--subjects names one twice: '${text}'`);
+  return names;
+}
+
+/**
+ * @param args without the program's own name
+ * @param reports that there are
+ * @throws UsageError that says what is wrong
+ */
+export function readArguments(args: readonly string[], reports: readonly string[]) {
+  const { values, positionals } = parseFlags(args, FLAGS);
+  const [report = DEFAULT_REPORT, ...rest] = positionals;
+  if (rest.length > 0) throw new UsageError(`one report at a time, not also '${rest.join(' ')}'`);
+  if (!reports.includes(report))
+    throw new UsageError(`there is no report '${report}': ${reports.join(', ')}`);
+  return {
+    report,
+    help: values.help,
+    quick: values.quick,
+    processes: values.processes,
+    seconds: positive('--seconds', values.seconds, 3_600),
+    warmUpSeconds: positive('--warm-up', values['warm-up'], 600),
+    rounds: wholeNumber('--rounds', values.rounds, 1_000),
+    minutes: positive('--minutes', values.minutes, 24 * 60),
+    kills: wholeNumber('--kills', values.kills, 10_000),
+    puts: wholeNumber('--puts', values.puts, 1_000_000_000),
+    keys: wholeNumber('--keys', values.keys, 100_000_000),
+    valueBytes: wholeNumber('--value-bytes', values['value-bytes'], 1_048_576),
+    clients: wholeNumber('--clients', values.clients, 512),
+    delayMs: delay(values.delay),
+    inFlight: wholeNumbers('--in-flight', values['in-flight'], 16_384),
+    rates: wholeNumbers('--rates', values.rates, 1_000_000),
+    subjects: subjects(values.subjects),
+    data: values.data ?? null,
+    directory: values.directory ?? null,
+    json: values.json ?? null,
+    html: values.html ?? null,
+    chart: values.chart ?? null,
+    compare: values.compare ?? null,
+    from: values.from ?? null,
+  };
+}

@@ -1,0 +1,261 @@
+/** The figures of each row, and how they follow from the measurements. */
+import type { Measurement } from '../load/window.ts';
+import { spread } from './statistics.ts';
+import type { Figure } from './statistics.ts';
+
+interface FigureKind {
+  key: string;
+  /** heading of a column */
+  title: string;
+  /** one line for a person */
+  meaning: string;
+  /** null where it is neither */
+  better: 'higher' | 'lower' | null;
+  of: Telling;
+}
+
+type ProcessUse = Measurement['processes'][number];
+
+/** null where this machine or system does not tell */
+type Telling = (measurement: Measurement) => number | null;
+
+/** @param role all nodes together, or the load */
+const sum =
+  (of: (process: ProcessUse) => number | null, role: 'node' | 'load' = 'node'): Telling =>
+  ({ processes }) => {
+    const values = processes.filter((one) => one.role === role).map(of);
+    if (values.length === 0 || values.includes(null)) return null;
+    return values.reduce((total: number, value) => total + (value ?? 0), 0);
+  };
+
+/** The figure of the node with the highest value. */
+const worst =
+  (of: (process: ProcessUse) => number | null): Telling =>
+  ({ processes }) => {
+    const values = processes.map((one) => (one.role === 'node' ? of(one) : null));
+    const known = values.filter((value) => value !== null);
+    return known.length === 0 ? null : Math.max(...known);
+  };
+
+/** @param name of a counter of the node's own */
+const counter = (name: string) => sum(({ counters }) => counters?.[name] ?? null);
+
+const eachOperation =
+  (total: Telling, unit = 1): Telling =>
+  (measurement) => {
+    const value = measurement.operations === 0 ? null : total(measurement);
+    return value === null ? null : value / unit / measurement.operations;
+  };
+
+const eachSecond =
+  (total: Telling, unit = 1): Telling =>
+  (measurement) => {
+    const value = total(measurement);
+    return value === null ? null : value / unit / measurement.seconds;
+  };
+
+const nodesCpu = sum(({ cpuUs }) => cpuUs);
+const loadCpu = sum(({ cpuUs }) => cpuUs, 'load');
+const MIB = 1024 * 1024;
+
+export const FIGURES: readonly FigureKind[] = [
+  {
+    key: 'perSecond',
+    title: 'ops/s',
+    meaning: 'operations acknowledged per second',
+    better: 'higher',
+    of: ({ operations, perSecond }) => (operations === 0 ? null : perSecond),
+  },
+  ...['p50', 'p90', 'p99', 'p999', 'max'].map((key) => ({
+    key: `${key}Ms`,
+    title: `${key.replace('p999', 'p99.9')} ms`,
+    meaning: 'latency; in an open loop, since the moment the operation was due',
+    better: 'lower' as const,
+    of: ({ latency }: Measurement) =>
+      latency?.[key as 'p50' | 'p90' | 'p99' | 'p999' | 'max'] ?? null,
+  })),
+  {
+    key: 'cpuUs',
+    title: 'CPU µs/op',
+    meaning: 'user and system time of all nodes and the load generator, per operation',
+    better: 'lower',
+    of: eachOperation((measurement) => {
+      const [nodes, load] = [nodesCpu(measurement), loadCpu(measurement)];
+      return nodes === null || load === null ? null : nodes + load;
+    }),
+  },
+  {
+    key: 'nodesCpuUs',
+    title: 'nodes',
+    meaning: 'the part of all nodes together',
+    better: 'lower',
+    of: eachOperation(nodesCpu),
+  },
+  {
+    key: 'loadCpuUs',
+    title: 'load',
+    meaning: 'the part of the load generator: client library and measuring',
+    better: 'lower',
+    of: eachOperation(loadCpu),
+  },
+  {
+    key: 'loadCores',
+    title: 'load cores',
+    meaning: 'cores that the load generator kept busy: near 1 it is the bottleneck',
+    better: null,
+    of: eachSecond(loadCpu, 1e6),
+  },
+  {
+    key: 'writtenKib',
+    title: 'KiB/op',
+    meaning: 'bytes that all nodes handed to write calls, sockets and files together (wchar)',
+    better: 'lower',
+    of: eachOperation(
+      sum(({ writtenBytes }) => writtenBytes),
+      1024,
+    ),
+  },
+  {
+    key: 'diskKib',
+    title: 'disk KiB/op',
+    meaning: 'the part that reached the block layer (write_bytes)',
+    better: 'lower',
+    of: eachOperation(
+      sum(({ diskBytes }) => diskBytes),
+      1024,
+    ),
+  },
+  {
+    key: 'syncs',
+    title: 'syncs/op',
+    meaning: 'synced writes of all nodes together, per operation',
+    better: 'lower',
+    of: eachOperation(counter('syncs')),
+  },
+  {
+    key: 'framesOut',
+    title: 'frames/op',
+    meaning: 'frames that all nodes sent, per operation',
+    better: 'lower',
+    of: eachOperation(counter('framesOut')),
+  },
+  {
+    key: 'verified',
+    title: 'verified/op',
+    meaning: 'messages that all nodes checked and accepted, signed or not, per operation',
+    better: 'lower',
+    of: eachOperation(counter('verified')),
+  },
+  ...[
+    { key: 'requests', title: 'requests/op', what: 'requests that clients sent to all nodes' },
+    { key: 'reads', title: 'reads/op', what: 'questions of clients, such as who leads' },
+    { key: 'replies', title: 'replies/op', what: 'answers of all nodes to clients' },
+    { key: 'signatures', title: 'signed/op', what: 'signatures that all nodes made' },
+  ].map(({ key, title, what }) => ({
+    key,
+    title,
+    meaning: `${what}, per operation`,
+    better: 'lower' as const,
+    of: eachOperation(counter(key)),
+  })),
+  {
+    key: 'perEntry',
+    title: 'ops/entry',
+    meaning: 'operations that share a log entry',
+    better: 'higher',
+    of: (measurement) => {
+      const entries = worst(({ counters }) => counters?.['entries'] ?? null)(measurement);
+      return entries === null || measurement.operations === 0
+        ? null
+        : measurement.operations / Math.max(1, entries);
+    },
+  },
+  {
+    key: 'nodesCores',
+    title: 'cores',
+    meaning: 'cores that all nodes together kept busy',
+    better: 'lower',
+    of: eachSecond(nodesCpu, 1e6),
+  },
+  ...[
+    { name: 'framesOut', title: 'frames/s', what: 'frames sent' },
+    { name: 'verified', title: 'verified/s', what: 'messages checked and accepted, signed or not' },
+    { name: 'syncs', title: 'syncs/s', what: 'synced writes' },
+  ].map(({ name, title, what }) => ({
+    key: `${name}PerSecond`,
+    title,
+    meaning: `${what} of all nodes together, per second`,
+    better: 'lower' as const,
+    of: eachSecond(counter(name)),
+  })),
+  {
+    key: 'rssMib',
+    title: 'RSS MiB',
+    meaning: 'memory of the largest node at the end (VmRSS)',
+    better: 'lower',
+    of: worst(({ rssBytes }) => rssBytes && rssBytes / MIB),
+  },
+  {
+    key: 'peakMib',
+    title: 'peak MiB',
+    meaning: 'memory of the largest node at its highest during the row (VmHWM)',
+    better: 'lower',
+    of: worst(({ peakBytes }) => peakBytes && peakBytes / MIB),
+  },
+  {
+    key: 'loopDelayMs',
+    title: 'loop ms',
+    meaning: "the longest delay of any node's event loop, including the warm-up of the row",
+    better: 'lower',
+    of: worst(({ loopDelayMs }) => loopDelayMs),
+  },
+  {
+    key: 'othersCores',
+    title: 'others',
+    meaning: 'cores that everything else on the machine kept busy, which disturbed the row',
+    better: null,
+    of: ({ othersCores }) => othersCores,
+  },
+  {
+    key: 'stealCores',
+    title: 'steal',
+    meaning: 'cores that the hypervisor gave to others',
+    better: null,
+    of: ({ stealCores }) => stealCores,
+  },
+  {
+    key: 'unanswered',
+    title: 'unanswered',
+    meaning:
+      'in an open loop: operations that were due, but not acknowledged when the time was over',
+    better: 'lower',
+    of: ({ open }) => open?.unanswered ?? null,
+  },
+  {
+    key: 'latenessMs',
+    title: 'late ms',
+    meaning: "in an open loop: the 99th percentile of the generator's own lateness",
+    better: null,
+    of: ({ open }) => open?.latenessP99Ms ?? null,
+  },
+];
+
+export function figureKind(key: string): FigureKind {
+  const kind = FIGURES.find((figure) => figure.key === key);
+  if (kind === undefined) throw new Error(`there is no figure ${key}`);
+  return kind;
+}
+
+/**
+ * The figures that every round has.
+ *
+ * @param rounds at least one
+ */
+export function figuresOf(rounds: readonly Measurement[]): Record<string, Figure> {
+  const figures: Record<string, Figure> = {};
+  for (const { key, of } of FIGURES) {
+    const values = rounds.map(of).filter((value) => value !== null);
+    if (values.length === rounds.length) figures[key] = spread(values);
+  }
+  return figures;
+}

@@ -1,0 +1,165 @@
+/** Lines over an axis, each with the band between its lowest and highest round. */
+import { formatNumber, formatTick } from '../text/format.ts';
+import { linearTicks, logTicks, makeScale } from './scale.ts';
+import { element, label, legendOf, pathThrough } from './svg.ts';
+
+export interface Point {
+  x: number;
+  y: number;
+  min?: number;
+  max?: number;
+}
+
+/** points from left to right */
+export interface Series {
+  name: string;
+  color: number;
+  dashed?: boolean;
+  points: readonly Point[];
+}
+
+interface Span {
+  name: string;
+  from: number;
+  to: number;
+  shaded: boolean;
+}
+
+interface LineChart {
+  /** what it shows, for who cannot see it */
+  title: string;
+  x: { title: string; log?: boolean; ticks?: readonly number[] };
+  y: { title: string; log?: boolean; max?: number };
+  series: readonly Series[];
+  /** default true */
+  dots?: boolean;
+  /** stretches of the x axis that have a name */
+  spans?: readonly Span[];
+  /** of the plot */
+  height?: number;
+}
+
+const WIDTH = 760;
+const LEFT = 64;
+const TOP = 40;
+const RIGHT = WIDTH - 24;
+const PLOT_HEIGHT = 288;
+const BELOW = 52;
+
+interface Plot {
+  top: number;
+  bottom: number;
+}
+
+function axes({ x, y, series }: LineChart, { top, bottom }: Plot) {
+  const points = series.flatMap((one) => one.points);
+  const tops = points.map((point) => point.max ?? point.y);
+  const xs = points.map((point) => point.x);
+  const yTicks = y.log
+    ? logTicks(Math.min(...points.map((point) => point.min ?? point.y)), Math.max(...tops))
+    : linearTicks(y.max ?? Math.max(...tops));
+  const xTicks = x.ticks ?? linearTicks(Math.max(...xs));
+  // A narrow margin keeps the first dot off the axis.
+  const margin = x.log ? 1.12 : 0;
+  const [xFrom, xTo] = [Math.min(...xTicks), Math.max(...xTicks)];
+  const xRange = x.log
+    ? { type: 'log' as const, from: xFrom / margin, to: xTo * margin }
+    : { type: 'linear' as const, from: xFrom, to: xTo };
+  const [yFrom, yTo] = [yTicks[0] ?? 0, yTicks.at(-1) ?? 1];
+  return {
+    xTicks,
+    yTicks,
+    toX: makeScale(xRange, LEFT, RIGHT),
+    toY: makeScale({ type: y.log ? 'log' : 'linear', from: yFrom, to: yTo }, bottom, top),
+  };
+}
+
+function frame(
+  { x, y }: LineChart,
+  { xTicks, yTicks, toX, toY }: ReturnType<typeof axes>,
+  { top, bottom }: Plot,
+) {
+  return [
+    ...yTicks.flatMap((tick) => [
+      element('line', {
+        class: 'grid',
+        x1: LEFT,
+        x2: RIGHT,
+        y1: toY(tick),
+        y2: toY(tick),
+      }),
+      label(LEFT - 10, toY(tick) + 4, formatTick(tick), { class: 'tick end' }),
+    ]),
+    ...xTicks.map((tick) =>
+      label(toX(tick), bottom + 20, formatTick(tick), { class: 'tick middle' }),
+    ),
+    element('line', {
+      class: 'axis',
+      x1: LEFT,
+      x2: RIGHT,
+      y1: bottom,
+      y2: bottom,
+    }),
+    label(LEFT - 10, top - 22, y.title, { class: 'axis-title' }),
+    label(RIGHT, bottom + 42, x.title, { class: 'axis-title end' }),
+  ];
+}
+
+function line(
+  { name, color, dashed, points }: Series,
+  { toX, toY }: ReturnType<typeof axes>,
+  dots: boolean,
+  xTitle: string,
+) {
+  const upper = points.map(({ x, y, max = y }) => [toX(x), toY(max)] as const);
+  const lower = points.map(({ x, y, min = y }) => [toX(x), toY(min)] as const);
+  const band = `${pathThrough([...upper, ...lower.reverse()])}Z`;
+  const kind = `series-${color}${dashed === true ? ' dashed' : ''}`;
+  return [
+    element('path', { class: `band series-${color}`, d: band }),
+    element('path', {
+      class: `line ${kind}`,
+      d: pathThrough(points.map(({ x, y }) => [toX(x), toY(y)])),
+    }),
+    ...(dots ? points : []).map(({ x, y }) =>
+      element(
+        'circle',
+        { class: `dot series-${color}`, cx: toX(x), cy: toY(y), r: 4.5 },
+        element('title', {}, `${name}: ${formatNumber(y)} at ${formatTick(x)} ${xTitle}`),
+      ),
+    ),
+  ];
+}
+
+function background(
+  spans: readonly Span[],
+  { toX }: ReturnType<typeof axes>,
+  { top, bottom }: Plot,
+) {
+  return spans.flatMap(({ name, from, to, shaded }) => {
+    const [x, end] = [toX(from), toX(to)];
+    const size = { x, y: top, width: end - x, height: bottom - top };
+    return [
+      ...(shaded ? [element('rect', { class: 'span', ...size })] : []),
+      label((x + end) / 2, top - 7, name, { class: 'span-name middle' }),
+    ];
+  });
+}
+
+/**
+ * @param chart at least one point
+ * @returns HTML
+ */
+export function lineChart(chart: LineChart): string {
+  const { title, series, dots = true, x, spans = [], height = PLOT_HEIGHT } = chart;
+  const plot = { top: TOP, bottom: TOP + height };
+  const placed = axes(chart, plot);
+  const viewBox = `0 0 ${WIDTH} ${plot.bottom + BELOW}`;
+  const drawing = element('svg', { viewBox, role: 'img', 'aria-label': title }, [
+    element('title', {}, title),
+    ...background(spans, placed, plot),
+    ...frame(chart, placed, plot),
+    ...series.flatMap((one) => line(one, placed, dots, x.title)),
+  ]);
+  return legendOf(series) + drawing.markup;
+}

@@ -1,0 +1,43 @@
+/** A closed loop keeps a number of operations in flight, and starts the next one as soon as one is answered. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { DriverClient } from '../contract.ts';
+import type { Call, Source } from './sources.ts';
+import type { Window } from './window.ts';
+
+/** The pause after a failed operation, so that a cluster that is down is not flooded. */
+const REST_MS = 50;
+
+/** Runs until the window is over, or the source has no more operations. */
+export async function closedLoop(
+  clients: readonly DriverClient[],
+  source: Source,
+  inFlight: number,
+  window: Window,
+): Promise<void> {
+  await Promise.all(
+    Array.from({ length: inFlight }, async (_, at) => {
+      const client = clients[at % clients.length];
+      if (client === undefined) throw new Error('no client');
+      while (!window.isOver) {
+        const call = source.next();
+        if (call === null) return;
+        await once(client, call, window);
+      }
+    }),
+  );
+}
+
+async function once(client: DriverClient, call: Call, window: Window): Promise<void> {
+  const sentMs = performance.now();
+  try {
+    await call(client);
+  } catch (error) {
+    window.failed(error);
+    await sleep(REST_MS);
+    return;
+  }
+  // Counts an operation when it ends, so that rate and latency describe the same operations.
+  if (!window.isOpen) return;
+  window.acknowledged();
+  window.record(performance.now() - sentMs);
+}

@@ -1,0 +1,167 @@
+/**
+ * etcd's v3 API over gRPC, with every connection to the leader, like etcd's own benchmark with `--target-leader`. This
+ * is the shortest path. It needs no Node library that would slow etcd down.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { loadMethods } from '../../../src/etcd/api/messages/schema.ts';
+import type { DriverClient } from '../../contract.ts';
+import { openChannel } from './grpc.ts';
+import type { Channel } from './grpc.ts';
+import { patiently, POLL_MS, START_MS } from './patiently.ts';
+
+type Caller = Pick<Channel, 'call'>;
+
+interface Endpoint {
+  name: string;
+  url: string;
+}
+
+/**
+ * Counters of synced writes, and how many syncs each count stands for. A commit of the database (bbolt) syncs its data
+ * first, and then the page that refers to them.
+ */
+const SYNCS_COUNTED = [
+  ['etcd_disk_wal_fsync_duration_seconds_count', 1],
+  ['etcd_disk_backend_commit_duration_seconds_count', 2],
+] as const;
+
+const METHODS = loadMethods();
+
+/**
+ * A call of etcd's API. The caller decodes the answer.
+ *
+ * @param name such as `KV.put`
+ */
+function callOf(name: string) {
+  const method = METHODS.find(({ service, call }) => `${service}.${call}` === name);
+  if (method === undefined) throw new Error(`etcd has no call ${name}`);
+  const { path, request, response } = method;
+  return {
+    send: (channel: Caller, message: Readonly<Record<string, unknown>>) =>
+      channel.call(path, [request.encode(message).finish()]),
+    read: (answer: Uint8Array): unknown => response.decode(answer),
+  };
+}
+
+const PUT = callOf('KV.put');
+const RANGE = callOf('KV.range');
+const STATUS = callOf('Maintenance.status');
+
+/**
+ * Connects to the first URL. Once that connection has ended, the next call dials the next URL, as etcd's clients do.
+ */
+async function openRedialing(urls: readonly string[]): Promise<Caller> {
+  let attempts = 0;
+  const dial = () => openChannel(urls[attempts++ % urls.length] ?? '');
+  let channel = await dial();
+  let dialing: Promise<unknown> | null = null;
+  return {
+    call(path, parts) {
+      if (!channel.hasEnded) return channel.call(path, parts);
+      dialing ??= dial()
+        .then((next) => (channel = next))
+        .finally(() => (dialing = null));
+      return dialing.then(() => channel.call(path, parts));
+    },
+  };
+}
+
+function driverClient(channel: Caller): DriverClient {
+  const range = async (key: string, serializable: boolean) => {
+    const answer = await RANGE.send(channel, { key: Buffer.from(key), serializable });
+    const { kvs } = RANGE.read(answer) as { kvs: { value: Uint8Array }[] };
+    return kvs[0]?.value.length ?? null;
+  };
+  return {
+    put: (key, value) => PUT.send(channel, { key: Buffer.from(key), value }),
+    putWithReceipt: () => Promise.reject(new Error('etcd gives no receipts')),
+    get: (key) => range(key, false),
+    getOrdered: (key) => range(key, false),
+    getLocal: (key) => range(key, true),
+  };
+}
+
+/** @param metrics what etcd answers at `/metrics` */
+export function syncsIn(metrics: string): number {
+  return SYNCS_COUNTED.reduce((sum, [name, syncs]) => {
+    const found = new RegExp(`^${name} (\\S+)$`, 'mu').exec(metrics);
+    return sum + syncs * Number(found?.[1] ?? NaN);
+  }, 0);
+}
+
+/** Reads how often etcd has synced. Tangaroa's etcd API has no such page. */
+async function syncsOf(url: string): Promise<number> {
+  const page = await fetch(`${url}/metrics`);
+  return page.ok ? syncsIn(await page.text()) : NaN;
+}
+
+interface Standing {
+  endpoint: Endpoint;
+  member: string;
+  leader: string;
+  term: number;
+  applied: number;
+}
+
+async function statusOf(endpoint: Endpoint, channel: Caller): Promise<Standing> {
+  const answer = STATUS.read(await STATUS.send(channel, {}));
+  const { header, leader, raftTerm, raftAppliedIndex } = answer as {
+    header: { member_id: unknown };
+    leader: unknown;
+    raftTerm: unknown;
+    raftAppliedIndex: unknown;
+  };
+  return {
+    endpoint,
+    member: String(header.member_id),
+    leader: String(leader),
+    term: Number(raftTerm),
+    applied: Number(raftAppliedIndex),
+  };
+}
+
+function leaderAmong(standings: readonly Standing[]): Endpoint | null {
+  const leader = standings.find(({ member, leader: named }) => named !== '0' && named === member);
+  return leader?.endpoint ?? null;
+}
+
+/** @param count connections */
+export async function connect({ endpoints }: { endpoints: readonly Endpoint[] }, count: number) {
+  const watchers = await Promise.all(
+    endpoints.map(async (endpoint) => ({
+      endpoint,
+      channel: await patiently(() => openRedialing([endpoint.url])),
+    })),
+  );
+  // Nodes that are down are left out.
+  const standings = async () => {
+    const asked = watchers.map(({ endpoint, channel }) =>
+      statusOf(endpoint, channel).catch(() => []),
+    );
+    return (await Promise.all(asked)).flat();
+  };
+  const leaderNow = async () => leaderAmong(await standings());
+
+  const untilMs = performance.now() + START_MS;
+  let leader = await leaderNow();
+  while (leader === null && performance.now() < untilMs) {
+    await sleep(POLL_MS);
+    leader = await leaderNow();
+  }
+  if (leader === null) throw new Error('etcd has no leader');
+  const urls = [...new Set([leader, ...endpoints].map(({ url }) => url))];
+  const channels = await Promise.all(Array.from({ length: count }, () => openRedialing(urls)));
+  return {
+    clients: channels.map(driverClient),
+    counts: async () => {
+      const all = await standings();
+      const leads = leaderAmong(all)?.name ?? null;
+      const counts = all.map(async ({ endpoint, term, applied }) => {
+        const counters = { syncs: await syncsOf(endpoint.url) };
+        const one = { leader: leads, term, backoff: 0, applied, counters };
+        return [endpoint.name, one] as const;
+      });
+      return Object.fromEntries(await Promise.all(counts));
+    },
+  };
+}

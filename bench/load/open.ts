@@ -1,0 +1,99 @@
+/** An open loop: operations become due at a fixed rate, whether or not earlier ones were answered. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { DriverClient } from '../contract.ts';
+import { percentile } from '../figures/statistics.ts';
+import { dueAtMs, dueUntil } from './schedule.ts';
+import type { Source } from './sources.ts';
+import type { Measurement, Window } from './window.ts';
+
+/** The most operations in memory. Further ones are sent later, but their latency counts from when they were due. */
+const OUTSTANDING_MAX = 16_384;
+/** How often the generator wakes up. The report includes its own lateness. */
+const WAKE_MS = 1;
+/** How long to wait for answers after the end. */
+const DRAIN_MS = 10_000;
+
+interface OpenLoad {
+  perSecond: number;
+  clients: readonly DriverClient[];
+  source: Source;
+}
+
+/** Runs until the window is over and its operations are answered, or `DRAIN_MS` after. */
+export async function openLoop(
+  { perSecond, clients, source }: OpenLoad,
+  window: Window,
+): Promise<Measurement['open']> {
+  const startMs = performance.now();
+  /** when each that has no answer was due */
+  const outstanding = new Set<number>();
+  const latenessMs: number[] = [];
+  let issued = 0;
+  let inTime = 0;
+
+  const answered = (dueMs: number) => {
+    if (window.isOpen) window.acknowledged();
+    if (window.isOpen && isWithin(dueMs, window)) inTime++;
+  };
+  /** Called for successes and failures. A failed operation has waited at least until now. */
+  const settle = (dueMs: number) => {
+    outstanding.delete(dueMs);
+    if (isWithin(dueMs, window)) window.record(performance.now() - dueMs);
+  };
+  const issue = () => {
+    const dueMs = startMs + dueAtMs(perSecond, issued);
+    const client = clients[issued++ % clients.length];
+    const call = source.next();
+    if (client === undefined || call === null) throw new Error('nothing to do');
+    outstanding.add(dueMs);
+    if (window.isOpen) latenessMs.push(performance.now() - dueMs);
+    call(client)
+      .then(
+        () => answered(dueMs),
+        (error) => window.failed(error),
+      )
+      .finally(() => settle(dueMs));
+  };
+
+  while (!window.isOver) {
+    const due = dueUntil(perSecond, performance.now() - startMs);
+    while (issued < due && outstanding.size < OUTSTANDING_MAX) issue();
+    await sleep(WAKE_MS);
+  }
+  await drain(outstanding);
+  const endMs = performance.now();
+  // Operations without an answer, and those that were never sent, have waited at least until now.
+  for (const dueMs of [...outstanding, ...neverIssued(perSecond, startMs, issued, window.toMs)])
+    if (isWithin(dueMs, window)) window.record(endMs - dueMs);
+
+  latenessMs.sort((a, b) => a - b);
+  const due = dueIn(perSecond, startMs, window);
+  return {
+    due,
+    unanswered: due - inTime,
+    latenessP99Ms: latenessMs.length === 0 ? 0 : percentile(latenessMs, 99),
+  };
+}
+
+function isWithin(dueMs: number, window: Window): boolean {
+  return dueMs >= window.fromMs && dueMs < window.toMs;
+}
+
+function dueIn(perSecond: number, startMs: number, window: Window): number {
+  return dueUntil(perSecond, window.toMs - startMs) - dueUntil(perSecond, window.fromMs - startMs);
+}
+
+function neverIssued(
+  perSecond: number,
+  startMs: number,
+  issued: number,
+  untilMs: number,
+): number[] {
+  const count = Math.max(0, dueUntil(perSecond, untilMs - startMs) - issued);
+  return Array.from({ length: count }, (_, at) => startMs + dueAtMs(perSecond, issued + at));
+}
+
+async function drain(outstanding: ReadonlySet<number>): Promise<void> {
+  const untilMs = performance.now() + DRAIN_MS;
+  while (outstanding.size > 0 && performance.now() < untilMs) await sleep(10);
+}

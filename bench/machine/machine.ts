@@ -1,0 +1,63 @@
+/** Describes the machine and the date, which every figure depends on. */
+import { execFileSync } from 'node:child_process';
+import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
+import process from 'node:process';
+import { REPOSITORY_URL } from '../paths.ts';
+
+export interface Machine {
+  cpu: string;
+  cores: number;
+  memoryGib: number;
+  system: string;
+  node: string;
+  /** of the working tree; `+` where it was changed since */
+  commit: string;
+  /** ISO 8601 */
+  date: string;
+  /** the load average of one minute */
+  loadAtStart: number;
+}
+
+/** Above this load per core, other programs affect all figures. */
+const BUSY_PER_CORE = 0.3;
+
+function git(args: readonly string[]): string {
+  return execFileSync('git', args, { cwd: REPOSITORY_URL, encoding: 'utf8', stdio: 'pipe' }).trim();
+}
+
+function commit(): string {
+  try {
+    const changed = git(['status', '--porcelain', '--untracked-files=no']) !== '';
+    return git(['rev-parse', '--short=10', 'HEAD']) + (changed ? '+' : '');
+  } catch {
+    return 'no git';
+  }
+}
+
+export function describeMachine(): Machine {
+  return {
+    cpu: cpus()[0]?.model.trim() ?? 'unknown processor',
+    cores: availableParallelism(),
+    memoryGib: Math.round(totalmem() / 2 ** 30),
+    system: `${process.platform} ${process.arch}`,
+    node: process.versions.node,
+    commit: commit(),
+    date: new Date().toISOString(),
+    loadAtStart: loadNow(),
+  };
+}
+
+export function loadNow(): number {
+  return loadavg()[0] ?? 0;
+}
+
+export function busyWarning({ loadAtStart, cores }: Machine): string | null {
+  if (loadAtStart <= BUSY_PER_CORE * cores) return null;
+  return `the machine was busy before the run (load average ${loadAtStart.toFixed(2)} on ${cores} cores): figures are worse than it can do`;
+}
+
+export function machineLine(machine: Machine, loadAtEnd: number): string {
+  const { cpu, cores, memoryGib, system, node, date } = machine;
+  const load = `load average ${machine.loadAtStart.toFixed(2)} at the start, ${loadAtEnd.toFixed(2)} at the end`;
+  return `${cpu}, ${cores} cores, ${memoryGib} GiB, ${system}, Node ${node}, commit ${machine.commit}, ${date.slice(0, 16).replace('T', ' ')} UTC, ${load}`;
+}

@@ -1,0 +1,102 @@
+/** How much a backup slows writers down, and how long it takes to make one, and to restore a cluster from it. */
+import { parseSubject } from '../cluster/subjects.ts';
+import { median } from '../figures/statistics.ts';
+import { lineChart } from '../html/line-chart.ts';
+import { runCopies } from '../run/copies.ts';
+import type { Copies } from '../run/copies.ts';
+import { NOTHING } from '../run/result.ts';
+import { formatNumber, formatRatio } from '../text/format.ts';
+import type { Table } from '../text/table.ts';
+import { closed } from '../workloads.ts';
+import { paceOf, refuseSubjects, VALUE_BYTES } from './plan.ts';
+import type { Report } from './plan.ts';
+
+const BASE = 'tangaroa:4';
+const IN_FLIGHT = 256;
+/** A state of 1 GB. Its values are large, because a million small ones would take much longer to write. */
+const KEYS = 16_000;
+const QUICK_KEYS = 1_000;
+const STATE_VALUE_BYTES = 65_536;
+
+const megabytes = (bytes: number) => formatNumber(bytes / 1e6);
+
+/** The ratio of puts per second during a backup to those without one. */
+const shareOf = ({ before, between, ...backups }: Copies, which: 'first' | 'next') =>
+  median(backups[which].puts) / median([...before, ...between]);
+
+const tableOf = (copies: readonly Copies[]): Table => ({
+  columns: [
+    { title: '', left: true },
+    { title: 'state MB' },
+    { title: 'backup s', meaning: 'of the whole state, while no client writes' },
+    { title: 'under load s', meaning: 'the same, while the load goes on' },
+    { title: 'puts/s meanwhile', meaning: 'to those without a backup' },
+    { title: 'next s', meaning: 'a backup into the same directory, while the load goes on' },
+    { title: 'new MB', meaning: 'what that copied' },
+    { title: 'puts/s then', meaning: 'to those without a backup' },
+    { title: 'unchanged s', meaning: 'a backup without any write since the last one' },
+    { title: 'restore s', meaning: 'until the files of the new cluster exist' },
+    { title: 'serves after s', meaning: 'from the start of the new nodes to their first put' },
+  ],
+  rows: copies.map((one) => [
+    one.subject.label,
+    megabytes(one.first.bytes),
+    formatNumber(one.atRest.seconds),
+    formatNumber(one.first.seconds),
+    formatRatio(shareOf(one, 'first')),
+    formatNumber(one.next.seconds),
+    megabytes(one.next.newBytes),
+    formatRatio(shareOf(one, 'next')),
+    formatNumber(one.unchanged.seconds),
+    formatNumber(one.restoreSeconds),
+    formatNumber(one.serveSeconds),
+  ]),
+});
+
+function ratePlot({ before, first, between, next }: Copies): string {
+  const parts = Object.entries({ before, first: first.puts, between, next: next.puts });
+  let from = 0;
+  return lineChart({
+    title: 'puts per second before, during and between two backups',
+    x: { title: 'stretch of 2 s' },
+    y: { title: 'puts per second' },
+    series: parts.map(([name, rates], color) => {
+      const points = rates.map((y, at) => ({ x: from + at + 1, y }));
+      from += rates.length;
+      return { name, color, points };
+    }),
+  });
+}
+
+export const backups: Report = {
+  name: 'backups',
+  summary: 'a backup under load, the next one, and a new cluster of it',
+  title: 'Backups',
+  lead: ({ copies = [] }) =>
+    copies
+      .map(
+        (one) =>
+          `${megabytes(one.first.bytes)} MB are backed up in ${formatNumber(one.atRest.seconds)} s, and under load in ${formatNumber(one.first.seconds)} s, with puts per second ${formatRatio(shareOf(one, 'first'))} meanwhile. The next backup takes ${formatNumber(one.next.seconds)} s, with ${formatRatio(shareOf(one, 'next'))}, and a restore ${formatNumber(one.restoreSeconds)} s.`,
+      )
+      .join(' '),
+  plan: (options) => {
+    refuseSubjects(options, 'backups');
+    const [inFlight = IN_FLIGHT] = options.inFlight ?? [];
+    const workload = closed('put', inFlight, VALUE_BYTES);
+    const state = {
+      valueBytes: options.valueBytes ?? STATE_VALUE_BYTES,
+      keys: options.keys ?? (options.quick ? QUICK_KEYS : KEYS),
+    };
+    return {
+      pace: { ...paceOf(options), rounds: 1 },
+      measure: async (context) => {
+        const plan = { workload, state };
+        return { ...NOTHING, ...(await runCopies(parseSubject(BASE), plan, context)) };
+      },
+    };
+  },
+  sections: ({ copies = [] }) => [
+    ...copies.map((one) => ({ title: 'Puts meanwhile', plot: () => ratePlot(one) })),
+    { title: 'Backup and restore', table: tableOf(copies) },
+  ],
+};

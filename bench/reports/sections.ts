@@ -1,0 +1,148 @@
+/** The parts of reports: tables and plots of measured rows. */
+import { figureKind } from '../figures/figures.ts';
+import type { MeasuredRow } from '../run/result.ts';
+import { formatFigure, formatNumber, formatSpread } from '../text/format.ts';
+import { tableOf } from '../text/table.ts';
+import type { ColumnOf, Table } from '../text/table.ts';
+
+/** A part of a report. The terminal prints title, text and table; the page everything. */
+export interface Section {
+  title: string;
+  text?: string;
+  /** SVG */
+  plot?: () => string;
+  table?: Table;
+  /** whether the page hides the table until the reader opens it */
+  folded?: boolean;
+}
+
+const SPEED = ['p50Ms', 'p90Ms', 'p99Ms', 'p999Ms', 'maxMs', 'unanswered', 'latenessMs'];
+const COST = [
+  ...['cpuUs', 'nodesCpuUs', 'loadCpuUs', 'loadCores', 'othersCores', 'writtenKib', 'diskKib'],
+  ...['syncs', 'framesOut', 'verified', 'rssMib', 'peakMib', 'loopDelayMs'],
+];
+const COUNTS = ['perEntry', 'requests', 'reads', 'replies', 'signatures'];
+const REST = [
+  ...['nodesCores', 'framesOutPerSecond', 'verifiedPerSecond', 'syncsPerSecond'],
+  ...['rssMib', 'loopDelayMs', 'othersCores'],
+];
+
+type Column = ColumnOf<MeasuredRow>;
+
+/** Leaves out missing sections. */
+export const present = (sections: readonly (Section | false)[]): Section[] =>
+  sections.filter((section) => section !== false);
+
+export function figureColumn(key: string): Column {
+  const { title, meaning } = figureKind(key);
+  return { title, meaning, of: ({ figures }) => formatFigure(figures[key]) };
+}
+
+/** The columns for figures that at least one row has. */
+const told = (keys: readonly string[], rows: readonly MeasuredRow[]) =>
+  keys.filter((key) => rows.some(({ figures }) => figures[key] !== undefined)).map(figureColumn);
+
+/** A table of rows. If several subjects have several rows each, the subjects are headings. */
+function rowTable(rows: readonly MeasuredRow[], columns: readonly Column[]): Table {
+  const loads = new Set(rows.map(({ workload }) => workload.label));
+  const subjects = new Set(rows.map(({ subject }) => subject.id));
+  const isBySubject = subjects.size > 1 && loads.size === 1;
+  const names: Column = {
+    title: isBySubject ? [...loads].join() : '',
+    left: true,
+    of: ({ subject, workload }) => (isBySubject ? subject : workload).label,
+  };
+  const table = tableOf([names, ...columns], rows);
+  if (isBySubject || subjects.size === 1) return table;
+  const headed = table.rows.flatMap((cells, at) => {
+    const { id, label } = (rows[at] as MeasuredRow).subject;
+    return rows[at - 1]?.subject.id === id ? [cells] : [[`${label}:`], cells];
+  });
+  return { ...table, rows: headed };
+}
+
+/** The resources that each process used in the last round. */
+export function processSection(all: readonly MeasuredRow[]): Section {
+  const nameOf = ({ subject, workload }: MeasuredRow) => `${subject.label} · ${workload.label}`;
+  const processes = all
+    .filter((row) => !isAtRest(row))
+    .flatMap((row) => {
+      const { processes: used = [], operations = 0 } = row.rounds.at(-1) ?? {};
+      return used.map((one, at) => ({ one, operations, name: at === 0 ? nameOf(row) : '' }));
+    });
+  /** @param of value and unit */
+  const column = (
+    title: string,
+    of: (used: (typeof processes)[number]) => readonly [number | null | undefined, number],
+  ) => ({
+    title,
+    of: (used: (typeof processes)[number]) => {
+      const [value, unit] = of(used);
+      return value === null || value === undefined ? '–' : formatNumber(value / unit);
+    },
+  });
+  const table = tableOf(
+    [
+      {
+        title: 'process',
+        left: true,
+        of: ({ one }) => (one.leads ? `${one.name} (leads)` : one.name),
+      },
+      column('CPU µs/op', ({ one, operations }) => [one.cpuUs, operations]),
+      column('KiB/op', ({ one, operations }) => [one.writtenBytes, 1024 * operations]),
+      column('disk KiB/op', ({ one, operations }) => [one.diskBytes, 1024 * operations]),
+      column('syncs/op', ({ one, operations }) => [one.counters?.['syncs'], operations]),
+      column('RSS MiB', ({ one }) => [one.rssBytes, 2 ** 20]),
+      column('peak MiB', ({ one }) => [one.peakBytes, 2 ** 20]),
+      column('loop ms', ({ one }) => [one.loopDelayMs, 1]),
+    ],
+    processes,
+  );
+  const rows = table.rows.flatMap((cells, at) => {
+    const name = processes[at]?.name ?? '';
+    return name === '' ? [cells] : [[name], cells];
+  });
+  return {
+    title: 'Every process by itself',
+    text: 'Figures of the last round, per operation of the row.',
+    folded: true,
+    table: { ...table, rows },
+  };
+}
+
+const isAtRest = ({ workload }: MeasuredRow) => workload.loop.type === 'rest';
+
+/** The sections at the end of every report of rows. */
+export function figureSections(all: readonly MeasuredRow[]): Section[] {
+  const [rows, resting] = [all.filter((row) => !isAtRest(row)), all.filter(isAtRest)];
+  const spread = {
+    title: 'min–max',
+    meaning: 'the lowest and the highest round',
+    of: ({ figures }: MeasuredRow) => formatSpread(figures['perSecond']),
+  };
+  return present([
+    rows.length > 0 && {
+      title: 'Speed',
+      text: 'Operations acknowledged per second, and how long one took.',
+      table: rowTable(rows, [figureColumn('perSecond'), spread, ...told(SPEED, rows)]),
+    },
+    rows.length > 0 && {
+      title: 'Cost',
+      text: 'The cost of one operation, for all nodes together unless the column says otherwise.',
+      table: rowTable(rows, told(COST, rows)),
+    },
+    told(COUNTS, rows).length > 0 && {
+      title: 'Messages',
+      text: 'What nodes and clients exchange for one operation. These counts hardly depend on the machine.',
+      table: rowTable(rows, told(COUNTS, rows)),
+    },
+    resting.length > 0 && {
+      title: 'At rest',
+      text: 'The cost of heartbeats and their proofs, while no client sends anything.',
+      table: tableOf(
+        [{ title: '', left: true, of: ({ subject }) => subject.label }, ...told(REST, resting)],
+        resting,
+      ),
+    },
+  ]);
+}

@@ -1,0 +1,63 @@
+/** Measures what the relay itself adds to the latency, so that readers can deduct it: the round trip of a byte. */
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { startRelay } from '../cluster/distant.ts';
+import { median } from '../figures/statistics.ts';
+import type { Links } from './result.ts';
+import type { RunContext } from './rounds.ts';
+
+const ROUND_TRIPS = 25;
+
+/** Opens a port that sends everything back. */
+async function openEcho(): Promise<{ port: number; close: () => void }> {
+  const server = createServer((socket) => socket.setNoDelay(true).pipe(socket));
+  server.listen({ host: '127.0.0.1', port: 0 });
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  return { port, close: () => void server.close() };
+}
+
+/**
+ * @param port of an echo
+ * @returns the median in ms
+ */
+async function roundTripMs(port: number): Promise<number> {
+  const socket = connect({ host: '127.0.0.1', port, noDelay: true });
+  const times = [];
+  // The first round trip includes the connection, so it does not count.
+  for (let at = 0; at <= ROUND_TRIPS; at++) {
+    const sentMs = performance.now();
+    socket.write('x');
+    await once(socket, 'data');
+    times.push(performance.now() - sentMs);
+  }
+  socket.destroy();
+  return median(times.slice(1));
+}
+
+/** @param delayMs in each direction */
+export async function measureLinks(
+  delayMs: number,
+  { directory, children }: RunContext,
+): Promise<Links> {
+  const echo = await openEcho();
+  const throughRelay = async (ms: number) => {
+    const options = { delayMs: ms, directory, children };
+    const { relay, ports } = await startRelay([echo.port], options);
+    const tripMs = await roundTripMs(ports[0] ?? 0);
+    relay.process.kill('SIGKILL');
+    await relay.ended;
+    return tripMs;
+  };
+  try {
+    return {
+      delayMs,
+      directMs: await roundTripMs(echo.port),
+      relayMs: await throughRelay(0),
+      distantMs: await throughRelay(delayMs),
+    };
+  } finally {
+    echo.close();
+  }
+}

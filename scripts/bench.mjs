@@ -1,0 +1,4 @@
+/** `npm run bench`: the benchmark. bench/arguments.ts defines its arguments. */
+import { runCompiled } from './run.mjs';
+
+await runCompiled('benchmark', 'bench', 'bench');
