@@ -29,17 +29,17 @@ export interface NodeAudit extends LogAudit {
   readonly epoch: Epoch;
   /** The index up to which a quorum is known to have committed the log. */
   readonly certified: LogIndex;
-  /** The state that voters have signed, if the log names such a state. */
+  /** The snapshot that the log refers to, which voters have signed; null if there is none. */
   readonly snapshot: StoppedLog['snapshot'];
   /**
-   * The entry after which the node's own state is correct; null if the node has no state. If another machine made the
-   * state, it was not checked, and this is the machine's name.
+   * The index at which the node's state was verified; null if the node has no state. If a custom state machine produced
+   * the state, it was not checked, and this is the name of that machine.
    */
   readonly state: LogIndex | null | string;
 }
 
 export interface AuditOptions {
-  /** A directory for copies. It is created for them, and removed at the end. */
+  /** A temporary directory for copies. The audit creates it, and removes it at the end. */
   readonly workshop: string;
   readonly machineOf: (genesis: Genesis) => RawMachine;
   readonly onProgress: (did: 'checked' | 'executed', index: LogIndex, last: LogIndex) => void;
@@ -88,7 +88,7 @@ async function readUndamaged(
   if (damage !== null) throw damagedLog(path, damage.replace(`${join(path, 'log')}/`, ''));
   const log = await readStoppedLog(node, null, judge);
   const [file, copy] = [join(path, MARK), join(workshop, MARK)];
-  // If the file is missing, a node creates it when it starts.
+  // A missing file is no error, because a node creates it when it starts.
   if (existsSync(file)) await copyFile(file, copy);
   const mark = new FileMark(copy);
   try {

@@ -1,5 +1,5 @@
 /**
- * B5: checks the state of a stopped node. It must be the state that results from the log and the newest state that
+ * B5: checks the state of a stopped node. It must equal the result of replaying the log on the newest snapshot that
  * voters have signed.
  */
 import { existsSync } from 'node:fs';
@@ -26,7 +26,7 @@ import type { StoppedNode } from './stopped-node.ts';
 const AGAIN =
   'Nothing is lost, since the log makes the state again: delete this directory, and only this, and start the node';
 
-/** Checks all parts of the state that the log names. @throws BackupError `unreadable` */
+/** Checks all parts of the snapshot that the log refers to. @throws BackupError `unreadable` */
 export async function auditSnapshot(
   { path, parts: files }: StoppedNode,
   { snapshot }: StoppedLog,
@@ -40,8 +40,8 @@ export async function auditSnapshot(
 }
 
 /**
- * Returns the entry after which the state is correct. Null if the node has no state, or one that its next start
- * replaces. The state is copied to `workshop`.
+ * Returns the index at which the state was verified. Returns null if the node has no state, or one that it will replace
+ * at its next start. Works on a copy of the state in `workshop`.
  *
  * @throws BackupError `unreadable`
  */

@@ -1,15 +1,15 @@
-/** Faults of a backup, or of the directories from which a cluster is to be restored. */
+/** Errors in a backup, or in the directories from which a cluster is restored. */
 import { PathError } from '../platform/error-code.ts';
 
 /** The errors by code. `tangaroa explain` prints them. */
 export const BACKUP_ERRORS = {
-  'no-backup': 'the directory holds something else than a backup, or only a part of its first one',
+  'no-backup': 'the directory holds something other than a backup, or only a part of its first one',
   unreadable: 'a file of the backup or the node is damaged or missing: the message says what to do',
   'other-cluster': 'the directory holds the backup of another cluster',
   'not-proven':
     'fewer than f+1 voters have signed the state, or a signature in the log of a node is invalid',
   forked:
-    'the logs prove that more nodes have lied than the cluster tolerates: people must decide which one is right',
+    'the logs prove that more nodes have lied than the cluster tolerates: an operator must decide which one is right',
   'backup-too-slow':
     'the nodes deleted the state before all of it was copied, three times; the copied parts are kept for the next attempt',
   'no-snapshot': 'the nodes have made no snapshot: their logs say why (snapshot-failed)',

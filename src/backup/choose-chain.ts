@@ -1,8 +1,7 @@
 /**
- * B4: chooses the chain that is proven to contain everything that was committed, from the logs of stopped nodes. It is
- * a chain that ends in the highest term. By section 6, a quorum elected that term's leader on a base with everything
- * that was committed before. Among the chains of that term, the one with the highest certificate is chosen, and among
- * several of these the longest.
+ * B4: from the logs of stopped nodes, chooses a chain that provably contains every committed entry. Such a chain ends
+ * in the highest term: by section 6, a quorum elected that term's leader on a base that includes all earlier commits.
+ * Among the chains of that term, the highest certificate decides, and then the length.
  */
 import type { Certificate } from '../consensus/model/certificate.ts';
 import { certifiedPosition, rankOf } from '../consensus/model/certificate.ts';
@@ -26,7 +25,7 @@ import type { Judge } from './proven-snapshot.ts';
 import { entriesOf } from './stopped-log.ts';
 import type { StoppedLog } from './stopped-log.ts';
 
-/** A log prefix that a node held, and that is valid to its end. */
+/** A log prefix that a node held, in which every entry is valid. */
 export interface Chain {
   readonly log: StoppedLog;
   /** The entries above `log.recovered.committed`. */
@@ -47,9 +46,9 @@ export interface Choice extends Chain {
 }
 
 /**
- * `nowMs`: the time of this machine, by which it judges timestamps as a voter would (N2).
+ * `nowMs` is the local time, against which timestamps are checked as a voter would check them (N2).
  *
- * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes have lied
+ * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes were faulty
  */
 export async function chooseChain(
   logs: readonly StoppedLog[],
@@ -80,7 +79,7 @@ export async function chooseChain(
     ...present.flatMap(({ snapshot }) => snapshot ?? []),
     ...certificates.filter(({ phase }) => phase === 'commit').map(certifiedPosition),
   ];
-  // All certificates of the chain's own term lie on one chain, and so does everything that was committed before.
+  // The chosen chain must contain every committed position, and every position certified in its own term.
   const ofTerm = certificates.filter(
     (one) => compareEpochTerm(rankOf(one), best.last.header) === 0,
   );
@@ -123,7 +122,7 @@ function certificatesOf(
   return certificates;
 }
 
-/** The chains in a log, as far as their entries are valid. A lying node can write anything into its own log. */
+/** The chains in a log, each up to its first invalid entry. A faulty node can write anything into its own log. */
 function chainsOf(log: StoppedLog, signatures: Signatures, nowMs: number): readonly Chain[] {
   const { committed, recent, tail, prepared } = log.recovered;
   const below = recent.at(-1);
@@ -144,8 +143,8 @@ function chainsOf(log: StoppedLog, signatures: Signatures, nowMs: number): reado
 }
 
 /**
- * N2: the first entry that moves the log's time beyond `latestMs` on the word of its leader alone. A quorum has accepted
- * the entries up to `accepted`, and those below the last vote bundle.
+ * N2: finds the first entry whose timestamp is beyond `latestMs`, and for which only its leader vouches. A quorum has
+ * accepted the entries up to `accepted`, and those below the last vote bundle.
  */
 function firstAhead(
   entries: readonly Entry[],
@@ -161,7 +160,7 @@ function firstAhead(
   );
 }
 
-/** The entry of a chain at an index that the chain reaches; undefined if the log begins above it. */
+/** The entry at `index`, which must not lie beyond the end of the chain; undefined if the log begins above it. */
 export async function entryAt(
   { log, tail }: Chain,
   index: LogIndex,

@@ -1,6 +1,7 @@
 /**
- * B4, B5: another party may have made a backup or a node's directory. A link in it would make a command read or overwrite
- * a file of its user, and a pipe would make it wait forever. So commands use only regular files there.
+ * B4, B5: a backup or a node's directory may come from another party. A symbolic link in it could make a command read
+ * or overwrite the user's files, and a named pipe could block the command forever. So commands accept only regular
+ * files there.
  */
 import type { Stats } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
@@ -17,13 +18,13 @@ export const IN_USE = 'in-use';
 
 export const UNSIGNED_MACHINE: string = `Nobody signs the file '${MACHINE}', which says so: if the cluster has no machine of its own, remove that file, and do not trust its author`;
 
-/** Files that are read as a whole, and never have more than `SMALL_BYTES_MAX`. */
+/** Files that are read whole. A valid one is never larger than `SMALL_BYTES_MAX`. */
 const SMALL = [GENESIS, MACHINE, MARK, REMOVED, BACKUP, ...KEY_FILES];
 const SMALL_BYTES_MAX = 1_048_576;
 const FOLDERS = ['log', 'state', SNAPSHOTS, IN_USE];
 
 /**
- * Checks every file that a command may open in `directory`. Others do not matter.
+ * Checks the type and size of every file that a command may open in `directory`.
  *
  * @throws BackupError `unreadable`; DiskError
  */
@@ -35,7 +36,7 @@ export async function refuseSpecialFiles(directory: string): Promise<void> {
 
 async function checkFile(path: string, bytesMax: number): Promise<void> {
   const found = await statOf(path);
-  // Reading a directory fails, and does no harm.
+  // A directory is harmless here, because reading it fails.
   if (found === null || found.isDirectory()) return;
   if (!found.isFile()) throw special(path, found);
   if (found.size > bytesMax)
@@ -57,7 +58,7 @@ async function checkFolder(path: string): Promise<void> {
   if (other !== undefined) throw special(join(path, other.name), other);
 }
 
-/** Null if there is no such file. Does not follow a link. */
+/** Returns null if the file does not exist. Does not follow symbolic links. */
 function statOf(path: string): Promise<Stats | null> {
   return lstat(path).catch((error: unknown) => {
     const failure = diskError(path, error);

@@ -1,6 +1,7 @@
 /**
  * B3: creates the directories of a new cluster that continues an old log. Each directory looks as if its node had
- * deleted its log up to the founding entry, and had lost its state (K4). So the node starts as after such a loss.
+ * compacted its log up to the founding entry, and had lost its state (K4). So the node starts by restoring the
+ * snapshot.
  */
 import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -25,7 +26,7 @@ export interface FoundOptions {
   readonly onProgress?: ((bytes: number, total: number) => void) | undefined;
 }
 
-/** Restores with the keys of all nodes. `directory` is where `writeCluster` has put the cluster's files. */
+/** Restores a cluster when the keys of all its nodes are available. `writeCluster` must have written `directory`. */
 export async function foundCluster(
   directory: string,
   { genesis, nodes }: NewCluster,
@@ -46,8 +47,8 @@ export async function foundCluster(
 }
 
 /**
- * Writes the state after the founding entry into the directory of a node. W16: `laterMs` says for how long after the time
- * of that entry the old cluster may have run.
+ * Writes the snapshot at the founding entry into a node's directory. W16: `laterMs` is how long the old cluster may
+ * have kept running after the timestamp of that entry.
  */
 export async function writeState(
   home: string,
@@ -71,7 +72,7 @@ async function shareParts(from: string, to: string): Promise<void> {
   await mkdir(to, { mode: 0o700 });
   for (const name of await readdir(from)) {
     const [part, copy] = [join(from, name), join(to, name)];
-    // Not every file system supports links.
+    // Not every file system supports hard links.
     await link(part, copy).catch(() => copyFile(part, copy));
   }
   await syncDirectory(to);
@@ -79,7 +80,7 @@ async function shareParts(from: string, to: string): Promise<void> {
 
 const NOTHING_APPLIED = { applied: { index: 0, hash: ZERO_HASH } };
 
-/** `home` has the node's key, the genesis document and the state. */
+/** Creates the log in a node's directory, which must already hold its key, the genesis document and the snapshot. */
 export async function beginLog(
   home: string,
   { proof, base }: ReturnType<typeof certify>,

@@ -1,7 +1,7 @@
 /**
- * B3: the proof that a new cluster continues an old log. The genesis of the new cluster is entry 1, as always. A
- * configuration without changes follows the old log's last entry, and begins epoch 1. So elections have the same base,
- * and the next entry the same index, as in a cluster that has run all the time.
+ * B3: the proof that a new cluster continues an old log. The genesis of the new cluster is entry 1, as always. The
+ * founding entry, an unchanged configuration, follows the last entry of the old log and begins epoch 1. So elections
+ * have the same base, and the next entry has the same index, as in a cluster that was never restored.
  */
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Reason } from '../consensus/model/change.ts';
@@ -33,7 +33,7 @@ export interface Administrator {
   readonly secretKey: Uint8Array;
 }
 
-/** What the voters of a new cluster sign. */
+/** What the voters of a restored cluster sign: the founding entry, and the snapshot after it. */
 export interface Founding {
   readonly genesis: Genesis;
   readonly entry: Entry;
@@ -41,7 +41,7 @@ export interface Founding {
   readonly snapshot: Hash;
 }
 
-/** A voter's signatures of a founding: that the entry is committed, and its Checkpoint (K2). */
+/** A voter's two signatures for the founding entry: its Response, which commits the entry, and its Checkpoint (K2). */
 export interface Consent {
   readonly signer: NodeId;
   readonly response: Signature;
@@ -52,7 +52,10 @@ const EPOCH = 0 as Epoch;
 const NEXT_EPOCH = 1 as Epoch;
 const TERM = 1 as Term;
 
-/** N1: the log's time continues, unless wrong clocks have set it further ahead than the allowed drift. */
+/**
+ * N1: the timestamp of the founding entry. The log's time does not go back, unless it is further ahead of the clock
+ * than the allowed drift.
+ */
 export function foundingTime(
   { header }: Linked,
   nowMs: number,
@@ -66,7 +69,7 @@ function nextConfiguration({ configuration }: Genesis): Configuration {
   return { ...configuration, epoch: NEXT_EPOCH };
 }
 
-/** The reason of a founding entry that clients of all releases can read. */
+/** Builds a `Reason` for the founding entry that clients of all releases can decode. */
 export function signedReason(genesis: Genesis, { id, secretKey }: Administrator): Reason {
   const { clusterId } = genesis;
   const wanted = configurationDigest(nextConfiguration(genesis), digest);
@@ -129,7 +132,7 @@ export function consentTo(founding: Founding, self: NodeId, secretKey: Uint8Arra
   };
 }
 
-/** Whether a voter of the new cluster has signed exactly this founding. */
+/** Whether a voter of the new cluster has signed exactly this entry and snapshot. */
 export function isConsentTo(founding: Founding, consent: Consent): boolean {
   const { genesis, entry } = founding;
   const since = (beginning: Entry): Signatures => {
@@ -148,7 +151,7 @@ export function isConsentTo(founding: Founding, consent: Consent): boolean {
   );
 }
 
-/** The proof of epoch 1, and the base of the new logs. `consents`: those of a quorum, each voter once. */
+/** Builds the proof of epoch 1, and the base of the new logs. `consents` must come from a quorum of distinct voters. */
 export function certify(
   founding: Founding,
   consents: readonly Consent[],

@@ -9,9 +9,9 @@ import type { Backup } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
 
 /**
- * The items of a range in the order of their keys, in portions.
+ * Yields the items of a range in key order, in batches.
  *
- * @throws BackupError `unreadable`, or `unsupported` if another machine made the state
+ * @throws BackupError `unreadable`, or `unsupported` if a custom state machine produced the state
  */
 export async function* itemsIn(
   backup: Backup,
@@ -32,7 +32,7 @@ export async function* itemsIn(
       items
         .filter(([key]) => compareBytes(key, start) >= 0 && isBelowEnd(key))
         .map(([key, record]) => ({ key, ...ITEM.decode(key, record) }))
-        // X1: an entry may have left expired items behind.
+        // X1: the state may contain expired items that no entry has deleted yet.
         .filter(({ expiresAtMs = Infinity }) => expiresAtMs > backup.last.header.timestamp)
     );
     if (!isBelowEnd(items.at(-1)?.[0] ?? start)) return;

@@ -11,18 +11,16 @@ export interface Origin {
   readonly genesis: Genesis;
   /** The newest configuration. */
   readonly configuration: Configuration;
-  /** The name of the machine that made the state. */
+  /** The name of the state machine that produced the state. */
   readonly machine: string;
-  /** The last entry. */
   readonly last: Linked;
   readonly stateDigest: Hash;
   /** The exact or approximate size of all records. */
   readonly bytes: number;
-  /** All records in the order of their keys, in portions, including those of sessions. */
+  /** Yields all records in key order, in batches, including those of sessions. */
   records(): AsyncIterable<readonly StateRecord[]>;
 }
 
-/** The records in the parts of a snapshot. */
 export async function* recordsIn(
   { parts }: Manifest,
   read: (part: Hash) => Promise<Uint8Array>,

@@ -1,4 +1,4 @@
-/** B2: fetches parts from the nodes of a cluster. Any node may serve a part, because its digest proves it. */
+/** B2: downloads the parts of a snapshot from a cluster. Any node may serve a part, because the digest verifies it. */
 import { concatBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { TangaroaClient } from '../client/client.ts';
@@ -6,11 +6,11 @@ import { TangaroaError } from '../client/errors.ts';
 import type { Hash, NodeId } from '../consensus/model/ids.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 
-/** The timeout for a piece. It grows with each failure, because the network may be slow. */
+/** The timeout for one chunk of a part. It doubles with each failure, because the network may be slow. */
 const PATIENCE_MS = 10_000;
 const DOUBLINGS_MAX = 4;
 
-/** Most parts have one piece. A manifest with the digests of all parts may have a few. */
+/** Most parts fit into one chunk. A manifest, which lists the digests of all parts, may need several. */
 const PIECES_MAX = 1 + Math.ceil((32 * limits.snapshotPartsMax) / limits.snapshotPartBytesMax);
 
 /** A node's answer. `gone`: the node does not have the part, or has deleted it. */
@@ -50,8 +50,8 @@ export class PartSource {
   }
 
   /**
-   * The nodes in the order in which to ask them. They take turns. The leader comes late, because it has the most work.
-   * Nodes that have failed or cannot be reached come last.
+   * The order in which to ask the nodes: round robin, with the leader late because it has the most work. Nodes that
+   * have failed or are unreachable come last.
    */
   #nodes(): readonly NodeId[] {
     const { nodes, leader, missing } = this.#client;

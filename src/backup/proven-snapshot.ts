@@ -1,4 +1,4 @@
-/** What a backup or a node's directory proves: its cluster, its epochs (G5), and the state that voters signed (K6). */
+/** Verifies a backup or a node's directory: its cluster, its epochs (G5), and the snapshot that voters signed (K6). */
 import { join } from 'node:path';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
@@ -20,7 +20,6 @@ import type { WireContext } from '../wire/context.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { BackupError } from './backup-error.ts';
 
-/** The data that is needed to check anything from a cluster. */
 export interface Judge {
   readonly genesis: Entry;
   readonly context: WireContext;
@@ -31,14 +30,11 @@ export interface Judge {
 interface Source {
   readonly path: string;
   readonly genesis: Genesis;
-  /** The name of the machine that made the state. */
+  /** The name of the state machine that produced the state. */
   readonly machine: string;
 }
 
-/**
- * Makes the checks for directories that must all belong to one cluster. @throws BackupError `other-cluster`, or
- * `unsupported` for plain Raft
- */
+/** All `sources` must belong to one cluster. @throws BackupError `other-cluster`, or `unsupported` for plain Raft */
 export function judgeOf(sources: readonly Source[]): Judge {
   const [{ genesis, path: first, machine }] = sources as [Source];
   const { clusterId, document, entry } = genesis;
@@ -62,10 +58,10 @@ export function judgeOf(sources: readonly Source[]): Judge {
 }
 
 /**
- * Returns the proven state. Null if fewer than f+1 voters, of the epoch that the Checkpoints name, have signed the same
- * state. `path` is the directory with `epochs.json`, and `advice` says where to get another copy of that file.
+ * Returns the snapshot that f+1 voters of the Checkpoints' epoch have signed, or null. `path` is the directory with
+ * `epochs.json`, and `advice` says where to get another copy of that file.
  *
- * @throws BackupError `unreadable` if nothing shows who the voters of that epoch are
+ * @throws BackupError `unreadable` if the voters of that epoch are unknown
  */
 export function provenSnapshot(
   { checkpoints }: Pick<BaseRecord, 'checkpoints'>,
@@ -97,13 +93,13 @@ export function provenEpochs(
   return new Epochs(genesis, verified);
 }
 
-/** Makes the checks for the signatures of each epoch, with the keys of that epoch. */
+/** Returns a function that gives the signature verifier for an epoch. */
 export function signaturesOf(epochs: Epochs, { context, ed25519 }: Judge): SignaturesOf {
   const known = new Map<Epoch, Signatures>();
   const pastConfiguration = (epoch: Epoch): Configuration | null =>
     epoch <= epochs.configuration.epoch ? epochs.configurationOf(epoch) : null;
   const make = (epoch: Epoch): Signatures => {
-    // For an unknown epoch this is the genesis, whose keyring refuses statements of any other epoch.
+    // An unknown epoch falls back to the genesis, whose keyring rejects statements of any other epoch.
     const genesis = epochs.beginningOf(epoch);
     const keyring = new Keyring({ configuration: configurationIn(genesis), genesis });
     const made = new Signatures({ keyring, pastConfiguration, ...context }, { ed25519 });
@@ -130,7 +126,7 @@ export function refuseOtherCluster(
   );
 }
 
-/** For example `shop (5d41402abc4b2a76)`. Only the id tells clusters apart, because anybody can choose a name. */
+/** For example `shop (5d41402abc4b2a76)`. Names need not be unique, so the text includes the start of the id. */
 export function clusterName({ document, clusterId }: Genesis): string {
   return `${document.name} (${clusterId.slice(0, 16)})`;
 }

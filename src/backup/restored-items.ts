@@ -19,10 +19,7 @@ export function restoredItems(
   return service === 'etcd' ? withNewRevision(items, elapsedMs) : items;
 }
 
-/**
- * C2: leaves out the sessions. They belong to the ids of clients, which are different in the new cluster. What expires
- * does so at its time (X2).
- */
+/** C2: drops the sessions, because clients have other ids in the new cluster. Expiry times stay in force (X2). */
 async function* itemsOf(origin: Pick<Origin, 'records'>): Portions {
   for await (const records of origin.records()) yield records.filter(([key]) => isData(key));
 }
@@ -37,6 +34,6 @@ async function* withNewRevision(items: Portions, elapsedMs: number): Portions {
       isFound = true;
       return [key, restoredState(record, elapsedMs)];
     });
-  // If nothing was ever written, this record is missing. All other records would come after it.
+  // The state record sorts before all others, so it is missing only if nothing was ever written.
   if (!isFound) yield [[at, restoredState(null, elapsedMs)]];
 }

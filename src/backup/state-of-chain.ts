@@ -1,6 +1,6 @@
 /**
- * B4: makes the state after the last entry of a chain, from the snapshot that a log names and all entries above it. The
- * nodes' own states are not read, because nothing proves them.
+ * B4: rebuilds the state at the end of a chain, from the snapshot that a log refers to and all entries above it. The
+ * nodes' own states are not used, because no signature proves them.
  */
 import { assert } from '../base/assert.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
@@ -30,12 +30,12 @@ export interface StateOfChainDeps {
   readonly machine: RawMachine;
   /** The parts of snapshots in all directories. */
   readonly parts: Pick<PartStore, 'has' | 'read'>;
-  /** An empty database. It is closed with the result. */
+  /** An empty database. Disposing of the result closes it. */
   readonly database: StateTables;
   readonly onProgress?: ((index: LogIndex, last: LogIndex) => void) | undefined;
 }
 
-/** @throws BackupError `unreadable` if the beginning of the state, or an entry, is missing */
+/** @throws BackupError `unreadable` if the snapshot or an entry is missing */
 export async function stateOfChain(
   choice: Choice,
   logs: readonly StoppedLog[],
@@ -77,8 +77,8 @@ export async function stateOfChain(
 }
 
 /**
- * Restores the newest snapshot from which the log continues, and whose parts some node has. If the log has all its
- * entries, no snapshot is needed.
+ * Restores the newest snapshot from which the log continues, and whose parts are available. A log that was never
+ * compacted needs no snapshot.
  */
 async function restoreBeginning(
   { log, last }: Choice,

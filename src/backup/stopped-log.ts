@@ -1,6 +1,6 @@
 /**
- * B4: reads the log of a stopped node, whatever it has lost. Its promises no longer bind the node. Here they only show
- * which entries there were.
+ * B4: reads the log of a stopped node, even if records are lost. The node will never run again, so its promises serve
+ * only to show which entries existed.
  */
 import type { Decoded } from '../base/binary.ts';
 import { limits } from '../base/limits.ts';
@@ -56,7 +56,7 @@ import {
 } from './proven-snapshot.ts';
 import type { Judge, SignaturesOf } from './proven-snapshot.ts';
 
-/** A copy of a log, which may be changed. */
+/** A working copy of a node's log, which recovery may modify. */
 export interface LogCopy {
   /** The node's directory, for messages. */
   readonly path: string;
@@ -74,13 +74,13 @@ export interface StoppedLog extends LogCopy {
   /** The epochs that the log has reached. */
   readonly epochs: Epochs;
   /**
-   * The epochs that are needed to check the log. They may be more than the log has reached, because voters of a later
-   * epoch may have signed the state that the log names (K6).
+   * The epochs needed to verify the log. They may go beyond `epochs`, because voters of a later epoch may have signed
+   * the log's snapshot (K6).
    */
   readonly known: Epochs;
   /** K4: the record about the beginning of the log; null if the log begins with the genesis. */
   readonly base: BaseRecord | null;
-  /** The state that the log names, if entries were deleted from it. */
+  /** The snapshot that the log refers to; null if the log was never compacted. */
   readonly snapshot: Stable | null;
   /** The hashes that the log's commit certificates prove, by index. */
   readonly certified: ReadonlyMap<LogIndex, Hash>;
@@ -148,7 +148,7 @@ export async function readStoppedLog(
     prepared: await single(PREPARED, decodeCertificateRecord),
   };
   const applied: Position = snapshot ?? { index: 0 as LogIndex, hash: ZERO_HASH };
-  // Damaged certificates do not matter here, because other logs have them.
+  // During a recovery, damaged certificates are ignored, because other logs have copies.
   const options = { genesis, context, applied, damage: others === null ? null : (damage ?? '') };
   const recover = async (promised: Promises): Promise<Recovered> => {
     for (;;)
@@ -177,14 +177,14 @@ export async function readStoppedLog(
   return { ...copy, ...proven, node: owner.id, owner, recovered, notes };
 }
 
-/** K4: nobody signs the beginning of a log. The signed state proves it, if it is at that entry or above it. */
+/** K4: the base record of a log is not signed. A signed snapshot at or above that entry proves it. */
 function leadsTo({ header }: BaseRecord, { index, hash }: Stable, { context }: Judge): boolean {
   return header.index < index || hashHeader(header, context.digest) === hash;
 }
 
 /**
- * Verifies all commit certificates, whatever their epoch, because each of them makes the entries below it count. Returns
- * the hashes that they prove. `isStrict`: one that cannot be read is an error.
+ * Verifies the commit certificates of all epochs, because each one commits the entries below it. Returns the certified
+ * hashes. With `isStrict`, an unreadable certificate is an error.
  */
 async function certifiedIn(
   { path, database }: LogCopy,
@@ -214,9 +214,7 @@ async function certifiedIn(
 type Promises = Pick<Recovered, 'term' | 'accepted' | 'prepared'>;
 const NOTHING: Promises = { term: null, accepted: null, prepared: null };
 
-/**
- * D6, among directories: copies lost entries from other logs, from the highest down, as long as one of those has them.
- */
+/** D6, offline: copies lost entries from other logs, from the highest down, until no log has the next one. */
 async function takeBack(
   { from, to }: LostEntries,
   { database }: LogCopy,
@@ -245,7 +243,9 @@ async function takeBack(
   return found.length > 0;
 }
 
-/** Entries of the prefix `to`, from `from` on, as many as one read returns. Empty if the log begins above `from`. */
+/**
+ * Reads one batch of entries from `from` on, along the chain that ends at `to`. Empty if the log begins above `from`.
+ */
 export async function entriesOf(
   { database, base }: StoppedLog,
   from: LogIndex,

@@ -1,4 +1,4 @@
-/** B1, B2: copies the state of a running cluster after one entry, with its proof. */
+/** B1, B2: downloads a snapshot of a running cluster, with its proof. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { list } from '../base/text.ts';
 import type { TangaroaClient } from '../client/client.ts';
@@ -21,20 +21,20 @@ import { PartSource } from './part-source.ts';
 /** How many snapshots are tried. Each later one has fewer new parts to copy. */
 const ATTEMPTS = 3;
 const POLL_MS = 200;
-/** How long a node may take to answer what it knows about a snapshot. */
+/** The timeout for a node's answer to a query about a snapshot. */
 const ANSWER_MS = 2_000;
 /** How many parts are requested at once. The number is small, because the nodes have other work as well. */
 const PARTS_AT_ONCE = 4;
 
 export interface TakeOptions {
-  /** The timeout for each question to the cluster. */
+  /** The timeout for each request to the cluster. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   /** Called before the new backup replaces the old one. Throws if another command has taken over the directory. */
   readonly check: () => void;
   /**
-   * Called with the number of bytes that were copied so far. While the nodes make their snapshots, it gets the bytes
-   * that f+1 nodes have read, and no total.
+   * Gets the number of bytes copied so far. While the nodes are still building their snapshots, it gets the bytes that
+   * f+1 nodes have read, and a null total.
    */
   readonly onProgress?: (done: { readonly bytes: number; readonly total: number | null }) => void;
 }
@@ -72,7 +72,7 @@ export async function takeBackup(
   const parts = await openForBackup(path, genesis);
   const source = new PartSource(client, options.signal);
   let newBytes = 0;
-  // Existing parts are read as well, so that a part which a bad disk has changed is fetched again.
+  // Reading an existing part verifies it, so a corrupted one is downloaded again.
   const get = async (part: Hash): Promise<Uint8Array | null> => {
     const known = await parts.read(part);
     if (known !== null) return known;
@@ -116,8 +116,8 @@ export async function takeBackup(
 }
 
 /**
- * The entry of the last backup, if nothing was ordered after it. Ordering a new snapshot would itself change the state,
- * by the session of the client (C2). If the last backup cannot be read, a new one is made.
+ * Returns the index of the last backup if the log has no later entry. Otherwise, or if that backup is unreadable,
+ * returns null. Ordering a new snapshot would itself change the state, through the client's session (C2).
  */
 async function newestIn(
   path: string,
@@ -127,14 +127,14 @@ async function newestIn(
   const last = await openBackup(path).catch(() => null);
   if (last === null) return null;
   const { index } = last.manifest.header;
-  // After these answers there are links to all running nodes. If none of them knows that state, only a new order can
-  // make one, or show why not.
+  // These queries also wait for the links to all running nodes. If no node has that snapshot, the caller must order a
+  // new one.
   const said = [...(await askAll(client, index, signal)).values()];
   if (said.every(({ checkpoints }) => checkpoints.length === 0)) return null;
   return (await client.snapshots.newest(signal)) === index ? index : null;
 }
 
-/** Waits until f+1 voters have signed the same state; null if they do not. */
+/** Waits until f+1 voters have signed the same snapshot; null on timeout. */
 async function proofOf(
   index: LogIndex,
   client: TangaroaClient,
@@ -167,7 +167,7 @@ async function proofOf(
   return null;
 }
 
-/** The answers of all voters that can be reached. @throws TangaroaError if too few know the question */
+/** Returns the answers of all reachable voters. @throws TangaroaError if too few voters support the query */
 async function askAll(
   client: TangaroaClient,
   index: LogIndex,

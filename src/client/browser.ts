@@ -1,4 +1,4 @@
-/** The client's ports in a browser, or in another environment with the same globals. */
+/** The client's dependencies in a browser, or in another environment with the same globals. */
 import { limits } from '../base/limits.ts';
 import { tagOf } from '../base/shape.ts';
 import { messageOf } from '../base/text.ts';
@@ -54,8 +54,9 @@ function browserClock(globals: BrowserGlobals): ClientClock {
 }
 
 /**
- * In a hidden tab, Chrome runs a timer only once a minute if it has repeated or was set by a chain of timers. Watches,
- * timeouts and reconnections would lapse. A timer that a message has set still runs once a second, so a message sets each.
+ * In a hidden tab, Chrome throttles repeating and chained timers to once a minute, which would stall watches, timeouts
+ * and reconnections. A timer that a message handler has set still runs once a second. So each tick posts a message,
+ * whose handler sets the next timer.
  */
 function every(globals: BrowserGlobals, intervalMs: number, callback: () => void): () => void {
   const channel = globals.MessageChannel === undefined ? null : new globals.MessageChannel();
@@ -100,7 +101,7 @@ export interface WebSocketOptions {
 const OPEN = 1;
 /** Programs may only close standard WebSockets with the codes 1000 and 3000 to 4999 (WHATWG). */
 const PROTOCOL_ERROR = 4002;
-const UNREACHABLE = 'cannot be reached, or the line broke';
+const UNREACHABLE = 'cannot be reached, or the connection broke';
 
 /** `webSocketTransport(WebSocket)` in a browser. */
 export function webSocketTransport(
@@ -113,7 +114,7 @@ export function webSocketTransport(
     checkArguments('transport', arguments);
     const socket = open(WebSocket, `${scheme}://${address}/`);
     if (typeof socket === 'string') {
-      // The event comes later, because the caller does not have its connection yet.
+      // The event is deferred, because the caller has not received the connection yet.
       void Promise.resolve().then(() => events.closed(socket));
       return NO_CONNECTION;
     }

@@ -51,7 +51,7 @@ function toCompare(compare: Api.Compare | Api.JsonCompare): Machine.Compare {
   return { type: 'value', key, relation, value };
 }
 
-/** Keeps a revision that is out of range, which `commandProblem` reports. */
+/** Passes an out-of-range revision through, so that `commandProblem` reports it. */
 function toRevision(revision: Api.Revision | string): Revision {
   if (typeof revision === 'bigint')
     return { index: Number(revisionIndex(revision)), order: revisionOrder(revision) };

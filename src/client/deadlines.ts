@@ -1,11 +1,10 @@
-/** Deadlines and abort signals of all operations, checked by one interval. */
+/** Deadlines and abort signals of all operations, checked by a single timer. */
 import type { TangaroaError } from './errors.ts';
 import { failed } from './explain.ts';
 import type { AbortSignalLike, CallOptions, ClientClock } from './ports.ts';
 
 const TICK_MS = 25;
 
-/** Why an operation ends before its answer. */
 export type GiveUp =
   | { readonly type: 'timeout'; readonly afterMs: number }
   | { readonly type: 'aborted'; readonly reason: unknown };
@@ -13,11 +12,13 @@ export type GiveUp =
 export interface Ends<T> {
   readonly resolve: (answer: T) => void;
   readonly reject: (error: TangaroaError) => void;
-  /** Removes an operation whose caller has stopped waiting, and returns what is known of its effect. */
+  /**
+   * Removes an operation whose caller has stopped waiting. Returns an error that says what is known about its effect.
+   */
   readonly leave: (why: GiveUp) => TangaroaError;
 }
 
-/** The caller of an operation, and its promise. */
+/** The caller of an operation, who waits for its promise until a deadline. */
 export class Caller<T> {
   readonly timeoutMs: number;
   readonly #ends: Ends<T>;
@@ -82,7 +83,7 @@ export class Deadlines {
     return this.#clock.monotonicMs() + timeoutMs;
   }
 
-  /** For an operation of several steps. Each call of the result gives the options with the time that is left. */
+  /** For an operation of several steps. The returned function gives the options with the remaining timeout. */
   within<O extends CallOptions>(options: O | undefined): () => Partial<O> & { timeoutMs: number } {
     const deadlineMs = this.deadlineMs(options ?? {});
     return () => ({
@@ -91,7 +92,7 @@ export class Deadlines {
     });
   }
 
-  /** The number of groups. */
+  /** The number of distinct deadlines. */
   get size(): number {
     return this.#callers.size;
   }

@@ -1,6 +1,6 @@
 /**
- * `epochs.json`, a file beside `genesis.json` with the proofs of later configurations (G5). It tells new nodes and
- * clients where the cluster is now, so that they do not accept an older epoch as the present one (L4).
+ * `epochs.json`, a file beside `genesis.json` with the proofs of later configurations (G5). It gives new nodes and
+ * clients the current configuration, so that they do not accept an older epoch as the current one (L4).
  */
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { fieldsOf, JsonError, parseJson } from '../base/json.ts';

@@ -1,4 +1,7 @@
-/** The texts of errors: what happened, what to do about it, and what is known about the operation's effect. */
+/**
+ * Builds the client's errors. Each says what happened, what to do about it, and what is known about the operation's
+ * effect.
+ */
 import { limits } from '../base/limits.ts';
 import { list, reported, shown, UNEQUAL } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
@@ -31,7 +34,7 @@ export function diverged(nodes: readonly NodeId[], outcome: ErrorOutcome): Tanga
   return failed('diverged', message, { outcome });
 }
 
-/** C2: the write may have been executed before its session was forgotten. */
+/** C2: the write may have been executed before the nodes evicted its session. */
 export function forgotten(): TangaroaError {
   const message =
     'the nodes no longer know the session of this request, since many other processes use the same client key: give ' +
@@ -39,7 +42,7 @@ export function forgotten(): TangaroaError {
   return failed('too-old', message, { outcome: 'unknown' });
 }
 
-/** Explains refusals: by nodes that do not order a request, and by the machine that did not execute a command. */
+/** The error code and text for each refusal by the nodes, and for each error result of the state machine. */
 const REASONS = {
   forbidden: ['forbidden', "this client's role does not allow it"],
   'not-sealed': [
@@ -63,7 +66,7 @@ const REASONS = {
   ],
   'too-many-operations': [
     'command-failed',
-    `more steps than a command (${limits.commandStepsMax}) or a request (${limits.operationsPerRequestMax} operations) may take: do it in portions`,
+    `more steps than a command (${limits.commandStepsMax}) or a request (${limits.operationsPerRequestMax} operations) may take: split it into smaller commands`,
   ],
   busy: ['overloaded', 'the nodes are busy'],
   'command-failed': [

@@ -1,6 +1,6 @@
 /**
- * The methods of answers: a value as text or parsed JSON, and the JSON of the answer itself. They are no enumerable
- * fields, because programs compare, copy and print the fields of an answer.
+ * The methods of answers: `text`, `json` and `toJSON`. They are not enumerable, because programs compare, copy and
+ * print the fields of an answer.
  */
 import { fromUtf8, toHex } from '../base/bytes.ts';
 import { parseSealed } from '../base/sealed-value.ts';
@@ -22,12 +22,12 @@ export function jsonValue(value: Value): Json {
   return typeof value === 'bigint' ? { counter: value.toString() } : jsonField('value', value);
 }
 
-/** Shows a revision: `17.2` is the third write of log entry 17. A key that does not exist has the revision `0.0`. */
+/** Formats a revision: `17.2` is the third write of log entry 17. A key that does not exist has the revision `0.0`. */
 export function showRevision(revision: Revision): string {
   return `${revision >> 32n}.${revision & 0xffff_ffffn}`;
 }
 
-/** A 64-bit number is a text in JSON, so that programs do not round it. */
+/** A 64-bit number becomes a JSON string, so that programs do not round it. */
 function jsonOf(name: string, field: unknown): Json {
   if (name === 'revision') return { revision: showRevision(field as Revision) };
   if (field instanceof Uint8Array) return jsonField(name, field);
@@ -71,7 +71,7 @@ function parsed(value: Value, holder: Holder): unknown {
   }
 }
 
-/** An item, or the answer to a `get` or from a machine. */
+/** An item, or the answer to a `get` or to a command of a custom state machine. */
 interface Holder {
   readonly key?: Uint8Array;
   readonly value?: Value | null;
@@ -116,12 +116,11 @@ function defineMethods<T>(fields: T, { text, json, toJSON }: typeof READ): T & R
   return Object.defineProperty(fields, 'toJSON', toJSON) as T & Readable;
 }
 
-/** Adds the methods of an answer that holds a value. */
 export function readable<T extends Holder>(fields: T): T & Readable {
   return defineMethods(fields, READ);
 }
 
-/** The same for a value that has not the form that its readers expect: the methods fail with this error. */
+/** For a value that cannot be read, for example a sealed one: `text` and `json` throw `error`. */
 export function unreadable<T extends Holder>(fields: T, error: TangaroaError): T & Readable {
   const fail = {
     value(): never {
@@ -131,7 +130,6 @@ export function unreadable<T extends Holder>(fields: T, error: TangaroaError): T
   return defineMethods(fields, { ...READ, text: fail, json: fail });
 }
 
-/** Adds the method of any other answer. */
 export function printable<T extends object>(fields: T): T {
   return Object.defineProperty(fields, 'toJSON', PRINTED);
 }

@@ -111,7 +111,7 @@ class FramedMachine implements RawMachine {
       return errorResult('query-timeout');
     }
     if (code === 'too-many-operations') {
-      const text = `a command took more than ${limits.commandStepsMax} steps: do it in portions`;
+      const text = `a command took more than ${limits.commandStepsMax} steps: split it into smaller commands`;
       this.#report('command-failed', new Error(text));
     }
     if (code !== null) return errorResult(code);

@@ -103,7 +103,7 @@ test('other directories stay unchanged', async () => {
   mkdirSync(stage.path('home/backup'), { recursive: true });
   for (const name of ['home', 'old', 'old/node1'])
     expect(await stage.fail(8, 'backup', stage.path(name), '--key', 'admin')).toContain(
-      'holds something else than a backup, and nothing is overwritten',
+      'holds something other than a backup, and nothing is overwritten',
     );
   const none = await stage.fail(8, 'restore', stage.path('old'), '--to', stage.path('new'));
   expect(none).toContain("there is no file 'backup' in it, as it is that of a cluster");

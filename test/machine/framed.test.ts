@@ -175,7 +175,9 @@ test('A3: a command may make a limited number of steps, even if it catches error
     ...['', 'too-many-operations', 'too-many-operations'],
   ]);
   expect(rig.reported).toEqual(
-    Array(2).fill('command-failed: a command took more than 4096 steps: do it in portions'),
+    Array(2).fill(
+      'command-failed: a command took more than 4096 steps: split it into smaller commands',
+    ),
   );
   const heavy = Array.from({ length: fitting + 2 }, () => `get ${most}`);
   const results = (await rig.run(heavy)) ?? [];

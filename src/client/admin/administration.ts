@@ -27,8 +27,8 @@ export class Administration {
   }
 
   /**
-   * Has a node make a new key, and returns the public key for the edit `rotate-key`. The node forgets the key that this
-   * client asked for before, unless it is listed. Requires the key of an administrator.
+   * Asks a node to generate a new key, and returns the public key for the edit `rotate-key`. The node discards the key
+   * that this client requested before, unless the configuration lists it. Requires the key of an administrator.
    *
    * @example
    * const edit = { type: 'rotate-key', id: 'n4', publicKey: await client.nextKey('n4') };

@@ -1,8 +1,8 @@
 import type { Command } from '../../key-value/command.ts';
 
 /**
- * The command that an administrator's client orders to learn the newest epoch. The voters sign their answers in it, so
- * neither the key nor the answer matters, and machines that do not know the command may refuse it.
+ * The command that an administrator's client orders to learn the newest epoch. Voters sign their replies in that epoch.
+ * So the key and the result do not matter, and a state machine may reject the command.
  */
 export const EPOCH_QUESTION: Extract<Command, { readonly type: 'get' }> = {
   type: 'get',

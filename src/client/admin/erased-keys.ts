@@ -1,6 +1,6 @@
 /**
- * Keys that nobody can sign with any more. A node erases its key when it is removed, and when it starts to vote with
- * another key (G8). If a change listed an erased key again, it would wait for the key's owner for ever.
+ * Finds keys that nobody can sign with any more. A node erases its key when it is removed, and when it starts to vote
+ * with another key (G8). A change that listed an erased key would never finish.
  */
 import { equalBytes } from '../../base/bytes.ts';
 import type { Configuration, Member } from '../../consensus/model/configuration.ts';
@@ -19,10 +19,9 @@ function ownerIn(
 }
 
 /**
- * Says why nobody has the key any more. Null if the key never belonged to a node, or still does.
- * `history`: all configurations, the newest last.
- * `wasNext`: also consider keys of changes that were turned back. A node that made such a key for itself still has it,
- * but a node that was about to join has erased it.
+ * Explains why a key was erased. Returns null if the key never belonged to a node, or still does. `history` has all
+ * configurations, the newest last. `wasNext` includes the next keys of cancelled changes: a member still has such a
+ * key, but a node that was about to join has erased it.
  */
 export function whyErased(
   key: PublicKey,

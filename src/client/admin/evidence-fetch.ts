@@ -1,4 +1,4 @@
-/** V1: fetches the evidence that nodes name, and verifies it, for one call of `EvidenceReader`. */
+/** V1: fetches and verifies the evidence that nodes list in their reports, for one call of `EvidenceReader`. */
 import { limits } from '../../base/limits.ts';
 import { shown } from '../../base/text.ts';
 import type { EvidenceId } from '../../consensus/model/evidence.ts';
@@ -9,12 +9,14 @@ import type { EvidenceChecker, ProvenEvidence } from './evidence-proof.ts';
 import type { CallOptions } from '../ports.ts';
 import type { Reads } from '../reads/local-reads.ts';
 
-/** How many pieces the client requests at once: a quarter of the requests that a node accepts from a client. */
+/**
+ * How many pieces of evidence the client requests at once: a quarter of the reads that a node accepts from a client.
+ */
 const ASKED_MAX: number = limits.readsPerClientMax / 4;
 /** After this many late answers the client stops asking a node. */
 const LATE_MAX: number = ASKED_MAX;
 
-/** Something that a node named as evidence and could not prove. It only says something about that node. */
+/** Evidence that a node listed and could not prove. It casts doubt on that node only. */
 export interface UnprovenEvidence {
   readonly node: NodeId;
   /** Null if the node named no valid id. */
@@ -22,15 +24,13 @@ export interface UnprovenEvidence {
   readonly reason: string;
 }
 
-/** How a node answers in this call. */
+/** A node that lists evidence, and how well it has answered during this call. */
 export interface Holder {
   readonly node: NodeId;
   /** Valid pieces that it has served. */
   served: number;
   late: number;
-  /**
-   * Why the client stopped asking this node in this call, since each request may take seconds; null if it still asks.
-   */
+  /** Why the client no longer asks this node in this call; null if it still does. Each request may take seconds. */
   givenUp: string | null;
 }
 
@@ -45,7 +45,7 @@ interface Piece {
 export interface FetchDeps {
   readonly checker: EvidenceChecker;
   readonly reads: Reads;
-  /** Both are filled in by this class. */
+  /** `EvidenceFetcher` adds its results to these two collections. */
   readonly proven: Map<EvidenceId, ProvenEvidence>;
   readonly unproven: UnprovenEvidence[];
 }
@@ -59,7 +59,7 @@ export class EvidenceFetch {
     this.#deps = deps;
   }
 
-  /** After all other requests, the nodes that were slow with a piece are asked for it once more. */
+  /** Fetches all evidence. At the end, it retries each missing piece once at the nodes that timed out. */
   async run(named: ReadonlyMap<EvidenceId, readonly Holder[]>): Promise<void> {
     const { proven, unproven } = this.#deps;
     const isOpen = ({ id }: Piece): boolean => !proven.has(id);
@@ -110,7 +110,7 @@ export class EvidenceFetch {
     } catch (error) {
       if (!(error instanceof TangaroaError) || error.code === 'aborted' || error.code === 'closed')
         throw error;
-      // The error may quote text of the node, so it is made safe to show.
+      // The error may quote text from the node, so it is escaped.
       const reason = `it did not serve it: ${shown(error.message)}`;
       if (!error.retryable) return this.#refute(id, holder, reason);
       // A node that has served other pieces in the meantime is slow. One that has served none may never answer.

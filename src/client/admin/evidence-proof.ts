@@ -19,18 +19,19 @@ import type { TrustDeps } from '../trust.ts';
 export interface ProvenEvidence extends EvidenceSubject {
   /** Hexadecimal, and the same on every node and in every file. */
   readonly id: EvidenceId;
-  /** The hashes of the entry at `index`: by the first statement, then by the second. */
+  /** The two conflicting hashes of the entry at `index`, from the first and from the second statement. */
   readonly hashes: readonly [Hash, Hash];
   /** The two statements, with headers that link the index to the signed positions. */
   readonly body: EvidenceBody;
-  /** A line for a file, without the final newline. With the genesis and the epochs it proves the evidence. */
+  /**
+   * The evidence as one line of a file, without the newline. Anybody who has the genesis and the epochs can verify it.
+   */
   readonly line: string;
 }
 
 /**
- * `unreadable`: not in the format of evidence, or of a receipt.
- * `other-cluster`: made by another cluster than the genesis describes, so it was not judged.
- * `not-proven`: invalid.
+ * Why a verification failed. `unreadable`: the text is not evidence or a receipt. `other-cluster`: it belongs to
+ * another cluster than the genesis, so it was not checked. `not-proven`: it is invalid.
  */
 export interface Unproven {
   readonly ok: false;
@@ -111,7 +112,7 @@ export function notProven(reason: string): Unproven {
   return { ok: false, fault: 'not-proven', reason };
 }
 
-/** Null if the proof belongs to the cluster of this genesis. */
+/** Returns null if `of` is the cluster of this genesis, otherwise the failure. */
 export function otherCluster(of: ClusterId, { clusterId }: Genesis): Unproven | null {
   if (of === clusterId) return null;
   const reason = `it is of cluster ${of.slice(0, 16)}…, but the genesis document describes cluster ${clusterId.slice(0, 16)}…`;

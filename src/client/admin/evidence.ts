@@ -30,7 +30,7 @@ export interface EvidenceReport {
 
 export class EvidenceReader {
   readonly #deps: Pick<FetchDeps, 'checker' | 'reads'>;
-  /** Verified evidence, so that it is not verified again. It is kept while a node names it. */
+  /** A cache of verified evidence. A piece stays here as long as some node lists it. */
   readonly #proven = new Map<EvidenceId, ProvenEvidence>();
 
   constructor(deps: Pick<FetchDeps, 'checker' | 'reads'>) {
@@ -54,7 +54,7 @@ export class EvidenceReader {
   }
 }
 
-/** The nodes that name each id. If a node names more ids than it may hold, only the first ones count. */
+/** The nodes that list each evidence id. Ids beyond the number that a node may store are ignored. */
 function holdersIn(
   nodes: readonly NodeReport[],
   unproven: UnprovenEvidence[],

@@ -54,7 +54,9 @@ function linkFault(node: NodeId, { links }: Report, { configuration }: ClusterVi
     : 'it has no links to a quorum of the next voters';
 }
 
-/** The entry that makes them voters has the leader's timestamp, so clocks must agree. */
+/**
+ * The entry that promotes the joining nodes has the leader's timestamp, so their clocks must agree with the leader's.
+ */
 function clockFault({ clockMs }: Report, view: ClusterView): string | null {
   const { leader } = leadershipIn(view);
   const leaderMs = leader === null ? 0 : (view.reports.get(leader)?.clockMs ?? 0);

@@ -25,7 +25,7 @@ export interface SignedChange {
   readonly missing: number;
 }
 
-/** The `text` after several administrators have signed it in turn, or the copies that each has signed alone. */
+/** One `text` that administrators have signed in turn, or several copies that they have signed separately. */
 export type ChangeTexts = string | readonly string[];
 
 type Parsed =
@@ -40,7 +40,7 @@ export function formatChange(
   return `${JSON.stringify(fields, null, 2)}\n`;
 }
 
-/** Reads the change from texts that must agree, and joins their signatures. Does not check the signatures. */
+/** Parses copies of one change, and merges their signatures without verifying them. */
 export function parseChange(texts: ChangeTexts, context: WireContext): Parsed {
   const all = typeof texts === 'string' ? [texts] : texts;
   const [first, ...others] = all.map((text) => parseOne(text, context));

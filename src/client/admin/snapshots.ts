@@ -1,4 +1,4 @@
-/** B1, B2: has the nodes make a snapshot, and downloads it in pieces. For the roles `admin` and `backup`. */
+/** B1, B2: asks the nodes to take a snapshot, and downloads it in chunks. For the roles `admin` and `backup`. */
 import { hasDuty } from '../../base/role.ts';
 import type { Hash, LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { SNAPSHOT_COMMAND } from '../../machine/host-query.ts';
@@ -10,7 +10,7 @@ import { failed, incompatible, notDone } from '../explain.ts';
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
 import type { Asking, LocalAnswer } from '../reads/local-reads.ts';
 
-/** A node answers an error with this many bytes. Parts and manifests are always longer. */
+/** The size of an error result. Parts and manifests are always longer. */
 const ERROR_BYTES = 3;
 
 export class SnapshotReader {
@@ -20,7 +20,7 @@ export class SnapshotReader {
     this.#engine = engine;
   }
 
-  /** Returns the entry after which the snapshot is made. */
+  /** Returns the log index at which the nodes take the snapshot. */
   async order(options?: CallOptions): Promise<LogIndex> {
     const { role } = this.#engine.identity.client;
     if (!hasDuty(role, 'backup'))
@@ -39,7 +39,7 @@ export class SnapshotReader {
     return agreed === null ? null : (agreed.index as LogIndex);
   }
 
-  /** What a node knows about the snapshot after that entry. */
+  /** Asks a node about the snapshot at `index`. */
   async about(node: NodeId, index: LogIndex, options?: CallOptions): Promise<AboutSnapshot> {
     const { result } = await this.#ask(node, { type: 'about', index }, options);
     const answer = aboutSnapshot.decode(result);
@@ -48,11 +48,11 @@ export class SnapshotReader {
   }
 
   /**
-   * Reads a part or a manifest from a byte on. The answer is empty if the node does not have it. Callers compare the
-   * digest of the whole part.
+   * Reads a chunk of a part or manifest, at the byte offset `from`. The answer is empty if the node does not have it.
+   * The caller must verify the digest of the whole part.
    */
   piece(node: NodeId, digest: Hash, from: number, options?: CallOptions): Promise<LocalAnswer> {
-    // Other nodes have the piece, too, so the client does not wait for a node whose link has ended.
+    // Other nodes have the chunk, too, so the client does not wait for a node that has disconnected.
     const round = { waiting: new Set<never>(), hasAnswer: true };
     return this.#ask(node, { type: 'piece', digest, from }, options, { round });
   }

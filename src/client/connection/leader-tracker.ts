@@ -1,9 +1,9 @@
 /**
  * Guesses the leader, to which requests go first (C4). A wrong guess costs a round trip but does no harm: followers
- * forward requests, and if the node stays silent, the request goes to all. The client asks the nodes for their status,
+ * forward requests, and if the node stays silent, the request goes to all. The client polls the nodes for their status,
  * and picks the leader that f+1 of them name in the highest (epoch, term). So no single faulty node can attract the
- * traffic. While answers name the term of this leader, the client asks nobody: the questions of many clients would keep
- * a busy cluster busy.
+ * traffic. While replies name the term of this leader, the client does not poll, because the status queries of many
+ * clients would add load to a busy cluster.
  */
 import { compareEpochTerm } from '../../consensus/model/ids.ts';
 import type { NodeId, Term } from '../../consensus/model/ids.ts';
@@ -19,15 +19,18 @@ import type { Reads } from '../reads/local-reads.ts';
 import { askStatus } from '../status.ts';
 
 /**
- * How often the client asks all nodes: the first interval while it knows no leader, the second while it knows one, has
- * work, and gets no answer that names the term.
+ * How often the client polls all nodes. The first interval applies while it knows no leader. The second applies while
+ * it has requests pending and no reply names the leader's term.
  */
 const SEARCH_INTERVAL_MS = 200;
 const CHECK_INTERVAL_MS = 3_000;
-/** How long the client avoids a leader that was silent, unless the node is elected anew. */
+/** How long the client avoids a leader that was silent, unless that node is elected again. */
 const DISTRUST_MS = 2_000;
 
-/** C2: a node that is not linked to a quorum cannot tell yet whether its peers know sessions of processes. */
+/**
+ * C2: `not-yet` if the node has no links to a quorum, and so does not know whether its peers support per-process
+ * sessions.
+ */
 type OnSessions = 'yes' | 'no' | 'not-yet';
 
 export class LeaderTracker {
@@ -38,13 +41,13 @@ export class LeaderTracker {
   readonly #polled = new Set<NodeId>();
   /** The time of each node's quickest answer. */
   readonly #roundTripsMs = new Map<NodeId, number>();
-  /** C2: whether each node accepts sessions of single processes, according to its last answer. */
+  /** C2: whether each node supports per-process sessions, according to its last report. */
   readonly #takesSessions = new Map<NodeId, OnSessions>();
   #distrusted: { readonly led: Leadership; readonly untilMs: number } | null = null;
   #askedMs = -Infinity;
   /** Whether a request has waited too long for its answer. Until an answer comes, requests go to all nodes. */
   #isLate = false;
-  /** How many times in a row this happened. */
+  /** How many requests in a row were late. */
   #delays = 0;
 
   constructor(deps: SharedDeps, reads: Reads) {
@@ -52,7 +55,7 @@ export class LeaderTracker {
     this.#reads = reads;
   }
 
-  /** The link to the node that is believed to lead. If it is null, requests go to all nodes. */
+  /** The link to the presumed leader. If it is null, requests go to all nodes. */
   get current(): Link | null {
     if (this.#isLate) return null;
     return this.#deps.links.get(this.#believed()?.leader ?? null);
@@ -64,12 +67,12 @@ export class LeaderTracker {
     return -quorumValue(voters, (id) => -(this.#roundTripsMs.get(id) ?? Infinity));
   }
 
-  /** C2: whether the cluster accepts a session of this process. f+1 nodes say so, hence an honest one. */
+  /** C2: whether f+1 nodes, and so an honest one, report that the cluster supports per-process sessions. */
   get takesSessions(): boolean {
     return this.#isSaid('yes');
   }
 
-  /** C2: whether nodes cannot tell that yet, and no other answer is proven. */
+  /** C2: whether some node reports `not-yet`, and neither `yes` nor `no` has f+1 reports. */
   get isUndecided(): boolean {
     const isAwaited = [...this.#takesSessions.values()].includes('not-yet');
     return isAwaited && !this.#isSaid('yes') && !this.#isSaid('no');
@@ -80,27 +83,27 @@ export class LeaderTracker {
     return this.#deps.identity.isBlockingSet(saying.map(([id]) => id));
   }
 
-  /** Whether the node has ever said if it accepts such sessions. */
+  /** Whether the node has reported on its support for per-process sessions. */
   hasHeard(node: NodeId): boolean {
     return this.#takesSessions.has(node);
   }
 
-  /** The leader has not served a request in time. The answer will show whether it still leads. */
+  /** Called when the leader has not answered a request in time. The answer will show whether it still leads. */
   late(): void {
     if (!this.#isLate) this.#delays++;
     this.#isLate = true;
   }
 
   /**
-   * A request was answered. `sentTo`: the leader, if the request went to it alone. `term`: the term in which voters have
-   * prepared the request, if they name one. If it is the term of the known leader, this leader has ordered the request,
-   * even if a busy cluster answers late.
+   * Called when a request is answered. `sentTo` is the leader if only the leader got the request. `term` is the term in
+   * which voters prepared the request, if they name one. If that is the presumed leader's term, this leader has ordered
+   * the request, however late the answer is.
    */
   served(sentTo: Link | null, term: Term | undefined): void {
     const wasLate = this.#isLate;
     this.#isLate = false;
     if (sentTo !== null) this.#delays = 0;
-    // A leader that lets two requests in a row wait may ignore this client.
+    // A leader that delays two requests in a row may be censoring this client.
     if (this.#delays > 1) return this.distrust();
     const led = this.#believed();
     if (led === null) return;
@@ -108,7 +111,7 @@ export class LeaderTracker {
     else if (wasLate || term !== undefined) this.#forget();
   }
 
-  /** The leader does not serve this client. */
+  /** Avoids the presumed leader for a while, because it does not serve this client. */
   distrust(): void {
     // Answers to requests that went to all nodes must not make the client avoid the next leader, too.
     this.#delays = 0;
@@ -124,7 +127,7 @@ export class LeaderTracker {
     this.#askAll(this.#deps.clock.monotonicMs());
   }
 
-  /** The next epoch may have nodes of an earlier release. */
+  /** Called when an epoch begins. It may have nodes of an earlier release. */
   enter(): void {
     this.#takesSessions.clear();
   }
@@ -146,7 +149,7 @@ export class LeaderTracker {
     for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id);
   }
 
-  /** Asks a node for its status, to learn which leader it names. If the node stays silent, its link notices. */
+  /** Asks a node which leader it knows. Errors are ignored, because the link detects a silent node. */
   async poll(node: NodeId): Promise<void> {
     if (this.#polled.has(node)) return;
     this.#polled.add(node);

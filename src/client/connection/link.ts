@@ -1,4 +1,7 @@
-/** The link to one node: dials, authenticates (L1), transfers frames, and dials again after a random, growing delay. */
+/**
+ * The link to one node. It dials, authenticates (L1), transfers frames, and redials with exponential backoff and
+ * jitter.
+ */
 import { reported } from '../../base/text.ts';
 import { handshakeTimeoutMs, REDIAL, redialDelayMs } from '../../base/redial.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -17,9 +20,11 @@ import type { ClientDeps, Connection, ConnectionEvents } from '../ports.ts';
 const SILENT_MS = 1_500;
 /** If not even a part of an answer arrives for this long, the client dials the node again. */
 const DEAD_MS = 15_000;
-/** The same limit while a large frame may be on its way: the time that a slow line needs for the largest frame. */
+/**
+ * Replaces `DEAD_MS` while a large frame may be in transit: the time that a slow network needs for the largest frame.
+ */
 const UNSEEN_MS = 60_000;
-/** Smaller frames do not need the longer limit, even on a slow line. */
+/** Smaller frames do not need the longer timeout, even on a slow network. */
 const LARGE_BYTES = 65_536;
 
 /** Why a node is missing until the first attempt to connect has ended. */
@@ -44,7 +49,7 @@ interface Debt {
   /** Since when no byte has arrived, and how many bytes had arrived by then. */
   stillSinceMs: number;
   receivedBytes: number | null;
-  /** Whether a large frame was sent in the meantime, which may delay the question. */
+  /** Whether a large frame was sent in the meantime, which may delay the query. */
   isBehind: boolean;
 }
 
@@ -120,13 +125,15 @@ export class Link {
     this.#debt ??= { sinceMs: nowMs, stillSinceMs: nowMs, receivedBytes: null, isBehind: false };
   }
 
-  /** Another epoch has begun, in which the node may accept this client. */
+  /** Called when an epoch begins. A node that rejected this client may accept it now. */
   enter(): void {
     if (this.#fault !== null) this.#fault = { ...this.#fault, code: null };
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
   }
 
-  /** L1: a faulty node could keep a link without TLS open, so this end checks it, too. */
+  /**
+   * L1: whether the link predates the requirement of TLS. A faulty node could keep it open, so the client checks, too.
+   */
   get #mayBePlain(): boolean {
     return this.#deps.identity.configuration.encrypted && !this.#wasEncrypted;
   }
@@ -152,7 +159,7 @@ export class Link {
     this.#debt = null;
     this.#ended++;
     const nowMs = this.#nowMs();
-    // Only a stable link resets the delay. A link to a faulty node may break again and again.
+    // Only a stable link resets the backoff, because a link to a faulty node may break repeatedly.
     if (state.type === 'up' && nowMs - state.sinceMs >= REDIAL.stableMs) this.#failures = 0;
     const pauseMs = redialDelayMs(this.#failures++);
     const retryAtMs = nowMs + pauseMs / 2 + this.#deps.random.below(pauseMs / 2 + 1);

@@ -1,4 +1,4 @@
-/** The links to all members of the configuration, and the reasons why some do not serve. */
+/** The links to all members of the configuration, and the errors that explain why some are unavailable. */
 import type { Member } from '../../consensus/model/configuration.ts';
 import type { RejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -89,15 +89,15 @@ export class Links {
     return this.all.filter(({ whyMissing }) => whyMissing === null);
   }
 
-  /** Whether the serving nodes form a quorum (section 1). */
+  /** Whether the available nodes form a quorum (section 1). */
   #hasQuorum(): boolean {
     return this.#deps.identity.isQuorum(this.serving().map(({ id }) => id));
   }
 
   /**
-   * The error to report if waiting cannot help. This is the case when so many nodes refuse this client for the same
-   * reason that the remaining nodes are no quorum. At least one of the refusing nodes is honest, because faulty nodes
-   * alone would leave a quorum. If fewer refuse, the client keeps trying, because a Reject is not signed.
+   * Returns an error if waiting cannot help: so many nodes reject this client for the same reason that the others are
+   * no quorum. Then at least one rejecting node is honest, because faulty nodes alone would leave a quorum. If fewer
+   * nodes reject it, the client keeps trying, because a Reject is not signed.
    */
   permanentFault(outcome: ErrorOutcome): TangaroaError | null {
     const isTurnedAway = (code: RejectCode): boolean =>
@@ -139,7 +139,7 @@ export class Links {
     if (isOverloaded)
       return failed(
         'overloaded',
-        `the nodes had no room ${within}: send less at once, or wait longer`,
+        `the nodes had no capacity ${within}: send less at once, or wait longer`,
         { outcome, retryable: true },
       );
     if (disagreeing.length > 0)

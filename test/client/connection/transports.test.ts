@@ -134,7 +134,8 @@ describe.each(transports)('the transport of a %s', (name, transport) => {
     const address = await serve(() => undefined);
     servers.splice(0).forEach((server) => server.close());
     const heard = await record(transport, address, () => undefined);
-    const why = name === 'node' ? 'connection refused' : 'cannot be reached, or the line broke';
+    const why =
+      name === 'node' ? 'connection refused' : 'cannot be reached, or the connection broke';
     expect(heard).toEqual([`closed: ${why}`]);
   });
 
