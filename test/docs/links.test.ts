@@ -29,9 +29,28 @@ function leadsSomewhere(from: string, link: string): boolean {
   return anchor === undefined || anchorsOf(read(target)).includes(anchor);
 }
 
-test.each(files.filter((file) => file.endsWith('.md')))('links of %s', (file) => {
-  const links = [...read(file).matchAll(/\]\((?!\w+:)([^)\s]+)\)/gu)].map(([, link = '']) => link);
-  expect(links.filter((link) => !leadsSomewhere(file, link))).toEqual([]);
+function relativeLinksOf(page: string): readonly string[] {
+  return [...read(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/gu)].map(([, link = '']) => link);
+}
+
+const pages = files.filter((file) => file.endsWith('.md'));
+
+test.each(pages)('links of %s', (page) => {
+  expect(relativeLinksOf(page).filter((link) => !leadsSomewhere(page, link))).toEqual([]);
+});
+
+const manifest = JSON.parse(read('package.json')) as { readonly files: readonly string[] };
+/** npm always packs the first three. Pages must not link into `dist`, which a fresh clone lacks. */
+const SHIPPED = ['README.md', 'LICENSE', 'package.json', ...manifest.files].filter(
+  (name) => name !== 'dist',
+);
+const isShipped = (file: string): boolean => SHIPPED.includes(file.split(path.sep)[0] ?? '');
+
+test.each(pages.filter(isShipped))('links of %s work in the installed package', (page) => {
+  const targets = relativeLinksOf(page)
+    .filter((link) => !link.startsWith('#'))
+    .map((link) => path.join(path.dirname(page), link.replace(/#.*/u, '')));
+  expect(targets.filter((target) => !isShipped(target))).toEqual([]);
 });
 
 test('pages that the source names', () => {
