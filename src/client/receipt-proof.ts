@@ -61,7 +61,7 @@ export type ProvenReceipt = ReceiptContent & {
 export type ReceiptVerdict = { readonly ok: true; readonly receipt: ProvenReceipt } | Unproven;
 
 /**
- * What the reader expects of a receipt. Without these demands, the presenter could show a valid receipt of another
+ * What the verifier expects of a receipt. Without these demands, the presenter could show a valid receipt of another
  * operation.
  */
 export interface ReceiptDemands {
@@ -75,7 +75,7 @@ export interface ReceiptDemands {
 export interface ReceiptDeps extends EvidenceDeps {
   /** The clock for `maxAgeMs`. */
   readonly clock?: Pick<ClientClock, 'wallMs'> | undefined;
-  /** Opens the sealed values in the receipt. Without it, the receipt proves bytes that its reader cannot read. */
+  /** Unseals the values in the receipt. Without it, the receipt proves only the sealed bytes. */
   readonly sealer?: Sealer | undefined;
 }
 
@@ -172,10 +172,10 @@ function openedBy(sealer: Sealer | undefined, content: ReceiptContent): ReceiptC
   return openProven(sealer, content.command, content.answer as never) as ReceiptContent;
 }
 
-/** R3, point 4: the first demand that the receipt does not meet, or null. */
-/** How far the clocks of the cluster and of a reader may differ. */
+/** How far the clocks of the cluster and of the verifier may differ. */
 const AHEAD_MS_MAX = 60_000;
 
+/** R3, point 4: the first demand that the receipt does not meet, or null. */
 function unmetDemand(
   { header }: Receipt,
   { command }: ReceiptContent,

@@ -1,6 +1,6 @@
 /**
- * Errors for commands that the machine refuses on every node. They name the keys, the missing right or space, and a
- * remedy (P2, Q2, Q4).
+ * Errors for commands that the state machine refuses on every node. Each names the keys, the missing permission or
+ * space, and a remedy (P2, Q2, Q4).
  */
 import { compareBytes, fromUtf8, prefixRange, toHex, utf8 } from '../base/bytes.ts';
 import { patternDoubt } from '../base/prefix.ts';
@@ -15,7 +15,7 @@ import { failed } from './explain.ts';
 import { COPY_ADVICE, SealError } from './sealing/seal-error.ts';
 import type { Sealer } from './sealing/sealer.ts';
 
-/** Q2: the keys of the command have reached their limit. */
+/** Q2: the command would exceed the space limit of a key prefix. */
 export function noSpace(command: Uint8Array): TangaroaError {
   const decoded = decodeCommand(command);
   const what = decoded.ok && 'key' in decoded.value ? keyText(decoded.value.key) : 'this';
@@ -35,7 +35,7 @@ export function orNotSealed<T>(seal: () => T): T {
   }
 }
 
-/** Q4: the value never leaves this process, because nodes would store the log entry that they refuse. */
+/** Q4: refuses a plain value before it is sent, because nodes store a log entry even if they refuse its command. */
 export function checkSealed(command: Command, prefixes: readonly string[], sealer?: Sealer): void {
   if (prefixes.length === 0) return;
   const written = writtenBy(command);
@@ -54,10 +54,7 @@ export function checkSealed(command: Command, prefixes: readonly string[], seale
   );
 }
 
-/**
- * P2: the client's role does not allow the command. `command`: the bytes sent, which may be meant for a program's own
- * machine.
- */
+/** P2: the client's role does not allow the command. `command` may also be meant for a custom state machine. */
 export function forbidden(
   command: Uint8Array,
   { name, role }: Pick<ClientRecord, 'name' | 'role'>,
@@ -65,7 +62,7 @@ export function forbidden(
   const decoded = decodeCommand(command);
   const missing = decoded.ok ? forbiddenIn(decoded.value, role) : null;
   if (missing === null) {
-    // The nodes judge by the newest role, which this client may not know yet.
+    // The nodes apply the newest role, which this client may not know yet.
     const changed = 'has another role now, which does not allow it';
     const isLimited = role !== 'writer' && role !== 'admin';
     const own = isLimited
@@ -92,9 +89,7 @@ function keyText(key: Uint8Array): string {
   return text === null ? `0x${toHex(key)}` : shown(text);
 }
 
-/**
- * Nodes never shorten a range to the readable keys, because a program would believe that the hidden keys were deleted.
- */
+/** Suggests a narrower range. Nodes never trim a range to the readable keys, because the others would look deleted. */
 function advice(keys: Touched, role: string): string {
   const prefixes = prefixesIn(role, keys.access);
   const doubt = prefixes.map(patternDoubt).find((each) => each !== null);

@@ -12,7 +12,7 @@ import type { CallOptions } from './ports.ts';
 import { printable } from './readable.ts';
 import type { Asking, Reads, Round } from './reads/local-reads.ts';
 
-/** Nodes answer questions about themselves at once, so a short timeout suffices. */
+/** Nodes answer status queries at once, so a short timeout suffices. */
 export const STATUS_TIMEOUT_MS = 2_000;
 
 export interface NodeStatus {
@@ -85,7 +85,7 @@ export function parseReport(bytes: Uint8Array): JsonFields | null {
     const value: unknown = JSON.parse(text);
     return Array.isArray(value) || fieldsOf(value) !== value ? null : fieldsOf(value);
   } catch {
-    // `JSON.parse` only throws for invalid JSON. That is the node's fault, and null reports it.
+    // Invalid JSON is the node's fault, so it is reported as null and not thrown.
     return null;
   }
 }

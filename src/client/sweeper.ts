@@ -1,6 +1,7 @@
 /**
- * X2: an entry deletes only some of the expired records. Those that are left take space and the reads of a scan, and all
- * releases have to execute an entry alike. So a client that they may have hindered has them deleted, and tries again.
+ * X2: each entry deletes a limited number of expired records, and that limit must be the same in all releases. The
+ * remaining records use space and the read budget of scans. So if they may have caused a failure, the client adds
+ * entries that delete more, and retries.
  */
 import { concatBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
@@ -16,14 +17,14 @@ import { failed } from './explain.ts';
 import type { CallOptions } from './ports.ts';
 import { askAll, STATUS_TIMEOUT_MS } from './status.ts';
 
-/** The most entries between two attempts. They delete as many records as a scan can read twice. */
+/** The most entries between two attempts. Together they delete twice as many records as a scan can read. */
 const ENTRIES_MAX = 64;
 
 export class Sweeper {
   readonly #engine: Engine;
   /** The last entry of which f+1 voters have reported that it left expired records. */
   #leftAt = 0;
-  /** The running query to the voters, and the next one, which all callers share that have come since. */
+  /** The status query in flight, and the next one, which all later callers share. */
   #asking: Promise<boolean> = Promise.resolve(true);
   #next: Promise<boolean> | null = null;
 
@@ -31,7 +32,7 @@ export class Sweeper {
     this.#engine = engine;
   }
 
-  /** Orders a command. It fails with `no-space` only if the values that have not expired leave none. */
+  /** Orders a command. It fails with `no-space` only if unexpired values use up the space. */
   order<C extends Command>(command: C, options?: ReceiptOptions): Promise<Answers[C['type']]> {
     const { pipeline, deadlines } = this.#engine;
     const bytes = pipeline.encode(command);
@@ -53,8 +54,8 @@ export class Sweeper {
   }
 
   /**
-   * Reads a page again while expired records may have ended it early. `mayBeShort`: a page that is still short at the
-   * timeout is returned, and no error.
+   * Rereads a page while expired records may have shortened it. With `mayBeShort`, a timeout returns the short page and
+   * does not throw.
    */
   async page(
     scan: Scan,
@@ -65,7 +66,7 @@ export class Sweeper {
     const inTime = this.#engine.deadlines.within(options);
     let before = this.#leftAt;
     let page = await read(options);
-    // A single node answers without the log.
+    // A local read does not use the log, so it adds no entries.
     if (options?.consistency === 'local') return page;
     try {
       for (let round = 0; page.next !== null && page.items.length < scan.limit; round++) {
@@ -108,7 +109,7 @@ export class Sweeper {
     const { pipeline } = this.#engine;
     if (timeoutMs === 1)
       throw failed('timeout', 'the nodes are still deleting expired values', { retryable: true });
-    // This key has the same prefixes, and probably no value.
+    // This key has the same prefixes as `near`, so the client may read it. It probably has no value.
     const key = near.length < limits.keyBytesMax ? concatBytes(near, Uint8Array.of(0)) : near;
     await pipeline.send('get', pipeline.encode({ type: 'get', key }), { timeoutMs, signal });
   }

@@ -1,7 +1,7 @@
 /**
  * How nodes authenticate a client's requests, and how the client checks their answers. For a client, the protocols
  * differ only here. In a Tangaroa cluster it signs requests and counts signers (C1, C3). In a Raft cluster it signs no
- * requests, and believes the node that it asked, which answers after it has applied the entry. Links are authenticated
+ * requests, and trusts the node that it asked, which answers after it has applied the entry. Links are authenticated
  * under both protocols (L1).
  */
 import type { ClientRecord } from '../consensus/model/configuration.ts';
@@ -28,7 +28,7 @@ export interface Trust {
   readonly check: (message: NodeReply) => Check;
   /** C5: checks the answer of a single node, in any epoch; default: `check`. */
   readonly checkWord?: (message: ReadReply | Refusal) => Check;
-  /** How many voters may be faulty. The client accepts an answer that one more voter than this gives. */
+  /** The number f of voters that may be faulty. The client accepts an answer that f+1 voters give. */
   readonly faults: Faults;
   /** Whether the accepted answers are signed, so that answers to ordered commands count as verified. */
   readonly verifies: boolean;

@@ -1,6 +1,6 @@
 /**
- * Local reads (C5): a signed question to one node, and its signed answer. Local reads are not ordered, so the client
- * may ask another node instead, and may send the same bytes again (M3).
+ * Local reads (C5): a signed query to one node, and its signed answer. Local reads are not ordered, so the client may
+ * ask another node instead, and may send the same bytes again (M3).
  */
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -13,16 +13,16 @@ import type { SharedDeps } from '../shared-deps.ts';
 import type { Caller, GiveUp } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
 
-/** The most questions that may wait in this client. */
+/** The most queries that may wait in this client. */
 const QUEUE_MAX = 4_096;
-/** The most questions in flight to a node: half of what the node accepts from a client (L2). */
+/** The most queries in flight to a node: half of what the node accepts from a client (L2). */
 const READS_PER_NODE_MAX: number = limits.readsPerClientMax / 2;
 const RESEND_FIRST_MS = 400;
 const RESEND_MAX_MS = 3_000;
 
 /**
- * A set of questions to several nodes. Once the reachable nodes have answered, the client stops waiting for the others,
- * because operators often ask while a node is down.
+ * Queries that go to several nodes together. Once the reachable nodes have answered, the client stops waiting for the
+ * others, because operators often ask while a node is down.
  */
 export interface Round {
   readonly waiting: Set<PendingRead>;
@@ -42,7 +42,7 @@ interface PendingRead {
   readonly target: Link | null;
   readonly isOwn: boolean;
   frame: Uint8Array | null;
-  /** The node that has the question now. */
+  /** The node at which the query is in flight. */
   asked: Link | null;
   readonly refusedBy: Set<NodeId>;
   readonly round: Round | null;
@@ -65,9 +65,9 @@ export interface LocalAnswer {
 
 export class Reads {
   readonly #deps: SharedDeps;
-  /** The unanswered questions, in the order in which they were asked. */
+  /** The unanswered queries, oldest first. */
   readonly #pending = new Map<string, PendingRead>();
-  /** How many questions are in flight to each node. */
+  /** How many queries are in flight to each node. */
   readonly #asked = new Map<Link, number>();
   #turn: number;
   isClosed = false;
@@ -83,8 +83,8 @@ export class Reads {
   }
 
   /**
-   * Asks `node`, or any connected node if it is null, and repeats the question until the deadline. `isOwn`: the client
-   * needs the answer for its own operations, so the question does not wait for others.
+   * Asks `node`, or any connected node if it is null, and retries until the deadline. `isOwn` marks an internal query
+   * of the client, which bypasses the limits on waiting and in-flight queries.
    */
   ask(
     node: NodeId | null,
@@ -95,7 +95,7 @@ export class Reads {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw closed('not-applied');
       if (!isOwn && this.#pending.size >= QUEUE_MAX) throw queueFull(this.#pending.size);
-      // A Refusal has room for half a nonce, so both halves are the same 64 random bits.
+      // A Refusal carries only half of a nonce, so both halves are the same 64 random bits.
       const nonce = toHex(this.#deps.randomBytes(8)).repeat(2);
       const target = this.#deps.links.get(node);
       const read: PendingRead = {
@@ -137,14 +137,15 @@ export class Reads {
     this.#end(read);
     if (read.round !== null) read.round.hasAnswer = true;
     read.caller.resolve({ node: link.id, index: applied, result: reply.result, digest });
-    // The node has room for another question, so the client sends the one that has waited longest. Those to other nodes
-    // would only be in its way.
+    // The node has capacity for another query, so the client sends the oldest one that this node may answer.
     for (const next of this.#pending.values())
       if (next.asked === null && next.attempts === 0 && (next.target ?? link) === link)
         return this.#send(next);
   }
 
-  /** A question to a certain node ends if that node refuses for good. A question to any node ends if f+1 nodes do. */
+  /**
+   * A query to a specific node fails if that node refuses it permanently. A query to any node fails if f+1 nodes do.
+   */
   refused(link: Link, { first, code, detail }: RefusalBody): void {
     const read = this.#pending.get(first.toString(16).padStart(16, '0').repeat(2));
     if (read === undefined || read.asked !== link) return;
@@ -155,7 +156,7 @@ export class Reads {
     else this.#send(read);
   }
 
-  /** Refusals of the last epoch say nothing about this one. */
+  /** Refusals from the last epoch do not count in the new one. */
   enter(): void {
     for (const read of this.#pending.values()) read.refusedBy.clear();
   }

@@ -1,4 +1,7 @@
-/** C5, C8: a question to the voters of one epoch. Several polls share it, and each judges the answers by itself. */
+/**
+ * C5, C8: one request to all voters of an epoch. It carries the queries of several polls, and each poll evaluates the
+ * answers separately.
+ */
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { errorCodeIn } from '../../machine/error-result.ts';
 import { encodeHostQuery } from '../../machine/host-query.ts';
@@ -8,31 +11,29 @@ import type { Identity } from '../identity.ts';
 import type { CountedAnswers } from '../ports.ts';
 import type { VoterAnswer, VoterAnswers } from './voter-answers.ts';
 
-/** The pause before the client asks voters again that answered too early. It doubles each time. */
+/** The backoff before the client asks again if voters answered before they had applied the entry. */
 const PAUSE_MS = { min: 10, max: 100 } as const;
 
-/** The result of a query as a voter encoded it. */
 export interface Heard {
   /** The index of the last entry in the state that the answer describes. */
   readonly applied: number;
   readonly bytes: Uint8Array;
 }
 
-/** A query, and who decides what the answers prove. */
+/** A query, and the function that decides what the answers prove. */
 export interface Inquiry<T> {
   readonly type: CommandType;
   /** The same bytes as those of the command that goes through the log. */
   readonly bytes: Uint8Array;
   /**
-   * Answers count if their state contains this entry. If it is null, they count if their state contains everything that
-   * was committed before the question.
+   * An answer counts if its state contains this entry. If this is null, the state must contain everything that was
+   * committed before the poll began.
    */
   readonly since: number | null;
-  /** Returns what answers of different voters prove together, or null. `faults`: how many of them may be lies. */
+  /** Returns what the answers of different voters prove together, or null. Up to `faults` of them may be false. */
   readonly judge: (heard: readonly Heard[], faults: number) => T | null;
 }
 
-/** An inquiry that waits for its answer. */
 export interface Waiting extends Inquiry<unknown> {
   readonly resolve: (found: unknown) => void;
 }
@@ -57,7 +58,7 @@ export class Question {
   readonly open: Set<Waiting>;
   /** Voters should answer once they have applied this entry; 0 if they should not wait. */
   readonly since: number;
-  /** The signed question, once for voters that wait and once for those that cannot. */
+  /** The signed request in two forms: for voters that can wait for an entry, and for those that cannot. */
   readonly #frames = new Map<boolean, Uint8Array>();
   readonly asked: Set<NodeId> = new Set();
   /** When the client asks the voters again. */
@@ -82,7 +83,7 @@ export class Question {
     return frame;
   }
 
-  /** Ends each poll to which the answers prove something. Returns those that found no room in the answers. */
+  /** Resolves each poll that the answers decide. Returns the polls whose results did not fit into the answers. */
   settle(): readonly Waiting[] {
     const { polls, answers, onCounted } = this.options;
     const { faults } = answers;
@@ -90,7 +91,7 @@ export class Question {
     const crowded: Waiting[] = [];
     for (const [at, poll] of polls.entries()) {
       const counted = poll.since === null ? latest : answers.since(poll.since);
-      // Fewer answers may all be lies.
+      // Up to f answers may all come from faulty voters.
       if (!this.open.has(poll) || counted.length <= faults) continue;
       const heard = counted.map((answer) => heardIn(answer, at));
       const isCrowded = at > 0 && heard.filter(hasNoRoom).length > faults;
@@ -112,7 +113,7 @@ export class Question {
     if (!answers.isQuorum) return;
     // Nodes of earlier releases do not wait for the entry.
     const isEarly = answers.since(this.since).length < answers.size;
-    // No voter has applied the bound yet, and all will wait for it if they are asked again.
+    // No voter has applied the bound yet. A new round makes all of them wait for it.
     const isVain =
       answers.awaited === answers.bound &&
       [...this.open].every(({ since }) => answers.since(since).length === 0);
@@ -126,7 +127,7 @@ function heardIn({ signed, results }: VoterAnswer, at: number): Heard {
   return { applied: signed.statement.applied, bytes: results[at] as Uint8Array };
 }
 
-/** The polls of a question share the room in its answer. The first one has all of it. */
+/** The polls of a round share the size limit of its answer. The first poll may use all of it. */
 function hasNoRoom({ bytes }: Heard): boolean {
   const code = errorCodeIn(bytes);
   return code === 'result-too-large' || code === 'busy';

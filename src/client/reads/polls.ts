@@ -1,6 +1,7 @@
 /**
- * C5, C8: the one way to ask all voters. Each answer may describe another moment, so the caller judges what they have
- * in common. Waiting polls share a question. A question belongs to one epoch, and begins anew in the next one.
+ * C5, C8: polls are queries to all voters. Each voter may answer from a different state, so the caller decides what the
+ * answers prove together. Waiting polls are batched into one round. A round belongs to one epoch, and restarts in the
+ * next.
  */
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -19,16 +20,15 @@ import { Queue } from '../writes/queue.ts';
 import type { SharedDeps } from '../shared-deps.ts';
 import { isOfVoter, VoterAnswers } from './voter-answers.ts';
 
-/** The most questions in flight. Further polls wait, and share the next one. */
+/** The most rounds in flight. Further polls wait for the next round. */
 const QUESTIONS_MAX = 4;
-/** The most polls that share a question. */
 const SHARE_MAX: number = limits.commandsPerRequestMax;
 /**
  * How long the client waits for voters to agree before it sends the query through the log, and how often it asks them.
  */
 export const PATIENCE_MS = 500;
 const ROUNDS_MAX = 8;
-/** How long voters may wait for a future entry. This is longer than a node keeps the question. */
+/** How long the client waits for a future entry. This is longer than a node keeps the request. */
 const LONG_PATIENCE_MS = 15_000;
 
 /** A signed answer of a voter. */
@@ -39,11 +39,11 @@ export interface Said {
 }
 
 export interface Poll<T> extends Pick<Inquiry<T>, 'since'> {
-  /** A query of the program's own machine. */
+  /** A query for a custom state machine. */
   readonly query: Uint8Array;
-  /** Whether the log may not have reached that entry yet. Such a poll does not share its question. */
+  /** Whether the log may not have reached the entry `since` yet. Such a poll gets a round of its own. */
   readonly isPatient?: boolean;
-  /** Returns what answers of different voters prove together, or null. `faults`: how many of them may be lies. */
+  /** Returns what the answers of different voters prove together, or null. Up to `faults` of them may be false. */
   readonly judge: (said: readonly Said[], faults: number) => T | null;
 }
 
@@ -56,11 +56,11 @@ export interface PollsDeps extends SharedDeps {
 export class Polls {
   readonly #deps: PollsDeps;
   readonly #waiting: Queue<Waiting>;
-  /** The questions in flight by their nonces. */
+  /** The rounds in flight, by nonce. */
   readonly #questions = new Map<string, Question>();
   /** Links to nodes of earlier releases, which cannot wait for an entry. */
   readonly #hasty = new WeakSet<Link>();
-  /** How many polls may share the next question: as many as found room in the last answer, or twice as many. */
+  /** The most polls in the next round. It shrinks to the number that fit into an answer, and doubles when all fit. */
   #share = SHARE_MAX;
   #isFlushDue = false;
   #isClosed = false;
@@ -128,7 +128,7 @@ export class Polls {
     poll.resolve(null);
   }
 
-  /** Sends the query through the log. Returns the result that all nodes compute at its place there. */
+  /** Sends the query through the log. Returns the result that all nodes compute at its index. */
   ordered(query: Uint8Array, options?: CallOptions): Promise<Answer> {
     return this.#deps.pipeline.send('query', encodeFramed('query', query), options);
   }
@@ -157,7 +157,7 @@ export class Polls {
     this.#send({ polls, answers, round: 1, isPatient, endMs, onCounted });
   }
 
-  /** C5: another epoch has begun. Neither the answers of the last one count in it, nor the bound that they showed. */
+  /** C5: restarts all rounds, because neither the answers nor the bound of the last epoch count in the new one. */
   enter(): void {
     const questions = [...this.#questions.values()];
     this.#questions.clear();
@@ -188,12 +188,12 @@ export class Polls {
     if (!question.options.isPatient) link.expectAnswer();
   }
 
-  /** Repeats the questions for a node that has lost them, because it connects or enters the epoch after others. */
+  /** Resends the open rounds to a node that has lost them, because it connected or entered the epoch late. */
   repeat(link: Link): void {
     for (const question of this.#questions.values()) this.#sendTo(link, question);
   }
 
-  /** The node may have been upgraded since, so the client tries again whether it can wait. */
+  /** The node may have been upgraded, so the client assumes again that it can wait for an entry. */
   linkUp(link: Link): void {
     this.#hasty.delete(link);
     this.repeat(link);
@@ -257,7 +257,7 @@ export class Polls {
   }
 }
 
-/** Returns nothing if the voter did not answer each of the queries. */
+/** Returns an empty list unless the voter answered every query. */
 function resultsIn({ result }: ReadReply, queries: number): readonly Uint8Array[] {
   const decoded = decodeHostResult(result);
   const results = decoded.ok && decoded.value.type === 'all' ? decoded.value.results : [];

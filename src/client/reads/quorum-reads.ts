@@ -11,7 +11,7 @@ import type { Heard } from './poll-round.ts';
 /** After a failure, reads go through the log for this time, which doubles with each further failure. */
 const PAUSE_MS = { min: 100, max: 30_000 } as const;
 
-/** What f+1 voters say about the state at one index. */
+/** The result on which f+1 voters agree, and an index that all of them have applied. */
 export interface Agreed {
   readonly index: number;
   readonly result: Uint8Array;
@@ -44,14 +44,14 @@ export class QuorumReads {
     return agreed;
   }
 
-  /** Reads that fail together are one failure. */
+  /** Reads that fail during one backoff period count as one failure. */
   #failed(nowMs: number): void {
     if (nowMs < this.#notBeforeMs) return;
     this.#notBeforeMs = nowMs + Math.min(PAUSE_MS.max, PAUSE_MS.min * 2 ** this.#failures++);
   }
 }
 
-/** The answer that more voters gave than may lie. */
+/** Finds a result that more than `faults` voters gave, so that one of them is honest. */
 function alike(heard: readonly Heard[], faults: number): Agreed | null {
   for (const { bytes } of heard) {
     const same = heard.filter((other) => equalBytes(other.bytes, bytes));

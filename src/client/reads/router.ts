@@ -1,4 +1,4 @@
-/** Reads by their consistency (C5): from a quorum, or else through the log; or `local`, from one node. */
+/** Routes a read by its consistency (C5): to a quorum, with the log as fallback, or to one node if it is `local`. */
 import { quoted } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { answerOf, readResult, wordOf } from '../answers.ts';
@@ -15,7 +15,7 @@ export class Questions {
     this.#engine = engine;
   }
 
-  /** Reads linearizably. `query`: the same question as a command that goes through the log, with the same bytes. */
+  /** `query` has the same bytes as the equivalent command that goes through the log. */
   async ask<K extends CommandType>(
     type: K,
     query: Uint8Array,
@@ -49,8 +49,8 @@ export class Questions {
     const agreed =
       isWorthIt && !isAborted() ? await quorumReads.ask(type, query, options?.signal) : null;
     const result = agreed === null ? null : readResult(agreed.result);
-    // Other reads that shared the question may have caused the error, so this one goes through the log. For an aborted
-    // read, `send` only throws.
+    // Other reads in the same round may have caused the error, so this read goes through the log. For an aborted read,
+    // `send` just throws.
     if (agreed === null || result === null || result.type === 'error' || isAborted())
       return pipeline.send(type, query, options);
     const provenance = { index: BigInt(agreed.index), verified: true, node: null };
@@ -58,7 +58,7 @@ export class Questions {
     return answerOf(type, { result, provenance }, { bytes: query, client });
   }
 
-  /** An unknown name is an error, because the client would wait for ever for such a node. */
+  /** An unknown name is an error, because the client would otherwise wait for a node that does not exist. */
   nodeOf(name: string): NodeId {
     const nodes = this.#engine.links.all.map(({ id }) => id);
     const node = nodes.find((id) => id === name);

@@ -1,6 +1,6 @@
 /**
- * C5: the answers of the voters to a question, and which of them count. They belong to one epoch: what the voters of
- * one epoch have prepared, or that f+1 of them agree, says nothing about the next one.
+ * C5: collects the voters' answers to a poll, and decides which of them count. All answers belong to one epoch, because
+ * the prepared indexes and agreements of one epoch prove nothing about the next.
  */
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
@@ -14,7 +14,7 @@ import type { Identity } from '../identity.ts';
 import type { Link } from '../connection/link.ts';
 
 export interface VoterAnswer extends Pick<ReadReply, 'signed'> {
-  /** The results in the order of the queries; none if the voter does not know such a question. */
+  /** The results in the order of the queries; empty if the voter does not support the request. */
   readonly results: readonly Uint8Array[];
 }
 
@@ -22,9 +22,9 @@ type Answers = Map<NodeId, VoterAnswer>;
 
 export class VoterAnswers {
   readonly #voters: readonly NodeId[];
-  /** The answers to the last round of the question. */
+  /** The answers of the latest round. */
   readonly #answers: Answers = new Map();
-  /** The answer with which each voter has named its lowest prepared index since the question began. */
+  /** For each voter, its answer with the lowest prepared index in any round. */
   readonly #lowest: Answers = new Map();
 
   constructor(voters: readonly NodeId[]) {
@@ -35,7 +35,7 @@ export class VoterAnswers {
     return this.#answers.size;
   }
 
-  /** How many of the answers may be lies. */
+  /** How many of the answers may come from faulty voters. */
   get faults(): number {
     return faultsTolerated(this.#voters.length);
   }
@@ -49,8 +49,8 @@ export class VoterAnswers {
   }
 
   /**
-   * Everything that was committed before the question is at or below the highest index that a quorum names. Any quorum
-   * suffices, so the one with the lowest indexes counts. Then f voters that claim too much delay nothing.
+   * Every entry that was committed before the poll is at or below the highest prepared index of any quorum. The quorum
+   * with the lowest indexes is used, so that f voters cannot delay the read by claiming a high index.
    */
   get bound(): number {
     return -quorumValue(this.#voters, (voter) => -this.#preparedBy(voter, Infinity));
@@ -77,7 +77,9 @@ export class VoterAnswers {
     return undefined;
   }
 
-  /** The answers from states that contain this entry, or, for null, all that was committed before the question. */
+  /**
+   * The answers from states that contain entry `index`. Null stands for everything that was committed before the poll.
+   */
   since(index: number | null): readonly VoterAnswer[] {
     const least = index ?? this.bound;
     return [...this.#answers.values()].filter(
@@ -85,18 +87,18 @@ export class VoterAnswers {
     );
   }
 
-  /** The client asks again. */
+  /** Starts the next round. */
   clear(): void {
     this.#answers.clear();
   }
 
-  /** What the bound rests on, for checkers. */
+  /** The answers that determine `bound`, for the simulator's checkers. */
   get lowest(): readonly VoterAnswer[] {
     return [...this.#lowest.values()];
   }
 }
 
-/** Whether an answer counts: signed by a voter of this epoch. An invalid signature ends the link. */
+/** Whether a voter of the current epoch has signed the reply. An invalid signature closes the link. */
 export function isOfVoter(
   { configuration: { epoch, voters }, trust }: Identity,
   link: Link,

@@ -1,4 +1,4 @@
-/** Live updates: reads again and again, and yields each answer that differs from the last one. */
+/** The iterator of a watch. It reads after each change, and yields each answer that differs from the last one. */
 import { concatBytes, equalBytes } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import { isSealed } from '../../base/sealed-value.ts';
@@ -20,7 +20,7 @@ export interface Target extends Pick<Watched, 'start' | 'end'> {
   readonly command: Get | Scan;
 }
 
-/** The end of the range that has one key alone is this key and a zero byte. */
+/** Appending a zero byte to a key gives the end of the range that contains only this key. */
 const NUL = Uint8Array.of(0);
 
 export function targetOf(what: Bytes | { readonly prefix: Bytes }): Target {
@@ -35,7 +35,7 @@ export function targetOf(what: Bytes | { readonly prefix: Bytes }): Target {
 export interface Followed<A> extends Target {
   /** Reads linearizably. */
   readonly read: (isFirst: boolean) => Promise<A>;
-  /** Makes what the caller gets from an answer. C9 needs the answer as the nodes gave it. */
+  /** Converts an answer for the caller, for example by unsealing it. C9 needs the original answer. */
   readonly show: (answer: A) => A;
   readonly signal: AbortSignalLike | undefined;
 }
@@ -52,7 +52,7 @@ interface Wait {
   isOver: boolean;
 }
 
-/** The first read fails as any other. After it, an outage only delays the next answer. */
+/** The first read may fail like any read. After it, an outage only delays the next answer. */
 export function follow<A extends GetAnswer | ScanPage>(
   followed: Followed<A>,
   deps: FollowDeps,
@@ -61,7 +61,8 @@ export function follow<A extends GetAnswer | ScanPage>(
   const answers = answersTo(followed, deps, wait);
   const end = answers.return.bind(answers);
   return Object.assign(answers, {
-    // A stream that is cancelled calls this while it waits. A generator alone would end only at the next change.
+    // A cancelled stream calls this while the generator waits. The generator's own `return` would wait for the next
+    // change.
     return: (): ReturnType<typeof end> => {
       wait.isOver = true;
       if (wait.watched !== null) deps.watches.leave(wait.watched);
@@ -107,7 +108,7 @@ function sealedIn(answer: GetAnswer | ScanPage): number {
     .length;
 }
 
-/** A watch shows all items of a prefix or none, because a part of them would look like a deletion. */
+/** Throws if the page is incomplete, because the caller would take the missing items for deleted ones. */
 function whole<A extends GetAnswer | ScanPage>(answer: A): A {
   if (!('next' in answer) || answer.next === null) return answer;
   throw failed(

@@ -1,6 +1,6 @@
 /**
- * C9: tells when the answer to a read has changed. All watches of a client share one question to the voters. A voter can
- * only cause another read, which carries all proof.
+ * C9: notifies a watch when the answer to its read has changed. The watches of a client share subscriptions to the
+ * voters. A notification only triggers another read, which is verified like any other.
  */
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -17,11 +17,11 @@ import { isOfVoter } from './voter-answers.ts';
 
 /** The pause between two reads of a watch. */
 const PAUSE_MS = 100;
-/** A voter that cannot tell counts as one that says every second that something may have changed. */
+/** A voter that cannot serve a subscription is treated as if it reported a change at this interval. */
 const GUESS_MS = 1_000;
-/** Questions are renewed before the voters forget them. */
+/** Subscriptions are renewed before they expire at the voters. */
 const RENEW_MS: number = 0.8 * limits.watchedMs;
-/** A question has at most as many queries as voters accept, and is short enough to be sent again and again. */
+/** A subscription must be small enough to be resent often. */
 const QUESTION_BYTES_MAX = 262_144;
 
 interface Watch {
@@ -29,9 +29,9 @@ interface Watch {
   /** The index of the answer that the caller has. */
   readonly since: number;
   readonly notBeforeMs: number;
-  /** The voters of this epoch that say that the answer has changed. */
+  /** The voters of this epoch that have reported a change. */
   readonly told: Set<NodeId>;
-  /** Whether the caller would show the same answer differently now. */
+  /** Whether the caller would convert the same answer differently now, for example with a new sealing key. */
   readonly isStale: () => boolean;
   readonly resolve: () => void;
   readonly reject: (error: TangaroaError) => void;
@@ -50,11 +50,11 @@ export interface WatchesDeps extends SharedDeps {
 export class Watches {
   readonly #deps: WatchesDeps;
   readonly #open = new Set<Watch>();
-  /** The watches that no question contains yet. */
+  /** The watches that no subscription contains yet. */
   readonly #fresh = new Set<Watch>();
   /** By nonce. */
   readonly #questions = new Map<string, Question>();
-  /** The voters that cannot tell, and when they count as having told. */
+  /** The voters that cannot serve a subscription, each with the time of its next assumed notification. */
   readonly #guessing = new Map<NodeId, number>();
   #renewMs = Infinity;
   #isClosed = false;
@@ -69,7 +69,7 @@ export class Watches {
   }
 
   /**
-   * Waits until f+1 voters say that the answer has changed, or until it is stale, and for a short pause.
+   * Waits until f+1 voters report a change or `isStale` holds, but at least for `PAUSE_MS`.
    *
    * @throws TangaroaError `aborted`, `closed`
    */
@@ -103,7 +103,7 @@ export class Watches {
       };
       this.#open.add(watch);
       this.#fresh.add(watch);
-      // Watches that begin in the same turn share a question.
+      // Watches that begin in the same task share a subscription.
       if (this.#fresh.size === 1) clock.defer(() => this.#askFresh());
     });
   }
@@ -121,7 +121,7 @@ export class Watches {
   }
 
   #isTold({ told }: Watch): boolean {
-    // Every tick asks this of every watch, and most have heard nothing.
+    // Every tick calls this for every watch, and most watches have no notification.
     return told.size > 0 && this.#deps.identity.isBlockingSet(told);
   }
 
@@ -146,20 +146,20 @@ export class Watches {
     if (link.isUp && this.#deps.identity.configuration.voters.includes(link.id)) link.send(frame);
   }
 
-  /** The node has lost its questions, because it connects or enters the epoch after others. */
+  /** Resends the subscriptions to a node that has lost them, because it connected or entered the epoch late. */
   repeat(link: Link): void {
     this.#guessing.delete(link.id);
     for (const question of this.#questions.values())
       if (question.watches.some((watch) => this.#open.has(watch))) this.#sendTo(link, question);
   }
 
-  /** Another epoch has begun, with other voters. */
+  /** Notifications from the last epoch do not count in the new one. */
   enter(): void {
     for (const { told } of this.#open) told.clear();
     this.#renew();
   }
 
-  /** Asks everything anew in one question. Voters that had no room for the last one may have room now. */
+  /** Subscribes to all watches again. A voter that had no capacity for the last subscription may have some now. */
   #renew(): void {
     this.#questions.clear();
     this.#guessing.clear();
@@ -217,7 +217,7 @@ function aborted({ reason }: AbortSignalLike): TangaroaError {
   return failed('aborted', 'aborted', { retryable: true, cause: reason });
 }
 
-/** How many of the watches fit into one question: at least one. */
+/** How many of the watches fit into one subscription: at least one. */
 function countOf(watches: readonly Watch[]): number {
   let bytes = 0;
   const end = watches.findIndex(({ watched: { query, start, end: last } }, at) => {

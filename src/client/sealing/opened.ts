@@ -1,4 +1,4 @@
-/** Opens the sealed values in answers. */
+/** Unseals (decrypts) the values in answers. */
 import type { Command, Operation } from '../../key-value/command.ts';
 import type { Value } from '../../key-value/value.ts';
 import type { Answers } from '../answers.ts';
@@ -20,7 +20,7 @@ export function openValue(sealer: Sealer, key: Uint8Array, value: Value): Value 
   }
 }
 
-/** One value that cannot be opened must not hide the others. It stays sealed, and its methods say why. */
+/** A value that cannot be unsealed must not hide the others. It stays sealed, and its methods throw the reason. */
 export function openItem<T extends { readonly value: Value }>(
   sealer: Sealer,
   key: Uint8Array,
@@ -33,7 +33,7 @@ export function openItem<T extends { readonly value: Value }>(
   }
 }
 
-/** @throws TangaroaError `sealed` if the only value of an answer cannot be opened */
+/** @throws TangaroaError `sealed` if the only value of an answer cannot be unsealed */
 export function openAnswer<C extends Command>(
   sealer: Sealer,
   command: C,
@@ -58,14 +58,14 @@ export function openAnswer<C extends Command>(
   return printable({ ...answer, results });
 }
 
-/** A put with its value as the program gave it, or as it is stored if it cannot be opened. */
+/** Unseals the value of a put, or leaves it sealed if that fails. */
 function openPut<O extends Command>(sealer: Sealer, command: O): O {
   if (command.type !== 'put') return command;
   const { value } = openItem(sealer, command.key, command);
   return { ...command, value };
 }
 
-/** Opens the values in a command and its answer, as a receipt shows them. Those that cannot be opened stay sealed. */
+/** Unseals the values in a receipt's command and answer. A value stays sealed if that fails. */
 export function openProven<C extends Command>(
   sealer: Sealer,
   command: C,

@@ -1,14 +1,16 @@
-/** Errors about sealed values. They stand apart from the cipher, which programs without sealing keys do not load. */
+/**
+ * Errors about sealed values. They have their own file, so that programs without sealing keys do not load the cipher.
+ */
 
 /** A value that cannot be sealed or opened here. The message names its key and the reason. */
 export class SealError extends Error {
   override readonly name = 'SealError';
 }
 
-/** The value can be opened once its sealing key has arrived. */
+/** The sealing key of a value is missing. The value can be unsealed once the key is available. */
 export class MissingKeyError extends SealError {}
 
-/** Files of release 0.3.0 with different keys may have the same name. */
+/** The advice warns against overwriting, because release 0.3.0 may give files with different keys the same name. */
 export const COPY_ADVICE =
   "copy the files in the cluster's folder 'sealing' from a machine that has it, and overwrite none";
 

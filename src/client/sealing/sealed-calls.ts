@@ -41,14 +41,14 @@ function sealed(sealer: Sealer, key: Uint8Array, value: Value): Value {
 function sealedIn<O extends Machine.Operation>(sealer: Sealer, operation: O): O {
   if (operation.type === 'put')
     return { ...operation, value: sealed(sealer, operation.key, operation.value) };
-  // Refused with the reason.
+  // Throws if the key is sealed, because nodes cannot increment a sealed value.
   if (operation.type === 'increment') sealed(sealer, operation.key, operation.by);
   return operation;
 }
 
 /**
- * Converts an answer, also that of an error which says that only the receipt is missing. If `convert` returns null,
- * nothing was done, and so nothing is missing.
+ * Converts the answer of `work`, or the answer inside its error if only the receipt is missing. If `convert` returns
+ * null, the operation had no effect, so it needs no receipt and the error is dropped.
  */
 async function answeredBy<A extends Provenance, B extends Provenance | null>(
   work: Promise<A>,
@@ -66,7 +66,7 @@ async function answeredBy<A extends Provenance, B extends Provenance | null>(
 
 export class SealedCalls {
   readonly #deps: SealedCallsDeps;
-  /** By compared key: the end of the last transaction that has lost a race, and waits for its turn. */
+  /** For each compared key, a promise that settles when the last queued retry of a conflicting transaction ends. */
   readonly #turns = new Map<string, Promise<unknown>>();
 
   constructor(deps: SealedCallsDeps) {
@@ -142,7 +142,7 @@ export class SealedCalls {
     return (await attempt()) ?? this.#inTurn(toHex(hidden.key), inTime(), repeat);
   }
 
-  /** Of transactions that race, only one succeeds. So those of this client repeat one after the other. */
+  /** Serializes this client's retries on a key, because only one of several concurrent transactions can succeed. */
   async #inTurn<T>(name: string, options: ReceiptOptions, work: () => Promise<T>): Promise<T> {
     const before = this.#turns.get(name);
     const done = new Promise<void>((resolve, reject) => {
@@ -156,7 +156,7 @@ export class SealedCalls {
     return done;
   }
 
-  /** Whether the comparisons hold now, and comparisons that hold as long as none of the keys changes. */
+  /** Evaluates the comparisons locally. Also returns guards that hold as long as none of the compared keys changes. */
   async #judge(
     sealer: Sealer,
     compares: readonly Machine.Compare[],

@@ -31,7 +31,7 @@ interface Ring {
   readonly fault: string | undefined;
 }
 
-/** The keys by prefix; the longest prefix first, because it decides. */
+/** Groups the sealing keys by prefix. The longest prefix comes first, because it takes precedence. */
 function ringsOf(files: readonly KeyFileState[]): readonly Ring[] {
   const prefixes = [...new Set(files.map(({ prefix }) => prefix))];
   return prefixes
@@ -53,7 +53,7 @@ export class Sealer {
   #known: readonly KeyFileState[] = [];
   #rings: readonly Ring[] = [];
 
-  /** `files`: the present sealing keys; the same list until something has changed. */
+  /** `files` returns the current sealing keys. It must return the same array until they change. */
   constructor(files: () => readonly KeyFileState[], deps: SealerDeps) {
     this.#files = files;
     this.#deps = deps;
@@ -72,8 +72,8 @@ export class Sealer {
   }
 
   /**
-   * Q4: the keys of all prefixes of `key`, because a value may be older than the key for the longest one. The key of any
-   * other prefix opens nothing here, or its holders could forge values.
+   * Q4: the sealing keys of all prefixes of `key`, because a value may predate the sealing key of the longest prefix.
+   * Sealing keys of other prefixes are excluded, because their holders could otherwise forge values.
    */
   #openingKeys(key: Uint8Array): readonly SealingKey[] {
     return this.#present().flatMap(({ prefix, keys }) => (startsWith(key, prefix) ? keys : []));
@@ -89,7 +89,7 @@ export class Sealer {
     return this.#ringOf(key) !== undefined;
   }
 
-  /** Whether this covers any key from `start` up to `end`; null: without an end. */
+  /** Whether any key from `start` up to `end` is sealed here. A null `end` means no upper bound. */
   coversAny(start: Uint8Array, end: Uint8Array | null): boolean {
     return this.#present().some(
       ({ prefix }) =>
@@ -98,7 +98,7 @@ export class Sealer {
     );
   }
 
-  /** Another object whenever the key files have changed. */
+  /** An object whose identity changes whenever the key files do. */
   get version(): object {
     return this.#present();
   }
@@ -109,8 +109,8 @@ export class Sealer {
   }
 
   /**
-   * Returns the value unchanged if this does not cover its key, or if it is sealed already, as in an export by a machine
-   * without the key.
+   * Returns the value unchanged if no sealing key covers `key`, or if the value is already sealed, as in an export from
+   * a machine without the sealing key.
    *
    * @throws SealError if a key file for `key` cannot be used, or if the value was sealed for another key
    */
@@ -124,7 +124,7 @@ export class Sealer {
       const ring = this.#ringWith(keyId);
       if (ring === undefined) return value;
       const opened = this.open(key, value);
-      // The key of an enclosing prefix has more holders.
+      // A value under the sealing key of an enclosing prefix is sealed again, because more parties hold that key.
       return ring === this.#ringOf(key) ? value : this.seal(key, opened);
     }
     const nonce = this.#deps.randomBytes(NONCE_BYTES);
@@ -162,7 +162,7 @@ export class Sealer {
   }
 
   /**
-   * Returns the value unchanged if it is not sealed, or if this does not cover its key.
+   * Returns the value unchanged if it is not sealed, or if no sealing key covers `key`.
    *
    * @throws SealError
    */

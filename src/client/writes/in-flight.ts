@@ -1,6 +1,6 @@
 /**
- * Sends requests and repeats them (C4). A request first goes to the node that is believed to lead. If that node is
- * silent, disconnected or refuses, the request goes to all nodes. Its bytes are always the same (M3).
+ * Sends and resends requests (C4). A request first goes to the presumed leader. If that node is silent, disconnects or
+ * refuses, the request goes to all nodes. Its bytes are always the same (M3).
  */
 import type { Hash, NodeId, Term } from '../../consensus/model/ids.ts';
 import type { RefusalCode } from '../../consensus/model/message.ts';
@@ -19,7 +19,7 @@ import { Witnesses } from './witnesses.ts';
 export interface Outstanding extends SignedRequest {
   /** The commands in the order of their numbers; null for a command whose caller gave up. */
   readonly commands: (Command | null)[];
-  /** R1: the digest of the question about this request's result, if the request may have a receipt. */
+  /** R1: the digest of the receipt query for this request; null if the request cannot have a receipt. */
   readonly question: Hash | null;
   readonly tally: Tally;
   readonly firstSentMs: number;
@@ -30,13 +30,13 @@ export interface Outstanding extends SignedRequest {
   resendAtMs: number;
   /** When the last reply of a voter came. */
   repliedAtMs: number;
-  /** The leader, while the client relies on it. Null if all nodes have the request, or get it once they are linked. */
+  /** The leader, while only the leader has the request. Null if all nodes have it, or get it when they connect. */
   sentTo: Link | null;
-  /** The newest refusal of each node that does not take the request. */
+  /** The latest refusal from each node. */
   readonly refusals: Map<NodeId, RefusalCode>;
 }
 
-/** Over a long line, the client sends the next request this long after the last one, without waiting for an answer. */
+/** On a high-latency network, the client sends the next request after this time, without waiting for an answer. */
 const PACE_MS = 25;
 
 export class Flight {
@@ -72,8 +72,8 @@ export class Flight {
   }
 
   /**
-   * Whether the next request may go out before the last one is answered. This is so if the line is long and the last
-   * request was sent a while ago.
+   * Whether the next request may be sent before the last one is answered: the latency is high, and `PACE_MS` has
+   * passed.
    */
   get isNextDue(): boolean {
     const newestMs = [...this.requests].at(-1)?.firstSentMs ?? -Infinity;
@@ -124,10 +124,10 @@ export class Flight {
     });
   }
 
-  /** C11: sends a request to the other voters, too, if they should time it. Returns whether it did. */
+  /** C11: sends a request to the other voters, too, if they should monitor its latency. Returns whether it did. */
   #show(frame: Uint8Array, leader: Link, nowMs: number): boolean {
     const { identity, links } = this.#deps;
-    // Nodes of plain Raft time nothing.
+    // Nodes of plain Raft do not monitor the leader's latency.
     if (!identity.trust.verifies) return false;
     const isAnyShown = this.find(({ isShown }) => isShown) !== null;
     if (!this.#witnesses.shows(frame.length, isAnyShown, nowMs)) return false;
@@ -137,8 +137,8 @@ export class Flight {
   }
 
   /**
-   * The client accepted an answer to the request. If it was sent only once, the time shows how long a round trip takes.
-   * `term`: the term in which voters have prepared the request, if they name one.
+   * Called when the client accepts an answer. A request that was sent only once gives a sample of the round-trip time.
+   * `term` is the term in which voters prepared the request, if they name one.
    */
   answered(request: Outstanding, term?: Term): void {
     this.requests.delete(request);
@@ -164,12 +164,12 @@ export class Flight {
   }
 
   /**
-   * A voter has replied, but others still have to. C10: if it has executed the request, their replies are due. If they do
-   * not come within the usual time of an answer, the client asks the voters that have not replied.
+   * Called when a voter has replied, but more replies are needed. C10: if that voter has executed the request, the
+   * others should follow soon. If they do not within the usual round-trip time, the client resends to them.
    */
   replied(request: Outstanding, reply: CountedReply): void {
     const nowMs = this.#deps.clock.monotonicMs();
-    // The first request of a process shows the usual time by itself.
+    // The first request of a process has no earlier samples, so its own time is used.
     const usualMs = this.#roundTrip.smoothedMs || nowMs - request.firstSentMs;
     request.repliedAtMs = nowMs;
     // If the request was sent again, all voters have it already.
@@ -178,16 +178,16 @@ export class Flight {
   }
 
   /**
-   * Whether later requests were answered before this one. Then its delay says nothing about the leader or about the
-   * replies that the client wants.
+   * Whether another request was answered after this one was sent. Then the delay of this one is no reason to change the
+   * leader or the reply mode.
    */
   isOvertaken({ firstSentMs }: Outstanding): boolean {
     return this.#answeredMs > firstSentMs;
   }
 
   /**
-   * C7: whether voters replied early to a request, and then no other one did for half of the time that the client waits.
-   * On a busy cluster, replies are late, too, but they keep coming.
+   * C7: whether a request got some early replies, and then no further reply for half of its timeout. A busy cluster
+   * also replies late, but its replies keep arriving.
    */
   lacksEarlyReplies(nowMs: number): boolean {
     return [...this.requests].some(

@@ -1,14 +1,16 @@
 /**
- * Sends commands through the log. Commands wait in a queue, and are bundled into requests with one signature each. A
- * request stays outstanding until f+1 voters agree on its result (C3; in a Raft cluster a single node suffices), or
- * until its last caller gives up.
- * A request costs every voter the same, however many commands it has. So while the cluster is busy, commands wait for
- * the answer to the last request, and the bundles grow with the load and need no timer. Further requests follow at once
- * only if answers come quickly, if requests are full, or over a long line.
- * Each request acknowledges all numbers below the oldest outstanding one, including those of commands whose callers
- * gave up. Once a later request is executed, the session voids the abandoned commands, so none takes effect late. For
- * the same reason, a new process voids the outstanding requests of older processes with the same key, which then send
- * them again under new numbers.
+ * Sends commands through the log. Commands wait in a queue, and are batched into requests with one signature each. A
+ * request stays in flight until f+1 voters agree on its result (C3; one node in a Raft cluster), or until its last
+ * caller gives up.
+ *
+ * A request costs a voter the same however many commands it has. So while the cluster is busy, commands wait for the
+ * answer to the last request: batches grow with the load, and need no timer. Further requests follow at once only if
+ * answers are fast, if requests are full, or if the network latency is high.
+ *
+ * Each request acknowledges all sequence numbers below the oldest one in flight, including those of abandoned commands.
+ * Once such a request is executed, the session voids the abandoned commands, so none takes effect late. For the same
+ * reason, a new process voids the in-flight requests of older processes with the same key, which resend them under new
+ * numbers.
  */
 import { limits } from '../../base/limits.ts';
 import { writes } from '../../base/role.ts';
@@ -45,18 +47,18 @@ import { ProcessSession } from './session.ts';
 import { countedReply, countReply, disagreeing, type CountedReply } from './tally.ts';
 import { WantedReplies } from './reply-modes.ts';
 
-/** The requests that may be in flight while answers come quickly. */
+/** The most requests in flight while answers are fast. */
 const QUICK_REQUESTS_MAX = 4;
-/** The requests that may be in flight if each is as large as allowed, or if the line is long. */
+/** The most requests in flight if each is full, or if the network latency is high. */
 const REQUESTS_MAX = 8;
 /**
  * With this many bytes in flight, the next request waits. Nodes queue twice as many bytes of a client and drop the rest.
  */
 const BYTES_MAX: number = limits.clientQueueBytesMax / 2;
 /**
- * R2: each command with a receipt has a request of its own. To share entries, these requests go out together: up to
- * this many, once at most half of them are still unanswered. Nodes remember a few more requests of a process, which
- * leaves room for requests without receipts.
+ * R2: each command with a receipt has a request of its own. Up to this many are sent together, so that they share log
+ * entries, once at most half as many are unanswered. Nodes remember a few more requests per process, which leaves
+ * capacity for requests without receipts.
  */
 const RECEIPT_REQUESTS_MAX: number = limits.processRequestsMax - REQUESTS_MAX;
 
@@ -68,7 +70,7 @@ export class Pipeline {
   readonly #session: ProcessSession;
   readonly #wanted: WantedReplies;
   readonly receipts: Receipts;
-  /** The highest number of a write whose caller gave up after it was sent. */
+  /** The highest sequence number of a write whose caller gave up after it was sent. */
   #abandoned = 0n;
   /**
    * Whether a request of this process was executed. That voids all outstanding requests of earlier processes with the
@@ -104,7 +106,7 @@ export class Pipeline {
   }
 
   /**
-   * The lowest number that later requests must not acknowledge, because its request or its receipt (R2) is outstanding.
+   * The lowest sequence number that later requests must not acknowledge, because its result or receipt (R2) is pending.
    */
   get #oldest(): bigint | undefined {
     const inFlight = this.#flight.oldest?.statement.first;
@@ -152,9 +154,7 @@ export class Pipeline {
     this.#count(request, reply);
   }
 
-  /**
-   * A voter reports the result of a request without being asked: it has prepared the request (C7), or executed it (R2).
-   */
+  /** Handles a result that a voter sends unasked: an early reply (C7), or a signature for a receipt (R2). */
   answered(link: Link, answer: ReadReply): void {
     const early = this.#wanted.readEarly(link, answer);
     const request = this.#flight.find((each) =>
@@ -165,7 +165,7 @@ export class Pipeline {
     if (told !== null) this.#count(request, countedReply(request, told, answer, this.#deps.digest));
   }
 
-  /** C10: a voter reports the result of a request under a signature that covers the results of others, too. */
+  /** C10: handles a reply whose signature also covers the results of other requests. */
   shared(reply: SharedReply): void {
     const request = this.#flight.find(({ digest }) => digest === reply.requestDigest);
     if (request === null) return;
@@ -188,7 +188,7 @@ export class Pipeline {
     this.#flushSoon();
   }
 
-  /** No remaining voter could still agree with another one. */
+  /** Fails the request if all voters have replied with conflicting results. */
   #endIfDiverged(request: Outstanding): void {
     const { length } = this.#deps.identity.configuration.voters;
     if (request.tally.size < length) return;
@@ -205,8 +205,8 @@ export class Pipeline {
   }
 
   /**
-   * Handles the refusal of one node (C4), which decides where the request goes next. If f+1 nodes refuse for good, the
-   * request ends.
+   * Handles the refusal of one node (C4), which decides where the request goes next. If f+1 nodes refuse permanently,
+   * the request fails.
    */
   refused(node: NodeId, { first, code, detail }: RefusalBody): void {
     const request = this.#flight.find(({ statement }) => statement.first === first);
@@ -238,7 +238,7 @@ export class Pipeline {
     if (this.#waiting.size > 0) this.#flushSoon();
   }
 
-  /** Another epoch has begun, so all requests go to all nodes, and their replies are counted anew. */
+  /** Called when an epoch begins: resends all requests to all nodes, and counts their replies from zero. */
   sendAgain(): void {
     this.#flight.sendAgain();
     this.receipts.enter();
@@ -260,9 +260,9 @@ export class Pipeline {
   }
 
   /**
-   * The caller of a command gave up. If a request has no callers left, the client gives it up and later acknowledges
-   * its numbers. The cluster may still execute a write until it has executed a request that acknowledges the write's
-   * number.
+   * Called when the caller of a command gives up. The client abandons a request that has no callers left, and later
+   * acknowledges its sequence numbers. The cluster may still execute an abandoned write until it has executed that
+   * acknowledgement.
    */
   #leave(command: Command, why: GiveUp): TangaroaError {
     const executed = this.receipts.leave(command, why);
@@ -323,7 +323,7 @@ export class Pipeline {
     }
   }
 
-  /** `areReceiptsDue`: enough requests with receipts were answered before the first request of this turn went out. */
+  /** `areReceiptsDue`: whether enough requests with receipts had been answered when this flush began. */
   #mayLaunch(areReceiptsDue: boolean): boolean {
     const { requests } = this.#flight;
     const oldest = this.#oldest;
@@ -342,7 +342,7 @@ export class Pipeline {
   }
 
   async #open(): Promise<void> {
-    // A new session acknowledges all numbers before it.
+    // A new session acknowledges all earlier sequence numbers, so pending receipts are lost.
     if (!this.#session.isNamed) this.receipts.forgotten();
     try {
       if (!(await this.#session.open())) return;
@@ -354,8 +354,8 @@ export class Pipeline {
   }
 
   /**
-   * C2: the session voided the request, which was not executed. If it never can be, its commands are signed again. The
-   * session may have forgotten that it was executed, which only matters for writes.
+   * C2: handles a request that the session voided. Its commands are queued again if it certainly was never executed.
+   * After `too-old` that is unknown, so only reads are queued again.
    */
   #voided({ commands }: Outstanding, reason: Uint8Array | undefined): void {
     const result = readResult(reason);

@@ -26,7 +26,7 @@ const COMMAND_OVERHEAD_BYTES = 8;
 const REQUEST_OVERHEAD_BYTES = 1_024;
 const BUNDLE_BYTES_MAX: number = limits.requestBytesMax - REQUEST_OVERHEAD_BYTES;
 
-/** Commands with answers that may be long. All commands of a request share the limit of its answer. */
+/** Command types whose results may be large. All commands of a request share one size limit for their results. */
 const ASKING: ReadonlySet<CommandType> = new Set<CommandType>([
   'get',
   'scan',
@@ -64,7 +64,7 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
     return next;
   }
 
-  /** @throws TangaroaError if there is no room for a command of this size */
+  /** @throws TangaroaError if the queue has no capacity for a command of this size */
   checkRoom(bytes: number): void {
     if (bytes > this.#bytesMax)
       throw refusedHere(
@@ -85,18 +85,17 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
       this.#bytes -= command.bytes.length;
   }
 
-  /** Takes the commands of the next request: at most `countMax`, of which `askingMax` may have long answers. */
+  /** Takes the commands of the next request: at most `countMax`, of which at most `readsMax` may have large results. */
   take(countMax: number, askingMax: number = ASKING_MAX): readonly C[] {
     const [alone] = this.#alone;
     const bundle = alone === undefined ? this.#bundle(countMax, askingMax) : [alone];
     for (const command of bundle) this.delete(command);
-    // V8's sets keep removed items until the next full collection. Without this copy, that took a quarter of a write's
-    // time.
+    // V8's sets keep removed items until the next full garbage collection. Without this copy, that cost a quarter of a
+    // write's time.
     if (this.#commands.size < 1_024) this.#commands = new Set(this.#commands);
     return bundle;
   }
 
-  /** The waiting commands. */
   get all(): readonly C[] {
     return [...this.#alone, ...this.#commands];
   }
@@ -123,7 +122,10 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
   }
 }
 
-/** Q4: a client with outdated epochs learns of a sealed prefix only when it connects, while its first writes wait. */
+/**
+ * Q4: rejects queued plain writes under sealed prefixes. A client with outdated epochs learns of such a prefix only
+ * when it connects, and its first writes are queued by then.
+ */
 export function refuseUnsealed(waiting: Queue, prefixes: readonly string[], sealer?: Sealer): void {
   if (prefixes.length === 0) return;
   for (const command of waiting.all) {

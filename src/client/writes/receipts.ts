@@ -1,7 +1,7 @@
 /**
- * R2: gathers the receipt of a request after the client has accepted its result. Voters sign the result unasked, or are
- * asked, until a quorum has given the same answer. Meanwhile no request acknowledges its number, so that nodes keep the
- * result.
+ * R2: collects the receipt of a request after the client has accepted its result. Voters sign the result unasked or on
+ * request, until a quorum has signed the same one. Meanwhile no later request acknowledges this one, so that nodes keep
+ * its result.
  */
 import { toHex } from '../../base/bytes.ts';
 import { list } from '../../base/text.ts';
@@ -27,11 +27,14 @@ import type { Told } from './tally.ts';
 import type { Command } from './queue.ts';
 import { isOfVoter } from '../reads/voter-answers.ts';
 
-/** The client asks voters again that did not answer or did not know the request yet. Questions are seldom lost. */
+/**
+ * When the client asks again those voters that did not answer, or did not know the request yet. Queries are seldom
+ * lost.
+ */
 const ASK_AGAIN_MS = 1_000;
 /**
- * After this time, later requests acknowledge the number although its receipt is missing. Nodes remember few requests,
- * so others would have to wait.
+ * After this time, later requests acknowledge a request whose receipt is still missing. Nodes remember only a few
+ * requests per process, so it would block later ones.
  */
 const KEEP_MS = 5_000;
 
@@ -41,11 +44,11 @@ interface Gathering {
   readonly reply: Reply;
   /** The reply that f+1 voters agree on. */
   readonly believed: ClientReply;
-  /** The encoded question R1, once the client had to ask a voter. */
+  /** The encoded receipt query (R1), once the client has had to ask a voter. */
   frame: Uint8Array | null;
   /** Answers by voters of this epoch that agree with the accepted reply. */
   readonly answers: Map<NodeId, ReadReply>;
-  /** Voters of earlier releases, which do not know the question. */
+  /** Voters of earlier releases, which do not support the receipt query. */
   readonly outdated: Set<NodeId>;
   readonly sinceMs: number;
   askAtMs: number;
@@ -74,7 +77,7 @@ export class Receipts {
     return oldest;
   }
 
-  /** Starts to gather. `request` has only this command, and was executed. */
+  /** Starts to collect signatures. `request` was executed, and contains only `command`. */
   gather(request: Outstanding, command: Command, reply: Reply, believed: ClientReply): void {
     const nowMs = this.#deps.clock.monotonicMs();
     const gathering: Gathering = {
@@ -92,15 +95,17 @@ export class Receipts {
     for (const [node, { reply: counted, verified }] of request.tally)
       if (verified && counted.answer?.kind === 'read-reply' && isAbout(counted.answer, request))
         this.#hear(gathering, node, counted.answer);
-    // The client asks only the voters that have replied. The remaining ones have not executed the request yet, or are
-    // spared (C10), if the process did not want receipts before.
+    // The client asks only the voters that have replied, because the others have not executed the request yet. After
+    // shared replies (C10) it asks all, because some voters send none.
     const replies = [...request.tally.values()];
     const areShared = replies.some(({ reply: { answer } }) => answer?.kind === 'shared-reply');
     const { voters } = this.#deps.identity.configuration;
     this.#ask(gathering, areShared ? voters : request.tally.keys());
   }
 
-  /** A node has executed a request and sent a usual reply. The request may be one of those that need a receipt. */
+  /**
+   * Called for an ordinary reply to a finished request. If the request needs a receipt, the sender can now sign one.
+   */
   executed({ signed }: ClientReply): void {
     for (const gathering of this.#gatherings)
       if (gathering.request.digest === signed.statement.requestDigest)
@@ -123,7 +128,7 @@ export class Receipts {
   }
 
   received(link: Link, reply: ReadReply): void {
-    // Only answers to the right question count, because any other statement of a faulty node would spoil the receipt.
+    // Only answers to the right query count, because any other statement of a faulty node would invalidate the receipt.
     const gathering = [...this.#gatherings].find(({ request }) => isAbout(reply, request));
     if (gathering === undefined || !isOfVoter(this.#deps.identity, link, reply)) return;
     this.#hear(gathering, link.id, reply);
@@ -149,7 +154,7 @@ export class Receipts {
     return header.index === index && this.#deps.digest(encodeResults(results)) === resultsDigest;
   }
 
-  /** A node of an earlier release does not know the question. The other nodes may still form a quorum. */
+  /** A node of an earlier release rejects the query. The other nodes may still form a quorum. */
   #refused(gathering: Gathering, node: NodeId, result: Uint8Array): void {
     const error = readResult(result);
     if (error?.type !== 'error' || error.code !== 'invalid-query') return;
@@ -226,7 +231,7 @@ export class Receipts {
       }
   }
 
-  /** The nodes have forgotten the results, because too many processes use the client key. */
+  /** Fails all pending receipts. The nodes have evicted the results, because too many processes use the client key. */
   forgotten(): void {
     const text = 'the nodes have forgotten the session of this process';
     for (const gathering of [...this.#gatherings])
@@ -244,7 +249,7 @@ function executedBy({ command: { type }, reply: { result, provenance } }: Gather
   return { outcome, retryable: isRead(type), answer: madeOf(type, result, provenance) };
 }
 
-/** Whether an answer belongs to question R1 about this request, in the session of this process. */
+/** Whether a reply answers the receipt query (R1) for this request, in the session of this process. */
 export function isAbout(
   { signed }: ReadReply,
   { question, statement }: Pick<Outstanding, 'question' | 'statement'>,
@@ -253,7 +258,7 @@ export function isAbout(
   return queryDigest === question && nonce.startsWith(statement.session ?? '');
 }
 
-/** Decodes an answer to question R1; null if it says nothing. */
+/** Decodes the answer to a receipt query (R1); null if it is malformed or has no result. */
 export function executionIn({ result }: ReadReply): Told | null {
   const execution = decodeExecution(result);
   if (!execution.ok || execution.value === null) return null;

@@ -1,7 +1,7 @@
 /**
- * Which kinds of replies this process requests from the voters of a Tangaroa cluster. Early replies save each write a
- * delay between nodes (C7). Under load, only f+1 voters reply (C10). Replies that make a receipt save a question for
- * each receipt (R2).
+ * Chooses the reply mode that this process requests from each voter of a Tangaroa cluster. Early replies save each
+ * write one message delay (C7). Under load, only f+1 voters reply (C10). Replies with receipt signatures save a query
+ * for each receipt (R2).
  */
 import type { Hash } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
@@ -21,13 +21,13 @@ import { sameReply } from './tally.ts';
 import type { CountedReply } from './tally.ts';
 
 /**
- * How often the client repeats its wishes. A node that did not serve yet has not received them, and a node that serves
- * many processes may forget them. If early replies, or those of f+1 voters, did not suffice, the client also waits this
- * long before it requests them again, since each attempt may cost a wait.
+ * How often the client resends its reply modes. A node that was still starting has missed them, and a node that serves
+ * many processes may evict them. If early replies, or those of f+1 voters, did not suffice, the client also waits this
+ * long before it requests them again, since each attempt may cost a timeout.
  */
 const TELL_AGAIN_MS = 60_000;
 
-/** The wish for nodes of earlier releases, which do not know the one of C10. */
+/** The fallback modes for nodes of earlier releases, which do not support the modes of C10. */
 const OLDER: Readonly<Partial<Record<ReplyWish, ReplyWish>>> = {
   shared: 'usual',
   'early-shared': 'early',
@@ -38,7 +38,7 @@ export class WantedReplies {
   readonly #deps: SharedDeps;
   readonly #leader: LeaderTracker;
   readonly #earlyQuestion: Hash;
-  /** The questions that nodes of earlier releases answer with an error. */
+  /** The digests of the mode requests that nodes of earlier releases answer with an error. */
   readonly #newQuestions: ReadonlySet<Hash>;
   /** The session for which the client requests replies; undefined while this process has none of its own. */
   #session: string | undefined;
@@ -47,7 +47,7 @@ export class WantedReplies {
   #toldMs = 0;
   /** C10: the voters that reply under load besides the leader. */
   #helpers: readonly Link[] = [];
-  /** How many requests in a row were not answered by these voters and the leader alone. */
+  /** How many requests in a row needed more replies than those of the helpers and the leader. */
   #failures = 0;
   /** Links to nodes of earlier releases. */
   readonly #older = new WeakSet<Link>();
@@ -61,26 +61,26 @@ export class WantedReplies {
     );
   }
 
-  /** The session of this process is open. */
+  /** Called when the session of this process has opened. */
   begin(session: string | undefined): void {
     if (session === this.#session) return;
     this.#session = session;
     this.#tellAll(this.#wish);
   }
 
-  /** R2: whether voters may answer a request with one command by signatures that make a receipt. */
+  /** R2: whether voters may answer a single-command request with signatures for a receipt. */
   get areReceipts(): boolean {
     return this.#wish === 'receipt';
   }
 
-  /** R2: from now on this process wants receipts. Nodes sign them only for committed entries, so early replies end. */
+  /** R2: switches permanently to receipts. Nodes sign them only for committed entries, so early replies end. */
   wantReceipts(): void {
     if (!this.areReceipts) this.#tellAll('receipt');
   }
 
   /**
-   * For a while, all voters reply after the commit, and then f+1 replies suffice. Otherwise each request would have to
-   * wait, because some of the voters that reply now are down or faulty.
+   * Asks all voters for a while to reply after the commit, when f+1 replies suffice. Some of the voters that should
+   * reply now are down or faulty, so each request would otherwise wait for a timeout.
    */
   pause(): void {
     this.#failures = 0;
@@ -88,11 +88,11 @@ export class WantedReplies {
   }
 
   /**
-   * C10: a request was answered under load. If it was repeated, the client had to ask further voters. On a busy cluster,
-   * this may happen once. If it happens again, one of the f+1 voters is silent or lies.
+   * C10: called when a request is answered by shared replies. If it was resent, the client had to ask further voters.
+   * That may happen once on a busy cluster. Twice in a row means that one of the f+1 voters is silent or faulty.
    */
   answered({ signed }: CountedReply, { tally, isRepeated, isShown }: Outstanding): void {
-    // C11: all voters answer a shown request, so it says nothing about the chosen ones.
+    // C11: all voters answer a request that was sent to all, so it does not test the helpers.
     if (isShown) return;
     const leader = this.#leader.current;
     const isMissing = ({ id }: Link): boolean => {
@@ -123,7 +123,7 @@ export class WantedReplies {
     for (const link of this.#deps.links.all) this.#tell(link);
   }
 
-  /** The voters that can help. The leader replies in any case, so it is no help besides itself. */
+  /** The candidates for helpers: the connected voters except the leader, which always replies. */
   get #others(): readonly Link[] {
     const { identity, links } = this.#deps;
     const { voters } = identity.configuration;
@@ -131,20 +131,23 @@ export class WantedReplies {
     return links.all.filter((link) => link.isUp && link !== leader && voters.includes(link.id));
   }
 
-  /** How many voters must help. */
+  /** The number of helpers that f+1 replies need besides the leader. */
   get #helpersMin(): number {
     const { configuration, trust } = this.#deps.identity;
     return trust.faults(configuration.voters.length);
   }
 
-  /** Since the client chose them, some may have begun to lead, gone down or left, or the cluster may have grown. */
+  /**
+   * Whether too few helpers remain. A helper may have become leader, disconnected or left, or the cluster may have
+   * grown.
+   */
   get #isHelpMissing(): boolean {
     const others = this.#others;
     const helping = others.filter((link) => this.#helpers.includes(link)).length;
     return helping < Math.min(this.#helpersMin, others.length);
   }
 
-  /** Each process begins with another voter, so that all of them get the same work. */
+  /** The session id selects the first helper, so that the load spreads evenly over the voters. */
   #chooseHelpers(): readonly Link[] {
     const others = this.#others;
     const first =
@@ -167,8 +170,8 @@ export class WantedReplies {
   }
 
   /**
-   * Returns null if the reply answers another question. Early replies that were sent before the client stopped them
-   * still count, because no usual replies follow them.
+   * Decodes an early reply; null for any other reply. Early replies that were sent before the client disabled them
+   * still count, because no ordinary replies follow them.
    */
   readEarly(link: Link, { signed, result }: ReadReply): EarlyReply | null {
     const { nonce, queryDigest } = signed.statement;
@@ -180,7 +183,7 @@ export class WantedReplies {
     return reply.ok ? reply.value : null;
   }
 
-  /** The node does not know the wish. Then no other voter may be spared. */
+  /** Notes that a node does not support the modes of C10. Then all other voters have to reply, too. */
   #isOlder(link: Link): void {
     if (this.#older.has(link)) return;
     this.#older.add(link);

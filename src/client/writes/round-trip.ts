@@ -1,4 +1,4 @@
-/** Decides when to send a request again (C4), by TCP's estimator of the round trip (RFC 6298), with bounds. */
+/** Computes the retransmission timeout of requests (C4) with TCP's round-trip estimator (RFC 6298), within bounds. */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 
@@ -8,8 +8,8 @@ const MAX_MS = 4_000;
 
 export class RoundTrip {
   /**
-   * The shortest round trip with the present leader. It shows the delay of the line without any queueing. 0 before the
-   * first measurement.
+   * The shortest round trip to the current leader, that is, the network latency without queueing. 0 before the first
+   * sample.
    */
   leastMs = 0;
   /** The moving average of the round trips. */
@@ -20,8 +20,8 @@ export class RoundTrip {
   #neededMs = 0;
 
   /**
-   * Takes only times of requests that were sent once. For others it is unknown which attempt was answered (Karn's
-   * algorithm). `leader`: the node that ordered the request; null if it is unknown.
+   * Takes samples only from requests that were sent once, because for others it is unknown which attempt was answered
+   * (Karn's algorithm). `leader` is the node that ordered the request; null if it is unknown.
    */
   measured(roundTripMs: number, leader: NodeId | null): void {
     this.#neededMs = 0;
@@ -39,8 +39,8 @@ export class RoundTrip {
   }
 
   /**
-   * No answer came within `patienceMs`. New requests wait longer, too, because a slow cluster would otherwise get every
-   * request twice.
+   * Backs off after a timeout. New requests wait longer, too, because a slow cluster would otherwise get every request
+   * twice.
    */
   expired(patienceMs: number): void {
     this.#neededMs = Math.max(this.#neededMs, 2 * patienceMs);

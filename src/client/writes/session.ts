@@ -1,7 +1,7 @@
 /**
- * C2: the session of this process under its client key. Its request numbers are times in microseconds, above every
- * number that was used with the key. A cluster that still has a node of an earlier release knows only one session for
- * each key. All processes with the key share it then, and may use up each other's numbers.
+ * C2: the session of this process under its client key. Its sequence numbers are times in microseconds, above every
+ * number that was used with the key. A cluster that still has a node of an earlier release supports only one session
+ * per key. All processes with the key then share it, and may take each other's numbers.
  */
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -15,7 +15,7 @@ import type { SharedDeps } from '../shared-deps.ts';
 import type { Reads } from '../reads/local-reads.ts';
 
 const SESSION_QUERY: Uint8Array = encodeHostQuery({ type: 'session' });
-/** How long the first round of questions waits for a quorum. Each later one waits twice as long, up to a limit. */
+/** How long the first round of queries waits for a quorum. Each later one waits twice as long, up to a limit. */
 const ROUND_MS = { first: 1_000, max: 8_000 } as const;
 
 export type Numbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
@@ -51,17 +51,15 @@ export class ProcessSession {
     return this.#id !== undefined;
   }
 
-  /**
-   * Whether the session is shared because the cluster was not ready for sessions of processes, although it is ready
-   * now.
-   */
+  /** Whether this process still uses the shared session, although the cluster now supports per-process sessions. */
   get isOutdated(): boolean {
     return this.isOpen && !this.isNamed && this.#leader.takesSessions;
   }
 
   /**
-   * Learns which numbers are free. Returns false if the session is open, or another call is opening it. It also does so
-   * while the nodes of a new cluster are not linked yet: processes that start with them would all use the shared session.
+   * Learns which sequence numbers are free. Returns false if the session is open, or another call is opening it. Also
+   * returns false while the nodes of a new cluster are still connecting, because processes that start at that time
+   * would all use the shared session.
    */
   async open(): Promise<boolean> {
     if (this.#state !== 'closed' || this.#leader.isUndecided) return false;
@@ -80,8 +78,8 @@ export class ProcessSession {
   }
 
   /**
-   * Closes the session, because another process has used some of its numbers. `isForgotten`: the nodes have forgotten
-   * the session, so the next one needs another id.
+   * Closes the session, because another process has used some of its numbers. `isForgotten`: the nodes have evicted the
+   * session, so the next one needs another id.
    */
   close({ isForgotten }: { readonly isForgotten: boolean }): void {
     if (this.isOpen) this.#state = 'closed';
@@ -94,9 +92,9 @@ export class ProcessSession {
   }
 
   /**
-   * How many commands the next request may have. Nodes remember a limited number of requests of a process. Beyond it,
-   * they would mistake the oldest request for one that was executed long ago.
-   * `oldest`: the lowest number that the request must not acknowledge.
+   * How many commands the next request may have. Nodes remember a limited number of requests per process. Beyond that
+   * limit, they would mistake the oldest request for one that was executed long ago. `oldest` is the lowest number that
+   * the request must not acknowledge.
    */
   room(oldest: bigint | undefined): number {
     if (oldest === undefined) return limits.commandsPerRequestMax;
@@ -143,7 +141,7 @@ export class ProcessSession {
     return new Promise((resolve) => {
       const answers = links.all.map(async ({ id }) => {
         const asked = this.#reads.ask(id, SESSION_QUERY, { timeoutMs }, { isOwn: true });
-        // The client also needs to know whether the node accepts sessions of processes. Otherwise it would fall back to
+        // The client also needs to know whether the node supports per-process sessions. Otherwise it would fall back to
         // the shared session.
         const [{ result }] = await Promise.all([asked, this.#leader.poll(id)]);
         if (!this.#leader.hasHeard(id)) return;

@@ -14,20 +14,20 @@ import { encodeResults } from '../../wire/client.ts';
 import type { Check, Trust } from '../trust.ts';
 
 export interface CountedReply extends ClientReply {
-  /** The message that the voter signed instead of a usual reply. */
+  /** The message that the voter signed instead of an ordinary reply. */
   readonly answer?: ReadReply | SharedReply;
   /** C7: the term in which the voter has prepared the entry, which may not be committed yet. */
   readonly preparedIn?: Term | undefined;
 }
 
-/** The result of a request as a voter tells it: early (C7), under a shared signature (C10), or in a receipt (R1). */
+/** The result of a request in an early reply (C7), a shared reply (C10), or the answer to a receipt query (R1). */
 export interface Told {
   readonly term?: Term;
   readonly index: LogIndex;
   readonly results: readonly Uint8Array[];
 }
 
-/** Converts the answer in which a voter told the result to a reply, so that `countReply` can compare it with others. */
+/** Converts a reported result to the form of an ordinary reply, so that `countReply` can compare it with others. */
 export function countedReply(
   request: Pick<ClientRequest, 'statement' | 'digest'>,
   { term, index, results }: Told,
@@ -104,8 +104,8 @@ export function countReply(
 }
 
 /**
- * The term that counts for a reply. After a restart a voter may prepare an entry again. A reply that says that the
- * entry is committed ranks above any term.
+ * Ranks the replies of one voter, which may prepare an entry again after a restart. A reply for a committed entry ranks
+ * above any term.
  */
 function termOf({ preparedIn }: CountedReply): number {
   return preparedIn ?? Infinity;

@@ -1,23 +1,23 @@
 /**
- * C11: decides which requests go to all voters at once. Voters can time only the requests that they have (S5), but each
- * such request costs them work. So a client _shows_ requests only after slow answers, and the clients of a crowded
- * entry take turns.
+ * C11: decides which requests a client broadcasts to all voters at once (the protocol says that it _shows_ them).
+ * Voters can monitor the latency only of requests that they have (S5), but each such request costs them work. So a
+ * client broadcasts only after slow answers, and clients that share log entries take turns.
  */
 import type { Random } from '../../base/random.ts';
 import { tickMsOf } from '../../consensus/model/configuration.ts';
 import type { Parameters } from '../../consensus/model/configuration.ts';
 import type { Tally } from './tally.ts';
 
-/** An answer is slow if it takes a tick and this many round trips. A write needs two of them. */
+/** An answer is slow if it takes longer than a tick plus this many round trips. A write needs two round trips. */
 const TOLERANCE = 3;
 /**
- * The client shows requests for this many times as long as a slow answer took. So one slow answer costs few frames, and
- * a leader that delays only hidden requests gets a fifth of the time.
+ * After a slow answer, the client broadcasts for this many times its duration. So one slow answer costs few frames, and
+ * a leader that delays only the other requests can do so for a fifth of the time.
  */
 const SHOWN_PER_SLOW = 4;
 /** Larger requests would fill the client's network link. */
 const SHOWN_BYTES_MAX = 32_768;
-/** The weight of the newest answer in an average. */
+/** The weight of the newest sample in a moving average. */
 const WEIGHT = 1 / 4;
 
 export interface WitnessesDeps {
@@ -31,17 +31,17 @@ export class Witnesses {
   readonly #deps: WitnessesDeps;
   #untilMs = -Infinity;
   #quickestMs = Infinity;
-  /** The average times of answers to requests that only the leader got, and to shown ones. */
+  /** The average latency of requests that only the leader got, and of those that all voters got. */
   #hiddenMs: number | null = null;
   #shownMs: number | null = null;
-  /** For how many requests the voters signed together with the last answer (C10). */
+  /** The number of requests that the last shared reply covered (C10). */
   #crowd = 1;
 
   constructor(deps: WitnessesDeps) {
     this.#deps = deps;
   }
 
-  /** Whether to show a new request. `isAnyShown`: whether a shown request is still unanswered. */
+  /** Whether to send a new request to all voters. `isAnyShown`: whether such a request is still unanswered. */
   shows(bytes: number, isAnyShown: boolean, nowMs: number): boolean {
     if (nowMs >= this.#untilMs || bytes > SHOWN_BYTES_MAX) return false;
     // The leader may delay just those requests that the voters cannot see.
@@ -53,7 +53,7 @@ export class Witnesses {
     if (wasShown) this.#shownMs = averaged(this.#shownMs, tookMs);
     else this.#hiddenMs = averaged(this.#hiddenMs, tookMs);
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);
-    // Nodes may have been busy when they answered the queries, and no write is quicker than a round trip.
+    // The status queries may have met busy nodes. The fastest write is another upper bound of the round-trip time.
     const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#quickestMs);
     if (tookMs > this.#limitMs(roundTripMs)) {
       const slowMs = Math.min(tookMs, this.#deps.parameters().requestTimeoutMs);
@@ -71,7 +71,7 @@ function averaged(averageMs: number | null, ms: number): number {
   return averageMs === null ? ms : averageMs + WEIGHT * (ms - averageMs);
 }
 
-/** The lowest count among the replies, because a faulty voter may claim any. */
+/** Takes the lowest count among the replies, because a faulty voter may claim any number. */
 function crowdOf(tally: Tally): number {
   const counts = [...tally.values()].map(({ reply: { answer } }) =>
     answer?.kind === 'shared-reply' ? answer.signed.statement.count : 1,
