@@ -1,6 +1,6 @@
 /**
- * Machines: the interface between a program and the log that replicates its state. A machine reads and writes records.
- * The host handles sessions, exactly-once execution, roles, limits and digests. Runs in a browser too.
+ * The interface of custom state machines, whose state the log replicates. A machine reads and writes records. The node
+ * handles sessions, exactly-once execution, roles, limits and digests. Runs in a browser too.
  */
 
 /** Bytes, or a text that is encoded as UTF-8. */
@@ -30,11 +30,13 @@ export interface Context {
   /** The entry's timestamp, in milliseconds since 1970. Never decreases. */
   readonly now: number;
   /**
-   * How many puts and deletes this entry has made so far. Together with `index` this is an ascending id for the next
-   * one.
+   * How many puts and deletes this entry has made so far. With `index`, this gives the next write a unique, ascending
+   * id.
    */
   readonly written: number;
-  /** How many bytes the answer may have. This is less than a megabyte if other commands in this entry have answers. */
+  /**
+   * The maximum size of the answer in bytes. It is less than a megabyte if other commands in this entry have answers.
+   */
   readonly room: number;
   /** The client that proposed the command. */
   readonly client: { readonly id: string; readonly role: 'reader' | 'writer' | 'admin' };
@@ -50,8 +52,8 @@ export interface Machine {
   /** Executes a command. If it throws, all its writes are undone (A2). */
   apply(command: Uint8Array, context: Context): Result<Bytes | void>;
   /**
-   * Answers a query from the state, without writing. `room`: see `Context`. If an answer would be larger, return it in
-   * pages, each of which says where the next query continues.
+   * Answers a query from the state, without writing. `room` is the maximum size of the answer. Return a larger answer
+   * in pages, each of which says where the next query continues.
    */
   query?(query: Uint8Array, state: Reader, context: Pick<Context, 'room'>): Result<Bytes | void>;
 }

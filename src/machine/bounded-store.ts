@@ -1,6 +1,6 @@
 /**
- * The state as a program's machine sees it: with limits (A3), and closed after the command. The store remembers an
- * error that ends the command, because the machine may catch it.
+ * The store that a custom state machine sees. It enforces the limits (A3), and closes when the command ends. It
+ * remembers an error that aborts the command, because the machine may catch that error.
  */
 import { hasHalfPair, prefixRange, utf8 } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
@@ -11,7 +11,7 @@ import { Exhausted, type RawQueryContext, type RawStore } from './raw.ts';
 /** Writing this many bytes counts as a step. */
 const STEP_BYTES = 1_024;
 
-/** @throws TypeError and no assertion, because programs in JavaScript call this too */
+/** @throws TypeError, rather than asserting, because untyped JavaScript programs reach this code */
 export function toBytes(given: Bytes, what: string): Uint8Array {
   if (typeof given === 'string') {
     if (hasHalfPair(given)) throw new TypeError(`${what} has half a surrogate pair`);
@@ -28,7 +28,7 @@ function toKey(given: Bytes): Uint8Array {
   throw new RangeError(`a key of ${key.length} bytes, where ${limits.keyBytesMax} are allowed`);
 }
 
-/** The part of the state that writes; null for a query. */
+/** The write methods of the store; null for a query. */
 type Writable = Pick<RawStore, 'put' | 'delete'> | null;
 
 export class BoundedStore implements Store {
@@ -43,7 +43,7 @@ export class BoundedStore implements Store {
   #excess: ResultCode | null = null;
   #failure: { readonly error: unknown } | null = null;
 
-  /** `onLate` is called when the machine uses the state after its command has ended. The use then has no effect. */
+  /** `onLate` is called if the machine uses the store after its command has ended. Such a call has no effect. */
   constructor(context: RawQueryContext, writable: Writable, onLate: () => void) {
     this.#context = context;
     this.#writable = writable;
@@ -103,8 +103,8 @@ export class BoundedStore implements Store {
   }
 
   /**
-   * A6: ends the scans of a canceled query. It pays for all steps that it was allowed, because the number that it took
-   * differs from node to node, and later commands of the entry get the rest.
+   * A6: closes the scans of a canceled query, and charges its full step limit. The steps that it really took differ
+   * between nodes, and would change the budget of the entry's later commands.
    */
   async cancel(): Promise<void> {
     this.#context.budget.begin(0, Math.max(0, limits.commandStepsMax - this.#steps));
@@ -151,10 +151,7 @@ export class BoundedStore implements Store {
     return true;
   }
 
-  /**
-   * Whether the command has ended. If the machine still uses the state then, this does not throw, because that would
-   * end the process on every node.
-   */
+  /** Whether the command has ended. A late call must not throw, because that would crash the process on every node. */
   #isLate(): boolean {
     if (this.#isOver) this.#onLate();
     return this.#isOver;

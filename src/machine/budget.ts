@@ -1,5 +1,5 @@
 /**
- * Limits how much an entry and a request may read, run and answer. The limits depend only on the log, so all nodes
+ * Limits how much an entry and a request may read, execute and return. The limits depend only on the log, so all nodes
  * agree.
  */
 import { limits } from '../base/limits.ts';
@@ -14,11 +14,12 @@ export class EntryBudget {
   resultBytes: number = limits.entryResultBytesMax;
   reads: number = limits.entryReadsMax;
   /**
-   * Room for the replies to repeated requests. It is no part of the state: a reply without room is only not sent now.
+   * The bytes left for replies to duplicate requests. This does not affect the state: a reply that does not fit is just
+   * not sent now.
    */
   #repeatedBytes: number = limits.entryResultBytesMax;
 
-  /** Whether the entry may repeat this many more bytes. */
+  /** Reserves bytes for the reply to a duplicate request. Returns false if too few are left. */
   repeat(bytes: number): boolean {
     if (bytes > this.#repeatedBytes) return false;
     this.#repeatedBytes -= bytes;
@@ -31,7 +32,7 @@ export class RequestBudget implements Budget {
   #operations: number = limits.operationsPerRequestMax;
   #resultBytes: number = limits.resultBytesMax;
   #work = 0;
-  /** Commands without a result so far. Room for a small result is reserved for each. */
+  /** Commands without a result so far. `SMALL_RESULT_BYTES` are reserved for each. */
   #unanswered: number;
 
   constructor(entry: EntryBudget, commands: number) {
@@ -75,7 +76,7 @@ export class RequestBudget implements Budget {
     return Math.min(this.#roomInRequest(), this.#entry.resultBytes);
   }
 
-  /** Null if a result of this size has room, otherwise the error that replaces it. */
+  /** Null if a result of this size fits, otherwise the error that replaces it. */
   refuses(resultBytes: number): ResultCode | null {
     if (resultBytes <= SMALL_RESULT_BYTES) return null;
     if (resultBytes > this.#roomInRequest()) return 'result-too-large';

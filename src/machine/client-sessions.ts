@@ -2,11 +2,12 @@
  * The sessions of one client key (C2): one for each process that uses the key, and one of the key itself, which clients
  * of earlier releases share.
  *
- * The session of a process begins with its first request. Sequence numbers are times. The first request's
- * acknowledgement holds for the whole key: requests that other processes signed before it, and that were not executed,
- * become void. So no request that a process left behind is executed late. A process that still runs signs its commands
- * again. The key remembers a bounded number of requests. Beyond that, it forgets the least recently used session, and
- * with it every number up to the highest of that session.
+ * The session of a process begins with its first request. Sequence numbers are timestamps. The first request's
+ * acknowledgement applies to the whole key: it voids the unexecuted requests that other processes signed earlier. So no
+ * request of a crashed process is executed late. A process that still runs signs its commands again.
+ *
+ * Nodes remember a bounded number of requests per key. Beyond that, they evict the least recently used session, and
+ * refuse new sessions any number up to its highest.
  */
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
@@ -55,7 +56,7 @@ export class ClientSessions {
     this.#remembered = [...processes.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** A copy for an entry that may never be written. */
+  /** A copy for speculative execution, which may be discarded. */
   copy(): ClientSessions {
     const processes = [...this.#processes].map(([id, session]) => [id, session.copy()] as const);
     return new ClientSessions(this.#client, this.#own.copy(), new Map(processes), this.#head);
@@ -73,7 +74,7 @@ export class ClientSessions {
     return { acknowledged: floor, executed };
   }
 
-  /** The number up to which a session executes no more requests. */
+  /** The session executes no more requests at or below this sequence number. */
   floorOf(session: string | undefined): bigint {
     return this.#sessionOf(session)?.head.floor ?? 0n;
   }
@@ -91,7 +92,7 @@ export class ClientSessions {
     return first <= this.#head.newest ? { type: 'void', code: 'superseded' } : { type: 'new' };
   }
 
-  /** Notes a request that `judge` found new, with its results. */
+  /** Records a new request and its results. */
   record({ session, acknowledged }: Numbered, slot: Slot, execution: Execution): void {
     const { state, sessions } = execution;
     const { request } = slot;
@@ -99,7 +100,7 @@ export class ClientSessions {
     sessions.add(used);
     state.put(keyOf(used, session, request), SLOT.encode(state.arena, slot));
     const passed = used.record(request, acknowledged);
-    // In the key's own session, later requests overwrite the slots, so nothing has to be forgotten.
+    // In the key's own session, later requests overwrite the slots, so nothing has to be deleted.
     if (session === undefined)
       return assert(used.size <= limits.sessionWindow, 'a session keeps one window');
     const oldest = used.size > limits.processRequestsMax ? used.forgetOldest() : [];
@@ -127,8 +128,8 @@ export class ClientSessions {
   }
 
   /**
-   * The session whose newest request has the lowest number. This is the same on all nodes, whatever order of use they
-   * know.
+   * The session whose newest request has the lowest number. Unlike the order of access in memory, this is the same on
+   * all nodes.
    */
   #leastUsed(): readonly [string, Session] {
     return [...this.#processes].reduce((a, b) => {
@@ -148,8 +149,8 @@ export class ClientSessions {
   }
 
   /**
-   * The results of a request that `judge` found repeated. Null if the session has forgotten the request since, or
-   * another request has taken its slot.
+   * The results of a duplicate request. Null if the session has evicted the request since, or another request has taken
+   * its slot.
    */
   resultsOf(
     session: string | undefined,

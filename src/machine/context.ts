@@ -8,8 +8,8 @@ import type { Asker, KeyRange, RawContext, RawStore } from './raw.ts';
 import { Records } from './records.ts';
 
 /**
- * Opening a scan counts as this many reads. The scan has to wait for a thread, which takes as long as 16 reads, or 160
- * if all threads are busy. The number lies between the two.
+ * Opening a scan counts as this many reads. It waits for a thread, which takes as long as 16 reads, or 160 if all
+ * threads are busy.
  */
 export const READS_OF_OPENING = 64;
 /** Searching this many of the entry's own writes takes as long as one read. */
@@ -40,7 +40,7 @@ export class CommandContext implements RawContext {
   /** The number of writes to the state before this command. */
   #begin = 0;
 
-  /** `marks`: the database with the marks, for a query that only this node answers. */
+  /** `marks` is the database with the marks. Pass it only for a query that this node answers alone. */
   constructor(
     execution: Execution,
     client: Asker,

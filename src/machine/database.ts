@@ -8,7 +8,7 @@ export interface KeysBetween {
   readonly lt: Uint8Array;
 }
 
-/** The database at a moment in the past. */
+/** A consistent view of the database at a point in time. */
 export interface DatabaseSnapshot {
   close(): Promise<void>;
 }
@@ -19,7 +19,7 @@ interface ReadOptions {
 
 export interface DatabaseReader {
   getSync(key: Uint8Array, options?: ReadOptions): Uint8Array | undefined;
-  /** Reads the present state, even if more is written later. */
+  /** Reads the state at the time of the call, and does not see later writes. */
   iterator(range: KeysBetween & ReadOptions): DatabaseIterator;
 }
 

@@ -13,7 +13,8 @@ import {
 import { limits } from '../base/limits.ts';
 
 /**
- * Errors of the host and of the key-value service, by code. Each code is encoded as its index here, so append new ones.
+ * Errors of the executor and of the key-value service, by code. Each code is encoded as its index here, so append new
+ * ones.
  */
 export const RESULT_ERRORS = {
   'invalid-command': 'the bytes are not a command',
@@ -71,7 +72,7 @@ export function errorCodeIn([kind, place = Infinity]: Uint8Array): ResultCode | 
   return kind === ERROR_CODE ? (RESULT_CODES[place] ?? null) : null;
 }
 
-/** The fields after `ERROR_CODE`. */
+/** The fields after `ERROR_RESULT_TAG`. */
 export const errorLayout: Codec<ErrorResult> = struct({
   type: constant('error'),
   code: oneOf(RESULT_CODES, 'error code'),

@@ -34,7 +34,7 @@ export class Execution {
   usage: Usage | null = null;
   /** The sessions that changed. */
   readonly sessions: Set<Session> = new Set();
-  /** The running command's place among all commands of the entry. */
+  /** The position of the running command among all commands of the entry. */
   place = 0;
   /** How many writes the machine has made so far. */
   written = 0;

@@ -1,6 +1,6 @@
 /**
- * X2: deletes the records of a machine once they have expired. An index by time finds them, and belongs to the state. So
- * all nodes delete the same records in the same entry. X3: hides those from queries that have expired since.
+ * X2: deletes expired records. They are found through an index by time, which is part of the state, so all nodes delete
+ * the same records in the same entry. X3: hides from queries the records that have expired but are not deleted yet.
  */
 import { u53 } from '../base/codec.ts';
 import type { DatabaseReader } from './database.ts';
@@ -34,13 +34,13 @@ export interface ExpiryOptions {
   readonly nextMs: number;
 }
 
-/** The deletions of one entry. */
+/** Deletes expired records and updates the expiry index during one entry. */
 export class Expiry {
   readonly #state: Overlay;
   readonly #expiryOf: ExpiryOf;
   readonly #nowMs: number;
   #nextMs: number;
-  /** The first write after those of `begin`. */
+  /** The number of writes before the entry's first command. */
   #first = 0;
   #hasDeleted = false;
 
@@ -56,7 +56,7 @@ export class Expiry {
     this.#nextMs = nextMs;
   }
 
-  /** See `ExpiryOptions`, for the next entry. */
+  /** `ExpiryOptions.nextMs` for the next entry. */
   get nextMs(): number {
     return this.#nextMs;
   }
@@ -66,13 +66,16 @@ export class Expiry {
     return this.#nextMs <= this.#nowMs;
   }
 
-  /** Makes room for the commands of the entry. */
+  /** Deletes expired records before the entry's commands run, which frees space for them. */
   async begin(): Promise<void> {
     await this.#delete(DELETED_FIRST);
     this.#first = this.#state.count;
   }
 
-  /** Updates the index, and deletes more, so that expired records cannot become more and more. */
+  /**
+   * Updates the index. Then deletes expired records in proportion to the entry's writes, so that they cannot
+   * accumulate.
+   */
   async end(): Promise<void> {
     const writes = this.#state.count - this.#first;
     this.#index();
@@ -82,7 +85,7 @@ export class Expiry {
       this.#state.delete(EXPIRED_KEY);
   }
 
-  /** Reads the replaced records only if some record of the state can expire. */
+  /** Skips reading the overwritten records if no record of the state can expire. */
   #index(): void {
     const state = this.#state;
     const endOf = (at: Uint8Array, record: Uint8Array | null): number | null =>
@@ -130,16 +133,16 @@ export class Expiry {
   }
 }
 
-/** How soon a clock that is set back may show a record again. */
+/** How long an answer that hides a record stays valid. The record may reappear if the clock is set back. */
 const HIDDEN_MS = 10_000;
 
-/** X3: the time by which a query judges records: the clock of this node, or that of the log if it is ahead. */
+/** X3: decides which records have expired for a query. It uses the node's clock, or the log's time if that is ahead. */
 export class QueryTime {
   readonly #state: Pick<DatabaseReader, 'getSync'>;
   readonly #clockMs: number;
-  /** Whether the query did not show a record for which the time of the log may not have come. */
+  /** Whether the query hid a record that may not have expired by the log's time. */
   hasHidden = false;
-  /** After how many milliseconds the answer may be another one, although nobody writes. */
+  /** For how many milliseconds the answer stays valid if nobody writes. */
   holdsMs: number = Infinity;
 
   constructor(state: Pick<DatabaseReader, 'getSync'>, clockMs: number) {
@@ -156,7 +159,10 @@ export class QueryTime {
     return isPast;
   };
 
-  /** The state can only contain records that the log has passed if an entry had to leave them behind. */
+  /**
+   * The time of the last entry that left expired records behind, or 0. Only such an entry lets a record outlive its
+   * time in the log.
+   */
   #leftBehindMs(): number {
     const record = this.#state.getSync(EXPIRED_KEY);
     return record === undefined ? 0 : EXPIRED.decode(EXPIRED_KEY, record);

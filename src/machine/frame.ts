@@ -1,6 +1,6 @@
 /**
- * The encoding of commands, queries and results for machines without an encoding of their own. Runs in a browser too.
- * Codes below 7 belong to the key-value service.
+ * The encoding of commands, queries and results for custom state machines. Runs in a browser too. Codes below 7 belong
+ * to the key-value service.
  */
 import { decode, DecodeError, type Decoded } from '../base/binary.ts';
 import { fromUtf8, utf8 } from '../base/bytes.ts';
@@ -27,7 +27,7 @@ export interface Framed {
 
 const body = rest(limits.requestBytesMax, 'body');
 
-/** The size of an answer's frame besides its own bytes. */
+/** The bytes that the encoding adds to an answer. */
 export const FRAME_BYTES = 1;
 
 const FRAME_CODE = { command: 7, query: 8 } as const;
@@ -71,7 +71,7 @@ const words: Codec<string> = converted(bytes(limits.resultBytesMax), utf8, (read
 
 const RESULT_CODE = { error: ERROR_CODE, answer: 7, rejected: 8 } as const;
 
-/** Whether a result is an answer or a rejection in this encoding. All machines encode errors alike. */
+/** Whether a result is an answer or a rejection in this encoding. Errors have the same encoding for all machines. */
 export function isFramedResult([code]: Uint8Array): boolean {
   return code === RESULT_CODE.answer || code === RESULT_CODE.rejected;
 }

@@ -1,6 +1,6 @@
 /**
- * Turns a program's machine into a raw one. An error that the machine throws undoes the command and becomes its result
- * (A2). Only an error of the disk stops a node.
+ * Adapts a custom state machine to `RawMachine`. An error that the machine throws undoes the command and becomes its
+ * result (A2). Only a disk error stops a node.
  */
 import { limits } from '../base/limits.ts';
 import { isPlainRole } from '../base/role.ts';
@@ -37,7 +37,7 @@ class FramedMachine implements RawMachine {
     const { type, body } = decoded.value;
     if (type === 'query') return this.#ask(body, context, this.#limit);
     const { id, role } = context.client;
-    // P2: only the machine knows what its keys mean, so nobody can check a role that names prefixes.
+    // P2: only the machine knows what its keys mean, so the node cannot enforce a role that names prefixes.
     if (!isPlainRole(role)) return encodeError('forbidden');
     const store = new BoundedStore(context, context.state, this.#onLate);
     const own: Context = {
@@ -62,7 +62,7 @@ class FramedMachine implements RawMachine {
   async query(query: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
     const decoded = decodeFramed(query);
     if (!decoded.ok || decoded.value.type !== 'query') return encodeError('invalid-query');
-    // The host limits the time of a query that is not ordered in the log.
+    // The executor already limits the time of a query that is not ordered in the log.
     return this.#ask(decoded.value.body, context, null);
   }
 
@@ -92,8 +92,8 @@ class FramedMachine implements RawMachine {
     store: BoundedStore,
     work: () => Answer | Promise<Answer>,
   ): Promise<FramedResult> {
-    // A command starts only if the entry has enough reads left for any command. So its success does not depend on the
-    // other commands of its entry.
+    // A command starts only if the entry has enough reads left for the largest command. So its success does not depend
+    // on the other commands of its entry.
     if (budget.reads < limits.commandStepsMax) return errorResult('busy');
     const refusal = budget.begin(1, 0);
     if (refusal !== null) return errorResult(refusal);
@@ -140,7 +140,7 @@ function roomOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
   return { room: Math.max(0, budget.room() - FRAME_BYTES) };
 }
 
-/** `limit`: for queries that are ordered in the log; null if they may take any time. */
+/** `limit` applies to queries that are ordered in the log. If it is null, they may take any time. */
 export function framed(
   machine: Machine,
   report: FaultReporter,

@@ -1,4 +1,4 @@
-/** Queries of the applied state that the host answers for every machine (C5 `local`). */
+/** Queries of the applied state that the executor answers itself, whatever the state machine (C5 `local`). */
 import { decode, type Decoded } from '../base/binary.ts';
 import {
   bytes,
@@ -16,7 +16,7 @@ import { limits } from '../base/limits.ts';
 import { NODE_CODES } from '../base/node-codes.ts';
 
 export type HostQuery =
-  /** The client's own session, so that a new process knows where to continue its numbers (C2). */
+  /** The client's session, so that a new process knows where to continue its sequence numbers (C2). */
   | { readonly type: 'session' }
   /** The last applied entry, and the digest of the state after it. */
   | { readonly type: 'state' }
@@ -25,7 +25,7 @@ export type HostQuery =
 
 export interface SessionResult {
   readonly type: 'session';
-  /** The highest executed acknowledged-up-to; 0 before the first request. */
+  /** The highest sequence number that an executed request has acknowledged; 0 before the first request. */
   readonly acknowledged: bigint;
   /** The highest executed sequence number; 0 before the first request. */
   readonly executed: bigint;
@@ -49,8 +49,8 @@ export interface AllResult {
 export type HostResult = SessionResult | StateResult | AllResult;
 
 /**
- * B1: the command that asks for a snapshot. It is not passed to the machine, and all nodes answer it with
- * `invalid-command`. If its client may make backups, they make a snapshot after its entry.
+ * B1: the command that requests a snapshot. It is not passed to the machine, and all nodes answer it with
+ * `invalid-command`. If its client may make backups, they take a snapshot after its entry.
  */
 export const SNAPSHOT_COMMAND: Uint8Array = Uint8Array.of(NODE_CODES.snapshot);
 

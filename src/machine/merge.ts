@@ -4,8 +4,8 @@ import { compareBytes } from '../base/bytes.ts';
 export type Row = readonly [key: Uint8Array, value: Uint8Array];
 
 /**
- * Merges the next rows with the writes in `own`; no rows mean the end of the range. `own` is in descending order, and
- * loses the writes that are merged.
+ * Merges a batch of stored rows with the writes in `own`. An empty batch means the end of the range. `own` is in
+ * descending order, and merged writes are removed from it.
  */
 export function* merge(stored: readonly Row[], own: Write[]): Generator<Write> {
   for (const [key, value] of stored) {

@@ -13,7 +13,7 @@ interface Mark {
   readonly place: number;
 }
 
-/** A change to a record. `before` and `after` are null if there is no record. */
+/** `before` and `after` are null if the record does not exist. */
 export interface Change {
   readonly key: Uint8Array;
   readonly before: Uint8Array | null;
@@ -28,7 +28,7 @@ const NO_BYTES = new Uint8Array();
 
 /** An entry's writes over the database below. Later entries read through it, as if this entry were already written. */
 export class Overlay implements DatabaseReader {
-  /** One buffer for all records of the entry, because that needs fewer allocations. */
+  /** One buffer for all records of the entry, to save allocations. */
   readonly arena: Writer;
   /** The index of the entry. */
   readonly index: number;
@@ -43,7 +43,7 @@ export class Overlay implements DatabaseReader {
   #indexed = 0;
   /** For each indexed write, the write that it replaced. */
   readonly #replaced: (Write | undefined)[] = [];
-  /** The first keys of `#newest`, sorted. */
+  /** The keys that `#newest` had at the last range query, sorted. */
   #sorted: readonly string[] = [];
 
   constructor(below: DatabaseReader, index: number, arena: Writer) {
@@ -113,10 +113,7 @@ export class Overlay implements DatabaseReader {
     return write === undefined ? this.#below.getSync(key) : (write.value ?? undefined);
   }
 
-  /**
-   * Omits deleted rows. The number of reads that a scan may do depends on the rows that it meets, so all nodes must
-   * meet the same ones.
-   */
+  /** Omits deleted rows. A scan is charged for each row that it visits, so all nodes must visit the same ones. */
   iterator(range: KeysBetween): DatabaseIterator {
     const stored = this.#below.iterator(range);
     const writes = this.range(range);
@@ -135,8 +132,8 @@ export class Overlay implements DatabaseReader {
   }
 
   /**
-   * The entry below was written to `database`, so this overlay reads there from now on. It must release the overlay
-   * below, or all executed entries would stay in memory.
+   * Called when the entry below has been written to `database`. Releases the overlay below, which would otherwise keep
+   * all executed entries in memory.
    */
   settle(database: DatabaseReader): void {
     this.#below = database;

@@ -1,4 +1,4 @@
-/** Has a machine answer queries from its applied state. */
+/** Runs queries of a state machine on its applied state. */
 import { limits } from '../base/limits.ts';
 import type { RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
@@ -18,7 +18,7 @@ export interface QueriesDeps {
   readonly queryLimit: QueryLimit | undefined;
 }
 
-/** An answer, and the time by which it was given. */
+/** An encoded result, and how the expiry of records affected it (X3). */
 export interface Told {
   readonly result: Uint8Array;
   readonly time: Pick<QueryTime, 'hasHidden' | 'holdsMs'>;
@@ -32,9 +32,9 @@ export class Queries {
   }
 
   /**
-   * All answers together have the room of one. A query whose answer finds no room must be asked alone.
-   * X3: the client compares these answers with those of other nodes, whose clocks differ. So they leave nothing out that
-   * the log may still show.
+   * Answers several queries under one size limit. A query whose result does not fit must be sent again alone. X3: the
+   * client compares the results of nodes whose clocks differ. So a result that hides a record by this node's clock is
+   * replaced by the error `expiring`.
    */
   async all(
     queries: readonly Uint8Array[],

@@ -16,11 +16,11 @@ export class QueryTimeout extends Error {
   }
 }
 
-/** The limit counts ticks of a timer. So a pause of the whole process counts as one tick, however long it is. */
+/** The limit counts timer ticks, so that a pause of the whole process counts as one tick, however long it is. */
 const TICKS = 10;
 
 /**
- * Resolves like `answer`. `isCounted` says whether the present moment counts against the limit.
+ * Settles like `answer`, unless the time runs out. `isCounted` says whether the current tick counts against the limit.
  *
  * @throws QueryTimeout
  */

@@ -7,7 +7,7 @@ import { merge, type Row } from './merge.ts';
 import { Exhausted, type KeyRange, type RawStore, type Written } from './raw.ts';
 import { FIRST_ROWS } from './scans-ahead.ts';
 
-/** How much longer each round of a scan gets. Each round waits for a thread, so a long scan should need few rounds. */
+/** The growth factor of a scan's batches. Each batch waits for a thread, so a long scan should need few of them. */
 const ROWS_GROWTH = 4;
 const ROWS_MAX = 1_024;
 

@@ -1,6 +1,6 @@
 /**
  * Executes requests exactly once (C2). Each command has its own result, and a failed command neither stops nor undoes
- * the others. For its session, however, the request is one unit.
+ * the others. The session, however, records the request as a whole.
  */
 import { assert } from '../base/assert.ts';
 import { RequestBudget } from './budget.ts';
@@ -32,7 +32,7 @@ async function runAll(
     const answer = isSnapshotCommand(command)
       ? encodeError('invalid-command')
       : machine.apply(command, context);
-    // Awaits only commands that have to wait, so that all others of an entry run without a pause.
+    // Awaits only asynchronous commands, so that the others run without yielding to the event loop.
     let result = 'then' in answer ? await answer : answer;
     const refusal = budget.refuses(result.length) ?? context.charge();
     if (refusal !== null) {
@@ -46,7 +46,10 @@ async function runAll(
   return { results, work: budget.work };
 }
 
-/** C2: executes a new request, answers a repeat as before, and refuses a void request without any change. */
+/**
+ * C2: executes a new request, returns the stored results for a duplicate, and refuses a void request without any
+ * change.
+ */
 export async function executeRequest(
   request: MachineRequest,
   sessions: ClientSessions,

@@ -1,6 +1,6 @@
 /**
- * Starts the scans of an entry before their turn, because each scan waits for a thread and for the event loop, and all
- * clients wait for the entry. The rows do not change in the meantime, because an entry is written only after all its
+ * Prefetches the first rows of an entry's scans, because each scan waits for a thread and for the event loop, and all
+ * clients wait for the entry. The rows cannot change in the meantime, because an entry is written only after all its
  * commands have run.
  */
 import { compareBytes } from '../base/bytes.ts';
@@ -9,20 +9,19 @@ import { itemRange } from './layout.ts';
 import type { KeyRange } from './raw.ts';
 
 /**
- * How many scans are started ahead. Each holds its first rows in memory, and the threads that read them also write the
- * log, so more would delay the log.
+ * How many scans are prefetched. Each holds its first rows in memory. More would delay the log, whose writes use the
+ * same threads.
  */
 const AHEAD = 16;
 /** Most scans end within this many rows. */
 export const FIRST_ROWS = 64;
 
-/** A scan whose first rows are being read. */
 export interface BegunScan {
   readonly iterator: DatabaseIterator;
   readonly first: ReturnType<DatabaseIterator['nextv']>;
 }
 
-/** The range that a command will scan, and the command's place in its entry. */
+/** The range that a command will scan, and the command's position in its entry. */
 export interface Announced extends KeyRange {
   readonly place: number;
 }
@@ -30,7 +29,7 @@ export interface Announced extends KeyRange {
 export class ScansAhead {
   readonly #database: Pick<DatabaseReader, 'iterator'>;
   readonly #announced: readonly Announced[];
-  /** The first announced scan that may still be used, and the scans that were started from there on. */
+  /** The index of the first planned scan that may still be used, and the scans that were started from there on. */
   #at = 0;
   readonly #begun: BegunScan[] = [];
   readonly #closing: Promise<void>[] = [];
@@ -41,7 +40,9 @@ export class ScansAhead {
     this.#announced = announced;
   }
 
-  /** Returns a scan for the command at `place`, which has to close it. Drops the scans of earlier commands. */
+  /**
+   * Returns the scan for the command at position `place`, which must close it. Drops unused scans of earlier commands.
+   */
   take(range: KeyRange, place: number): BegunScan {
     const ahead = this.#announced;
     let at = this.#at;

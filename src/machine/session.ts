@@ -1,4 +1,4 @@
-/** One session (C2): which numbers above its floor are used, and by which requests. */
+/** One client session (C2): which sequence numbers above its floor are used, and by which requests. */
 import type { ExecutedRequest, SessionHead } from './layout.ts';
 
 export type Judgement =
@@ -53,9 +53,8 @@ export class Session {
   }
 
   /**
-   * C2: compares a request with the executed ones. The floor comes first, because the client needs no answer to
-   * requests that it has acknowledged. A request is a unit: it either repeats another exactly, or shares no number with
-   * it.
+   * C2: classifies a request as new, duplicate or void. The floor is checked first, because the client needs no answer
+   * to requests that it has acknowledged. A request must either repeat another one exactly, or share no number with it.
    */
   judge(first: bigint, count: number, digest: string): Judgement {
     if (first <= this.#head.floor) return { type: 'void', code: 'too-old' };
@@ -66,10 +65,7 @@ export class Session {
       : { type: 'void', code: 'sequence-reused' };
   }
 
-  /**
-   * Notes a request that `judge` found new. Returns the requests that the session forgets because they are
-   * acknowledged.
-   */
+  /** Records a new request. Returns the requests that it acknowledges, which the session drops. */
   record(request: ExecutedRequest, acknowledged: bigint): readonly ExecutedRequest[] {
     this.#executed.splice(this.#countBelow(request.first), 0, request);
     const { floor, highest } = this.#head;
@@ -77,7 +73,7 @@ export class Session {
     return acknowledged > floor ? this.#raise(acknowledged) : [];
   }
 
-  /** Forgets the request with the lowest numbers. From then on the session executes no lower number. */
+  /** Drops the request with the lowest numbers, and raises the floor to its last number. */
   forgetOldest(): readonly ExecutedRequest[] {
     const [oldest] = this.#executed;
     return oldest === undefined ? [] : this.#raise(oldest.last);

@@ -1,4 +1,4 @@
-/** The sessions of the most recently used clients in memory. Those of other clients are read from disk. */
+/** An LRU cache of the sessions of clients. A miss reads them from disk. */
 import { limits } from '../base/limits.ts';
 import { ClientSessions } from './client-sessions.ts';
 import type { KeysBetween, MachineDatabase } from './database.ts';
@@ -15,7 +15,7 @@ import {
 import type { ExecutedRequest, ProcessesHead, SessionHead } from './layout.ts';
 import { Session } from './session.ts';
 
-/** How many slots are read at once. Slots hold results, which may be large, and which are released at once. */
+/** How many slots are read per batch. The number is small, because slots hold results, which may be large. */
 const SLOTS_AT_ONCE = 16;
 
 /** The records of sessions: each head, and then its slots. */
@@ -70,8 +70,8 @@ async function readSessions(database: MachineDatabase, client: string): Promise<
 export class Sessions {
   readonly #database: MachineDatabase;
   /**
-   * The least recently used client comes first. An entry is here while it is still being read, so that all who ask for
-   * it meanwhile share one reading: the results may be 285 MB, and hundreds of requests may ask at once.
+   * The least recently used client comes first. The values are promises, so that concurrent misses share one load: a
+   * client's results may be 285 MB, and hundreds of requests may need them at once.
    */
   readonly #clients = new Map<string, Promise<ClientSessions>>();
 
@@ -105,7 +105,7 @@ export class Sessions {
     return keys;
   }
 
-  /** Removes the least recently used clients until the bound holds again. */
+  /** Evicts the least recently used clients until the cache is within its limit. */
   trim(): void {
     for (const client of this.#clients.keys()) {
       if (this.#clients.size <= limits.sessionsInMemoryMax) return;

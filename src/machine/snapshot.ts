@@ -1,4 +1,4 @@
-/** The database as it is when a query begins, until the query ends. */
+/** A consistent view of the database for one query. It takes a database snapshot only if the query has to wait. */
 import type {
   DatabaseIterator,
   DatabaseReader,
@@ -46,7 +46,7 @@ export class Snapshot implements DatabaseReader {
     try {
       return await (limit === undefined ? answer : withinLimit(answer, limit));
     } catch (error) {
-      // The query may be in the middle of a scan, which would keep its tables on the disk.
+      // The query may have an open iterator, which would keep LevelDB from deleting its table files.
       if (error instanceof QueryTimeout)
         await Promise.all(this.#iterators.map((iterator) => iterator.close()));
       throw error;

@@ -1,7 +1,6 @@
 /**
- * Reads the state that another thread of this process writes. That thread writes each entry in one batch with its
- * position. So a query has read a single state if the position was the same before and after it, or if it read a
- * snapshot.
+ * Reads the state that another thread of this process writes. That thread writes each entry and the applied position in
+ * one batch. So a query is consistent if the position is the same before and after it, or if it reads a snapshot.
  */
 import { equalBytes } from '../base/bytes.ts';
 import { EntryBudget, RequestBudget } from './budget.ts';
@@ -13,20 +12,17 @@ import type { QueryLimit } from './query-limit.ts';
 import type { Asker, RawQueryContext } from './raw.ts';
 import { Snapshot } from './snapshot.ts';
 
-/** `moment`: the same object for all queries of the same state. */
+/** `moment` is the same object for all queries of the same state. */
 export type Ask<T> = (context: RawQueryContext, moment: object) => T | Promise<T>;
 
-/**
- * The state does not contain the wanted entry. While the node replaces its state by that of its peers, it contains none
- * (K6).
- */
+/** The state does not contain the requested entry. While the node installs a snapshot, it contains none (K6). */
 export class StateMissing extends Error {
   override readonly name = 'StateMissing';
 }
 
 const NO_POSITION = new Uint8Array();
 
-/** What queries need to read the present state. They share it until one of them has to wait, and so takes a snapshot. */
+/** The objects through which queries read. Queries share them until one has to wait, and so takes the snapshot. */
 interface Access {
   readonly snapshot: Snapshot;
   readonly execution: Execution;
@@ -55,8 +51,8 @@ export class StateReader {
   }
 
   /**
-   * Asks a state that contains the entry `index`. Only queries that scan have to wait. A position that an earlier query
-   * has read is as good as a new one, because each later state has another position.
+   * Runs a query on a state that contains the entry `index`. Only queries that scan have to wait. The position that an
+   * earlier query read can be reused, because every later state has a different one.
    *
    * @throws StateMissing, QueryTimeout
    */

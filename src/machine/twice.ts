@@ -4,7 +4,7 @@ import { Writer } from '../base/writer.ts';
 import { encodeFramedResult } from './frame.ts';
 import type { RawContext, RawMachine, RawStore } from './raw.ts';
 
-/** Everything that a command did. */
+/** The result and the writes of one execution of a command. */
 interface Trial {
   readonly result: Uint8Array;
   readonly writes: Uint8Array;

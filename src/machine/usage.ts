@@ -1,5 +1,5 @@
 /**
- * Q1 to Q3: the used space under each prefix that has a limit. The sums are a record of the state, so snapshots contain
+ * Q1 to Q3: the used space under each prefix that has a limit. The sums are stored in the state, so snapshots contain
  * them, and all nodes refuse the same commands. Without limits nothing is counted, and the state has no such record.
  */
 import { compareBytes, startsWith, utf8 } from '../base/bytes.ts';
@@ -33,13 +33,13 @@ const layout: Codec<Sums> = struct<Sums>({
 });
 const SUMS = recordLayout(layout, () => 'sums of the space under prefixes');
 
-/** The sums at present, for reports. */
+/** The stored sums, for reports. */
 export function usedSpaceIn(database: DatabaseReader): readonly UsedSpace[] {
   const record = database.getSync(USAGE_KEY);
   return record === undefined ? [] : SUMS.decode(USAGE_KEY, record).prefixes;
 }
 
-/** For what the executor does itself. */
+/** The budget for the executor's own writes. */
 const UNBOUNDED: Pick<RequestBudget, 'begin'> = { begin: () => null };
 
 /** The key under which a record counts, and its size. Null for a record that does not count. */
@@ -98,8 +98,8 @@ export class Usage {
   }
 
   /**
-   * Q2: counts a command's writes, from the write `begin` on. Returns an error if the command leaves more under a
-   * prefix than its limit, and more than before. Nothing is counted then, and the caller has to undo the command.
+   * Q2: charges a command's writes, from index `begin` on. Returns an error if they increase the usage of a prefix
+   * beyond its limit. Then nothing is charged, and the caller must undo the command.
    */
   charge(begin: number, budget: Pick<RequestBudget, 'begin'> = UNBOUNDED): ResultCode | null {
     if (this.#state.count === begin) return null;
@@ -126,7 +126,7 @@ export class Usage {
     const own = keyOfItem(itemKey);
     const size = this.#sizeOf(own, record);
     if (size === null) return;
-    // The index by time has the key once more (X2).
+    // The expiry index stores the key a second time (X2).
     const indexed = (this.#expiryOf?.(own, record) ?? null) === null ? 0 : own.length;
     const isBehind = this.#next !== null && compareBytes(own, this.#next) >= 0;
     for (const [i, { start, isCounted }] of this.#limits.entries())
@@ -157,7 +157,7 @@ export class Usage {
       while (left > 0) {
         const rows = await iterator.nextv(left);
         if (rows.length === 0) break;
-        // The size of rounds may differ between nodes, but each node must count exactly as many records.
+        // Batch sizes may differ between nodes, but all nodes must count the same number of records.
         for (const [key, record] of rows.slice(0, left)) {
           this.#add(sums, key, record, 1);
           last = key;

@@ -1,4 +1,7 @@
-/** A line through all plots, which the pointer or the arrow keys move, and the figures for the second under it. */
+/**
+ * A vertical cursor across all plots, which the pointer or the arrow keys move. It shows the values of the sample under
+ * it.
+ */
 import { grouped } from '../../base/text.ts';
 import type { Sample } from '../health/history.ts';
 import { place } from './elements.ts';
@@ -11,10 +14,10 @@ interface Drawn {
 }
 
 let drawn: Drawn = { axis: { fromMs: 0, toMs: 1 }, samples: [] };
-/** The sample that the line points at. */
+/** The sample under the cursor. */
 let shown: Sample | undefined;
 
-/** Updates the line when the plots have changed. */
+/** Called when the plots have been redrawn. */
 export function follow(next: Drawn): void {
   drawn = next;
   show(shown);
@@ -53,6 +56,6 @@ function textOf({ timeMs, commandsPerSecond, medianMs, slowMs }: Sample): string
   const took =
     medianMs === null || slowMs === null
       ? ''
-      : `, half within ${grouped(medianMs)} ms, 99 of 100 within ${grouped(slowMs)} ms`;
+      : `, median ${grouped(medianMs)} ms, p99 ${grouped(slowMs)} ms`;
   return `${clock(timeMs)}: ${grouped(commandsPerSecond)} commands${took}`;
 }

@@ -34,7 +34,7 @@ export function place(id: string): HTMLElement {
 
 const shown = new Map<string, string>();
 
-/** Rebuilds an element only if `of` has changed, so that selections and opened details stay. */
+/** Rebuilds an element only if `of` has changed, so that text selections and open details survive a refresh. */
 export function show(id: string, of: unknown, make: () => readonly (Node | string)[]): void {
   const key = JSON.stringify(of);
   if (shown.get(id) === key) return;

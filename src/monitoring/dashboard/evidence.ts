@@ -5,7 +5,7 @@ import { el } from './elements.ts';
 const SHOWN_OF_ONE = 3;
 
 const MEANING =
-  'An honest node never signs two different entries for one place in the log, not even after a crash. So either this node lies, or somebody else has its key, or its data was set back to an older copy. What it signed proves it to everybody; nothing that was acknowledged is lost as long as no more nodes lie than the cluster tolerates.';
+  'An honest node never signs two different entries for one index of the log, not even after a crash. So either this node lies, or somebody else has its key, or its data was rolled back to an older copy. What it signed proves it to everybody; nothing that was acknowledged is lost as long as no more nodes lie than the cluster tolerates.';
 
 export function evidenceOf({ evidence }: Overview): readonly Node[] {
   const culprits = [...new Set(evidence.map(({ culprit }) => culprit))].sort();
@@ -29,7 +29,7 @@ function caseOf(culprit: string, pieces: readonly EvidenceOverview[]): HTMLEleme
     'article',
     {},
     el('h3', {}, `${culprit} contradicted itself under its own signature`),
-    el('ul', {}, ...items, ...(more > 0 ? [el('li', {}, `and ${more} times more`)] : [])),
+    el('ul', {}, ...items, ...(more > 0 ? [el('li', {}, `and ${more} more`)] : [])),
     el('p', {}, MEANING),
     el(
       'p',

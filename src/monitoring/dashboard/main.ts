@@ -1,4 +1,6 @@
-/** The dashboard's script. It asks its node every two seconds, or less often in a hidden tab, and shows the answer. */
+/**
+ * The dashboard's script. It polls its node every two seconds, or less often in a hidden tab, and renders the answer.
+ */
 import { grouped, inBytes } from '../../base/text.ts';
 import type { Overview } from '../health/overview.ts';
 import { follow, listen } from './cursor.ts';
@@ -13,13 +15,13 @@ import { axisFor, clock } from './time-axis.ts';
 import { moodOf, titleOf, verdictOf, votersOf } from './verdict.ts';
 
 const ASK_MS = 2_000;
-/** A hidden tab still asks now and then, because people can read its title. */
+/** A hidden tab still polls, because its title shows the cluster's health. */
 const ASK_HIDDEN_MS = 10_000;
 const ANSWER_MS = 5_000;
 const SAMPLES_MAX = 900;
 const EVENTS_MAX = 1_000;
 
-/** Everything that the node has reported since the page was opened, and what the node remembered at that time. */
+/** The node's history from before the page was opened, and everything that it has reported since. */
 let known: Past = { samples: [], events: [] };
 /** When the node last answered, by its own clock. */
 let answeredMs: number | null = null;
@@ -101,11 +103,11 @@ async function refresh(): Promise<void> {
     remember(past);
     draw(answer);
   } catch {
-    // The page asks again after any error.
+    // The next poll retries after any error.
     const text =
       answeredMs === null
         ? 'This node does not answer.'
-        : `This node has not answered since ${clock(answeredMs)}, and this is how things were then. Every node has a dashboard of its own.`;
+        : `This node has not answered since ${clock(answeredMs)}, so this page shows the state at that time. Every node has its own dashboard.`;
     tellConnection(text);
   }
 }
@@ -125,7 +127,7 @@ listen();
 document.addEventListener('visibilitychange', () => {
   if (!document.hidden && next !== undefined) void run();
 });
-// A frozen page cannot ask any more, so its title must not say anything about the cluster's health.
+// A frozen page cannot poll, so its title must not keep showing an outdated health.
 document.addEventListener('freeze', () => {
   document.title = place('cluster').textContent;
 });

@@ -54,7 +54,7 @@ function rowOf(member: MemberOverview, overview: Overview, highest: number): HTM
   return el('tr', { 'data-state': state }, ...items);
 }
 
-/** Shows the state by a mark, a colour and a word. Readers can understand each without the others. */
+/** Shows the state as a shape, a colour and a word, so that it does not depend on colour alone. */
 function stateOf({ state, fault }: MemberOverview): readonly (Node | string)[] {
   const mark = el('span', { class: `mark ${state}`, 'aria-hidden': 'true' });
   return [mark, el('span', {}, fault ?? 'up')];

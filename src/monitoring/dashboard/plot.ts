@@ -37,8 +37,8 @@ export function plotsOf(samples: readonly Sample[], axis: TimeAxis): readonly HT
       title: 'Time to commit',
       unit: 'ms',
       lines: [
-        { name: 'half within', style: 'strong', points: median },
-        { name: '99 of 100 within', style: 'faint', points: slow },
+        { name: 'median', style: 'strong', points: median },
+        { name: 'p99', style: 'faint', points: slow },
       ],
     },
   ];
@@ -85,7 +85,7 @@ function pathOf({ points }: Line, axis: TimeAxis, top: number): string {
     if (value === null || timeMs < axis.fromMs) continue;
     const x = (WIDTH * shareAt(axis, timeMs)).toFixed(1);
     const y = (HEIGHT * (1 - value / top)).toFixed(1);
-    // A short line makes a single second visible.
+    // Each segment starts with a short stroke, so that an isolated sample is visible.
     path += timeMs - lastMs > GAP_MS ? `M${x} ${y}m-1 0h2h-1` : `L${x} ${y}`;
     lastMs = timeMs;
   }

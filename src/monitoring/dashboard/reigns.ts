@@ -1,4 +1,4 @@
-/** The leaders of the past, as far as a node remembers them, or a page that watches the node. */
+/** Derives the periods of past leaders from the events that the node or the page has kept. */
 import type { NumberedEvent } from '../health/events.ts';
 import type { Sample } from '../health/history.ts';
 import type { TimeAxis } from './time-axis.ts';
@@ -30,7 +30,7 @@ export function bandsIn({ samples, events }: Past, axis: TimeAxis): readonly Ban
         : { ...reign, term: Number(detail['term']), leader: leaderOf(detail) };
     const band = reign;
     let toMs = next?.timeMs ?? axis.toMs;
-    // The numbers of events start again when the node does. Nothing is known about the time for which it was down.
+    // Event numbers restart with the node. Nothing is known about the time for which it was down.
     if (next !== undefined && next.number <= number) {
       reign = UNKNOWN;
       toMs = samples.findLast(({ timeMs }) => timeMs < next.timeMs)?.timeMs ?? fromMs;

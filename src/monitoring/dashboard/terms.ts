@@ -1,4 +1,4 @@
-/** The leaders of the past: a band for each term, and a gap where there was no leader, or no write succeeded. */
+/** The timeline of leaders: a band for each term, and a gap where there was no leader or no write succeeded. */
 import { grouped } from '../../base/text.ts';
 import { el } from './elements.ts';
 import { bandsIn } from './reigns.ts';
@@ -6,7 +6,7 @@ import type { Band, Past } from './reigns.ts';
 import { clock, shareAt } from './time-axis.ts';
 import type { TimeAxis } from './time-axis.ts';
 
-/** A band shows its leader's name only if it is wider than this share of the axis. */
+/** A band shows its leader's name only if it is wider than this fraction of the axis. */
 const NAMED_SHARE = 0.12;
 
 /** `members` are in the order that determines their colours. */

@@ -13,7 +13,7 @@ export function axisFor(firstMs: number | undefined, nowMs: number): TimeAxis {
   return { fromMs: nowMs - spanMs, toMs: nowMs };
 }
 
-/** The place of a time on the axis, from 0 to 1. Earlier times are at 0. */
+/** The position of a time on the axis, from 0 to 1. Earlier times are at 0. */
 export function shareAt({ fromMs, toMs }: TimeAxis, timeMs: number): number {
   return Math.min(1, Math.max(0, (timeMs - fromMs) / (toMs - fromMs)));
 }

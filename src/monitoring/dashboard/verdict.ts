@@ -1,4 +1,4 @@
-/** The state of the cluster in a sentence or two, and in a row of marks. */
+/** Summarizes the health of the cluster in a headline, a few sentences, and a row of markers. */
 import { list, usedOf } from '../../base/text.ts';
 import type { Overview } from '../health/overview.ts';
 import { el } from './elements.ts';
@@ -29,18 +29,20 @@ export function titleOf(overview: Overview): string {
   if (stalled?.code === 'no-quorum') return `No quorum, as ${node} sees it`;
   if (mood === 'lost') return `${node} sees no write succeed`;
   const faulty = faultyIn(overview);
-  if (faulty.length > 0) return `It works, and ${list(faulty)} signed contradictions`;
+  if (faulty.length > 0) return `Available, but ${list(faulty)} signed contradictions`;
   const isCutOff = members.some(({ id, state }) => id === leader && state === 'silent');
   const [tight] = tightIn(overview);
-  if (tight !== undefined) return `It works, and ${tight.prefix || 'it'} is nearly full`;
+  if (tight !== undefined) return `Available, but ${tight.prefix || 'the cluster'} is nearly full`;
   if (isCutOff) return `${node} does not reach ${leader}`;
   if (leader === null) return `${node} knows no leader yet`;
-  if (diverged.length > 0) return 'It works, and states differ';
-  if (overview.logAhead !== null) return 'It works, and no value expires';
-  return 'It works, with less in reserve';
+  if (diverged.length > 0) return 'Available, but states differ';
+  if (overview.logAhead !== null) return 'Available, but no value expires';
+  const { healthy, voters } = overview.reserve;
+  if (healthy < voters) return `Degraded: ${healthy} of ${voters} voters`;
+  return overview.notReady.length > 0 ? `${node} is not ready` : 'Available, but no voter may fail';
 }
 
-/** Q1: the limits that are nearly full. People should know before any write is refused. */
+/** Q1: the limits that are nearly full, so that operators are warned before any write is refused. */
 function tightIn({ space }: Overview): Overview['space'] {
   return space.filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
 }
@@ -79,7 +81,7 @@ export function verdictOf(overview: Overview): string {
   return `${sentences.join('. ')}.`;
 }
 
-/** Nobody can replace a lost sealing key, so people should know that there is one. */
+/** A lost sealing key cannot be replaced, so operators should know that one is in use. */
 function sealedTexts({ sealed, lacksKeysFor }: Overview): readonly string[] {
   const named = (prefixes: readonly string[]): string =>
     prefixes.includes('') ? 'of all keys' : `below ${list(prefixes)}`;
@@ -93,7 +95,7 @@ function sealedTexts({ sealed, lacksKeysFor }: Overview): readonly string[] {
   ];
 }
 
-/** Q1: the used share from which people are warned. */
+/** Q1: the used fraction of a limit from which the page warns. */
 const NEARLY_FULL = 0.8;
 const NOTICE_MS = 30 * 86_400_000;
 
@@ -119,7 +121,8 @@ function certificateTexts({
 function reserveText({ node, reserve, protocol }: Overview): string {
   const { mayStop, mayLie, healthy } = reserve;
   if (mayStop < 0) return `${mayStop === -1 ? 'One' : -mayStop} of them must come back`;
-  if (mayStop === 0) return `No other voter may fail: all ${healthy} that ${node} hears are needed`;
+  if (mayStop === 0)
+    return `No other voter may fail: all ${healthy} that ${node} reaches are needed`;
   const stops = mayStop === 1 ? 'One more voter may stop' : `${mayStop} more voters may stop`;
   if (protocol === 'raft') return `${stops}; none may lie`;
   if (mayLie === mayStop)
@@ -129,7 +132,7 @@ function reserveText({ node, reserve, protocol }: Overview): string {
   return `${stops}, and ${mayLie === 0 ? 'none' : mayLie} may lie`;
 }
 
-/** A mark for each voter, working ones first, and the number of voters that a decision needs. */
+/** A marker for each voter, working ones first, and the size of a quorum. */
 export function votersOf({ members, reserve }: Overview): HTMLElement {
   const voters = members.filter(({ standing }) => standing === 'voter' || standing === 'leaving');
   const order = ['up', 'silent', 'faulty'];

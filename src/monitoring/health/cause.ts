@@ -9,10 +9,10 @@ export const CAUSES = {
     'nodes executed the same log and have different states, so that no f+1 of them give the same answer',
   'log-ahead':
     "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
-  elections: 'the leader changed while the command looked',
+  elections: 'the leader changed while the command ran',
   'slow-leader':
-    'the voters replaced a slow leader while the command looked; the text says what was slow',
-  busy: 'the thread of the leader, or of others, has no time left',
+    'the voters replaced a slow leader while the command ran; the text says what was slow',
+  busy: 'the main thread of the leader, or of other nodes, is saturated',
   load: "other programs take the processors of a node's machine",
   disk: 'writes to the log take most of the time',
   network: 'neither disks nor processors explain the time',
@@ -21,7 +21,7 @@ export const CAUSES = {
 
 /** An answer of `tangaroa why`. */
 export interface Cause {
-  /** A stable code for programs: a key of `CAUSES`, or the code of a refusal. */
+  /** A stable code for programs: a key of `DIAGNOSIS_CODES`, or the code of a refusal. */
   readonly code: string;
   /** A sentence without the final full stop. */
   readonly text: string;

@@ -1,7 +1,7 @@
 /**
- * A cluster as its nodes report it, for commands, the admin port and the client. A report about another node counts if
- * f+1 voters agree on it, or all nodes that answered if these are fewer. What nodes say of terms and signatures counts in
- * one epoch only.
+ * A cluster as its nodes report it, for commands, the admin port and the client. A claim about another node counts if
+ * f+1 voters agree on it, or all nodes that answered if these are fewer. Claims about terms and signatures count only
+ * within one epoch.
  */
 import { limits } from '../../base/limits.ts';
 import { age, grouped, list, networkFault, UNEQUAL } from '../../base/text.ts';
@@ -18,7 +18,7 @@ export interface Membership {
   readonly faults: Faults;
   /** V1: the epoch since which a member has had its present key. */
   readonly keySince: (id: NodeId) => Epoch;
-  /** G9, G10: the standby that has taken the vote of a node; null if none has. */
+  /** G9, G10: the standby that has replaced a node as voter; null if none has. */
   readonly replacementOf: (id: NodeId) => NodeId | null;
 }
 
@@ -34,7 +34,7 @@ export function ownView(report: Report, membership: Membership): ClusterView {
   return { ...membership, reports, unanswered: new Map() };
 }
 
-/** An unanswered question to a node. `missing` has the known faults of the link to the node. */
+/** Why a node did not answer. `missing` has the known faults of the link to the node. */
 export interface Unanswered {
   readonly message: string;
   readonly missing: readonly { readonly reason: string }[];
@@ -73,15 +73,15 @@ export function healthOf(view: ClusterView, id: NodeId): NodeHealth {
     isSaid(view, id, ({ core }) => core.epoch === epoch && core.dead.includes(id));
   // The statements of a quorum about a silent node remain valid for a while after the node's return (G9).
   if (isDead && !isHeard(view, id))
-    return { state: 'faulty', fault: `is dead: nothing was heard of it for ${age(deadAfterMs)}` };
+    return { state: 'faulty', fault: `is dead: it has been silent for ${age(deadAfterMs)}` };
   if (!isUp(view, id)) return { state: 'silent', fault: silenceOf(view, id) };
   if (isRepairing(view, id)) return { state: 'up', fault: 'is repairing its log' };
   if (!view.unanswered.has(id)) return { state: 'up', fault: null };
-  const fault = `does not answer this client${because(whyMissing(view, id))}, though other nodes hear it`;
+  const fault = `does not answer this client${because(whyMissing(view, id))}, though other nodes reach it`;
   return { state: 'up', fault };
 }
 
-/** The faults of these nodes, such as `node3 is convicted (7f3a)`. G10: with what to do about a suspended one. */
+/** Describes the faults of these nodes, such as `node3 is convicted (7f3a)`. G10: adds advice for a suspended node. */
 export function faultsIn(view: ClusterView, ids: readonly NodeId[]): readonly string[] {
   return ids.flatMap((id) => {
     const { fault } = healthOf(view, id);
@@ -92,7 +92,10 @@ export function faultsIn(view: ClusterView, ids: readonly NodeId[]): readonly st
   });
 }
 
-/** A node that learns what others did with its key does not start again under it (B6). */
+/**
+ * The advice depends on whether the node runs: a node that has detected a misuse of its key does not restart with it
+ * (B6).
+ */
 function releaseText(view: ClusterView, id: NodeId): string {
   const how = isUp(view, id) ? `rotate-key ${id}` : `replace ${id} REQUEST`;
   return (
@@ -106,14 +109,14 @@ export function isRepairing({ reports }: ClusterView, id: NodeId): boolean {
   return reports.get(id)?.core.role === 'repairing';
 }
 
-/** The reports that count together. Learners count only if too few voters answer, because any number may be faulty. */
+/** The reports that count. Learners count only if too few voters answer, because any number of them may be faulty. */
 function witnessesIn({ configuration, faults, reports }: ClusterView): ClusterView['reports'] {
   const { voters } = configuration;
   const ofVoters = [...reports].filter(([id]) => voters.includes(id));
   return ofVoters.length < blockingSize(voters.length, faults) ? reports : new Map(ofVoters);
 }
 
-/** Whether enough reports say something about a node. Its own report counts only if there is no other. */
+/** Whether enough reports confirm a claim about a node. Its own report counts only if there is no other. */
 export function isSaid(
   view: ClusterView,
   about: NodeId,
@@ -150,10 +153,10 @@ export function evidenceAgainst(view: ClusterView, id: NodeId): readonly string[
   return [...new Set(all.map((each) => each.id))].sort();
 }
 
-/** Links may break and return, so a node counts as silent only if it has had no link for this long. */
+/** Links may break briefly, so a node counts as silent only if it has had no link for this long. */
 const GONE_MS = 1_500;
 
-/** Whether a node answers, or other nodes hear it. */
+/** Whether a node answers, or other nodes receive its messages. */
 export function isUp(view: ClusterView, id: NodeId): boolean {
   if (view.reports.has(id) || isHeard(view, id)) return true;
   const isRecent = (report: Report): boolean =>
@@ -161,7 +164,7 @@ export function isUp(view: ClusterView, id: NodeId): boolean {
   return !view.unanswered.has(id) && isSaid(view, id, isRecent);
 }
 
-/** Whether other nodes have heard the node lately over a link. */
+/** Whether other nodes have recently received a message from the node. */
 function isHeard(view: ClusterView, id: NodeId): boolean {
   return isSaid(view, id, (report) => hears(report, id));
 }
@@ -184,16 +187,17 @@ function whyMissing({ unanswered }: ClusterView, id: NodeId): string {
 function silenceOf(view: ClusterView, id: NodeId): string {
   const { reports, unanswered } = view;
   const missing = [...reports.values()].flatMap((report) => missingLink(report, id) ?? []);
-  // A single node could write anything here, such as advice to remove the other one.
+  // A reason is shown only if it is a known network error or enough nodes report it. A single faulty node could
+  // otherwise insert false advice.
   const isAgreed = (text: string): boolean =>
     networkFault(text) !== null ||
     isSaid(view, id, (report) => missingLink(report, id)?.reason === text);
   const reason =
     missing.flatMap((each) => each.reason ?? []).find(isAgreed) ?? whyMissing(view, id);
-  // The node that lost its link last knows most.
+  // The node that lost its link last has the most recent information.
   const forMs = Math.min(...missing.map((each) => each.forMs));
   if (forMs === Infinity) return `does not answer${because(reason)}`;
-  // A single node cannot tell whether the other one or the link between them has failed.
+  // A single node cannot distinguish a failed peer from a failed link.
   const [witness] = reports.keys();
   const from = reports.size === 1 && !unanswered.has(id) ? ` from ${witness}` : '';
   return `has been unreachable${from} for ${age(forMs)}${because(reason)}`;
@@ -210,7 +214,7 @@ export interface Reserve {
   readonly quorum: number;
   /** How many voters run and are not known to be faulty. */
   readonly healthy: number;
-  /** How many more voters may stop. If it is negative, so many voters are missing for a quorum. */
+  /** How many more voters may stop. A negative number says how many are missing for a quorum. */
   readonly mayStop: number;
   /** How many more voters may be faulty in any way. */
   readonly mayLie: number;
@@ -226,7 +230,6 @@ export function reserveOf(view: ClusterView): Reserve {
   return { voters: voters.length, quorum, healthy, mayStop, mayLie };
 }
 
-/** How many voters a decision needs. */
 export function quorumIn({ configuration, faults }: ClusterView): number {
   return quorumSize(configuration.voters.length, faults);
 }
@@ -254,21 +257,25 @@ export function leadershipIn(view: ClusterView): Leadership {
   const enough = enoughOf(view, witnesses.size);
   const leader = named.find((id) => named.filter((other) => other === id).length >= enough) ?? null;
   if (leader === null) return { epoch, term, leader };
-  // If only one node does not hear the leader, other nodes may. They would replace a leader that had stopped.
+  // A single report does not show that the leader has stopped: other nodes may still reach it, and would otherwise
+  // replace it.
   const asked = view.reports.size + Number(view.unanswered.has(leader));
   return { epoch, term, leader: asked > 1 && !isUp(view, leader) ? null : leader };
 }
 
 /**
- * The highest number that f+1 nodes have reached, or all nodes that answered if these are fewer. A single node may
- * report any number.
+ * The highest value that f+1 nodes have reached, or all nodes that answered if these are fewer. So one faulty node
+ * cannot inflate it.
  */
 export function reachedBy(view: ClusterView, valueOf: (report: Report) => number): number {
   const values = [...witnessesIn(view).values()].map(valueOf).sort((a, b) => b - a);
   return values[enoughOf(view, values.length) - 1] ?? 0;
 }
 
-/** How long ago f+1 nodes last heard of a node, or all that ever did if these are fewer; null if none did. */
+/**
+ * How long ago f+1 nodes last received a message from a node, or all that ever did if these are fewer; null if none
+ * did.
+ */
 export function lastHeardOf(view: ClusterView, id: NodeId): number | null {
   const ages = [...witnessesIn(view).values()]
     .flatMap(({ links }) => links.find(({ peer }) => peer === id)?.lastHeardAgoMs ?? [])
@@ -276,7 +283,6 @@ export function lastHeardOf(view: ClusterView, id: NodeId): number | null {
   return ages[enoughOf(view, ages.length) - 1] ?? null;
 }
 
-/** The index up to which the log is committed. */
 export function committedIn(view: ClusterView): number {
   return reachedBy(view, ({ core }) => core.committed.index);
 }
@@ -308,8 +314,8 @@ function disputesIn({ reports, configuration }: ClusterView): readonly (readonly
 }
 
 /**
- * Nodes whose states differ at the same index, if more than f voters would have to lie for that to be untrue. The reason
- * may be a machine that is not deterministic, or damage.
+ * Nodes whose states differ at the same index, if more than f voters dissent, so that false reports cannot explain it.
+ * The cause may be a nondeterministic state machine, or corruption.
  */
 export function divergedIn(view: ClusterView): readonly NodeId[] {
   const disputes = disputesIn(view);
@@ -320,7 +326,7 @@ export function divergedIn(view: ClusterView): readonly NodeId[] {
   return [...view.reports.keys()].filter((id) => nodes.has(id));
 }
 
-/** Nodes that report another state than f+1 voters do at the same index. Each of them is damaged, or lies. */
+/** Nodes that report another state than f+1 voters do at the same index. Each of them is corrupt or faulty. */
 export function outliersIn(view: ClusterView): readonly NodeId[] {
   if (divergedIn(view).length > 0) return [];
   const enough = blockingSize(view.configuration.voters.length, view.faults);

@@ -5,8 +5,7 @@ import type { Overview } from './overview.ts';
 
 /**
  * `term` and `leader` events may also say that there is no leader. `member`: a node is up again, silent or faulty.
- * `exchange`: a standby has taken the vote of another node (G9, G10).
- * `writes`: no write succeeds, or writes succeed again.
+ * `exchange`: a standby has replaced a voter (G9, G10). `writes`: writes have stalled, or succeed again.
  */
 export type ClusterEventType =
   'term' | 'leader' | 'member' | 'exchange' | 'writes' | 'evidence' | 'divergence';
@@ -37,7 +36,7 @@ export function eventsBetween(now: Overview, before: Overview | null): readonly 
   });
   const exchanges = now.members.flatMap(({ id, replacedBy, standing }): readonly ClusterEvent[] => {
     const was = before?.members.find((member) => member.id === id)?.replacedBy;
-    // At its start, a node only reports an exchange that somebody still has to look at.
+    // After a restart, a node reports only replacements that still need an operator's attention.
     const isNews = before === null ? standing === 'suspended' : was !== replacedBy;
     if (replacedBy === null || !isNews) return [];
     const text = `${replacedBy} votes in the place of ${id}`;

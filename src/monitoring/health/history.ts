@@ -1,9 +1,9 @@
-/** The work of a node in each of the last seconds, for people. Prometheus is for longer times. */
+/** A node's recent throughput and latency, second by second, for the dashboard. Prometheus covers longer periods. */
 import { countedBetween, quantileMs } from '../../base/durations.ts';
 import { limits } from '../../base/limits.ts';
 import type { Report } from '../../wire/report.ts';
 
-/** The work of the second that ended at `timeMs`. Durations are null if nothing was executed. */
+/** The measurements of the second that ended at `timeMs`. Latencies are null if nothing was executed. */
 export interface Sample {
   /** Milliseconds since 1970. */
   readonly timeMs: number;
@@ -47,7 +47,7 @@ export class History {
   }
 }
 
-/** Rounds a duration, because the counts do not allow more precision. */
+/** Rounds a duration, because the histogram's buckets do not allow more precision. */
 function rounded(ms: number | null): number | null {
   return ms === null ? null : ms < 10 ? Math.round(10 * ms) / 10 : Math.round(ms);
 }

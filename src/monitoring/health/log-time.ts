@@ -18,7 +18,7 @@ export function logAheadIn(view: ClusterView): LogAhead | null {
 }
 
 export function logAheadText({ aheadMs, untilMs }: LogAhead): string {
-  // Swedish writes dates as ISO 8601 does.
+  // The Swedish locale formats dates as ISO 8601 does.
   const style = { timeZone: 'UTC', dateStyle: 'short', timeStyle: 'medium' } as const;
   const until = `${new Intl.DateTimeFormat('sv', style).format(untilMs)} UTC`;
   return `the log's time is ${age(aheadMs)} ahead of the clocks, and stands still until ${until}: no value expires before then, and one with an earlier expiresAtMs is gone at once`;

@@ -19,16 +19,16 @@ export interface MemberOverview extends NodeHealth {
   readonly id: NodeId;
   readonly address: string;
   readonly standing: Standing;
-  /** G9, G10: the standby that has taken its vote; null if none has. */
+  /** G9, G10: the standby that has replaced this member as voter; null if none has. */
   readonly replacedBy: NodeId | null;
   /** The first half of its public key, hexadecimal. */
   readonly key: string;
-  /** How much of the log it holds, by its last signature; null if it has signed nothing in this term. */
+  /** The highest index that the member has signed as accepted; null if it has signed nothing in this term. */
   readonly accepted: number | null;
   readonly prepared: number | null;
   /**
-   * How long ago the node was last heard, which bounds the age of this information. 0 for the reporting node itself;
-   * null if it was never heard.
+   * The time since the member's last message, which bounds the age of this information. 0 for the reporting node
+   * itself; null if no message ever came.
    */
   readonly heardAgoMs: number | null;
 }
@@ -57,7 +57,7 @@ export interface Overview extends Told {
   readonly applied: number;
   /** When this node's certificate expires, in milliseconds since 1970. Null if the node uses none. */
   readonly certificateEndMs: number | null;
-  /** The same for the client with which it writes for programs that speak etcd. */
+  /** The same for the certificate of the node's own client, which forwards the writes of its etcd API. */
   readonly clientCertificateEndMs: number | null;
   /** N1: null unless the log's time is ahead of this node's clock. */
   readonly logAhead: (LogAhead & { readonly text: string }) | null;
@@ -66,7 +66,7 @@ export interface Overview extends Told {
   readonly space: readonly Space[];
   /** Q4: the prefixes below which nodes accept only sealed values. */
   readonly sealed: readonly string[];
-  /** Those of them where programs beside this node cannot write, because it has no sealing key. */
+  /** The sealed prefixes under which this node's etcd API cannot write, because the node has no sealing key. */
   readonly lacksKeysFor: readonly string[];
   /** The dashboards that other members have announced. */
   readonly dashboards: readonly { readonly node: NodeId; readonly url: string }[];
@@ -86,12 +86,12 @@ export interface Overview extends Told {
 }
 
 const KEY_CHARACTERS = 32;
-/** How many clients are listed, because people would not read more. */
+/** The most clients that an overview lists. */
 const CLIENTS_SHOWN = 100;
-/** A node counts as ready even if it has this many entries to apply, because that takes only a moment. */
+/** A node counts as ready with up to this many unapplied entries, because applying them takes only a moment. */
 const READY_LAG_MAX = 1_024;
 
-/** `view` contains only this node's report. `earlier` is the view of half a second before, or more. */
+/** `view` contains only this node's report. `earlier` is a view that is at least half a second older. */
 export function overviewOf(
   report: Report,
   view: ClusterView,
@@ -161,7 +161,7 @@ export function fetchingText({ index, percent }: Snapshots['fetching'] & object)
   return `is downloading the state after entry ${grouped(index)} from its peers: ${percent} % is here`;
 }
 
-/** Describes a node whose programs get no answers (W1); null if they get them. */
+/** Explains why a node's etcd API cannot answer (W1); null if it can. */
 export function unservedText({ ownClient }: Report): string | null {
   const { cutOff = null } = ownClient ?? {};
   return (
@@ -203,7 +203,7 @@ function reasonsOf(report: Report, view: ClusterView, stalled: Cause | null): re
       ? []
       : [`the node has no link to ${leader}, which leads`]),
     ...(snapshots?.fetching ? [`the node ${fetchingText(snapshots.fetching)}`] : []),
-    // Without a quorum, the client of the node has none either.
+    // A stalled cluster already explains why the node's own client gets no answers.
     ...(unserved === null || stalled !== null ? [] : [`the node ${unserved}`]),
     ...(lag <= READY_LAG_MAX ? [] : [`the node has ${grouped(lag)} committed entries to apply`]),
   ];

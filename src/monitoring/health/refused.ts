@@ -46,7 +46,7 @@ export function whyRefused(
   // If the client is no longer listed, only its id is known.
   const name = listed?.name ?? last.client;
   const often = count === 1 ? '' : `, the last of ${grouped(count)} such refusals`;
-  // A single node could write anything here, and the reader would take it for advice.
+  // The detail is shown only if enough nodes report it. A single faulty node could otherwise insert false advice.
   const isAgreed = reachedBy(view, ({ refused }) => Number(refused.some(isSame))) > 0;
   const why = isAgreed ? `: ${detail}${often}` : `${often}; --json shows the reason that it gives`;
   const text = `${node} refused a request of ${name} ${age(agoMs)} ago (${code})${why}`;

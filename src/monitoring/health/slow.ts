@@ -11,9 +11,9 @@ import type { ClusterView } from './cluster-view.ts';
 
 /** Requests that take less than this are not slow. */
 const FAST_MS = 50;
-/** A thread that works for this share of the time delays all requests. */
+/** A thread that is busy for this fraction of the time delays all requests. */
 const BUSY_SHARE = 0.85;
-/** With this many programs per processor everything takes longer, and even disks seem slow. */
+/** At this load average per processor everything takes longer, and even disks seem slow. */
 const HIGH_LOAD = 2;
 /** N4: an entry waits twice for the disks of a quorum, one after the other. */
 const SYNCS_PER_COMMIT = 2;
@@ -21,12 +21,12 @@ const SYNCS_PER_COMMIT = 2;
 /** For how long `why slow` mentions that a slow leader was replaced. */
 const RECENT_MS = 600_000;
 
-/** The work of a node between two views. */
+/** A node's disk and processor measurements between two views. */
 interface Pace {
   readonly node: NodeId;
   readonly syncMs: number | null;
   readonly busy: number | null;
-  /** How many programs want to run, per processor. */
+  /** The load average per processor. */
   readonly load: number;
 }
 
@@ -37,7 +37,7 @@ export function whySlow(view: ClusterView, earlier: ClusterView): Cause | null {
   if (epoch === before.epoch && term > before.term) {
     const replaced = lastSlowLeader(view);
     if (replaced !== null && replaced.detail.term >= before.term) return replaced;
-    const text = `leaders change: term ${grouped(before.term)} became term ${grouped(term)} while this command looked`;
+    const text = `leaders change: term ${grouped(before.term)} became term ${grouped(term)} while this command ran`;
     return { code: 'elections', text, detail: { term } };
   }
   const all = pacesOf(view, earlier);
@@ -61,7 +61,7 @@ export function whySlow(view: ClusterView, earlier: ClusterView): Cause | null {
   const loaded = paces.filter(({ load }) => load >= HIGH_LOAD);
   if (loaded.length > 0) {
     const who = loaded.map(({ node, load }) => `${node} (${Math.round(load)} for each)`);
-    return because('load', `: too many programs want the processors of ${list(who)}`);
+    return because('load', `: too many programs compete for the processors of ${list(who)}`);
   }
   const disk = slowestNeeded(view, paces);
   if (disk !== null && SYNCS_PER_COMMIT * disk.syncMs >= commitMs / 2) {
@@ -102,7 +102,7 @@ export function lastSlowLeader({
   return null;
 }
 
-/** The work of each node that answered both times. */
+/** The measurements of each node that is in both views. */
 function pacesOf(
   view: ClusterView,
   earlier: ClusterView,
@@ -124,7 +124,9 @@ export function executedBetween(view: ClusterView, earlier: ClusterView): number
   return Math.max(0, ...pacesOf(view, earlier).map(({ commits }) => sumOf(commits)));
 }
 
-/** The slowest disk for which a quorum has to wait: the q-th fastest of the running voters. */
+/**
+ * The slowest disk for which a quorum has to wait: that of the q-th fastest running voter, where q is the quorum size.
+ */
 function slowestNeeded(
   view: ClusterView,
   paces: readonly Pace[],
@@ -137,7 +139,7 @@ function slowestNeeded(
   return ofVoters[quorumIn(view) - 1] ?? ofVoters.at(-1) ?? null;
 }
 
-/** Names the missing voters if no other voter can be spared, because then the slowest voter determines the speed. */
+/** Names the missing voters if a quorum needs all others, because then the slowest voter determines the latency. */
 function spareText(view: ClusterView): string {
   const { voters } = view.configuration;
   const gone = voters.filter((id) => !isUp(view, id));

@@ -11,9 +11,9 @@ export interface Space extends SpaceLimit {
   readonly used: number;
 }
 
-/** The used share from which people are warned, before any write is refused. */
+/** The used fraction of a limit from which operators are warned, before any write is refused. */
 const NEARLY_FULL = 0.8;
-/** From this share on, a limit may be the reason for refused writes, if it has no room for the largest value. */
+/** From this used fraction on, a limit may explain refused writes, if the largest value no longer fits. */
 const TIGHT = 0.5;
 
 export function spaceIn(view: ClusterView): readonly Space[] {
@@ -46,7 +46,7 @@ export function spaceText(space: Space): string {
 }
 
 /**
- * Explains that writes are refused because a limit is full, and what to do. Null if there is room everywhere.
+ * Explains that writes are refused because a limit is full, and what to do. Null if no limit is close to full.
  * `keepsHistory` says that the service keeps old values, as the etcd service does.
  */
 export function whyNoSpace(view: ClusterView, keepsHistory: boolean): Cause | null {
@@ -57,7 +57,7 @@ export function whyNoSpace(view: ClusterView, keepsHistory: boolean): Cause | nu
   if (full.length === 0) return null;
   const texts = full.map((space) => {
     const { prefix, used, bytes } = space;
-    // A limit may be set below what is used already.
+    // The current limit may be far below the usage, so doubling it once may not suffice.
     let room = 2 * bytes;
     while (used >= NEARLY_FULL * room) room *= 2;
     const limit = `${prefix === '' ? '' : `${prefix}=`}${typedSize(room)}`;

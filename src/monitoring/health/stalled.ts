@@ -1,5 +1,6 @@
 /**
- * Explains why nothing is committed: which signatures are missing, and why. Or explains why clients accept no answers.
+ * Explains why nothing is committed, by naming the missing signatures and their causes. Also explains why clients
+ * accept no answers.
  */
 import { grouped, list } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -33,7 +34,7 @@ interface Part {
   readonly reason: string | null;
 }
 
-/** `earlier` is the view of half a second before, or more. Returns null if nothing is stalled. */
+/** `earlier` is a view that is at least half a second older. Returns null if nothing is stalled. */
 export function whyStalled(view: ClusterView, earlier: ClusterView): Cause | null {
   const { voters } = view.configuration;
   if (view.reports.size === 0) {
@@ -80,7 +81,7 @@ function lackOf(view: ClusterView, committed: number): Omit<Cause, 'code'> {
   return { text, detail: { index, needed, voters: parts } };
 }
 
-/** Whether enough nodes hold requests or an entry that wait. */
+/** Whether enough nodes have pending requests or an uncommitted entry. */
 function isWaiting(view: ClusterView, committed: number): boolean {
   const hasRequests = reachedBy(view, ({ core }) => core.pending) > 0;
   return hasRequests || reachedBy(view, ({ core }) => core.accepted.index) > committed;
@@ -126,14 +127,12 @@ function whyUnsigned(view: ClusterView, id: NodeId): string {
   return `has not signed yet: it holds the log up to ${grouped(held)}`;
 }
 
-/** For example `node1 and node2 gave theirs, node3 has been unreachable for 41 s, node4 is convicted (7f3a)`. */
+/** For example `node1 and node2 signed, node3 has been unreachable for 41 s, node4 is convicted (7f3a)`. */
 function tell(parts: readonly Part[]): string {
   const signed = parts.filter((part) => part.signed).map(({ node }) => node);
   const idle = parts.filter((part) => !part.signed && part.reason === null).map(({ node }) => node);
   return [
-    ...(signed.length === 0
-      ? []
-      : [`${list(signed)} gave ${signed.length === 1 ? 'its' : 'theirs'}`]),
+    ...(signed.length === 0 ? [] : [`${list(signed)} signed`]),
     ...(idle.length === 0 ? [] : [`${list(idle)} ${idle.length === 1 ? 'is' : 'are'} up`]),
     ...parts.flatMap(({ node, reason }) => (reason === null ? [] : [`${node} ${reason}`])),
   ].join(', ');

@@ -45,7 +45,7 @@ export class AdminPort {
   readonly #deps: AdminDeps;
   readonly #server: Server;
   readonly #watch: Watch;
-  /** Created for the first scrape, because some metrics of the process start counting at this moment. */
+  /** Created at the first scrape, because its observer of garbage collections starts running at once. */
   #metrics: Metrics | null = null;
   /** What the node is doing before it is open. */
   #opening = 'the node checks its log and its state';
@@ -71,7 +71,7 @@ export class AdminPort {
     return this.#watch.events;
   }
 
-  /** The port, if browsers reach it at the host under which the configuration lists this node; otherwise null. */
+  /** The port, if browsers can reach it at this node's host in the configuration; otherwise null. */
   get portAtListedHost(): number | null {
     const { address: host, port } = this.#server.address() as AddressInfo;
     const listed = parseAddress(this.#options.address ?? '')?.host;
@@ -100,7 +100,7 @@ export class AdminPort {
     log('info', 'admin-listening', text, { address });
   }
 
-  /** Sets why the node is not open yet. */
+  /** Sets the reason that `/readyz` and `/status` give while the node is starting. */
   opening(reason: string): void {
     this.#opening = reason;
   }
@@ -175,7 +175,12 @@ export class AdminPort {
       }
       case '/events':
         if (events.isFull)
-          return send(response, 503, TEXT, `${limits.adminStreamsMax} listen already\n`);
+          return send(
+            response,
+            503,
+            TEXT,
+            `${limits.adminStreamsMax} event streams are open already\n`,
+          );
         return events.open(response, request.headers['last-event-id']?.toString() ?? null);
       default: {
         const file = await this.#deps.page(path);

@@ -19,7 +19,7 @@ export const DOCUMENT = `<!doctype html>
 <p id="seen-by"></p>
 </header>
 <main>
-<p id="starting">This page asks its node for news, and needs JavaScript for that. <a href="status">status</a> tells the same as JSON.</p>
+<p id="starting">This page needs JavaScript. <a href="status">status</a> has the same data as JSON.</p>
 <p id="connection" role="alert"></p>
 <section class="verdict">
 <div>
@@ -34,7 +34,7 @@ export const DOCUMENT = `<!doctype html>
 <div id="members"></div>
 </section>
 <section>
-<h2>Lately</h2>
+<h2>Recent activity</h2>
 <div id="plots" tabindex="0" aria-label="Leaders, commands and times to commit. The arrow keys move through the seconds.">
 <div id="time"></div>
 <div id="cursor" hidden></div>
@@ -43,7 +43,7 @@ export const DOCUMENT = `<!doctype html>
 </section>
 <div class="columns">
 <section>
-<h2>What happened</h2>
+<h2>Events</h2>
 <div id="events"></div>
 </section>
 <section>

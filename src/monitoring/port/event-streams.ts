@@ -1,13 +1,13 @@
 /**
  * Server-sent events. Each event has an id. A listener that reconnects with its last id (`Last-Event-ID`, which
- * browsers send by themselves) gets the events that it missed, once.
+ * browsers send automatically) gets the events that it missed, once.
  */
 import type { ServerResponse } from 'node:http';
 import { limits } from '../../base/limits.ts';
 import type { ClusterEvent, NumberedEvent } from '../health/events.ts';
 import { HEADERS } from './guard.ts';
 
-/** How often a comment is sent. It shows the listener that the node runs, and the node that the connection works. */
+/** The interval of keep-alive comments, through which both ends detect a broken connection. */
 const PULSE_MS = 10_000;
 /** How long browsers wait before they reconnect. */
 const RETRY_MS = 1_000;
@@ -42,7 +42,7 @@ export class EventStreams {
     response.writeHead(200, { ...HEADERS, 'content-type': 'text/event-stream; charset=utf-8' });
     if (response.req.method === 'HEAD') return void response.end();
     const seen = lastId === null ? this.#count : this.#numberIn(lastId);
-    // An id without data is no event. But with it, a listener can reconnect even before it has got an event.
+    // An id without data triggers no event. It gives the listener a position to resume from before its first event.
     response.write(`retry: ${RETRY_MS}\nid: ${this.#run}-${seen ?? 0}\n\n`);
     const missed = this.kept.filter(({ number }) => number > (seen ?? 0));
     if (seen === null || (missed[0]?.number ?? seen + 1) > seen + 1) response.write(GAP);
@@ -76,7 +76,7 @@ export class EventStreams {
   }
 }
 
-/** Tells a listener that some events are missing. It has no id, because it is about earlier events. */
+/** Notifies a listener that it has missed events. It has no id, so the listener's position stays unchanged. */
 const GAP = `event: gap\ndata: ${JSON.stringify({
   text: 'the node has restarted, or forgot older events: /status has the present state',
 })}\n\n`;

@@ -18,7 +18,7 @@ export function one(value: number): readonly Sample[] {
   return [[{}, value]];
 }
 
-/** `counts`: the observations up to each bound and above the previous one, and then those above all bounds. */
+/** `counts` has the observations of each bucket, not cumulated. Its last item counts those above all bounds. */
 export function histogram(
   bounds: readonly number[],
   { counts, sum }: { readonly counts: readonly number[]; readonly sum: number },

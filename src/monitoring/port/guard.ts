@@ -12,7 +12,7 @@ export interface Denial {
   readonly reason: string;
 }
 
-/** Returns null if the request is allowed. `names` are the node's names, besides its addresses. */
+/** Returns null if the request is allowed. `names` are the node's host names. */
 export function denialOf(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
   names: readonly string[],
@@ -44,7 +44,9 @@ function nameIn(host: string): string {
     .replace(/\.$/u, '');
 }
 
-/** Whether a name is this node's own. Nobody can make an IP address, or localhost, point to another machine. */
+/**
+ * Whether a host name belongs to this node. IP addresses and localhost are safe, because DNS rebinding cannot use them.
+ */
 function isOwnName(name: string, names: readonly string[]): boolean {
   if (isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost')) return true;
   return [hostname(), ...names].some((own) => own.toLowerCase() === name);
@@ -60,7 +62,7 @@ function isCrossSite(headers: IncomingHttpHeaders): boolean {
   return headers['sec-fetch-mode'] !== 'navigate' || headers['sec-fetch-dest'] !== 'document';
 }
 
-/** The headers of every answer. */
+/** The headers of every response. */
 export const HEADERS: Readonly<Record<string, string>> = {
   'cache-control': 'no-store',
   'content-security-policy': [

@@ -45,7 +45,7 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
       ]),
   ],
   voters: [
-    'Voters: all, those that a decision needs, and those that are up and not known to lie',
+    'Voters: all, the size of a quorum, and those that are up and not known to be faulty',
     ({ overview: { reserve } }) => [
       [{ kind: 'all' }, reserve.voters],
       [{ kind: 'quorum' }, reserve.quorum],
@@ -53,19 +53,19 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
     ],
   ],
   member_up: [
-    'Whether a member is heard, and not known to lie: 1 or 0',
+    'Whether a member is reachable, and not known to be faulty: 1 or 0',
     ({ overview }) =>
       overview.members.map(({ id, state }) => [{ member: id }, Number(state === 'up')]),
   ],
   member_accepted_index: [
-    'How far a member holds the log, as it signed last in this term',
+    'Highest log index that a member has signed as accepted in this term',
     ({ overview }) =>
       overview.members.flatMap(({ id, accepted }) =>
         accepted === null ? [] : [[{ member: id }, accepted]],
       ),
   ],
   member_heard_seconds: [
-    'Since a member was heard last',
+    'Time since the last message from a member',
     ({ overview }) =>
       overview.members.flatMap(({ id, heardAgoMs }) =>
         heardAgoMs === null ? [] : [[{ member: id }, heardAgoMs / 1_000]],
@@ -92,7 +92,7 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
     ({ overview }) => one(overview.diverged.length),
   ],
   certificate_end_timestamp_seconds: [
-    'When this node\'s certificate ends, and that of its client (owner="client"), in seconds since 1970; only with TLS',
+    'When this node\'s certificate expires, and that of its client (owner="client"), in seconds since 1970; only with TLS',
     ({ overview: { certificateEndMs, clientCertificateEndMs } }) => [
       ...endOf({}, certificateEndMs),
       ...endOf({ owner: 'client' }, clientCertificateEndMs),
@@ -129,7 +129,7 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
     ({ overview: { snapshots } }) => one(snapshots?.logFrom ?? 1),
   ],
   snapshot_index: [
-    'The entry after which the newest snapshot was cut that a quorum signed; 0: there is none',
+    'Log index of the newest snapshot that a quorum signed; 0 if there is none',
     ({ overview: { snapshots } }) => one(snapshots?.stable?.index ?? 0),
   ],
   snapshot_bytes: [
@@ -137,7 +137,7 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
     ({ overview: { snapshots } }) => one(snapshots?.stable?.bytes ?? 0),
   ],
   state_fetched_ratio: [
-    'How much is here of a state that the node gets from its peers, from 0 to 1; 1: it gets none',
+    'Progress of a snapshot download, from 0 to 1; 1 if there is none',
     ({ overview: { snapshots } }) => one((snapshots?.fetching?.percent ?? 100) / 100),
   ],
   connections: [
@@ -150,10 +150,13 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
 const COUNTERS: Readonly<Record<keyof Counters, readonly [string, string]>> = {
   framesIn: ['frames_received', 'Frames that came from peers and clients'],
   framesOut: ['frames_sent', 'Frames that were sent to peers and clients'],
-  framesDropped: ['frames_dropped', 'Frames that found their queue full'],
-  verified: ['messages_verified', 'Messages whose signatures were checked and held'],
+  framesDropped: ['frames_dropped', 'Frames that were dropped because their queue was full'],
+  verified: ['messages_verified', 'Messages whose signatures were checked and valid'],
   rejected: ['messages_rejected', 'Messages that were malformed or wrongly signed'],
-  unwanted: ['messages_unwanted', 'Messages that could change nothing, so that none was checked'],
+  unwanted: [
+    'messages_unwanted',
+    'Messages that were dropped unverified because they could change nothing',
+  ],
   syncs: ['log_syncs', 'Writes to the log, each synced'],
   requests: ['requests', 'Requests that clients brought to this node; one may hold many commands'],
   reads: ['reads', "Reads of this node's own state"],
@@ -213,8 +216,7 @@ function metricsOfNode(scraped: Scraped | null): readonly Metric[] {
     type,
     samples: scraped === null ? [] : read(scraped),
   });
-  const busy =
-    'How long the one thread of the node was busy: near a second for each second, it is at its limit';
+  const busy = 'Busy time of the main thread of the node; a rate near 1 means that it is saturated';
   const slow =
     'Leaders that were replaced after this node found them slow, by cause: ping, disk or ordering';
   const bounds = DURATION_BOUNDS_MS.map((ms) => ms / 1_000);

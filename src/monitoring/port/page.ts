@@ -16,7 +16,7 @@ export type Page = (path: string) => Promise<PageFile | null>;
 
 /** Compiled scripts keep their paths below `dist`, so that their imports work. */
 const SCRIPT = /^\/(?:monitoring\/dashboard\/[a-z-]+|base\/text)\.js$/u;
-// Bundlers would take a relative `new URL` for a file to be bundled.
+// Avoids a relative `new URL`, which bundlers would treat as an asset to bundle.
 const DIST = join(dirname(fileURLToPath(import.meta.url)), '../..');
 
 export const page: Page = async (path) => {

@@ -1,6 +1,6 @@
 /**
- * Reads a node's report twice a second, and keeps the data for people and programs. So their requests cause no work for
- * the node itself.
+ * Polls a node's report twice a second, and caches the result. So requests to the admin port cause no work for the node
+ * itself.
  */
 import { History } from '../health/history.ts';
 import { eventsBetween } from '../health/events.ts';
@@ -12,7 +12,6 @@ import type { Report } from '../../wire/report.ts';
 import { EventStreams } from './event-streams.ts';
 import type { Scraped } from './metrics.ts';
 
-/** An open node. */
 export interface Watched {
   readonly report: () => Report;
   /** The present members, which may change while the node runs. */
@@ -26,7 +25,7 @@ export interface Watched {
 }
 
 const LOOK_MS = 500;
-/** How many views without progress count as stalled. Under load, commits take less time than that. */
+/** A cluster counts as stalled after this many polls without progress. Commits take less time even under load. */
 const STILL_LOOKS = 3;
 
 export type WatchOptions = Pick<Overview, 'cluster' | 'protocol'>;
@@ -45,7 +44,7 @@ export class Watch {
     this.#options = options;
   }
 
-  /** `onError` gets errors, because an error here must not stop the node. */
+  /** Errors go to `onError`, because a monitoring error must not stop the node. */
   begin(watched: Watched, onError: (error: unknown) => void): void {
     const look = (): void => {
       try {

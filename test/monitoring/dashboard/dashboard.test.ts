@@ -56,7 +56,7 @@ test.skipIf(browser === null)(
     };
     await using running = await stage.start();
     const shown = await visit(running.url);
-    expect(shown).toContain('It works, with less in reserve');
+    expect(shown).toContain('Degraded: 3 of 4 voters');
     expect(shown).toContain('node1 leads. node4 has been unreachable from node1 for 9 s');
     expect(shown).not.toContain('<img');
     expect(shown.match(/<script/gu)).toHaveLength(1);
@@ -87,6 +87,6 @@ test.skipIf(browser === null)(
     const stage = new Stage(compiled);
     stage.node.said = { evidence: [{ ...CONTRADICTION, culprit: 'node3' }] };
     await using running = await stage.start();
-    expect(await visit(running.url)).toContain('It works, and node3 signed contradictions');
+    expect(await visit(running.url)).toContain('Available, but node3 signed contradictions');
   },
 );

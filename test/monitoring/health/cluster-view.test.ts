@@ -54,7 +54,7 @@ test('a node counts as dead if a quorum says so', () => {
   const dying = { ...known, configuration: { ...CONFIGURATION, deadAfterMs: 120_000 } };
   expect(healthOf(dying, node4)).toEqual({
     state: 'faulty',
-    fault: 'is dead: nothing was heard of it for 2 min',
+    fault: 'is dead: it has been silent for 2 min',
   });
 });
 
@@ -68,7 +68,7 @@ test('a node that does not answer this client counts as up if other nodes hear i
   const known = viewOf({ node1: {}, node2: {} }, { node3: 'connect ECONNREFUSED 10.0.0.3:7101' });
   expect(healthOf(known, node3)).toEqual({
     state: 'up',
-    fault: 'does not answer this client (connection refused), though other nodes hear it',
+    fault: 'does not answer this client (connection refused), though other nodes reach it',
   });
 });
 

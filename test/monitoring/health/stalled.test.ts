@@ -15,7 +15,7 @@ test('for an entry that lacks signatures, it names the signers, and the reason f
   const known = viewOf({ node1: said, node2: said, node3: null, node4: null });
   expect(whyStalled(known, known)).toEqual({
     code: 'no-quorum',
-    text: '3 of 4 signatures are needed at index 812: node1 and node2 gave theirs, node3 has been unreachable for 41 s (connection refused), node4 is convicted (7f3a)',
+    text: '3 of 4 signatures are needed at index 812: node1 and node2 signed, node3 has been unreachable for 41 s (connection refused), node4 is convicted (7f3a)',
     detail: {
       index: 812,
       needed: 3,
@@ -57,7 +57,7 @@ test('if a quorum holds the entry, the second signature is the missing one', () 
     node4: { missing: { node1: { forMs: 3_000 } } },
   });
   expect(whyStalled(known, known)?.text).toBe(
-    '3 of 4 signatures are needed at index 812: node1 gave its, node2 has not signed yet: it holds the log up to 812, node3 has not signed yet: it holds the log up to 812, node4 has no link to node1, which leads',
+    '3 of 4 signatures are needed at index 812: node1 signed, node2 has not signed yet: it holds the log up to 812, node3 has not signed yet: it holds the log up to 812, node4 has no link to node1, which leads',
   );
 });
 
@@ -70,7 +70,7 @@ test('a voter that is still in the last epoch has signed nothing in this one', (
     node4: { epoch: 2 },
   });
   expect(whyStalled(view, view)?.text).toBe(
-    '3 of 4 signatures are needed at index 812: node1 and node2 gave theirs, node3 is still in epoch 1, node4 has not signed yet: it holds the log up to 811',
+    '3 of 4 signatures are needed at index 812: node1 and node2 signed, node3 is still in epoch 1, node4 has not signed yet: it holds the log up to 811',
   );
 });
 
@@ -111,7 +111,7 @@ test('plain Raft counts a majority, as reported by its leader', () => {
     'raft',
   );
   expect(whyStalled(known, known)?.text).toMatch(
-    /^3 of 4 signatures are needed at index 812: node1 gave its, node2 is repairing its log, /u,
+    /^3 of 4 signatures are needed at index 812: node1 signed, node2 is repairing its log, /u,
   );
 });
 
