@@ -1,4 +1,4 @@
-/** A token bucket: its content can be taken at once, and refills with time or by `give`. */
+/** A token bucket for rate limits. It starts full, and refills with time or by `refund`. */
 export interface AllowanceOptions {
   readonly max: number;
   readonly perSecond: number;
@@ -14,12 +14,12 @@ export class Allowance {
     this.#left = options.max;
   }
 
-  /** Whether there is any left at `nowMs` (monotonic milliseconds). */
+  /** Whether the bucket has tokens at `nowMs` (monotonic milliseconds). */
   has(nowMs: number): boolean {
     return this.left(nowMs) > 0;
   }
 
-  /** The amount that is left. It is negative if more was taken than there was. */
+  /** The number of tokens. It is negative while the bucket is overdrawn. */
   left(nowMs: number): number {
     const { max, perSecond } = this.#options;
     const passedMs = Math.max(0, nowMs - (this.#atMs ?? nowMs));
@@ -28,12 +28,11 @@ export class Allowance {
     return this.#left;
   }
 
-  /** Gives back an amount, up to the bucket's size. */
   give(amount: number): void {
     this.#left = Math.min(this.#options.max, this.#left + amount);
   }
 
-  /** May take more than is left: the bucket then owes the difference. */
+  /** May overdraw the bucket. Later refills pay the debt first. */
   take(cost: number, nowMs: number): void {
     this.has(nowMs);
     this.#left -= cost;

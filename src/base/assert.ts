@@ -1,8 +1,6 @@
 /**
- * Stops the program when `condition` is false, in production too. Use it only for conditions that nothing but a bug of
- * this project can break. Faults that a peer, a client or a disk can cause are returned as verdicts instead.
- *
- * @throws AssertionError
+ * Throws if `condition` is false, in production too. Use it only for invariants that nothing but a bug in this project
+ * can violate. Errors that a peer, a client or a disk can cause are returned as values instead.
  */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);

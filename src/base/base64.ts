@@ -1,7 +1,7 @@
 /** Base64 (RFC 4648, section 4) in its one canonical form. */
 import { byteText } from './bytes.ts';
 
-// Node and browsers both have these functions, but this room is compiled without the types of either.
+// Node and browsers both have these functions, but this module is compiled without the types of either.
 declare const btoa: (binary: string) => string;
 declare const atob: (text: string) => string;
 

@@ -1,20 +1,17 @@
-/** Reads fixed-layout binary, the format of `Writer`. */
+/** Reads fixed-layout binary, the format of `ByteWriter`. */
 import { fromUtf8, toHex } from './bytes.ts';
 
 const WORD = 0x1_0000_0000;
 const SAFE_HIGH_MAX = 0x1f_ffff;
-/** Converts 64-bit numbers. A new view for each would take longer than copying its bytes here. */
+/** A shared buffer for 64-bit numbers: creating a DataView for each number is slower than copying its bytes. */
 const LONG = new DataView(new ArrayBuffer(8));
 
-/** Thrown by `Reader` and caught by `decode`. */
+/** Thrown by `ByteReader` and caught by `decode`. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
 
-/**
- * Reads the bytes that a `Writer` wrote. Every method throws `DecodeError` where the bytes end early or break the
- * layout.
- */
+/** Every method throws `DecodeError` if the bytes end early or violate the layout. */
 export class Reader {
   readonly #bytes: Uint8Array;
   #offset = 0;
@@ -85,7 +82,7 @@ export class Reader {
     return this.#bytes.subarray(at, at + length);
   }
 
-  /** Bytes behind a 32-bit length of at most `max`, as a view of the input. */
+  /** Reads a 32-bit length of at most `max`, and returns that many bytes as a view of the input. */
   bytes(max: number): Uint8Array {
     const length = this.u32();
     if (length > max) throw new DecodeError(`${length} bytes where at most ${max} are allowed`);
@@ -129,7 +126,7 @@ export class Reader {
 export type Decoded<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
-/** Runs `read` over all of `bytes`. Returns a verdict and never throws, whatever a peer sent or a disk contains. */
+/** Runs `read` over all of `bytes`. Malformed input from a peer or a disk gives an error result, never an exception. */
 export function decode<T>(bytes: Uint8Array, read: (reader: Reader) => T): Decoded<T> {
   const reader = new Reader(bytes);
   try {

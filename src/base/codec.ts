@@ -52,7 +52,7 @@ export function hex(length: number): Codec<string> {
   };
 }
 
-/** UTF-8 behind an 8-bit length. */
+/** UTF-8 with an 8-bit length prefix. */
 export function text(bytesMax = 255): Codec<string> {
   return {
     write: (writer, value) => writer.text(value),
@@ -60,7 +60,10 @@ export function text(bytesMax = 255): Codec<string> {
   };
 }
 
-/** Text for people. It is cut at 255 bytes, between characters, so that a long text never makes a message invalid. */
+/**
+ * Human-readable text. It is truncated to 255 bytes at a character boundary, so that a long text never makes a message
+ * invalid.
+ */
 export const clippedText: Codec<string> = {
   write: (writer, value) => {
     const all = utf8(value);
@@ -71,7 +74,7 @@ export const clippedText: Codec<string> = {
   read: (reader) => reader.text(),
 };
 
-/** Bytes behind a 32-bit length, read as a view of the input. */
+/** Bytes with a 32-bit length prefix, read as a view of the input. */
 export function bytes(max: number): Codec<Uint8Array> {
   return {
     write: (writer, value) => writer.bytes(value),
@@ -104,7 +107,7 @@ export function rest(max: number, what: string): Codec<Uint8Array> {
 export function copied(codec: Codec<Uint8Array>): Codec<Uint8Array> {
   return {
     write: codec.write,
-    // Not `slice`: a frame from a socket is a Node `Buffer`, whose `slice` is a view.
+    // `slice` would not copy: a frame from a socket is a Node `Buffer`, whose `slice` returns a view.
     read: (reader, context) => new Uint8Array(codec.read(reader, context)),
   };
 }
@@ -163,7 +166,8 @@ export interface Range {
 }
 
 /**
- * A 32-bit count, then the items. Reading allocates nothing for the count itself, because a peer may have made it up.
+ * A 32-bit count, then the items. The decoder does not preallocate by the count, because a faulty peer may send any
+ * count.
  */
 export function list<T, C>(item: Codec<T, C>, { min, max, what }: Range): Codec<readonly T[], C> {
   return {
@@ -184,7 +188,7 @@ export function list<T, C>(item: Codec<T, C>, { min, max, what }: Range): Codec<
 
 type Fields<T, C> = { readonly [K in keyof T]-?: Codec<T[K], C> };
 
-/** An object: its fields in the order of the description. */
+/** Encodes the fields of an object in the order in which `fields` lists them. */
 export function struct<T extends object, C = unknown>(fields: Fields<T, C>): Codec<T, C> {
   const names = Object.keys(fields) as (keyof T)[];
   const codecs = names.map((name) => fields[name]);
@@ -223,9 +227,8 @@ export type Members<T, Tag extends keyof T, C = unknown> = {
 };
 
 /**
- * An object of one of several types: an 8-bit code for the type, then the object. Codes are never reused for another
- * meaning. If a code belongs to a type that is not among `members`, the error names that type, followed by `fault`,
- * such as 'no query'.
+ * A tagged union: an 8-bit code for the type, then the object. Codes are never reused for another meaning. For a code
+ * whose type is not among `members`, the error names that type, followed by `fault`, such as 'no query'.
  */
 export function union<T extends object, Tag extends keyof T, C = unknown>(
   tag: Tag,

@@ -40,15 +40,14 @@ export function sumOf({ counts }: DurationCounts): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** Null if nothing was counted. */
 export function meanMs(durations: DurationCounts): number | null {
   const count = sumOf(durations);
   return count === 0 ? null : durations.sumMs / count;
 }
 
 /**
- * The duration that a given share of all durations do not exceed, interpolated within its bucket; null if nothing was
- * counted. Durations beyond the last bound count as that bound.
+ * The quantile `share` (0 to 1), interpolated within its bucket; null for an empty histogram. Durations beyond the last
+ * bound count as that bound.
  */
 export function quantileMs(durations: DurationCounts, share: number): number | null {
   const rank = share * sumOf(durations);

@@ -1,4 +1,7 @@
-/** A bounded queue for each key, served in turn (L2): a sender that floods its own queue delays nobody else. */
+/**
+ * One bounded queue (a _lane_) for each key, served round-robin (L2). A sender that floods its own lane delays no other
+ * sender.
+ */
 import { assert } from './assert.ts';
 
 interface Waiting<Item> {
@@ -10,7 +13,7 @@ interface Lane<Item> {
   /** Null once the item was taken, so that the array does not keep megabytes alive. */
   readonly items: (Waiting<Item> | null)[];
   bytes: number;
-  /** Index of the first item that is still queued. Taken places are removed from the array in batches. */
+  /** Index of the first item that is still queued. Consumed slots are removed from the array in batches. */
   head: number;
 }
 
@@ -24,14 +27,14 @@ export class FairQueue<Key, Item> {
   readonly #laneBytesMax: number;
   readonly #bytesMax: number;
   readonly #onDropped: (item: Item) => void;
-  /** In the order of their turns: a lane moves to the end when it is served, and is removed when it is empty. */
+  /** In round-robin order: a lane moves to the end when it is served, and is removed when it is empty. */
   readonly #lanes = new Map<Key, Lane<Item>>();
   #length = 0;
   #bytes = 0;
 
   /**
-   * Both bounds include the overhead of each item; `bytesMax` is for all lanes together. `onDropped` gets each item for
-   * which `push` has no room.
+   * Both bounds include the overhead of each item; `bytesMax` is for all lanes together. `onDropped` receives each item
+   * that `push` drops.
    */
   constructor(
     options: { readonly laneBytesMax: number; readonly bytesMax: number },
@@ -53,9 +56,9 @@ export class FairQueue<Key, Item> {
   }
 
   /**
-   * Queues an item, and returns how many items were dropped. If the item's own lane is full, the item itself is
-   * dropped. If all lanes together are full, the newest items of the fullest lanes are dropped. If those lanes hold too
-   * little more than this one would, the item itself is dropped.
+   * Queues an item, and returns how many items were dropped. If the item's own lane is full, the item is dropped. If
+   * all lanes together are full, the newest items of the fullest lanes are evicted, but only from lanes that hold more
+   * than this one would. If that cannot free enough space, the new item is dropped instead.
    */
   push(key: Key, item: Item, bytes: number): number {
     const cost = bytes + ITEM_OVERHEAD_BYTES;
@@ -80,15 +83,14 @@ export class FairQueue<Key, Item> {
     return lane === undefined ? 0 : lane.items.length - lane.head;
   }
 
-  /** Whether any lane that may be served has an item. */
   hasFor(mayServe: (key: Key) => boolean): boolean {
     for (const key of this.#lanes.keys()) if (mayServe(key)) return true;
     return false;
   }
 
   /**
-   * Takes the oldest item of the next lane in turn that may be served; null if there is none. `bytes` is the number
-   * that `push` got.
+   * Takes the oldest item of the next lane that `mayServe` permits; null if there is none. `bytes` is the size that was
+   * passed to `push`.
    */
   take(
     mayServe: (key: Key) => boolean = () => true,
@@ -110,7 +112,6 @@ export class FairQueue<Key, Item> {
     return null;
   }
 
-  /** Drops everything queued under `key`. */
   drop(key: Key): void {
     const lane = this.#lanes.get(key);
     if (lane === undefined) return;

@@ -46,10 +46,10 @@ function lineAt(text: string, offset: number): string {
   return ` (line ${text.slice(0, offset).split(/\r\n?|\n/u).length})`;
 }
 
-/** The engine's message, which may quote the text, and the place of the error. */
+/** Describes a syntax error by the JavaScript engine's message, which may quote the text, and by its line. */
 function syntaxFault(text: string, error: Error, lineOf: (offset: number) => string): string {
   if (text === '') return 'it is empty';
-  // Newer engines add a line and column, which are wrong here: the engine got the text without the space around it.
+  // Newer engines add a line and column, which are wrong here because the engine parsed the trimmed text.
   const message = error.message.replace(/ \(line \d+ column \d+\)$/u, '');
   if (text.startsWith('{') && !text.endsWith('}') && !message.includes('after JSON'))
     return 'it ends before it is whole';

@@ -1,6 +1,6 @@
 /**
- * Recognizes files that a later release wrote. Nothing in them is damaged, so nobody may repair or delete them. The
- * reasons of decoders are texts, and such a reason contains this one.
+ * Recognizes files that a later release wrote. They are not damaged, so they must not be repaired or deleted. Decoders
+ * report errors as strings, and the error for such a file contains this phrase.
  */
 export const LATER = 'a later release of Tangaroa wrote it';
 
@@ -9,7 +9,6 @@ export function laterFormat(found: number, known: number): string {
   return `is of format ${found}, and this release knows none above ${known}: ${LATER}`;
 }
 
-/** The same for a field that this release does not know. */
 export function laterField(name: string): string {
   return `has a field ${name}, which this release does not know: it is misspelt, or ${LATER}`;
 }

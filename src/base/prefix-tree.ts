@@ -7,7 +7,7 @@
 interface Node<Value> {
   /** The bytes from the root to this node. */
   readonly path: Uint8Array;
-  /** By the byte that follows `path`. */
+  /** Keyed by the byte that follows `path`. */
   readonly children: Map<number, Node<Value>>;
   value: Value | undefined;
 }
@@ -15,7 +15,7 @@ interface Node<Value> {
 export class PrefixTree<Value> {
   readonly #root: Node<Value> = nodeOf(new Uint8Array());
 
-  /** How many nodes the tree has besides its root. */
+  /** The number of nodes, excluding the root. */
   get nodes(): number {
     const all = [this.#root];
     for (const { children } of all) all.push(...children.values());
@@ -57,7 +57,7 @@ function nodeOf<Value>(path: Uint8Array): Node<Value> {
   return { path: new Uint8Array(path), children: new Map(), value: undefined };
 }
 
-/** The length of the prefix that two keys share. They are known to share `from` bytes. */
+/** The length of the common prefix of two keys, whose first `from` bytes are known to be equal. */
 function sharedLength(a: Uint8Array, b: Uint8Array, from: number): number {
   const end = Math.min(a.length, b.length);
   let length = from;

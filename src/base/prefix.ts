@@ -1,10 +1,10 @@
 /**
- * Prefixes of keys are taken literally (P1, Q1). People who know other programs write patterns instead: `acme/*`
- * (Vault, Redis), `acme/%` (SQL), `acme/#` (MQTT), `acme.>` (NATS), `^acme/`. Keys may contain these characters. So
- * such a prefix is valid, but it seldom covers the keys that its author has in mind.
+ * Key prefixes are literal (P1, Q1), but users of other systems write patterns: `acme/*` (Vault, Redis), `acme/%`
+ * (SQL), `acme/#` (MQTT), `acme.>` (NATS), `^acme/`. Keys may contain these characters, so such a prefix is valid. But
+ * it seldom covers the intended keys.
  */
 const PATTERN = /[*?%\\[]|(?<=\/)[#+]|(?<=[./])>|\.{3}$|…$/u;
-/** Quotes that remained from a file of variables, and the anchors of a regular expression. */
+/** Matches quotes left over from an environment file, and the anchors of a regular expression. */
 const FRAME = /^["'^]+|["'$]+$/gu;
 
 /** The part before the pattern, if a key or a prefix looks like a pattern; otherwise null. */
@@ -28,8 +28,8 @@ export function patternDoubt(prefix: string): string | null {
 }
 
 /**
- * `patternDoubt` for a prefix that separates owners. It also warns of a prefix that ends within a word, because that
- * covers longer words, too.
+ * Like `patternWarning`, for a prefix that separates tenants. Also warns if the prefix ends within a word, because it
+ * then covers longer words, too.
  */
 export function prefixDoubt(prefix: string): string | null {
   const isOpen = /[\p{L}\p{N}]$/u.test(prefix);

@@ -1,22 +1,18 @@
-/** The delays after which nodes and clients dial again when a link has ended, and the time that an attempt may take. */
+/** Exponential backoff for nodes and clients that reconnect, and the timeout of each attempt. */
 import { limits } from './limits.ts';
 
 export const REDIAL = {
   minMs: 50,
   maxMs: 1_000,
-  /** After a link has lasted this long, the delays start from the beginning. */
+  /** The backoff is reset once a link has lasted this long. */
   stableMs: 5_000,
 } as const;
 
-/**
- * The time for an attempt. It doubles with every failure, up to a bound, so that even a slow machine gets enough time
- * in the end.
- */
+/** Doubles with every failure, up to a bound, so that even a slow machine eventually gets enough time. */
 export function handshakeTimeoutMs(failures: number): number {
   return Math.min(limits.slowHandshakeMs, limits.handshakeTimeoutMs * 2 ** Math.min(failures, 16));
 }
 
-/** The delay before the next attempt. It doubles with every failure, up to a bound. */
 export function redialDelayMs(failures: number): number {
   return Math.min(REDIAL.maxMs, REDIAL.minMs * 2 ** Math.min(failures, 16));
 }

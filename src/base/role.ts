@@ -7,7 +7,7 @@ import { compareBytes, prefixRange, utf8 } from './bytes.ts';
 import { limits } from './limits.ts';
 import { quoted } from './text.ts';
 
-/** The roles that name no keys. Their index is their code, so the order never changes. */
+/** The roles without key prefixes. Each is encoded as its index, so the order must not change. */
 export const PLAIN_ROLES = ['reader', 'writer', 'admin'] as const;
 export type PlainRole = (typeof PLAIN_ROLES)[number];
 
@@ -24,7 +24,6 @@ export interface Keys {
   readonly end: Uint8Array | null;
 }
 
-/** The keys that a command reads or writes. */
 export interface Touched extends Keys {
   readonly access: Access;
 }
@@ -60,7 +59,7 @@ export function hasDuty(role: string, duty: Duty): boolean {
   return role === 'admin' || dutyIn(role) === duty;
 }
 
-/** Returns null for a valid role, otherwise the reason why the text is none. */
+/** Returns why `text` is not a valid role, or null if it is valid. */
 export function roleProblem(text: string): string | null {
   if (isPlainRole(text)) return null;
   if (utf8(text).length > limits.roleBytesMax)
@@ -98,14 +97,12 @@ export function mayAccess(role: string, access: Access, { start, end }: Keys): b
   });
 }
 
-/** The prefixes under which a role permits this access. */
 export function prefixesIn(role: string, access: Access): readonly string[] {
   return grantsIn(role).flatMap((grant) =>
     grant === null || (access === 'write' && grant.access === 'read') ? [] : [grant.prefix],
   );
 }
 
-/** Whether a role lets its client write anything at all. */
 export function writes(role: string): boolean {
   return role === 'admin' || prefixesIn(role, 'write').length > 0;
 }
@@ -115,7 +112,6 @@ export function keysUnder(prefix: string): Keys {
   return prefixRange(utf8(prefix));
 }
 
-/** The range of a single key. */
 export function onlyKey(key: Uint8Array): Keys {
   const end = new Uint8Array(key.length + 1);
   end.set(key);

@@ -2,15 +2,15 @@
 import { startsWith, utf8 } from './bytes.ts';
 import { isSealed } from './sealed-value.ts';
 
-/** A value that a command writes; null for one that cannot be sealed, such as a counter. */
+/** `value` is null if it cannot be sealed, as for a counter. */
 export interface Written {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
 
 /**
- * The first value that is plain although its key has a sealed prefix; null if there is none. `written`: the values of a
- * command. Most clusters have no such prefix, and then nobody looks for them.
+ * Returns the first unsealed value that a command writes under a sealed prefix, or null. `written` is lazy, because
+ * most clusters have no sealed prefix.
  */
 export function plainIn(
   written: () => readonly Written[],

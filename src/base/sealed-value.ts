@@ -11,7 +11,7 @@ const ID_CHARACTERS = 8;
 const HEAD_BYTES: number = MARK.length + ID_CHARACTERS + 1;
 export const NONCE_BYTES = 24;
 const TAG_BYTES = 16;
-/** Values are padded to multiples of this, so that `true` and `false` look alike. */
+/** Values are padded to multiples of this, so that their length does not distinguish `true` from `false`. */
 export const BLOCK_BYTES = 32;
 
 const HEAD: RegExp = new RegExp(`^${MARK}[0-9a-f]{${ID_CHARACTERS}}:$`, 'u');
@@ -32,7 +32,6 @@ export function isSealed(value: Uint8Array): boolean {
   );
 }
 
-/** The parts of a sealed value, or null if it is not sealed. */
 export function parseSealed(value: Uint8Array): SealedValue | null {
   if (!isSealed(value)) return null;
   return {

@@ -1,23 +1,25 @@
 /**
- * Checks of values whose types no compiler has checked: arguments of programs in JavaScript, and JSON that people
- * write. Without these checks a misspelt field would be ignored, and a number in place of a bigint would fail somewhere
- * inside. Import this file with `import * as is`.
+ * Runtime validation of values that no compiler has checked: arguments from JavaScript callers, and hand-written JSON.
+ * Without it, a misspelt field would be ignored, and a number in place of a bigint would fail far from its cause.
+ * Import this file with `import * as is`.
  */
 import { hasHalfPair } from './bytes.ts';
 import { quoted } from './text.ts';
 
-/** Returns null for a valid value; otherwise the end of a sentence that begins with the value's name. */
+/**
+ * Returns null for a valid value. Otherwise returns an error message, to which the caller prepends the value's name.
+ */
 export type Check = (value: unknown) => string | null;
 
 /** A check; `[x]` for an array of x; or a plain object with exactly these fields. */
 export type Shape = Check | readonly [Shape] | Shapes;
 
-/** Shapes by the name of their field. A field `name?` may be undefined. */
+/** A field whose name ends in `?` is optional. */
 export interface Shapes {
   readonly [name: string]: Shape;
 }
 
-/** Makes a check. `expected` is the end of a sentence that begins with "must be". */
+/** Builds a check from a predicate. `expected` follows "must be" in the error message. */
 export function matching(expected: string, fits: (value: unknown) => boolean): Check {
   return (value) => (fits(value) ? null : ` must be ${expected}, not ${kindOf(value)}`);
 }
@@ -31,7 +33,7 @@ export function oneOf(words: readonly string[]): Check {
       : ` must be ${expected}, not ${typeof value === 'string' ? quoted(value) : kindOf(value)}`;
 }
 
-/** Checks a text in a certain form. The message does not show the text, because it may be a secret key. */
+/** The error message omits the text, because it may be a secret key. */
 export function textIn(form: string, fits: (value: string) => boolean): Check {
   return (value) => {
     if (typeof value !== 'string') return ` must be ${form}, not ${kindOf(value)}`;
@@ -95,7 +97,6 @@ export function variant(
   });
 }
 
-/** The checks of an object's fields, with the fields' names. */
 export function checksOf(shapes: Shapes): readonly (readonly [string, Check])[] {
   return Object.entries(shapes).map(([name, shape]) => {
     const check = checkOf(shape);
@@ -104,7 +105,7 @@ export function checksOf(shapes: Shapes): readonly (readonly [string, Check])[] 
   });
 }
 
-/** The names of all fields in a shape, and in the shapes within it, in their order. */
+/** Includes the fields of nested shapes, in order. */
 export function namesIn(shape: Shape): readonly string[] {
   if (typeof shape === 'function') return [];
   if (Array.isArray(shape)) return namesIn(shape[0] as Shape);
@@ -112,7 +113,7 @@ export function namesIn(shape: Shape): readonly string[] {
   return inside.flatMap(([name, inner]) => [name.replace('?', ''), ...namesIn(inner)]);
 }
 
-/** Makes the check of a shape. Callers keep the check, because some calls are frequent. */
+/** Callers should keep the result, because some checks run on hot paths. */
 export function checkOf(shape: Shape): Check {
   if (typeof shape === 'function') return shape;
   return Array.isArray(shape) ? list(shape[0] as Shape) : fields(shape as Shapes);
@@ -167,7 +168,9 @@ function isBytes(value: unknown): value is Uint8Array {
   return tagOf(value) === 'Uint8Array';
 }
 
-/** Like `matching`, but `fits` may also throw, for example if a part of the value is missing. */
+/**
+ * Like `satisfying`, but an exception from `fits` counts as a mismatch, for example if a part of the value is missing.
+ */
 export function whole<T>(expected: string, fits: (value: T) => boolean): Check {
   return matching(expected, (value) => {
     try {

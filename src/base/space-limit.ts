@@ -9,7 +9,6 @@ export interface SpaceLimit {
   readonly bytes: number;
 }
 
-/** How much of a limit is used. */
 export interface UsedSpace {
   readonly prefix: string;
   readonly used: number;
@@ -36,10 +35,9 @@ export function isPrefixFull(
 }
 
 const PREFIX = /^[^\s,=\p{Cc}]*$/u;
-/** What `isPrefix` accepts, for errors. */
+/** Describes valid prefixes in error messages. */
 export const PREFIX_FORM: string = `up to ${limits.roleBytesMax} bytes without spaces, commas and =`;
 
-/** Whether a configuration may name this prefix of keys. */
 export function isPrefix(text: string): boolean {
   return PREFIX.test(text) && utf8(text).length <= limits.roleBytesMax;
 }
@@ -57,10 +55,9 @@ export function limitsProblem(all: readonly SpaceLimit[]): string | null {
   return null;
 }
 
-/** A limit in a request for a change. `bytes: null` removes the limit. */
+/** `bytes: null` removes the limit. */
 export type NewLimit = Pick<SpaceLimit, 'prefix'> & { readonly bytes: number | null };
 
-/** The limits that remain, without those that the request removes. */
 export function keptLimits(all: readonly NewLimit[]): readonly SpaceLimit[] {
   return all.flatMap(({ prefix, bytes }) => (bytes === null ? [] : [{ prefix, bytes }]));
 }

@@ -36,9 +36,9 @@ export class Writer {
   }
 
   /**
-   * Writes bytes that are hashed, compared or verified, and then not kept. They go into one shared buffer, which the
-   * next caller overwrites, because allocating a small buffer each time took a tenth of a busy node's time. `look` must
-   * not keep the view, and must not call this function.
+   * Writes temporary bytes, for hashing, comparing or verifying, into a shared buffer that the next call overwrites.
+   * Allocating a buffer each time took a tenth of a busy node's time. `use` must not keep the view, and must not call
+   * this function.
    */
   static passing<T>(write: (writer: Writer) => unknown, look: (bytes: Uint8Array) => T): T {
     const shared = Writer.#shared;
@@ -47,7 +47,7 @@ export class Writer {
       write(shared);
       return look(shared.finish());
     } finally {
-      // One large message must not keep a large buffer for ever.
+      // One large message must not pin a large buffer permanently.
       if (shared.#bytes.length > PASSING_BYTES_MAX) Writer.#shared = new Writer(1024);
       shared.#length = 0;
     }
@@ -55,7 +55,7 @@ export class Writer {
 
   /** Returns the bytes that `write` writes, in an array of exactly their length, which owns its memory. */
   static written(write: (writer: Writer) => unknown): Uint8Array {
-    // Not `slice`, which clears the memory first and takes longer.
+    // The constructor is faster than `slice`, which zeroes the memory first.
     return Writer.passing(write, (bytes) => new Uint8Array(bytes));
   }
 

@@ -1,6 +1,6 @@
 /**
- * The state that all cores have, the frame of a step, and the functions by which handlers ask for effects: store, send,
- * report, halt.
+ * The state that all cores share, the wrapper around each step, and the functions by which handlers emit effects:
+ * store, send, report, halt.
  */
 import { limits } from '../base/limits.ts';
 import type { Effect, Input, Level, Now, Ticket } from './core.ts';
@@ -18,7 +18,7 @@ export interface CoreOptions {
   readonly votes?: boolean;
   /** N1: a leader delays small batches while this many entries are in flight; default `limits.eagerEntries`. */
   readonly eagerEntries?: number;
-  /** B6: whether this node checks if its directory is an old copy, and helps other nodes to find that out. */
+  /** B6: whether this node detects that its data directory was rolled back, and helps its peers to detect the same. */
   readonly noticesCopies?: boolean;
 }
 
@@ -41,11 +41,11 @@ export class CoreState<M> {
    * tolerates.
    */
   halted = false;
-  /** Numbers of the newest write, and of the newest durable one. */
+  /** The tickets of the newest write and of the newest durable write. */
   ticket: Ticket = 0;
   durable: Ticket = 0;
   term: Term;
-  /** The write that makes the term durable. The node sends nothing in the term before. */
+  /** The write that makes the term durable. The node sends nothing in the term until this write completes. */
   termTicket: Ticket = 0;
   applied: LogIndex;
   readonly batches: Batches = new Batches();
@@ -81,7 +81,7 @@ export function step<M, S extends CoreState<M>>(
   return effects;
 }
 
-/** Writes all of the records or none. An effect that needs them durable names the returned ticket. */
+/** Writes the records atomically. An effect that must wait until they are durable names the returned ticket. */
 export function store<M>(s: CoreState<M>, records: readonly StoreRecord[]): Ticket {
   s.ticket++;
   s.effects.push({ type: 'store', ticket: s.ticket, records });

@@ -1,6 +1,6 @@
 /**
- * S4: the client requests that a node keeps until they are executed. Each voter's share and each client's part of it
- * are bounded, and clients take turns when the pool hands out requests.
+ * S4: the client requests that a node keeps until they are executed. Each voter has a bounded share, and each client a
+ * bounded part of that share. The pool serves clients round-robin.
  */
 import { limits } from '../base/limits.ts';
 import type { Executed } from './core.ts';
@@ -11,7 +11,7 @@ import { FORWARD_BOUNDS, Forwards, Unordered } from './pool/lanes.ts';
 import type { ForwardBounds, Pending } from './pool/lanes.ts';
 import { Spent } from './pool/spent.ts';
 
-/** The requests of one origin, or of one client at one origin. */
+/** The usage of one origin (the voter that received the requests), or of one client at one origin. */
 interface Sum {
   bytes: number;
   requests: number;
@@ -19,7 +19,7 @@ interface Sum {
 
 export class Pool {
   readonly #self: NodeId;
-  /** How many bytes each voter may keep and forward: capacity / |order|. */
+  /** How many bytes each voter may keep and forward: the capacity divided by the number of voters. */
   readonly #shareBytes: number;
   readonly #byDigest = new Map<Hash, Pending>();
   readonly #byClient = new Map<ClientId, Map<Hash, Pending>>();
@@ -88,12 +88,11 @@ export class Pool {
   #fits(size: number, used: number, ofClient: Readonly<Sum>): boolean {
     if (used + size > this.#shareBytes) return false;
     if (ofClient.requests >= limits.pendingPerClientMax) return false;
-    // One client takes at most half of a share, so that another always finds room.
+    // One client takes at most half of a share, so that space always remains for another.
     const clientBytes = Math.max(limits.requestBytesMax, this.#shareBytes / 2);
     return ofClient.bytes === 0 || ofClient.bytes + size <= clientBytes;
   }
 
-  /** Whether any request of this origin waits. */
   holdsOf(origin: NodeId): boolean {
     return this.#sums.has(origin);
   }
@@ -122,8 +121,8 @@ export class Pool {
     const client = request.statement.client;
     const ofClient = this.#sumOf(`${origin} ${client}`);
     if (!this.#fits(request.bytes.length, this.#sumOf(origin).bytes, ofClient)) return false;
-    // Another voter forwarded this request, and now its client has brought it to this node, which has to answer it from
-    // now on.
+    // Another voter forwarded this request, and now its client has sent it to this node directly. From now on this node
+    // must answer it.
     if (known !== undefined) this.#remove(known);
     const pending: Pending = { request, origin, arrivedAtMs: nowMs, orderedIn: null };
     this.#byDigest.set(request.digest, pending);
@@ -181,8 +180,8 @@ export class Pool {
   }
 
   /**
-   * Takes the next batch of requests that are not ordered in `term` yet, one of each client in turn, and marks them as
-   * ordered. Returns none if they have fewer than `bytesMin` bytes together while a batch has room for more.
+   * Takes the next batch of requests that are not ordered in `term` yet, round-robin by client, and marks them as
+   * ordered. Returns none if they total less than `bytesMin` bytes and do not fill a batch.
    */
   nextBatch(term: Term, bytesMin = 0): readonly ClientRequest[] {
     this.#enter(term);
@@ -201,7 +200,7 @@ export class Pool {
       if (pending.orderedIn !== term) this.#unordered.add(pending);
   }
 
-  /** Notes that an entry which a new leader takes over contains the request already. */
+  /** Records that the request is already in an entry that a new leader inherits. */
   markOrdered(digest: Hash, term: Term): void {
     const pending = this.#byDigest.get(digest);
     if (pending === undefined) return;

@@ -36,7 +36,7 @@ export type AcceptorStep =
       readonly reject: Reject;
     };
 
-/** The accepting side of a handshake. Pass each frame to `receive` until it returns `accepted` or `rejected`. */
+/** Pass each frame to `receive` until it returns `accepted` or `rejected`. */
 export class Acceptor {
   readonly #clusterId: ClusterId;
   readonly #challenge: Challenge;
@@ -89,8 +89,8 @@ export class Acceptor {
   }
 
   /**
-   * An initiator may ask this side to sign first only once, because a stranger can ask, and signing costs more than
-   * asking.
+   * An initiator may ask this side to sign first only once, because it is still unauthenticated, and signing costs more
+   * than asking.
    */
   #mayTurn(hello: Hello): boolean {
     return !this.#hasTurned && this.#isBehind(hello);

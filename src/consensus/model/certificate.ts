@@ -35,7 +35,6 @@ export function rankOf(certificate: Certificate): Rank {
   return { epoch, term, index };
 }
 
-/** The order in which certificates list signatures. */
 export function bySigner(a: { readonly signer: NodeId }, b: { readonly signer: NodeId }): number {
   return a.signer < b.signer ? -1 : 1;
 }
@@ -46,9 +45,9 @@ export interface SuspicionCertificate {
 }
 
 /**
- * The highest certificate that a node shows: a prepare certificate, a commit certificate or the genesis of the epoch,
- * which needs none. A commit certificate proves the same rank as a prepare certificate for its position, because the
- * quorum that prepared the position holds one.
+ * The highest certificate that a node presents: a prepare certificate, a commit certificate, or the genesis of the
+ * epoch, which needs no certificate. A commit certificate proves the same rank as a prepare certificate for its
+ * position, because the quorum that prepared the position holds one.
  */
 export interface Base {
   readonly rank: Rank;

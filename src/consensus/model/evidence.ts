@@ -1,4 +1,4 @@
-/** V1: an id for each contradiction, the same on every node that finds it. */
+/** V1: an id for each equivocation, which is the same on every node that detects it. */
 import { Writer } from '../../base/writer.ts';
 import { hashHeader } from './header.ts';
 import type { Brand, ClusterId, Digest, Epoch, Hash, LogIndex, NodeId, Term } from './ids.ts';
@@ -6,13 +6,13 @@ import type { Position } from './position.ts';
 import { STATEMENT_CODE } from './signing.ts';
 import type { EvidenceBody, Testimony } from './testimony.ts';
 
-/** Hexadecimal SHA-256 of the subject of a contradiction. */
+/** The hexadecimal SHA-256 of an `EvidenceSubject`. */
 export type EvidenceId = Brand<string, 'EvidenceId'>;
 export type EvidenceKind = Testimony['signed']['statement']['kind'];
 
 /**
- * The subject of a contradiction. Different pairs of statements about one subject are one piece of evidence, whichever
- * node found them and whatever headers they came with.
+ * Identifies an equivocation. All pairs of conflicting statements with the same subject count as one piece of evidence,
+ * whichever node found them and whatever headers they came with.
  */
 export interface EvidenceSubject {
   readonly culprit: NodeId;
@@ -34,7 +34,7 @@ export function isSameEvidence(a: EvidenceBody, b: EvidenceBody): boolean {
   return Object.entries(subjectOf(a)).every(([field, value]) => other[field] === value);
 }
 
-/** The id of a contradiction: domain tag ‖ clusterId ‖ kind ‖ culprit ‖ epoch ‖ term ‖ index, hashed. */
+/** Hashes domain tag ‖ clusterId ‖ kind ‖ culprit ‖ epoch ‖ term ‖ index. */
 export function evidenceId(
   clusterId: ClusterId,
   { culprit, epoch, term, kind, index }: EvidenceSubject,
@@ -51,7 +51,7 @@ export function namedPositions({ signed: { statement } }: Testimony): readonly P
     : [statement.accepted, statement.prepared];
 }
 
-/** The hash that a testimony names at `index`, or null. `crypto/` checks whether its headers link. */
+/** The hash that a statement claims at `index`, or null. `crypto/` verifies that its headers form a chain. */
 export function hashSaid(testimony: Testimony, index: LogIndex, digest: Digest): Hash | null {
   const [lowest] = testimony.headers;
   if (lowest !== undefined) return lowest.index === index ? hashHeader(lowest, digest) : null;

@@ -6,14 +6,14 @@ import type { Epoch, NodeId } from './ids.ts';
 import { faultsTolerated, isQuorum } from './quorum.ts';
 import type { Signed, SilentStatement } from './statement.ts';
 
-/** The voter that loses its vote; undefined if nobody calls one silent. */
+/** Undefined if the replacement of a dead voter contains no Silent statement. */
 export function replacedBy(exchange: Exchange): NodeId | undefined {
   return exchange.type === 'dead' ? exchange.silent[0]?.statement.node : exchange.evidence.culprit;
 }
 
 /**
- * The configuration after an exchange. A dead voter becomes a standby, so that it is useful again when it comes back. A
- * convicted one does not: otherwise it could vote again as soon as another voter is silent.
+ * Returns the configuration after a replacement. A dead voter becomes a standby, so that it is useful again when it
+ * returns. A convicted voter does not: otherwise it could vote again as soon as another voter is silent.
  */
 export function exchanged(
   present: Configuration,
@@ -36,7 +36,7 @@ export function exchanged(
   };
 }
 
-/** Why an exchange is not justified at an entry, or null. Does not check signatures, nor the evidence itself. */
+/** Why a replacement is not justified at an entry, or null. Verifies neither the signatures nor the evidence. */
 export function exchangeFault(
   present: Configuration,
   exchange: Exchange,
@@ -74,8 +74,9 @@ function whyNotDead(
 }
 
 /**
- * G10: why evidence costs nobody a vote now, or null. Only administrators end a suspension. So between two of their
- * changes at most f voters are replaced, even if somebody steals one key after another, or a bug convicts honest nodes.
+ * G10: why no convicted voter may be suspended now, or null. Only administrators end a suspension. So at most f voters
+ * are replaced between two of their changes, even if an attacker steals one key after another, or a bug convicts honest
+ * nodes.
  */
 export function whyNotSuspended({
   voters,

@@ -8,8 +8,8 @@
  *     Answer{signature, side 'initiator'}     →
  *                                             ←    Welcome{signature, side 'acceptor'}   or Reject, and the end
  *
- * Neither side sends data before the handshake has ended. A stranger that knows no id of the configuration gets only a
- * Reject. A stranger that knows an id, but not its key, gets only a nonce.
+ * Neither side sends data before the handshake has ended. A peer that knows no id of the configuration gets only a
+ * Reject. A peer that knows an id, but not its key, gets only a nonce.
  *
  * The side in the earlier epoch authenticates first. The other side then sends it the epochs that it lacks (G5), which
  * contain the other side's key. So an acceptor that is ahead sends them before its Welcome, and an initiator that is
@@ -64,7 +64,7 @@ export interface Welcome {
   readonly signature: Signature;
 }
 
-/** "Sign first: my epoch is newer than yours." */
+/** Turn: an initiator in a later epoch asks the acceptor to authenticate first. */
 export interface Turn {
   readonly kind: 'turn';
 }
@@ -93,12 +93,13 @@ export type RejectCode = keyof typeof REJECTIONS;
 export const REJECT_CODES: readonly RejectCode[] = Object.keys(REJECTIONS) as RejectCode[];
 
 /**
- * Says what was wrong, before the sender closes the link. A Reject is unsigned, so the receiver only tries again later.
+ * Explains a failed handshake before the sender closes the link. A Reject is unsigned, so the receiver does not trust
+ * it, and retries later.
  */
 export interface Reject {
   readonly kind: 'reject';
   readonly code: RejectCode;
-  /** For a person: at most 255 bytes of UTF-8. */
+  /** Human-readable, at most 255 bytes of UTF-8. */
   readonly reason: string;
 }
 

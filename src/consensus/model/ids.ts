@@ -21,7 +21,7 @@ export type Sequence = Brand<number, 'Sequence'>;
 export type Signature = Uint8Array;
 /** A 32-byte Ed25519 public key. */
 export type PublicKey = Uint8Array;
-/** SHA-256, passed in: nodes use a native implementation, browsers a portable one. */
+/** SHA-256. It is injected, because nodes use a native implementation and browsers a portable one. */
 export type Digest = (bytes: Uint8Array) => Hash;
 
 export const ZERO_HASH: Hash = '0'.repeat(64) as Hash;

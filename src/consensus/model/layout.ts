@@ -23,7 +23,7 @@ export const SIGNATURE_BYTES = 64;
 export const hash: Codec<Hash> = brand(hex(HASH_BYTES));
 export const clientId: Codec<ClientId> = brand(hex(HASH_BYTES));
 export const clusterId: Codec<ClusterId> = brand(hex(HASH_BYTES));
-// Copied, because configurations, tallies and certificates keep keys and signatures for long.
+// Copied out of the frame, because configurations, tallies and certificates keep keys and signatures for a long time.
 export const publicKey: Codec<PublicKey> = copied(raw(KEY_BYTES));
 export const signature: Codec<Signature> = copied(raw(SIGNATURE_BYTES));
 

@@ -49,7 +49,7 @@ export interface Suspect extends Message<'suspect'> {
 export interface RequestVote extends Message<'request-vote'> {
   /** Proves `signed.statement.baseRank`; null for the genesis of the epoch. */
   readonly certificate: Certificate | null;
-  /** Null for firstTerm, which needs none (E1). */
+  /** Null in the first term of an epoch, which needs no suspicion certificate (E1). */
   readonly suspicion: SuspicionCertificate | null;
 }
 
@@ -58,7 +58,9 @@ export interface VoteRefusal extends Message<'vote-refusal'> {
   readonly certificate: Certificate;
 }
 
-/** Asks for the entries from `from` up to `head`, a position that the sender has seen named (N2). */
+/**
+ * Requests the entries from index `from` up to `head`, a position that the sender learned from another message (N2).
+ */
 export interface FetchEntriesBody {
   readonly from: LogIndex;
   readonly head: Position;
@@ -107,11 +109,10 @@ export type Entries = BodyMessage<'entries', EntriesBody>;
 export type Forward = BodyMessage<'forward', ForwardBody>;
 export type ForwardChange = BodyMessage<'forward-change', Change>;
 export type Proof = BodyMessage<'proof', ProofBody>;
-/** M5, C3: tells that an epoch has ended, and proves the next one. */
+/** M5, C3: announces that an epoch has ended, and proves the next one. */
 export type Succession = BodyMessage<'succession', EpochProof>;
 export type Evidence = BodyMessage<'evidence', EvidenceBody>;
 
-/** Messages between nodes. */
 export type PeerMessage =
   | AppendEntries
   | AppendEntriesResponse
@@ -136,10 +137,8 @@ export type Body = Unsigned<
   FetchEntries | Entries | Forward | ForwardChange | Proof | Succession | Evidence
 >;
 
-/** Every body that is signed by its digest. */
 export type AnyBody = Body | { readonly kind: 'refusal'; readonly body: RefusalBody };
 
-/** client → node: a query. */
 export interface Read {
   readonly kind: 'read';
   readonly statement: ReadStatement;
@@ -157,7 +156,9 @@ export interface ClientReply {
 export interface SharedReply {
   readonly kind: 'shared-reply';
   readonly signed: SignedOf<'shared-reply'>;
-  /** The place of the request in the hash tree, and the hashes beside the way from there to the root. */
+  /**
+   * The request's leaf index in the Merkle tree, and its inclusion proof: the sibling hashes from the leaf to the root.
+   */
   readonly place: number;
   readonly path: readonly Hash[];
   readonly requestDigest: Hash;
@@ -168,9 +169,8 @@ export interface ReadReply {
   readonly signed: SignedOf<'read-reply'>;
   readonly result: Uint8Array;
 }
-/** node → client: this node does not take a request now. It speaks for this node only, not for the cluster. */
+/** node → client: this node does not accept a request now. Other nodes may still accept it. */
 export type Refusal = BodyMessage<'refusal', RefusalBody>;
-/** The reasons of a refusal, by code. */
 export const REFUSALS = {
   overloaded: 'this node already holds as many requests as its share allows (S4)',
   'invalid-request': 'the request cannot be decoded, or its signature is invalid',
@@ -184,7 +184,7 @@ export interface RefusalBody {
   readonly code: RefusalCode;
   /** The refused request's first sequence number, or the refused read's nonce as a number; 0 without either. */
   readonly first: bigint;
-  /** For a person: what was wrong and what to do. */
+  /** Human-readable: what was wrong and what to do. */
   readonly detail: string;
 }
 

@@ -15,7 +15,7 @@ export function samePosition(a: Position, b: Position): boolean {
   return a.index === b.index && a.hash === b.hash;
 }
 
-/** The rank of a prepare certificate, compared lexicographically by (epoch, term, index). */
+/** Compared lexicographically by (epoch, term, index). */
 export interface Rank {
   readonly epoch: Epoch;
   readonly term: Term;

@@ -33,7 +33,6 @@ export function isQuorum(
   return countIn(voters, signers) >= quorumSize(voters.length, faults);
 }
 
-/** Whether the signers form a blocking set. */
 export function isBlockingSet(
   voters: readonly NodeId[],
   signers: ReadonlySet<NodeId>,

@@ -18,7 +18,7 @@ export function lastNumber({ first, count }: Pick<RequestStatement, 'first' | 'c
   return first + BigInt(count) - 1n;
 }
 
-/** The name of a request's session, unique among the sessions of all clients. */
+/** Unique among the sessions of all clients. */
 export function sessionOf({
   client,
   session,

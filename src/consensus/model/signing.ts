@@ -24,7 +24,6 @@ import type { FieldTypes, RequestStatement, Statement, StatementOf } from './sta
 
 const SIGNING_TAG = 'tangaroa statement 1';
 
-/** The codes of all kinds. */
 export const STATEMENT_CODE: Readonly<Record<Statement['kind'], number>> = forEachKind(
   (kind) => STATEMENT_KINDS[kind].code,
 );
@@ -59,17 +58,14 @@ const FIELDS: { readonly [Type in keyof FieldTypes]: Codec<FieldTypes[Type]> } =
 
 type Layouts = { readonly [K in Statement['kind']]: Codec<StatementOf<K>> };
 
-/** The layouts that follow from the table: the fields alone, without tag, cluster, kind or signer. */
+/** Codecs derived from `STATEMENT_KINDS`. They encode only the fields, without tag, cluster, kind or signer. */
 const listed = forEachKind((kind) => {
   const fields = Object.entries<keyof FieldTypes>(STATEMENT_KINDS[kind].fields);
   const codecs: object = Object.fromEntries(fields.map(([name, type]) => [name, FIELDS[type]]));
   return struct<object>({ kind: constant(kind), ...codecs });
 }) as unknown as Layouts;
 
-/**
- * A flag in the count of a request, which says that a session follows. Programs that know no sessions refuse such a
- * count.
- */
+/** A bit in a request's count that announces a session id. Releases without sessions reject such a count. */
 const HAS_SESSION = 0x8000;
 
 export const STATEMENTS: Layouts = {
@@ -127,7 +123,7 @@ export function signingBytes(
   return writeSigning(new Writer(256), clusterId, signer, statement).finish();
 }
 
-/** `signingBytes` for callers that read the bytes only once (`Writer.passing`). */
+/** `signingBytes` for callers that read the bytes only once (`ByteWriter.withShared`). */
 export function writeSigning(
   writer: Writer,
   clusterId: ClusterId,
@@ -146,7 +142,7 @@ function writeHead(
   return writer.text(SIGNING_TAG).hex(clusterId).u8(STATEMENT_CODE[kind]).text(signer);
 }
 
-/** `writeSigning` for a request of a client, whose bytes begin with the statement. */
+/** `writeSigningBytes` for a client request, whose encoding begins with its statement. */
 export function writeRequestSigning(
   writer: Writer,
   clusterId: ClusterId,

@@ -19,7 +19,6 @@ const TEXTS: Readonly<Record<SlowCause, readonly [subject: string, advice: strin
   ordering: ['ordering requests', 'It answered pings in time, so it may delay requests on purpose'],
 };
 
-/** Says what was slow, and what to do. */
 export function describeSlowness({ cause, tookMs, allowedMs }: Slowness): string {
   const [subject, advice] = TEXTS[cause];
   return `${subject} took ${tookMs} ms or more, and the limit was ${allowedMs} ms. ${advice}`;

@@ -13,7 +13,7 @@ export type LinkRole = 'peer' | 'client';
 
 export type LinkSide = 'initiator' | 'acceptor';
 
-/** The types of fields, by the names that the table uses. `signing.ts` has a codec for each. */
+/** Maps the type names in `STATEMENT_KINDS` to types. `signing.ts` has a codec for each. */
 export interface FieldTypes {
   readonly channel: string;
   readonly clientId: ClientId;
@@ -175,7 +175,7 @@ export const STATEMENT_KINDS = {
     },
   },
   succession: { code: 22, signer: 'node', fields: { bodyDigest: 'hash' } },
-  /** G9: the signer has heard nothing from `node` for as long as the configuration allows. */
+  /** G9: the signer has received nothing from `node` for `deadAfterMs`. */
   silent: { code: 23, signer: 'node', fields: { epoch: 'epoch', node: 'nodeId', timeMs: 'u53' } },
   /** L1: the same as `handshake`, over TLS. Neither kind is valid in place of the other, or on another channel. */
   'bound-handshake': {
@@ -203,7 +203,10 @@ export const STATEMENT_KINDS = {
       hash: 'hash',
       /** Hash of the snapshot's manifest. */
       snapshot: 'hash',
-      /** K6: the first entry of the voter's log; 1 if that log names a checkpoint entry, because offers then say it. */
+      /**
+       * K6: the first entry of the voter's log. It is 1 if that log names a checkpoint entry, because snapshot offers
+       * then carry the index.
+       */
       keepsFrom: 'index',
     },
   },
@@ -217,7 +220,10 @@ export const STATEMENT_KINDS = {
       /** The index and the term of the entry that executed the requests. */
       index: 'index',
       term: 'term',
-      /** The number of requests in the hash tree over them and their results (`wire/hash-tree.ts`), and its root. */
+      /**
+       * The number of leaves, and the root, of the Merkle tree over the requests and their results
+       * (`wire/hash-tree.ts`).
+       */
       count: 'u16',
       root: 'hash',
     },
@@ -265,13 +271,11 @@ export type BoundHandshakeStatement = Listed<'bound-handshake'>;
 export type Statement =
   NodeStatement | ClientStatement | HandshakeStatement | BoundHandshakeStatement;
 
-/** A statement with its sender's signature. */
 export interface Signed<S extends NodeStatement = NodeStatement> {
   readonly signer: NodeId;
   readonly statement: S;
   readonly signature: Signature;
 }
 
-/** Statements of one kind. */
 export type StatementOf<K extends Statement['kind']> = Statement & { readonly kind: K };
 export type SignedOf<K extends NodeStatement['kind']> = Signed<NodeStatement & StatementOf<K>>;

@@ -1,9 +1,9 @@
-/** V1: evidence, which consists of two testimonies of one node. */
+/** V1: evidence, which consists of two conflicting statements of one node. */
 import type { Header } from './header.ts';
 import type { Epoch, LogIndex, NodeId } from './ids.ts';
 import type { AppendEntriesStatement, ResponseStatement, Signed } from './statement.ts';
 
-/** One half of a contradiction: a signed statement, and the headers that link it to the conflicting index. */
+/** One half of an equivocation: a signed statement, and the headers that link it to the conflicting index. */
 export interface Testimony {
   readonly signed: Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
   /**

@@ -1,14 +1,14 @@
 /**
- * N1: decides when a leader makes its next entry of requests. An entry costs the voters much the same whatever its size.
- * So while many clients write, the leader lets their requests gather. Requests of a few clients hardly ever wait.
+ * N1: decides when a leader proposes its next batch. An entry costs the voters about the same whatever its size. So
+ * while many clients write, the leader accumulates their requests. With few clients, requests hardly ever wait.
  */
 import type { Parameters } from '../model/configuration.ts';
 import type { ClientId, Hash } from '../model/ids.ts';
 import type { ClientRequest } from '../model/request.ts';
 
-/** The number of entries that show how many clients are writing. */
+/** The number of recent entries from which the number of active clients is estimated. */
 const RECENT = 4;
-/** With fewer clients, no entry waits for the requests of others. */
+/** With fewer active clients than this, the leader does not wait for more clients to fill an entry. */
 const CROWD = 8;
 
 interface Batch {
@@ -49,8 +49,8 @@ export class Batches {
   }
 
   /**
-   * Whether the next entry may be small. `waiting`: the number of clients whose requests wait for it. `isEager`: whether
-   * few enough entries are in flight.
+   * Whether the leader should propose the next entry even if it is small. `waiting` is the number of clients with
+   * unordered requests. `isEager` says whether few enough entries are in flight.
    */
   isDue(
     waiting: number,
@@ -65,8 +65,8 @@ export class Batches {
     const patienceMs = isEager ? 0 : heartbeatIntervalMs / 4;
     if (this.#clients < CROWD) return idleMs >= patienceMs;
     const isHalf = 2 * waiting >= this.#clients;
-    // On a busy machine, clients take as long to send their next requests as an entry takes. But no voter may find the
-    // leader stalled (S1).
+    // On a busy machine, clients need about as long to send their next requests as an entry takes. The wait is capped
+    // so that no voter suspects the leader as `stalled` (S1).
     const longestMs = Math.max(patienceMs, Math.min(this.#tookMs, requestTimeoutMs / 4));
     return (isEager && isHalf) || nowMs - this.#sinceMs >= longestMs;
   }

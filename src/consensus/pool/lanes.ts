@@ -1,6 +1,6 @@
 /**
- * The order in which a pool hands out requests. The time to take some depends on their number, and not on the number
- * that the pool keeps.
+ * The queues of the request pool. Taking requests costs time in proportion to their number, not to the size of the
+ * pool.
  */
 import { limits } from '../../base/limits.ts';
 import type { ClientId, Hash, NodeId, Term } from '../model/ids.ts';
@@ -20,9 +20,9 @@ function batchedBytes({ request }: Pending): number {
   return request.bytes.length + 4;
 }
 
-/** Requests that are in no entry of this term yet, taken in turn from each client. */
+/** Requests that are in no entry of this term yet, taken round-robin by client. */
 export class Unordered {
-  /** In the order of the clients' turns. A client without requests has no lane. */
+  /** One queue for each client that has requests, in round-robin order. */
   readonly #lanes = new Map<ClientId, Map<Hash, Pending>>();
   #requests = 0;
   #bytes = 0;
@@ -58,7 +58,7 @@ export class Unordered {
     this.#bytes = 0;
   }
 
-  /** Whether the requests have fewer than `bytesMin` bytes, and a batch of them all would have room for more. */
+  /** Whether the requests total less than `bytesMin` bytes and do not fill a batch. */
   isBelow(bytesMin: number): boolean {
     const fits = this.#bytes <= limits.batchBytesTarget;
     return this.#bytes < bytesMin && fits && this.#requests < limits.requestsPerBatchTarget;

@@ -1,7 +1,7 @@
 /**
- * C2: the sequence numbers that were executed since this process started, for the most recently used sessions. If
- * somebody hands over a request again that is known here, the node neither verifies nor orders it. A request that is
- * not known here is ordered once more without harm (N2), and is known from then on.
+ * C2: the sequence numbers that were executed since this process started, for the most recently used sessions. The node
+ * neither verifies nor orders a replayed request that it finds here. Any other replay is harmlessly ordered once more
+ * (N2), and is then recorded here.
  */
 import { limits } from '../../base/limits.ts';
 import type { Executed } from '../core.ts';
@@ -42,7 +42,7 @@ export class Spent {
       this.#sessions.delete(oldest);
     if (!isVoid && first > floor) session.used.add(first);
     if (floor > session.floor) session.floor = floor;
-    // Numbers that the floor has passed are mostly the oldest, and stand first.
+    // Numbers at or below the floor are usually the oldest, so they come first in the set.
     for (const number of session.used) {
       if (number > session.floor && session.used.size <= limits.sessionWindow) return;
       if (number <= session.floor) session.used.delete(number);

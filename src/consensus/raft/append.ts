@@ -13,7 +13,7 @@ import type { State } from './state.ts';
 import { appendDurably, enterTerm, follow, learnLeader } from './term.ts';
 
 export function onAppendEntries(s: State, from: NodeId, message: RaftAppendEntries): void {
-  // 1. "Reply false if term < currentTerm": the term in it deposes the sender.
+  // 1. "Reply false if term < currentTerm": the term in the reply makes the sender step down.
   if (message.term < s.term) return refuse(s, from, null);
   if (!followLeader(s, from, message)) return;
   const { previous, entries } = message;
@@ -48,10 +48,7 @@ function followLeader(s: State, from: NodeId, { term }: RaftAppendEntries): bool
   return true;
 }
 
-/**
- * Whether the log has an entry. Entries that are older than all remembered names are committed, so all leaders have
- * them.
- */
+/** Whether the log has an entry. Entries older than those in memory are committed, so all leaders have them. */
 function contains(s: State, { index, hash }: Position): boolean {
   const own = s.log.markAt(index);
   return own === null ? index <= s.log.committed.index : own.hash === hash;

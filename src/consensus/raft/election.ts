@@ -1,4 +1,4 @@
-/** Elections (section 5.2), with a pre-vote (dissertation 9.6). No node votes while it hears a leader (4.2.3). */
+/** Elections (section 5.2), with a pre-vote (dissertation 9.6). No node votes while it has a live leader (4.2.3). */
 import { isQuorum, noByzantineFaults } from '../model/quorum.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import { becomeLeader } from './lead.ts';
@@ -70,7 +70,7 @@ function isUpToDate(candidate: Place, own: Place): boolean {
   return candidate.term !== own.term ? candidate.term > own.term : candidate.index >= own.index;
 }
 
-/** Whether this node heard its leader within the minimum election timeout. A leader hears itself. */
+/** Whether this node is the leader, or received a message from its leader within the minimum election timeout. */
 function hearsLeader(s: State): boolean {
   if (s.role.type === 'leader') return true;
   const { electionTimeoutMs } = s.configuration.parameters;
@@ -83,7 +83,7 @@ function answer(s: State, to: NodeId, fields: Omit<RaftVote, 'kind'>): void {
 
 export function onVote(s: State, from: NodeId, message: RaftVote): void {
   const { term, isPreVote, granted } = message;
-  // The answer to a granted pre-vote has the requested term, which is not entered.
+  // A granted pre-vote carries the requested term, so the candidate does not enter that term yet.
   if (term > s.term && !(isPreVote && granted)) return enterTerm(s, term, null);
   const { role } = s;
   if (granted && role.type === 'candidate' && isAnswer(role, term, isPreVote))

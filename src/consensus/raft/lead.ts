@@ -1,6 +1,6 @@
 /**
  * Leaders: the first entry of a term, batches of requests, CheckQuorum, and leadership transfer (dissertation 3.10). A
- * transfer first brings the most advanced follower up to date, and then tells it to campaign.
+ * transfer first brings the most advanced follower up to date, and then asks it to campaign.
  */
 import { limits } from '../../base/limits.ts';
 import { loadOf } from '../model/entry.ts';
@@ -38,7 +38,7 @@ function propose(s: State, requests: readonly ClientRequest[]): void {
   s.verified = s.log.last;
 }
 
-/** Puts waiting requests into entries while the window and the machine have room (N1 of `protocol.md`). */
+/** Proposes waiting requests while the window and the state machine have capacity (N1 of `protocol.md`). */
 export function proposeWaiting(s: State): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer !== null) return;
@@ -62,7 +62,7 @@ function hasRoom(s: State): boolean {
   );
 }
 
-/** CheckQuorum (dissertation 6.2): a leader that heard no majority for an election timeout steps down. */
+/** CheckQuorum (dissertation 6.2): a leader steps down if no majority has responded within an election timeout. */
 export function checkQuorum(s: State): void {
   const { role } = s;
   if (role.type !== 'leader') return;
@@ -88,7 +88,7 @@ export function resign(s: State): void {
   role.transfer = { to, sinceMs: s.now.monotonicMs, isAsked: false };
 }
 
-/** The follower with the longest log among those heard since `sinceMs`. */
+/** The follower with the longest log among those that responded since `sinceMs`. */
 function mostCaughtUp(followers: ReadonlyMap<NodeId, Progress>, sinceMs: number): NodeId | null {
   let best: { readonly peer: NodeId; readonly match: number } | null = null;
   for (const [peer, { match, heardAtMs }] of followers)

@@ -1,6 +1,6 @@
 /**
- * The log in memory: names and terms of recent entries, everything above the commit index, and a bounded cache of
- * committed entries. Older entries are on disk only, and a `load` effect reads them.
+ * The log in memory: the ids of recent entries, all entries above the commit index, and a bounded cache of committed
+ * entries. Older entries are on disk only, and a `load` effect reads them.
  */
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
@@ -16,7 +16,7 @@ import type { Place } from './message.ts';
 export const CACHE = { entriesMax: 1_024, bytesMax: 33_554_432 } as const;
 assert(CACHE.entriesMax < limits.recentHeaders, 'the first cached entry has a parent');
 
-/** An entry's index, term and name: all that log matching needs (section 5.3). */
+/** An entry's index, term and hash, which is all that log matching needs (section 5.3). */
 export type Mark = Place & Position;
 
 interface Slot extends Linked {
@@ -32,7 +32,7 @@ export function markOf({ header, hash }: Linked): Mark {
 
 export class Log {
   readonly genesis: Mark;
-  /** Ascending, without gaps. The first is the oldest entry whose name is remembered. */
+  /** Ascending, without gaps. The first is the oldest entry whose id is in memory. */
   readonly #slots: Slot[];
   /** Entries from this slot on are in memory. */
   #cachedFrom: number;
@@ -41,7 +41,7 @@ export class Log {
   #durable: LogIndex;
   readonly #cacheEntriesMax: number;
 
-  /** From the stored log: the committed chain, and one chain above it. */
+  /** Restores the log from the store: the committed chain, and one chain above it. */
   constructor(
     {
       genesis,
@@ -61,7 +61,6 @@ export class Log {
     this.#durable = this.last.index;
   }
 
-  /** The last entry with its header and name. */
   get tip(): Linked {
     return this.#slots.at(-1) as Slot;
   }
@@ -85,7 +84,7 @@ export class Log {
     return this.#durable;
   }
 
-  /** Sizes for checkers: names, cached committed entries with their bytes, and uncommitted entries. */
+  /** Sizes for checkers: ids, cached committed entries with their bytes, and uncommitted entries. */
   get sizes(): Readonly<Record<string, number>> {
     return {
       slots: this.#slots.length,
@@ -103,10 +102,7 @@ export class Log {
     return this.#slots[index - this.#first];
   }
 
-  /**
-   * The mark of an entry; null above the log's end, and for entries whose names are no longer remembered. Those are
-   * committed.
-   */
+  /** Null above the end of the log, and for committed entries whose ids are no longer in memory. */
   markAt(index: LogIndex): Mark | null {
     if (index === this.genesis.index) return this.genesis;
     const slot = this.#slot(index);
@@ -118,12 +114,14 @@ export class Log {
     return this.#slot(index)?.entry ?? null;
   }
 
-  /** Entries above the commit index. */
   get uncommitted(): readonly Entry[] {
     return this.#slots.slice(this.#committed + 1 - this.#first).map(({ entry }) => entry as Entry);
   }
 
-  /** The entries of one AppendEntries from an index on, as far as they are in memory: at least one, if there is one. */
+  /**
+   * The entries for one AppendEntries, starting at `from`, as far as they are in memory. The first entry may exceed the
+   * size limit.
+   */
   chunk(from: LogIndex): readonly Entry[] {
     const entries: Entry[] = [];
     let bytes = 0;
@@ -188,7 +186,7 @@ export class Log {
     }
   }
 
-  /** Forgets the oldest names, many at a time. */
+  /** Drops the oldest ids in batches. */
   #forget(): void {
     const surplus = this.#committed - this.#first - limits.recentHeaders;
     if (surplus < limits.recentHeaders) return;

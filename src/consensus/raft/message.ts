@@ -11,11 +11,11 @@ import type { ClientRequest } from '../model/request.ts';
 export interface RaftAppendEntries {
   readonly kind: 'append-entries';
   readonly term: Term;
-  /** prevLogIndex, and the name of the entry there; at the lowest the genesis. */
+  /** prevLogIndex, and the hash of the entry there. It is never below the genesis. */
   readonly previous: Position;
   /** prevLogTerm. */
   readonly previousTerm: Term;
-  /** Terms ascend, and each entry has the name of the one before it as its parent. Empty for a heartbeat. */
+  /** Terms ascend, and each entry's parent is the hash of the entry before it. Empty for a heartbeat. */
   readonly entries: readonly Entry[];
   /** leaderCommit. */
   readonly committed: LogIndex;
@@ -29,7 +29,7 @@ export interface RaftAppendEntriesResponse {
    * the AppendEntries had a lower term.
    */
   readonly matched: Position | null;
-  /** If `previous` was missing: the highest place at which the two logs can still agree (section 5.3, last part). */
+  /** If `previous` was missing: the last entry at which the two logs can still agree (section 5.3, last part). */
   readonly hint: Place | null;
 }
 
@@ -38,13 +38,15 @@ export interface RaftRequestVote {
   /** The candidate's term; in a pre-vote the term that it would enter. */
   readonly term: Term;
   readonly isPreVote: boolean;
-  /** The leader handed over, so voters grant the vote although they still hear a leader (dissertation 4.2.3). */
+  /**
+   * The leader is transferring its leadership, so voters grant the vote although they have a live leader (dissertation
+   * 4.2.3).
+   */
   readonly isTransfer: boolean;
   /** lastLogIndex and lastLogTerm. */
   readonly last: Place;
 }
 
-/** The index and term of an entry. */
 export interface Place {
   readonly index: LogIndex;
   readonly term: Term;

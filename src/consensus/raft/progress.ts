@@ -10,7 +10,7 @@ import type { LogIndex } from '../model/ids.ts';
 import type { Mark } from './log.ts';
 import { markOf } from './log.ts';
 
-/** Bytes that a leader sends a follower ahead of its answers. The message that reaches this bound is the last. */
+/** Unacknowledged bytes that a leader may send to a follower. The message that reaches this bound may exceed it. */
 export const IN_FLIGHT_BYTES_MAX = 16_777_216;
 assert(
   IN_FLIGHT_BYTES_MAX + limits.frameBytesMax < limits.peerQueueBytesMax,
@@ -20,7 +20,7 @@ assert(
 /** Counted for each entry besides its payload, so that the bound on bytes also bounds the number of small entries. */
 const ENTRY_OVERHEAD_BYTES = 256;
 
-/** All fields may be read; `previous` and the times are also set by the code that sends. */
+/** The sending code also sets `previous` and the times. All other fields are read-only outside this class. */
 export class Progress {
   /** `probe`: one message at a time, until an answer shows where the logs agree. `replicate`: without waiting. */
   state: 'probe' | 'replicate' = 'probe';
@@ -30,7 +30,7 @@ export class Progress {
   next: LogIndex;
   /** The entry before `next`; null until its term has been loaded. */
   previous: Mark | null;
-  /** When something was last sent to the follower, and last heard from it, in monotonic milliseconds. */
+  /** When the leader last sent to the follower, and last received from it, in monotonic milliseconds. */
   sentAtMs: number = -Infinity;
   heardAtMs: number;
   /** The highest leaderCommit that the follower was sent. */
@@ -72,11 +72,14 @@ export class Progress {
     this.#inFlightBytes += bytes;
   }
 
-  /** "If successful: update nextIndex and matchIndex for follower." `mark` names the entry at `matched`, if known. */
+  /**
+   * "If successful: update nextIndex and matchIndex for follower." `mark` is the id of the entry at `matched`, if
+   * known.
+   */
   matched(matched: LogIndex, mark: Mark | null): void {
     if (matched > this.match) this.match = matched;
     if (this.state === 'replicate') return this.#land();
-    // An answer below the index that is being probed says nothing about it.
+    // A response for a lower index than the probed one does not answer the probe.
     if (matched < this.next - 1) return;
     this.state = 'replicate';
     this.#isAsking = false;
@@ -102,7 +105,7 @@ export class Progress {
     if (agreeing >= this.match && agreeing <= highest) this.#probeAt(agreeing, mark);
   }
 
-  /** The link was renewed: messages in flight may be lost. */
+  /** The link was re-established, so messages in flight may be lost. */
   reconnected(mark: Mark | null): void {
     if (this.match > 0) this.#probeAt(this.match, mark);
     else this.#isAsking = false;

@@ -11,7 +11,7 @@ import type { Progress } from './progress.ts';
 import type { LeaderRole, State } from './state.ts';
 import { send } from '../effects.ts';
 
-/** Followers that get the same message, and the entry before it. */
+/** Followers that get the same message, and the entry that precedes the message's entries. */
 interface Group {
   readonly previous: Mark;
   readonly peers: NodeId[];
@@ -91,8 +91,8 @@ export function heartbeat(s: State): void {
 }
 
 /**
- * Tells followers the commit index. Followers whose clients wait for it are told at once, the others within a tick.
- * Under load the next entries carry the index, without a message of its own.
+ * Followers whose clients wait for the commit index get it at once, the others within a tick. Under load the next
+ * entries carry the index, so it needs no message of its own.
  */
 export function tellCommitted(s: State, whom: 'waitingForCommit' | 'all'): void {
   const { role } = s;
@@ -122,7 +122,7 @@ function knownPrevious(log: Log, progress: Progress): Mark {
   return progress.previous ?? log.markAt(progress.match) ?? log.genesis;
 }
 
-/** AppendEntriesResponse, leader. */
+/** The leader's handler for AppendEntriesResponse. */
 export function onProgress(
   s: State,
   role: LeaderRole,
@@ -133,7 +133,7 @@ export function onProgress(
   if (progress === undefined) return;
   progress.heardAtMs = s.now.monotonicMs;
   if (matched !== null) {
-    // The follower cannot hold more of this log than exists.
+    // A follower cannot match beyond the end of the leader's log.
     const index = Math.min(matched.index, s.log.last.index) as LogIndex;
     return progress.matched(index, s.log.markAt(index));
   }

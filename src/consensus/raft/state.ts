@@ -27,7 +27,7 @@ export interface LeaderRole {
   readonly followers: ReadonlyMap<NodeId, Progress>;
   /** The node that is to take over (dissertation 3.10). The leader proposes nothing in the meantime. */
   transfer: { readonly to: NodeId; readonly sinceMs: number; isAsked: boolean } | null;
-  /** Followers whose clients wait to hear the commit index. */
+  /** Followers whose clients wait for the commit index. */
   readonly waitingForCommit: Set<NodeId>;
 }
 
@@ -44,7 +44,7 @@ export interface RaftOptions extends CoreOptions {
    * leaderCommit. With `all`, every node counts for itself, as in Tangaroa.
    */
   readonly responses?: 'leader' | 'all';
-  /** Committed entries kept in memory; default `CACHE.entriesMax`. */
+  /** Committed entries kept in memory; default `ENTRY_CACHE_LIMITS.entriesMax`. */
   readonly cacheEntries?: number;
 }
 
@@ -63,7 +63,7 @@ export class State extends CoreState<RaftMessage> {
   unrecordedBytes = 0;
 
   role: { readonly type: 'follower' } | CandidateRole | LeaderRole = { type: 'follower' };
-  /** The leader of this term; null until this node hears it. */
+  /** The leader of this term; null until a message from it arrives. */
   leader: NodeId | null = null;
   leaderHeardAtMs = 0;
   /** "If election timeout elapses": when the timeout began, and its present length. */
@@ -97,7 +97,7 @@ export class State extends CoreState<RaftMessage> {
   }
 }
 
-/** Restarts the election timeout with a random length between T and 2T (section 5.2). */
+/** Chooses a random timeout between T and 2T (section 5.2). */
 export function restartTimer(s: State): void {
   const { electionTimeoutMs } = s.configuration.parameters;
   s.waitingSinceMs = s.now.monotonicMs;
@@ -105,8 +105,8 @@ export function restartTimer(s: State): void {
 }
 
 /**
- * A peer did something that a node which merely crashes never does: this node stops, and changes nothing more. As
- * nothing is signed, nobody can prove which node is at fault.
+ * Stops this node because a peer did something that crash faults cannot explain. Messages are unsigned, so no node can
+ * prove which one is at fault.
  */
 export function haltForked(s: State, what: string): void {
   const why = 'Raft trusts its members, but a member lost its log, runs twice, is broken or lies.';

@@ -1,5 +1,6 @@
 /**
- * The state that a node stores: currentTerm and votedFor (figure 2), before it sends anything in the term, and entries.
+ * The state that a node stores: its entries, and currentTerm and votedFor (figure 2), which are durable before it sends
+ * anything in the term.
  */
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
@@ -27,7 +28,6 @@ export function enterTerm(s: State, term: Term, votedFor: NodeId | null): void {
   report(s, 'info', 'entered-term', `entered term ${term}`, { term });
 }
 
-/** Votes in the current term, once. */
 export function vote(s: State, candidate: NodeId): void {
   assert(s.votedFor === null, 'one vote a term');
   s.votedFor = candidate;
@@ -45,7 +45,6 @@ export function follow(s: State): void {
   s.role = { type: 'follower' };
 }
 
-/** Notes the leader of this term. */
 export function learnLeader(s: State, leader: NodeId): void {
   if (s.leader === leader) return;
   s.leader = leader;

@@ -14,8 +14,8 @@ import { durableOf, noteAction } from './state.ts';
 import { candidateOf, repeatResponse, signResponse } from './term.ts';
 
 /**
- * N3: a voter that holds back a Response does so for at least one whole tick, however soon the next tick comes. By then
- * a client may have sent its next request.
+ * N3: a voter that defers a Response does so for at least one whole tick, however soon the next tick comes. By then a
+ * client may have sent its next request.
  */
 const TICKS_HELD = 2;
 const NOBODY: Waiting = new Set();
@@ -60,7 +60,10 @@ export function onResponse(s: State, { signed }: Verified<AppendEntriesResponse>
   s.tally.record(signed, s.chain);
 }
 
-/** S5: whether the leader names a higher accepted index than before. Voters time that, even if it does not count. */
+/**
+ * S5: whether the leader names a higher accepted index than before. Voters measure the leader's disk latency by such
+ * Responses, even if they add nothing to a certificate.
+ */
 export function isAwaitedOfLeader(
   s: State,
   { signer, statement }: Signed<ResponseStatement>,
@@ -110,8 +113,8 @@ function sendResponse(s: State, waiting: Waiting): void {
 }
 
 /**
- * C7: tells the host which entries are prepared, so that it may answer clients. Returns the voters that must be told at
- * once.
+ * C7: notifies the host of prepared entries, so that it can send early replies. Returns the voters that need the
+ * Response at once.
  */
 function reportPrepared(s: State, { index, hash }: Position): Waiting {
   if (index <= Math.max(s.acceptance.told, s.chain.committed.index))

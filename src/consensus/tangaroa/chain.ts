@@ -42,7 +42,9 @@ export class Chain {
     return tip === undefined ? this.#committed : positionOf(tip);
   }
 
-  /** The node's own chain above the commit index. Each change creates another array. */
+  /**
+   * The node's own chain above the commit index. Each change creates a new array, so callers may compare by identity.
+   */
   get path(): readonly Entry[] {
     return this.#path;
   }
@@ -71,7 +73,6 @@ export class Chain {
     return linked === null ? null : linked.hash === position.hash;
   }
 
-  /** The last committed headers, ascending. */
   get recent(): readonly Linked[] {
     return this.#recent;
   }

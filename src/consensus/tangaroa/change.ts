@@ -1,4 +1,4 @@
-/** G3, G7: configuration changes on their way into the log. */
+/** G3, G7: how nodes receive, forward and propose configuration changes. */
 import type { NodeProgress } from '../core.ts';
 import type { Change } from '../model/change.ts';
 import { configurationAfter, unready } from '../model/change.ts';
@@ -66,7 +66,7 @@ export function successorOf(
   };
 }
 
-/** G7: whether this node must say Ready. Learners and members of the target must. */
+/** G7: learners and members of the target must send Ready. */
 function mustSayReady({ self, isVoter, configuration }: State): boolean {
   return !isVoter || configuration.target?.includes(self) === true;
 }
@@ -90,7 +90,7 @@ export function sendReady(s: State, to: NodeId | 'all' = 'all'): void {
   send(s, to, { kind: 'ready', signed });
 }
 
-/** How much of the log each learner holds, by its own word. */
+/** How much of the log each learner holds, according to its last Ready. */
 export function learnersIn({ readies, configuration }: State): readonly NodeProgress[] {
   return [...readies].flatMap(([node, { signed }]) => {
     const { committed } = signed.statement;
@@ -99,7 +99,10 @@ export function learnersIn({ readies, configuration }: State): readonly NodeProg
   });
 }
 
-/** Links show activity once a second, and nodes that must say Ready do so each heartbeat interval. */
+/**
+ * A peer counts as active for this long. Links show activity once a second, and Ready arrives once per heartbeat
+ * interval.
+ */
 const HEARD_MS = 3_000;
 
 function isHeard({ heard, readies, now }: State, id: NodeId): boolean {

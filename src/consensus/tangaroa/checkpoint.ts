@@ -1,4 +1,4 @@
-/** K3: checkpoint entries on their way into the log. */
+/** K3: how a leader proposes checkpoint entries, and how voters time them. */
 import type { DueCheckpoint } from '../core.ts';
 import type { Content, Entry } from '../model/entry.ts';
 import { checkpointOf } from '../model/entry.ts';
@@ -7,7 +7,8 @@ import type { LeaderRole, State } from './state.ts';
 /** The host reports which checkpoint entry is due. A newer snapshot does not restart the timer (S1). */
 export function onCheckpointDue(s: State, due: DueCheckpoint | null): void {
   const snapshot = due && checkpointOf(due.checkpoints);
-  // The host learns of epochs earlier than this core, and of commits later.
+  // The host learns of a new epoch before this core does, and of a commit after it. So its report may be for another
+  // epoch, or outdated.
   if (due === null || snapshot?.epoch !== s.epoch || snapshot.index <= s.checkpointed) {
     s.dueCheckpoint = null;
     return;
@@ -29,7 +30,10 @@ export function takeDueCheckpoint(
   return { kind: 'checkpoint', checkpoints };
 }
 
-/** A committed entry for a newer snapshot stops the timer. A repeated one does not, or a faulty leader could stall. */
+/**
+ * A committed entry for a newer snapshot stops the timer. An entry that repeats a snapshot does not, because a faulty
+ * leader could use it to stall.
+ */
 export function noteCheckpoints(s: State, committed: readonly Entry[]): void {
   for (const { content } of committed) {
     if (content.kind !== 'checkpoint') continue;

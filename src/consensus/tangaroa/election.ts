@@ -48,8 +48,8 @@ function suspicionOf({ proof }: State): RequestVote['suspicion'] {
 }
 
 /**
- * E2: the certificates that came with Suspects and whose prefixes this node holds. A voter that is bound by another
- * certificate refuses, and sends it.
+ * E2: the certificates that came with Suspects and whose prefixes this node holds. A voter that is locked on another
+ * certificate refuses its vote, and sends that certificate.
  */
 function basesOfSuspects(s: State): readonly Base[] {
   return [...s.suspects.values()]

@@ -54,7 +54,7 @@ function needs(s: State): readonly Need[] {
   return known.filter(({ head }) => head.index > s.chain.committed.index && !s.chain.holds(head));
 }
 
-/** The voters whose Responses are no reason to fetch. This node's own ones may name positions on another chain. */
+/** The voters whose Responses do not trigger a fetch. This node's own Responses may name positions on another chain. */
 function ignoredVoters(s: State): readonly NodeId[] {
   return s.timing.isRequestWaiting ? [s.self, candidateOf(s, s.term)] : [s.self];
 }
@@ -70,9 +70,9 @@ export function provenPositions(s: State): readonly Position[] {
 }
 
 /**
- * N2: if this voter's accepted position stands still for a heartbeat interval while other voters name higher ones,
- * their Responses become a reason to fetch. S5: so they do while a request waits for an entry. Otherwise a leader could
- * prolong this voter's rounds, and thereby its own limit, by leaving the voter out. Called once a tick.
+ * N2: if this voter's accepted position does not advance for a heartbeat interval while other voters name higher ones,
+ * their Responses trigger a fetch. S5: they also do while a request waits for an entry. Otherwise a leader could
+ * withhold entries from this voter to prolong its rounds, and so raise its own latency limit. Called once per tick.
  */
 export function watchStarvation(s: State): void {
   const index = Math.max(newestOf(s.acceptance.accepted).index, s.chain.committed.index);
@@ -83,9 +83,10 @@ export function watchStarvation(s: State): void {
 }
 
 /**
- * Sends the next fetch, if none is open. The needs take turns. So a faulty node that names positions which no node
- * serves, or that serves one entry at a time, does not delay the other needs (F2). After a timeout the next fetch goes
- * to another peer, with twice the timeout. So an honest answer arrives in the end, however slow the links are (F1).
+ * Sends the next fetch, if none is in flight. Targets are served round-robin, so a faulty node cannot delay other
+ * targets by naming positions that no node serves, or by serving one entry at a time (F2). After a timeout the next
+ * fetch goes to another peer, with twice the timeout. So an honest answer eventually arrives, however slow the links
+ * are (F1).
  */
 export function fetchMissing(s: State): void {
   if (s.chain.committed.index - s.applied > limits.applyLagMax) return;
@@ -113,7 +114,10 @@ export function fetchMissing(s: State): void {
   send(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
-/** S5: a request waits, and the leader has not served entries that other voters have. Then this voter asks those. */
+/**
+ * S5: whether a request waits and the leader has not served entries that other voters have. This voter then fetches
+ * from those voters.
+ */
 function isLeftOutBy(s: State, peer: NodeId): boolean {
   if (!s.timing.isRequestWaiting || peer !== candidateOf(s, s.term)) return false;
   const head = s.tally.beyond(s.chain, ignoredVoters(s))?.statement.accepted;
@@ -126,14 +130,14 @@ function fetchTimeoutMs(s: State): number {
 }
 
 /**
- * F3: identifies a need while its head moves up. Each peer has its own entry. So a peer that does not answer, or
- * answers with another chain, does not undo the progress made with other peers.
+ * F3: a key for a fetch target that stays the same while its head advances. Each peer has its own key, so a peer that
+ * does not answer, or answers with another chain, cannot undo the progress made with other peers.
  */
 function keyOf({ proof, peer }: Need, asked: NodeId): string {
   return `${proof} ${peer ?? ''} ${asked}`;
 }
 
-/** Where the next fetch of the same need from a peer starts. */
+/** Where the next fetch for the same target from this peer starts. */
 function startAfter({ fetching: { asked, starts } }: State, peer: NodeId): Start {
   return starts.get(asked.get(peer) ?? '') ?? 'own head';
 }
@@ -145,8 +149,8 @@ function noteAnswer({ fetching }: State, peer: NodeId, next: Start): void {
 }
 
 /**
- * The answer was useless. The next fetch from this peer starts at the commit index; if that is useless too, the next
- * one waits for a heartbeat interval.
+ * After a useless answer, the next fetch from this peer starts at the commit index. If that is useless too, the node
+ * waits for a heartbeat interval.
  */
 export function noteUseless(s: State, peer: NodeId): void {
   const next = startAfter(s, peer) === 'commit index' ? 'own head' : 'commit index';
@@ -157,14 +161,14 @@ export function noteUseless(s: State, peer: NodeId): void {
 }
 
 /**
- * F2: asks first the peer that must have the entries, for example an honest voter that refused with their certificate.
- * Then all peers take turns.
+ * F2: first asks the peer that must have the entries, such as an honest voter that refused its vote with their
+ * certificate. Then asks all peers round-robin.
  */
 function peerFor(s: State, need: Need): NodeId {
   const { questions, turn, starts } = s.fetching;
   if (need.peer !== null && (turn === 0 || !starts.has(keyOf(need, need.peer)))) return need.peer;
   const others = s.peers;
-  // The extra step varies the pairing: otherwise the same peer could get the same need each time.
+  // The extra step varies the pairing. Otherwise the same peer could be asked for the same target each time.
   const turns = questions + Math.floor(questions / others.length);
   return others[turns % others.length] as NodeId;
 }
@@ -207,7 +211,7 @@ function bringsNews(s: State, body: EntriesBody): boolean {
   return first.header.index <= highestIndex(proofsOf(s, body));
 }
 
-/** Holds the entries of an answer that are proven. */
+/** Stores the proven entries of an answer. */
 export function onEntries(s: State, from: NodeId, { body }: Verified<Entries>): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
@@ -223,7 +227,7 @@ export function onEntries(s: State, from: NodeId, { body }: Verified<Entries>): 
   const start = startAfter(s, from);
   const reached = typeof start === 'object' ? start.index : 0;
   if (last === null || (s.ticket === before && last.header.index <= reached)) {
-    // Only the answer to the open fetch can end it, so that a flood of other answers delays nothing.
+    // Only the answer to the fetch in flight counts as useless, so that a flood of other answers delays nothing.
     if (isAnswer) noteUseless(s, from);
     return checkConnection(s, usable, proofs);
   }
@@ -275,7 +279,9 @@ function highestProof(proofs: readonly Proven[], proof: Need['proof']): Proven |
   return such.find(({ head }) => head.index === highestIndex(such));
 }
 
-/** E5: checks proven entries that follow the commit index directly, but have another parent. */
+/**
+ * E5: handles proven entries whose first index follows the commit index, but whose parent is not the committed entry.
+ */
 function checkConnection(s: State, entries: readonly Entry[], proofs: readonly Proven[]): void {
   const { committed } = s.chain;
   const first = entries.find(({ header }) => header.index === committed.index + 1);

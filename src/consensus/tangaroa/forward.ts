@@ -6,7 +6,7 @@ import { send } from '../effects.ts';
 import { candidateOf } from './term.ts';
 
 /**
- * L2: a leader may already have these requests, and reading them costs time. So they are repeated in small portions.
+ * L2: the leader may already have these requests, and decoding them costs time. So retries are sent in small batches.
  */
 export const REPEATED_FORWARD: ForwardBounds = { requests: 64, bytes: 65_536 };
 

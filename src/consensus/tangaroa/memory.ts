@@ -1,5 +1,5 @@
 /**
- * B6: the positions that this node knows to have signed in this epoch, and the highest Response that it has heard from
+ * B6: the positions that this node remembers signing in this epoch, and the highest Response that it has received from
  * each other voter.
  */
 import type { LogIndex, NodeId, Term } from '../model/ids.ts';
@@ -20,8 +20,8 @@ export class Memory {
   /** By signer: the Response that names the highest positions. */
   readonly heard: Map<NodeId, AppendEntriesResponse> = new Map();
   /**
-   * When the link to each other voter came up after this node's start. Until these voters have had time to show this
-   * node any statements that it has forgotten, it is silent; then this is null.
+   * When the link to each other voter came up after this node started. The node withholds its promises until these
+   * voters have had time to show it any statements that it has forgotten. After that, the field is null.
    */
   metMs: Map<NodeId, number> | null;
 
@@ -35,7 +35,7 @@ export class Memory {
     if (prepared !== null) name(this.named, rankOf(prepared).term, rankOf(prepared).index);
   }
 
-  /** Remembers a Response that this node is about to sign. */
+  /** Records a Response that this node is about to sign. */
   sign({ term, accepted, prepared }: ResponseStatement): void {
     if (!this.named.has(term)) this.named.set(term, 0 as LogIndex);
     name(this.named, term, accepted.index, prepared.index);
@@ -51,7 +51,7 @@ export class Memory {
   }
 }
 
-/** Does nothing for a term that the node has not entered: the stored certificate may be of an earlier term. */
+/** Ignores a term that the node has not entered, because the stored certificate may be of an earlier term. */
 function name(named: Map<Term, LogIndex>, term: Term, ...indexes: readonly LogIndex[]): void {
   const known = named.get(term);
   if (known !== undefined) named.set(term, Math.max(known, ...indexes) as LogIndex);

@@ -1,7 +1,7 @@
 /**
- * B6: a node notices that its directory was restored from an old copy. Each node keeps the highest Response of every
- * other voter, and shows it to that voter when the voter names less. A voter that does not remember a statement which
- * it signed has forgotten promises.
+ * B6: detects that a node's data directory was rolled back to an old copy. Each node keeps the highest Response of
+ * every other voter, and sends it back if that voter later names a lower position. A voter that does not remember a
+ * Response with its own signature has forgotten promises.
  */
 import type { Effect, Now } from '../core.ts';
 import { halt, send } from '../effects.ts';
@@ -17,7 +17,7 @@ import type { State } from './state.ts';
 import { isDue, noteAction } from './state.ts';
 import { signResponse } from './term.ts';
 
-/** Creates the memory; null for a node that does not look for old copies. */
+/** Returns null if rollback detection is off. */
 export function memoryOf(
   { noticesCopies = false, configuration, votes = true, self }: CoreOptions,
   recovered: Recovered,
@@ -48,7 +48,7 @@ export function isMemorable(s: State, message: PeerMessage, from: NodeId): boole
   return signer === from && saysMore(known, message) && isDue(s, 'remind', from);
 }
 
-/** Keeps a voter's Response, or shows the voter a higher one that it signed before. */
+/** Keeps a voter's Response, or sends the voter a higher Response that it signed before. */
 export function hearVoter(s: State, from: NodeId, message: Verified<AppendEntriesResponse>): void {
   if (s.memory === null) return;
   const { signer } = message.signed;
@@ -63,8 +63,8 @@ export function hearVoter(s: State, from: NodeId, message: Verified<AppendEntrie
 }
 
 /**
- * A peer shows this node a Response that the node signed and has forgotten. If the node went on, it would contradict
- * itself.
+ * Halts if a peer presents a Response that this node signed and has forgotten. If the node continued, it would
+ * equivocate.
  */
 export function haltForgotten(s: State, message: Verified<PeerMessage>): void {
   if (!isForgotten(s, message) || message.kind !== 'append-entries-response') return;
@@ -75,7 +75,10 @@ export function haltForgotten(s: State, message: Verified<PeerMessage>): void {
   halt(s, 'restored-copy', text, [message]);
 }
 
-/** A link came up: this node shows its last Response, or one that names nothing. */
+/**
+ * Called when a link comes up. Ensures that this node has a Response to send: its last one, or one that names no
+ * position.
+ */
 export function greet(s: State, peer: NodeId): void {
   if (s.memory === null || !s.isVoter) return;
   const { metMs } = s.memory;
@@ -84,7 +87,7 @@ export function greet(s: State, peer: NodeId): void {
   s.acceptance.response ??= signResponse(s, NONE, NONE);
 }
 
-/** Messages, besides Responses (`respond`), that bind their signer to a promise. */
+/** Messages other than Responses (see `respondIfDue`) that bind their signer to a promise. */
 const BINDING: readonly PeerMessage['kind'][] = [
   ...(['append-entries', 'suspect', 'transfer-leadership'] as const),
   ...(['request-vote', 'vote', 'vote-refusal'] as const),
@@ -95,8 +98,8 @@ export function isMute({ memory }: State): boolean {
 }
 
 /**
- * While this node is silent, leaves out the messages that would bind it. Those that still matter afterwards are
- * repeated (M3).
+ * During the rollback check after a start, drops the messages that would bind this node. Those that still matter
+ * afterwards are repeated (M3).
  */
 export function withhold(s: State, effects: readonly Effect[]): readonly Effect[] {
   if (!isMute(s)) return effects;
@@ -106,8 +109,8 @@ export function withhold(s: State, effects: readonly Effect[]): readonly Effect[
 }
 
 /**
- * Ends the silence after a start once f+1 other voters, at least one of them honest, have had time to answer. The
- * silence is limited, or a cluster whose nodes all start together might never begin.
+ * Ends the check once f+1 other voters, at least one of them honest, have had time to answer. The check also times out.
+ * Otherwise a cluster whose nodes all start together might never begin.
  */
 export function endSilence(s: State): void {
   if (s.memory === null || s.memory.metMs === null) return;
@@ -121,7 +124,7 @@ export function endSilence(s: State): void {
     monotonicMs - s.startedAtMs >= parameters.electionTimeoutMs;
   if (!isOver) return;
   s.memory.metMs = null;
-  // S1: with this node silent, perhaps no leader could be elected, so its timeouts begin now.
+  // S1: while this node withheld its votes, an election may have been impossible. So its timeouts start now.
   s.enteredAtMs = monotonicMs;
   s.resentAtMs = -Infinity;
 }

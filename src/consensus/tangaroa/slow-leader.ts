@@ -15,15 +15,18 @@ import { committableIndex, DebtHistory, scaled } from './state.ts';
 /** The median of this many rounds counts, because a faulty leader can prolong some of them. */
 export const ROUNDS_KEPT = 9;
 /**
- * The leader may take this many times as long as a round and a round trip together. With two or more, the most central
- * voter is never too distant for another one.
+ * The leader may take this multiple of a round plus a round trip. With a factor of two or more, no voter finds the most
+ * central voter too distant.
  */
 const TOLERANCE = 3;
 /** The share of the time for which a leader may be late. */
 const LATE_SHARE = 1 / 4;
-/** A leader that sends its peers this many bytes of new requests (6 Mbit/s) is busy. Its successor would be, too. */
+/**
+ * A leader that sends its peers new requests at this rate (6 Mbit/s) is busy rather than slow: its successor would have
+ * the same load.
+ */
 const BUSY_BYTES_PER_MS = 750;
-/** A doubled limit is halved once the leader has kept the lower one for this many request timeouts. */
+/** A doubled limit is halved once the leader has met the lower limit for this many request timeouts. */
 const RECOVERY_TIMEOUTS = 50;
 
 /** The time within which a quorum answers this node's pings; Infinity if no quorum does. `f` nodes cannot prolong it. */
@@ -70,7 +73,8 @@ export function isLeaderSlow(
   if (isLate) lateMs[longest.cause] += passedMs;
   timing.debtMs = Math.max(0, timing.debtMs + passedMs * (Number(isLate) - LATE_SHARE));
   recover(s, passedMs, longest.ms > allowedMs / 2);
-  // With S3's factor, this rule ends no term earlier than a waiting request would. So it cannot harm liveness.
+  // The threshold includes S3's backoff factor, so this rule ends no term earlier than a waiting request would. It
+  // therefore cannot harm liveness.
   const isFull = timing.debtMs >= scaled(s, parameters.requestTimeoutMs);
   if (isLate && isFull && timing.slowness === null) {
     const times = { tookMs: Math.round(longest.ms), allowedMs: Math.round(allowedMs) };
@@ -94,7 +98,7 @@ function longestWait(
   hasUnreadFrames: boolean,
 ): { readonly cause: SlowCause; readonly ms: number } {
   const responseMs = responseWaitMs(s);
-  // N1: the leader may let requests gather for a tick.
+  // N1: the leader may accumulate requests for one tick.
   const orderingMs =
     (hasUnreadFrames ? 0 : orderingWaitMs(s)) - tickMsOf(s.configuration.parameters);
   s.timing.isRequestWaiting = orderingMs > 0;
@@ -102,7 +106,8 @@ function longestWait(
   if (isLagging(s)) return { cause: 'ping', ms: 0 };
   const diskMs = hasUnreadFrames ? 0 : responseMs;
   const ms = Math.max(pingMs, diskMs, orderingMs);
-  // A slow processor or link delays the other two as well, and a slow disk delays the ordering.
+  // Attribute the delay to its root cause: a slow processor or link also delays disk and ordering, and a slow disk also
+  // delays ordering.
   if (2 * pingMs >= ms) return { cause: 'ping', ms };
   return { cause: 2 * diskMs >= ms ? 'disk' : 'ordering', ms };
 }
@@ -128,8 +133,9 @@ function orderingWaitMs(s: State): number {
 }
 
 /**
- * For how long the leader has not accepted an entry of its own, which takes a write to its disk (N1). The voter awaits
- * one entry at a time, and for half a request timeout at most, so that a lost Response cannot fill the debt.
+ * How long the leader has taken so far to accept its own entry, which needs a write to its disk (N1). The voter times
+ * one entry at a time, for at most half a request timeout, so that one lost Response cannot make the leader count as
+ * slow.
  */
 function responseWaitMs({ timing, leader, now, configuration }: State): number {
   const { index, sinceMs } = timing.awaited;
@@ -141,7 +147,7 @@ function responseWaitMs({ timing, leader, now, configuration }: State): number {
   return 0;
 }
 
-/** Whether the leader has ordered much since its debt began. */
+/** Whether the leader has ordered requests at a high rate since it began to be late. */
 function isBusy({ timing: { sinceDebt }, now, configuration }: State): boolean {
   const sentBytes = sinceDebt.newBytes * (configuration.members.length - 1);
   return sentBytes >= BUSY_BYTES_PER_MS * (now.monotonicMs - sinceDebt.beganMs);
@@ -165,8 +171,9 @@ function recover(s: State, passedMs: number, isLateByHalf: boolean): void {
 }
 
 /**
- * Called when the term ends. If its leader was slow, the limit doubles. So elections stop if all leaders are equally
- * slow. Voters that only joined, and the former leader, double it too, or each would begin another election.
+ * Called when the term ends. Doubles the limit if the leader was slow, so that elections stop if all leaders are
+ * equally slow. The former leader, and voters that only joined the suspicion, double it too. Otherwise each of them
+ * would start another election.
  */
 export function endTiming(s: State): void {
   const { slowness } = s.timing;

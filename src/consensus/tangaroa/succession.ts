@@ -16,8 +16,9 @@ export function endBelow(s: State, position: Committable['position']): Entry | n
 }
 
 /**
- * G6: whether the state contains the end of this epoch, and the proof is missing. A log that begins with that entry,
- * because the state came from peers (K6), cannot commit it again, so this node waits for their proof.
+ * G6: whether the state contains the entry that ends this epoch, while the proof is missing. If the log begins with
+ * that entry, because a snapshot came from peers (K6), the node cannot commit it again. It waits for the proof from its
+ * peers instead.
  */
 export function isPastEnd({ chain, genesis }: State): boolean {
   const last = chain.headerAt(chain.committed.index);
@@ -32,7 +33,7 @@ export function endEpoch(s: State, end: Entry, one: Committable): boolean {
   const { certificate, headers } = one;
   const held = s.chain.ascend(one.position, positionOf(end)) ?? [];
   const certified = certifiedPosition(certificate).index;
-  // Only `term` entries stand above the end (G2), and D5 keeps them few enough for the headers of a proof.
+  // Only `term` entries follow the end of the epoch (G2), and D5 keeps them few enough for the headers of a proof.
   const above = [...held.map(({ header }) => header), ...headers];
   const proof: EpochProof = {
     entry: end,

@@ -1,4 +1,6 @@
-/** Section 4: suspicion. A voter signs that it wants another leader, and these statements are counted. */
+/**
+ * Section 4: suspicion. A voter signs a request for a new term with another leader, and nodes count these statements.
+ */
 import { limits } from '../../base/limits.ts';
 import { REDIAL } from '../../base/redial.ts';
 import { bySigner } from '../model/certificate.ts';
@@ -18,9 +20,9 @@ import { candidateOf, learnTerm, prove } from './term.ts';
 const DIAL_ROUND_TRIPS = 5;
 
 /**
- * S1: signs, once, that this voter wants a term. The voter never wants a lower term than before, and never one above
- * the highest term that can be encoded. Only more than f faulty nodes can bring a cluster to that term, and then the
- * cluster stays there.
+ * S1: signs, once, that this voter asks for term `wanted`. The voter never asks for a lower term than before, nor for
+ * one above the highest encodable term. Only more than f faulty nodes can bring a cluster to that term, and the cluster
+ * then stays there.
  */
 export function suspect(s: State, wanted: Term, reason: SuspectReason): void {
   if (!s.isVoter || wanted <= s.term || wanted > limits.termMax) return;
@@ -63,7 +65,10 @@ export function onSuspect(s: State, from: NodeId, message: Verified<Suspect>): v
   if (statement.wanted <= s.term) prove(s, from);
 }
 
-/** S1 `joined` and S2: wants what f+1 voters want, and enters the term that a quorum wants. Returns whether it did. */
+/**
+ * S1 `joined` and S2: asks for the term that f+1 voters ask for, and enters the term that a quorum asks for. Returns
+ * whether it entered a term.
+ */
 export function enterWanted(s: State): boolean {
   if (!s.suspectsChanged) return false;
   s.suspectsChanged = false;
@@ -75,18 +80,21 @@ export function enterWanted(s: State): boolean {
   return s.term > before;
 }
 
-/** S1 `resigned`: wants the next term at once, but a later one only if nothing was overdue for a request timeout. */
+/**
+ * S1 `resigned`: asks for the next term at once, but for a later one only if nothing was overdue for a request timeout.
+ */
 export function onTransferLeadership(s: State, message: Verified<TransferLeadership>): void {
   const { wanted } = message.signed.statement;
   if (wanted === s.term + 1) return suspect(s, wanted, 'resigned');
   if (wanted <= s.term || wanted >= s.term + s.order.length) return;
   const calmMs = scaled(s, s.configuration.parameters.requestTimeoutMs);
   const isCalm = s.now.monotonicMs - s.enteredAtMs >= calmMs && overdueSinceMs(s) === null;
-  // S5: otherwise two slow leaders could pass the term to each other before either debt is full.
+  // S5: otherwise two slow leaders could keep handing over to each other before either is late long enough to be
+  // suspected.
   if (isCalm && s.timing.debtMs === 0) suspect(s, wanted, 'resigned');
 }
 
-/** E6, SIGTERM: the term's candidate gives up its term, and itself wants the next one. */
+/** E6, SIGTERM: the term's candidate gives up its term, and asks for the next one. */
 export function resignTerm(s: State): void {
   if (!s.isVoter || s.transfer !== null || candidateOf(s, s.term) !== s.self) return;
   const wanted = (s.term + 1) as Term;
@@ -117,8 +125,8 @@ function isUnlinked(s: State, passedMs: number): boolean {
 }
 
 /**
- * S1, S3: since when a request has exceeded the request timeout; null if none has. The timeout begins at the earliest
- * with the term.
+ * S1, S3: since when a request has exceeded the request timeout; null if none has. The timeout starts no earlier than
+ * the term.
  */
 function overdueSinceMs(s: State): number | null {
   const oldest = waitsSinceMs(s);

@@ -86,7 +86,9 @@ export function learnTerm(s: State, proof: TermProof): void {
   if (proof.type === 'bundle' && term === s.term) learnLeader(s, proof.bundle);
 }
 
-/** S2: only Suspects that want the term prove it. A faulty node may have added a Suspect that wants a lower one. */
+/**
+ * S2: keeps only the Suspects that ask for this term or a later one. A faulty node may have added one for a lower term.
+ */
 function wanting(term: Term, proof: Extract<TermProof, { type: 'suspicion' }>): TermProof {
   const suspects = proof.certificate.suspects.filter(({ statement }) => statement.wanted >= term);
   return { type: 'suspicion', certificate: { suspects } };
@@ -154,9 +156,9 @@ export function committedTerm(s: State): Term {
 }
 
 /**
- * S3: whether the term that ends has served clients. The age of a starving request soon exceeds the base timeout,
- * however many terms begin. A term in which requests were overdue counts as bad even if they have been executed since,
- * because the network or the load then needs longer timeouts.
+ * S3: whether the ending term has served clients. A starving request soon exceeds the base timeout, however many terms
+ * begin. A term in which requests were overdue has not served, even if they were executed later, because the network or
+ * the load then needs longer timeouts.
  */
 function hasServed(s: State): boolean {
   const own = s.suspects.get(s.self)?.signed.statement;
@@ -174,8 +176,8 @@ export type TermStatement = Extract<NodeStatement, { readonly term: Term }>;
 const OF_CANDIDATE: readonly string[] = ['append-entries', 'request-vote', 'transfer-leadership'];
 
 /**
- * E1: whether a statement of this term or a later one that only the term's candidate may sign was signed by another
- * node.
+ * E1: whether a node other than the term's candidate signed a statement that only the candidate may sign. Applies to
+ * this term and later ones.
  */
 export function isWrongCandidate(s: State, signer: NodeId, { kind, term }: TermStatement): boolean {
   return term >= s.term && OF_CANDIDATE.includes(kind) && signer !== candidateOf(s, term);

@@ -1,6 +1,6 @@
 /**
- * V1: remembers the statements of each signer in this (epoch, term), by index, to notice a statement that contradicts
- * them. The memory is bounded: it keeps only the last indexes of each signer.
+ * V1: keeps each signer's statements of this (epoch, term) by index, to detect a statement that contradicts them. To
+ * bound memory, it keeps only the most recent indexes of each signer.
  */
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
@@ -13,29 +13,28 @@ import type { EntriesBody } from '../model/message.ts';
 import type { EvidenceBody, Testimony } from '../model/testimony.ts';
 import type { Position } from '../model/position.ts';
 
-/** A kind of statement that can contradict another one of its signer. */
+/** The kinds of statements with which a signer can equivocate. */
 export type Spoken = Testimony['signed'];
 
-/** What a signer said about an index. */
 interface Said {
   readonly hash: Hash;
   /**
-   * The statement that names the index. Null if the signer named only a later index, because all entries up to a named
-   * position are remembered.
+   * The statement that names the index. Null if the signer named only a later index: the detector records all entries
+   * up to a named position.
    */
   readonly named: Spoken | null;
   readonly header: Header | null;
 }
 
-/** Hashes by index, of one statement or of all remembered ones of a signer; the newest come last. */
+/** The hashes that one statement, or all recorded statements of a signer, claim by index. The newest come last. */
 export type Account = Map<LogIndex, Said>;
 
 /** Two statements of one signer with different hashes at one index. */
 export type Contradiction = Pick<EvidenceBody, 'index' | 'first' | 'second'>;
 
 /**
- * What a statement claims: the positions that it names, and the entries that lead to its head, if they came with it. A
- * Response speaks only of the indexes that it names (V3).
+ * A statement claims the positions that it names, and the entries that lead to its head if they came with it. A
+ * Response claims only the indexes that it names (V3).
  */
 export function accountOf(signed: Spoken, entries: readonly Linked[] = []): Account {
   const [first, second] = namedPositions({ signed, headers: [] }) as [Position, Position];
@@ -110,8 +109,8 @@ function keyOf({ signer, statement }: Spoken): string {
 }
 
 /**
- * Proof that the signer named this hash at the index. If it named only a later entry, the proof includes the headers up
- * to that entry. The witness remembered them after this one, so it still has them.
+ * Proves that the signer claimed this hash at the index. If the signer named only a later entry, the proof includes the
+ * headers up to that entry. The detector recorded those after this one, so it has not evicted them.
  */
 export function testimonyOf(account: Account, index: LogIndex): Testimony {
   const headers: Header[] = [];
