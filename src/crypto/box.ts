@@ -12,12 +12,12 @@ function padded(value: Uint8Array): Uint8Array {
   return whole;
 }
 
-/** The place for which a value is encrypted. It opens nowhere else. */
+/** Binds a ciphertext to a secret and to a key's name, so that it cannot be decrypted under another name. */
 export interface BoxPlace {
   readonly secret: Uint8Array;
-  /** Must be used once only, as it is if it is random. */
+  /** Must never be reused. A random nonce satisfies this. */
   readonly nonce: Uint8Array;
-  /** The name of the key that holds the value. */
+  /** The name of the key that holds the value. It is authenticated as associated data. */
   readonly name: Uint8Array;
 }
 
@@ -25,7 +25,7 @@ export function encrypt(value: Uint8Array, { secret, nonce, name }: BoxPlace): U
   return xchacha20poly1305(secret, nonce, name).encrypt(padded(value));
 }
 
-/** Null if this value was not encrypted with the secret for this place. */
+/** Returns null if the value was not encrypted with these parameters. */
 export function decrypt(box: Uint8Array, { secret, nonce, name }: BoxPlace): Uint8Array | null {
   try {
     const whole = xchacha20poly1305(secret, nonce, name).decrypt(box);

@@ -1,4 +1,4 @@
-/** Chains of headers and entries: one hash names a prefix (section 1). */
+/** Chains of headers and entries, in which one hash identifies a whole prefix of the log (section 1). */
 import type { Linked } from '../consensus/model/entry.ts';
 import type { Header } from '../consensus/model/header.ts';
 import { positionOf } from '../consensus/model/entry.ts';
@@ -10,7 +10,7 @@ export function linksOf(headers: readonly Header[], digest: Digest): readonly Li
   return headers.map((header) => ({ header, hash: hashHeader(header, digest) }));
 }
 
-/** Whether each link names the previous one as its parent, and the first one `below` if that is given. */
+/** Whether each header names the previous one as its parent. If `below` is given, the first header must name it. */
 export function isChain(links: readonly Linked[], below: Position | null = null): boolean {
   return links.every(({ header }, i) => {
     const previous = links[i - 1];
@@ -19,7 +19,6 @@ export function isChain(links: readonly Linked[], below: Position | null = null)
   });
 }
 
-/** Whether the position lies on the chain. */
 export function isOnChain(links: readonly Linked[], { index, hash }: Position): boolean {
   const first = links[0];
   return first !== undefined && links[index - first.header.index]?.hash === hash;

@@ -13,7 +13,7 @@ import type { PublicKey, Signature } from '../consensus/model/ids.ts';
 import { SIGNATURE_BYTES } from '../consensus/model/layout.ts';
 import { hasSmallOrder, isCanonicalPoint } from './key.ts';
 
-// noble's synchronous functions need a hash function set here; every module that does so sets the same one.
+// noble's synchronous functions need a global hash function. Every module that sets it sets the same one.
 noble.hashes.sha512 = sha512;
 
 const PUBLIC_KEY_BYTES = 32;
@@ -27,7 +27,6 @@ export interface Ed25519 {
   publicKey(secretKey32: Uint8Array): PublicKey;
 }
 
-/** The functions of a native library. */
 export interface NativeEd25519 extends Ed25519 {
   readonly name: string;
 }
@@ -67,7 +66,7 @@ function littleEndian(bytes: Uint8Array): bigint {
 
 /**
  * The cofactored equation [8][S]B = [8]R + [8][k]A (ZIP-215), on canonical encodings. It also holds if the signer added
- * a point of small order to R, so it is used only for signatures that another node quotes (L3). It takes about 2 ms.
+ * a point of small order to R, so it is used only for signatures that another node relays (L3). It takes about 2 ms.
  */
 export function holdsWithCofactor(
   signature: Signature,
@@ -91,7 +90,7 @@ export const portableEd25519: Ed25519 = withChecks({
   publicKey: (secretKey32) => noble.getPublicKey(secretKey32),
 });
 
-/** L3's rule with a library for the equation. The encodings on which libraries differ are checked first. */
+/** Wraps a library so that it follows L3's rule: the encodings on which libraries disagree are rejected first. */
 export function withChecks(library: Ed25519): Ed25519 {
   return {
     verify: (signature, message, publicKey) =>

@@ -30,7 +30,7 @@ export interface HandshakeEpochs {
   readonly follow: (proof: EpochProof) => string | null;
 }
 
-/** When the former and the present key of a client were listed, in milliseconds since 1970. */
+/** When a client's previous key and its current key were added to the configuration, in milliseconds since 1970. */
 export interface KeyChange {
   readonly formerMs: number;
   readonly sinceMs: number;
@@ -38,7 +38,10 @@ export interface KeyChange {
 
 const VERIFIED_FOR: unique symbol = Symbol('the cluster whose genesis proves these epochs');
 
-/** The proofs of epoch 1 and all later ones, each verified by the epoch before. Only `verifyEpochs` makes such a list. */
+/**
+ * The proofs of epoch 1 and all later epochs, each verified with the keys of the epoch before. Only `verifyEpochs`
+ * creates such a list.
+ */
 export type VerifiedEpochs = readonly EpochProof[] & { readonly [VERIFIED_FOR]: ClusterId };
 
 export function isVerifiedEpochs(value: unknown): value is VerifiedEpochs {
@@ -92,7 +95,7 @@ export class Epochs {
     for (const proof of proofs ?? []) this.add(proof);
   }
 
-  /** A copy that ends with the epoch `last`. It can move on to later epochs while the original stays. */
+  /** Returns a copy that ends with the epoch `last`. Advancing the copy does not change the original. */
   copy(last: Epoch = this.configuration.epoch): Epochs {
     const copy = new Epochs(this.#genesis);
     for (const proof of this.#proofs.slice(0, last)) copy.add(proof);
@@ -113,7 +116,7 @@ export class Epochs {
     return [this.#genesis, ...this.#proofs.map(({ entry }) => entry)].map(configurationIn);
   }
 
-  /** Adds a proof that this node has committed or verified itself. Any other one needs `follow`. */
+  /** Adds a proof that this node has committed or verified itself. Use `follow` for unverified proofs. */
   add(proof: EpochProof): void {
     const next = configurationIn(proof.entry);
     assert(next.epoch === this.#proofs.length + 1, 'epochs follow one another');
@@ -140,7 +143,6 @@ export class Epochs {
     return this.#proofs[epoch - 1] ?? null;
   }
 
-  /** The proofs of all later epochs, in order. */
   proofsAfter(epoch: Epoch): readonly EpochProof[] {
     return this.#proofs.slice(epoch);
   }
@@ -182,8 +184,8 @@ export class Epochs {
   }
 
   /**
-   * Explains why a client that proved its name gets only proofs of epochs: it was removed. Null if it was not. Null for
-   * nodes, too: a removed node serves others until they can continue without it (G8).
+   * Explains why an authenticated client gets only proofs of epochs: it was removed. Returns null if it was not, and
+   * for all nodes, because a removed node serves its peers until they can continue without it (G8).
    */
   whyRemoved(role: LinkRole, id: string): string | null {
     const lists = ({ clients }: Configuration): boolean => clients.some((each) => each.id === id);
@@ -210,7 +212,7 @@ export class Epochs {
     return [nextKey, publicKey].filter((key) => key !== null);
   }
 
-  /** L1: whether this key may carry a link of the node. */
+  /** L1: whether the node may use this key for its links. */
   isLatestKey(id: NodeId, key: PublicKey): boolean {
     return this.latestKeysOf(id).some((each) => equalBytes(each, key));
   }
@@ -220,7 +222,7 @@ export class Epochs {
     return keySince(this.#configurations, id);
   }
 
-  /** W14: for each client that had another key under its name before: when that key was listed, and when the present one. */
+  /** W14: for each client name whose key was replaced, when the previous key and the current key were added. */
   get keyChanges(): ReadonlyMap<string, KeyChange> {
     const listed = new Map<string, { readonly key: PublicKey; readonly sinceMs: number }>();
     const changes = new Map<string, KeyChange>();
@@ -235,7 +237,7 @@ export class Epochs {
     return changes;
   }
 
-  /** The standby that has taken the vote of a node; null if none has. */
+  /** The standby that replaced a voter; null if none did. */
   replacementOf(id: NodeId): NodeId | null {
     return replacementOf(this.#configurations, id);
   }
@@ -246,7 +248,7 @@ export class Epochs {
     return members.findLast((member) => member.id === id)?.address ?? null;
   }
 
-  /** L1: the keys with which a node or client may prove its name, the newest first. They include removed keys. */
+  /** L1: the keys with which a node or client may authenticate, the newest first. They include removed keys. */
   keysOf(role: LinkRole, id: string): readonly PublicKey[] {
     return (role === 'peer' ? this.#nodeKeys : this.#clientKeys).get(id) ?? [];
   }
@@ -256,7 +258,7 @@ export class Epochs {
       this.#noteKey(id, publicKey);
       if (nextKey !== null) this.#noteKey(id, nextKey);
     }
-    // The id of a client is the hash of its key (C1), so it has only one.
+    // A client's id is the hash of its key (C1), so each client has only one key.
     for (const { id, publicKey } of clients)
       if (!this.#clientKeys.has(id)) this.#clientKeys.set(id, [publicKey]);
   }

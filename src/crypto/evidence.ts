@@ -1,5 +1,6 @@
 /**
- * V1: checks evidence with the public keys alone. Evidence is two signed statements that no honest node makes together.
+ * V1: checks evidence with the public keys alone. Evidence consists of two signed statements that no honest node would
+ * both make.
  */
 import { limits } from '../base/limits.ts';
 import { hashSaid, namedPositions } from '../consensus/model/evidence.ts';
@@ -10,7 +11,7 @@ import type { Signatures } from './signatures.ts';
 import type { Fault } from './verdict.ts';
 import { invalid } from './verdict.ts';
 
-/** V1: checks evidence with the keys of the epoch in question. */
+/** V1: checks evidence with the keys of the epoch in which it was signed. */
 export function checkEvidence(evidence: EvidenceBody, signatures: Signatures): Fault | null {
   return checkContradiction(evidence, signatures.digest, (signed) => signatures.testimony(signed));
 }
@@ -50,12 +51,13 @@ function checkContradiction(
   return checkSignature(first.signed) ?? checkSignature(second.signed);
 }
 
-/** Whether a testimony's headers, if it has any, lead to a position that its statement names. */
+/** Whether the headers, if there are any, lead to a position that the statement names. */
 function isLinked(testimony: Testimony, digest: Digest): boolean {
   const { headers, signed } = testimony;
   if (headers.length === 0) return true;
-  // V3: a Response speaks only of the indexes that it names. After N2's exception an honest voter may name a higher
-  // position whose chain contradicts a lower position that it named before. A leader has a single chain in a term.
+  // V3: a Response vouches only for the indexes that it names. After N2's exception, an honest voter may name a higher
+  // position whose chain contradicts a lower position that it named before. A leader, in contrast, has a single chain
+  // in a term.
   if (signed.statement.kind === 'append-entries-response') return false;
   if (headers.length > limits.fetchHeadersMax) return false;
   const links = linksOf(headers, digest);

@@ -1,7 +1,7 @@
 /**
- * L1: both ends of a link prove their names before either sends data. `initiator.ts` and `acceptor.ts` are pure state
- * machines that turn frames into frames and verdicts. Nodes, browsers and the simulator share them, and provide sockets
- * and timers. This file has the parts that both sides need.
+ * L1: both ends of a link authenticate before either sends data. `initiator.ts` and `acceptor.ts` are pure state
+ * machines that turn received frames into frames to send and a result. Nodes, browsers and the simulator share them,
+ * and provide sockets and timers. This file has the parts that both sides need.
  */
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ClusterId, Epoch, Signature } from '../consensus/model/ids.ts';
@@ -30,8 +30,8 @@ export interface LinkOptions {
 }
 
 /**
- * The bytes that each side signs: both ids, both nonces, and the channel if it is known. They include `side`, so that
- * nobody can send an end its own signature back.
+ * The bytes that each side signs: both ids, both nonces, and the TLS channel if it is known. They include `side`, to
+ * prevent reflection attacks.
  */
 export function provenBytes(
   side: HandshakeStatement['side'],
@@ -54,10 +54,10 @@ export function provenBytes(
   return signingBytes(hello.clusterId, plain[side], statement);
 }
 
-/** Accepts each epoch once and in order. Otherwise a stranger could send old epochs for ever. */
+/** Accepts each epoch once and in order. Otherwise an unauthenticated peer could send old epochs indefinitely. */
 export class EpochReader {
   readonly #follow: HandshakeEpochs['follow'];
-  /** The newest epoch that this side has and the other side knows of. */
+  /** The newest epoch that the other side knows this side to have. */
   #known: Epoch;
 
   constructor({ epochs, follow }: HandshakeEpochs) {
@@ -79,12 +79,12 @@ export function framesOf(proofs: readonly EpochProof[]): readonly EpochFrame[] {
   return proofs.map((proof) => ({ kind: 'epoch', proof }));
 }
 
-/** Creates a Reject, and cuts its reason to the length that the frame can hold. */
+/** Truncates the reason to the length that the frame can hold. */
 export function reject(code: RejectCode, reason: string): Reject {
   return { kind: 'reject', code, reason: printable(reason) };
 }
 
-/** Limits a stranger's text to some printable ASCII characters, because it reaches logs and terminals. */
+/** Truncates and sanitizes text from an unauthenticated peer, because it reaches logs and terminals. */
 export function printable(text: string): string {
   return text.replace(/[^ -~]/gu, '?').slice(0, 200);
 }

@@ -25,7 +25,7 @@ export interface InitiatorOptions extends LinkOptions {
 export type InitiatorStep =
   /** Frames to send, in order. Empty if this side waits for another frame before its next step. */
   | { readonly type: 'answer'; readonly frames: readonly HandshakeFrame[] }
-  /** The key with which the acceptor proved its name. */
+  /** `key` is the key with which the acceptor authenticated. */
   | { readonly type: 'connected'; readonly key: PublicKey }
   | {
       readonly type: 'failed';
@@ -35,9 +35,7 @@ export type InitiatorStep =
       readonly reason: string;
     };
 
-/**
- * The dialing side of a handshake. Send `hello`, then pass each frame to `receive` until it is `connected` or `failed`.
- */
+/** Send `hello`, then pass each frame to `receive` until it returns `connected` or `failed`. */
 export class Initiator {
   readonly hello: Hello;
   readonly #acceptor: NodeId;
@@ -60,8 +58,8 @@ export class Initiator {
   }
 
   /**
-   * Whether epoch frames may come, which are larger than others. Even if the Challenge showed none, an epoch may have
-   * ended since.
+   * Whether epoch frames, which are larger than others, may arrive. Even if the Challenge named no later epoch, one may
+   * have begun since.
    */
   get takesEpochs(): boolean {
     return this.#challenge !== null && !this.#hasTurned;

@@ -62,7 +62,6 @@ function decodePoint(bytes: PublicKey): Point | null {
   }
 }
 
-/** All keys of a configuration, with the names of their owners. */
 export function keysOf({
   members,
   clients,

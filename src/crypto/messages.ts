@@ -121,7 +121,7 @@ function checkShownBase(
   );
 }
 
-/** E1: a quorum must want the term, unless it is the first of the epoch. */
+/** E1: a quorum must have asked for the term, unless it is the first of the epoch. */
 function checkWanted({ signed, suspicion }: RequestVote, signatures: Signatures): Fault | null {
   const { term } = signed.statement;
   if (suspicion !== null) return checkSuspicion(suspicion, term, signatures);

@@ -5,7 +5,7 @@ import type { Verified } from '../consensus/model/verified.ts';
 export type Fault =
   /** A bad signature, quorum, chain or shape. The sender is faulty, so its link is closed (L2). */
   | { readonly type: 'invalid'; readonly reason: string }
-  /** The message is of another epoch, which this keyring cannot judge. */
+  /** The message is of another epoch, so this keyring cannot verify it. */
   | { readonly type: 'other-epoch'; readonly epoch: Epoch }
   /**
    * The message is dropped: its signer is not in the configuration, or this node does not know enough to check it (N2).
@@ -43,7 +43,6 @@ export function believed<T>(message: T): Verdict<T> {
   return verdict(message, null);
 }
 
-/** The first fault that `check` finds among `items`, or null. */
 export function firstFault<T>(items: readonly T[], check: (item: T) => Fault | null): Fault | null {
   for (const item of items) {
     const fault = check(item);

@@ -1,4 +1,4 @@
-/** Remembers verified signatures, so that certificates made of them need no new checks (M6). */
+/** Caches verified signatures, so that certificates made of them need no new checks (M6). */
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
 import type { PublicKey, Signature } from '../consensus/model/ids.ts';
@@ -10,9 +10,9 @@ interface Remembered {
 }
 
 /**
- * At most `max` statements by their digests, each with the last signature that was valid. They are in two generations,
- * which forget the least recently used ones. A statement that is found in the older generation moves to the younger one.
- * When the younger one is full, the older one is dropped.
+ * Holds at most `max` statements by digest, each with its last valid signature. Two generations approximate an LRU
+ * cache. A hit in the old generation moves the statement to the young one. When the young generation is full, the old
+ * one is dropped.
  */
 export class VerifiedSignatures {
   readonly #generationMax: number;

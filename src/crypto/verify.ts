@@ -1,6 +1,7 @@
 /**
  * Verifies messages: every signature, hash link and quorum, with the keys of one configuration. A new configuration
- * gets a new `Verifier`. `wire/` has already checked that bodies, queries and results match their signed digests.
+ * gets a new `MessageVerifier`. `wire/` has already checked that bodies, queries and results match their signed
+ * digests.
  */
 import type { Change } from '../consensus/model/change.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
@@ -21,7 +22,7 @@ import type { SignatureDeps, SignatureOptions } from './signatures.ts';
 import type { Verdict } from './verdict.ts';
 import { verdict } from './verdict.ts';
 
-/** Each verdict is about the whole argument. No part of the argument may be used before. */
+/** Each method verifies its whole argument. Callers must not use any part of the argument before it is verified. */
 export class Verifier {
   readonly signatures: Signatures;
 
@@ -29,7 +30,7 @@ export class Verifier {
     this.signatures = new Signatures(options, deps);
   }
 
-  /** Signatures checked so far, without remembered ones (M6). */
+  /** Signatures checked so far, excluding cache hits (M6). */
   get checked(): number {
     return this.signatures.checked;
   }

@@ -35,17 +35,17 @@ const NO_EXPIRY: CommandProblem = {
     'values cannot expire in this cluster, because an earlier release has made it. They can in a new one that `tangaroa restore` makes of a backup',
 };
 
-/** In 1973. Every time in seconds is lower, and a put with it would delete its key. */
+/** A time in 1973. Any timestamp in seconds is lower, and a put with it would expire its key at once. */
 const EXPIRES_AT_MS_MIN = 100_000_000_000;
 
-/** Why a time must be in another unit than milliseconds; null if it need not be. */
+/** Returns an error if the time is too small to be in milliseconds, or null. */
 export function whyNotMilliseconds(expiresAtMs: number): string | null {
   return expiresAtMs < EXPIRES_AT_MS_MIN
     ? `expiresAtMs counts milliseconds since 1970, and ${expiresAtMs} is before 1974: if it counts seconds, multiply it by 1000; for a duration, use ttlMs`
     : null;
 }
 
-/** X1: the problem with the time at which a value shall expire. */
+/** X1: validates the expiry of a put. */
 function expiryProblem({ ttlMs, expiresAtMs }: Lasting, edition: Edition): CommandProblem | null {
   if (ttlMs === undefined && expiresAtMs === undefined) return null;
   if (ttlMs !== undefined && expiresAtMs !== undefined)
@@ -91,8 +91,8 @@ function sizeOf(item: Operation | Compare): number {
 }
 
 /**
- * Null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason why not. `edition`: that
- * of the cluster.
+ * Returns null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason. `edition`
+ * is the cluster's format version.
  */
 export function commandProblem(command: Command, edition: Edition = 2): CommandProblem | null {
   if (command.type === 'scan') {

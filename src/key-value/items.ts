@@ -1,4 +1,4 @@
-/** Items as records of the state, and the items that a command reads and changes. */
+/** The encoding of items as records of the state, and the store through which commands read and change them. */
 import { decode } from '../base/binary.ts';
 import { toHex } from '../base/bytes.ts';
 import { joined, rest, struct, type Codec } from '../base/codec.ts';
@@ -39,12 +39,12 @@ const REVISION_BYTES = 12;
 
 /** X2: when a record expires; null for never. */
 export function expiryOf(key: Uint8Array, record: Uint8Array): number | null {
-  // Most records never do, and their value begins with its kind alone.
+  // Fast path: most records never expire, and their first byte after the revision has no expiry bits.
   if ((record[REVISION_BYTES] ?? 0) <= COUNTER) return null;
   return ITEM.decode(key, record).expiresAtMs ?? null;
 }
 
-/** X1: null also if the item has expired. */
+/** X1: returns null if the item does not exist or has expired. */
 export function getItem(
   { state, isPast }: Pick<RawQueryContext, 'state' | 'isPast'>,
   key: Uint8Array,
@@ -59,7 +59,7 @@ export class Items {
   readonly #context: RawContext;
   readonly #arena: Writer;
 
-  /** `arena`: the buffer for records. */
+  /** Records are encoded into `arena`. */
   constructor(context: RawContext, arena: Writer) {
     this.#context = context;
     this.#arena = arena;
@@ -69,7 +69,7 @@ export class Items {
     return getItem(this.#context, key);
   }
 
-  /** X1: the time of the log decides when the item expires, and not the clock of a client. */
+  /** X1: the expiry is computed from the log's time, not from a client's clock. */
   put(key: Uint8Array, { value, expiresAtMs, ttlMs }: Lasting): Revision {
     const { index, written: order, now, state } = this.#context;
     const made = { index, order };

@@ -1,4 +1,4 @@
-/** The key-value service: a machine with an encoding of its own. */
+/** The key-value service, as a state machine with its own encoding. */
 import { limits } from '../base/limits.ts';
 import { plainIn } from '../base/sealed-prefixes.ts';
 import { Writer } from '../base/writer.ts';
@@ -25,10 +25,10 @@ import type { Edition, Item } from './value.ts';
 
 /** Records and results share buffers of this size, because that needs fewer allocations. */
 const ARENA_BYTES = 65_536;
-/** The buffer is replaced when it has less room than this, which is enough for most commands. */
+/** The buffer is replaced when it has less free space than this, which is enough for most commands. */
 const COMMAND_BYTES = 2_048;
 
-/** The cost of a command: operations of the request, and reads of the entry. */
+/** What a command costs of the request's budget of operations, and of the entry's budget of reads. */
 function costOf(
   command: Command,
   { scanReads }: RawQueryContext,
@@ -39,7 +39,7 @@ function costOf(
     case 'scan':
       return { operations: 1, reads: scanReads };
     case 'transaction': {
-      // The longer list counts, whichever of them runs.
+      // The longer branch counts, whichever of the two runs.
       const longest = Math.max(command.then.length, command.else.length);
       const operations = 1 + command.compares.length + longest;
       return { operations, reads: operations };
@@ -85,7 +85,7 @@ function begin(command: Command, context: RawQueryContext): ResultCode | null {
 class KeyValueMachine implements RawMachine {
   readonly raw = true;
   readonly name = 'key-value';
-  /** X2: missing in edition 1, in which nothing expires. */
+  /** X2: undefined in format version 1, in which nothing expires. */
   readonly expiryOf?: typeof expiryOf;
   readonly #edition: Edition;
   #arena = new Writer(0);
@@ -128,7 +128,7 @@ function isRead(command: Command): command is Get | Scan {
   return command.type === 'get' || command.type === 'scan';
 }
 
-/** Edition 1 is that of clusters of earlier releases. */
+/** Clusters that earlier releases created use format version 1. */
 export function keyValueMachine(edition: Edition = 2): RawMachine {
   return new KeyValueMachine(edition);
 }
@@ -137,8 +137,8 @@ export function keyValueMachine(edition: Edition = 2): RawMachine {
 const FRAME_BYTES = 8 + limits.keyBytesMax;
 
 /**
- * Reads the items of a range, including the entry's writes so far. Three things limit a scan: its own limit, the room
- * for the answer, and the reads of the entry.
+ * Reads the items of a range, including the entry's writes so far. A scan ends at its own limit, at the size limit of
+ * the answer, or when the entry's budget of reads is used up.
  */
 async function scan(
   { start, end, limit }: Scan,

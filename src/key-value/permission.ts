@@ -8,16 +8,17 @@ import type { Command, Operation } from './command.ts';
 
 const ANY_WRITE: Touched = { access: 'write', start: new Uint8Array(), end: null };
 
-/** The first keys that the role does not permit; null if the client may execute the whole command. */
+/** The first key range that the role does not permit; null if the client may execute the whole command. */
 export function forbiddenIn(command: Command, role: string): Touched | null {
   if (role === 'writer' || role === 'admin') return null;
-  // Nodes of all releases have to answer plain readers alike, and the first releases refused all their transactions.
+  // The first releases refused all transactions of the `reader` role, and nodes of all releases must return the same
+  // result.
   const isRefused = role === 'reader' ? command.type === 'transaction' : !isRole(role);
   if (isRefused) return ANY_WRITE;
   return touchedBy(command).find((keys) => !mayAccess(role, keys.access, keys)) ?? null;
 }
 
-/** Both lists of a transaction count, whichever runs, because a client's rights must not depend on the data. */
+/** Both branches of a transaction count, whichever runs, because a client's rights must not depend on the data. */
 function touchedBy(command: Command): readonly Touched[] {
   switch (command.type) {
     case 'scan':
@@ -33,7 +34,7 @@ function touchedBy(command: Command): readonly Touched[] {
   }
 }
 
-/** Q4: the values that a command may write. Here, too, both lists of a transaction count. */
+/** Q4: the values that a command may write, in either branch of a transaction. */
 export function writtenBy(command: Command): readonly Written[] {
   switch (command.type) {
     case 'put':

@@ -35,7 +35,6 @@ export function operate(operation: Operation, items: Items): OperationResult | E
   }
 }
 
-/** An upper bound for the size of the encoded result. */
 export function sizeOf(result: OperationResult | ErrorResult): number {
   return result.type === 'get' && result.found !== null ? bytesOfValue(result.found) : 21;
 }
@@ -57,7 +56,7 @@ function isRelated(relation: Relation, order: number | null): boolean {
   }
 }
 
-/** `stored`: what the compared key has; null if it does not exist. */
+/** `stored` is null if the compared key does not exist. */
 export function holds(compare: Compare, stored: Stored | null): boolean {
   switch (compare.type) {
     case 'exists':
@@ -73,7 +72,7 @@ export function holds(compare: Compare, stored: Stored | null): boolean {
   }
 }
 
-/** Executes a transaction. If an operation fails, the error names it, and nothing is changed. */
+/** If an operation fails, the error names it, and nothing is changed. */
 export function transact(
   transaction: Transaction,
   items: Items,

@@ -8,9 +8,9 @@ import { limits } from '../base/limits.ts';
 export type Value = Uint8Array | bigint;
 
 /**
- * Identifies the write that made an item, by the log index of its entry and its place among the entry's writes, from 0.
- * The index alone is not enough. Two writes to a key may share an entry, and a compare-and-set that saw the first must
- * fail after the second. `{0, 0}` means that the key does not exist.
+ * Identifies the write that created an item: the log index of its entry, and its order among the entry's writes, from
+ * 0. The index alone is not enough, because two writes to a key may share an entry, and a compare-and-set that saw the
+ * first must fail after the second. `{0, 0}` means that the key does not exist.
  */
 export interface Revision {
   readonly index: number;
@@ -18,18 +18,18 @@ export interface Revision {
 }
 
 /**
- * Determines the commands that a machine executes. The genesis names it, because all nodes have to execute the same, and
- * earlier releases know only edition 1, in which no value expires.
+ * Determines which commands the state machine executes. The genesis fixes it as `edition`, because all nodes must
+ * execute the same commands. Earlier releases know only version 1, in which no value expires.
  */
 export type Edition = 1 | 2;
 
-/** X1: a value with the time at which it expires, in milliseconds since 1970. Without a time it never does. */
+/** X1: `expiresAtMs` is in milliseconds since 1970. Without it, the value never expires. */
 export interface Expiring {
   readonly value: Value;
   readonly expiresAtMs?: number | undefined;
 }
 
-/** A value as a put gives it. `ttlMs`: how long after the write it expires. */
+/** The value of a put. `ttlMs` is the time from the write until the value expires. */
 export interface Lasting extends Expiring {
   readonly ttlMs?: number | undefined;
 }
@@ -46,7 +46,6 @@ export const NO_REVISION: Revision = { index: 0, order: 0 };
 export const COUNTER_MIN: bigint = -(1n << 63n);
 export const COUNTER_MAX: bigint = (1n << 63n) - 1n;
 
-/** Compares revisions: negative, zero or positive. */
 export function compareRevisions(a: Revision, b: Revision): number {
   return a.index !== b.index ? a.index - b.index : a.order - b.order;
 }
@@ -57,7 +56,7 @@ export function compareValues(a: Value, b: Value): number | null {
   return typeof b === 'bigint' ? null : compareBytes(a, b);
 }
 
-/** The bound of a range: a key after its 16-bit length. It may be empty. */
+/** A key with a 16-bit length prefix. As the bound of a range, it may be empty. */
 export const bound: Codec<Uint8Array> = {
   write: (writer, key) => writer.u16(key.length).raw(key),
   read: (reader) => {
@@ -73,10 +72,10 @@ export const key: Codec<Uint8Array> = checked(bound, ({ length }) =>
 
 /** The lowest bit of the first byte: whether the value is a counter. */
 export const COUNTER = 1;
-/** The bits above it: which milliseconds follow. */
+/** The next bits of that byte: whether an expiry time or a TTL follows. */
 const EXPIRES = { never: 0, at: 2, after: 4 } as const;
 
-/** A value in any of its forms, with `content` as the encoding of bytes. */
+/** A value with an optional expiry time or TTL. `content` encodes values that are bytes. */
 function lasting(content: Codec<Uint8Array>): Codec<Lasting, Edition> {
   return {
     write: (writer, { value: written, expiresAtMs, ttlMs }) => {
@@ -102,7 +101,7 @@ function lasting(content: Codec<Uint8Array>): Codec<Lasting, Edition> {
 
 export const lastingValue: Codec<Lasting, Edition> = lasting(bytes(limits.valueBytesMax));
 
-/** A value as it is stored, with `content` as the encoding of bytes. */
+/** A stored value may have an expiry time, but no TTL. `content` encodes values that are bytes. */
 export function expiring(content: Codec<Uint8Array>): Codec<Expiring> {
   const stored = lasting(content);
   return {
@@ -117,7 +116,7 @@ export function expiring(content: Codec<Uint8Array>): Codec<Expiring> {
 
 export const expiringValue: Codec<Expiring> = expiring(bytes(limits.valueBytesMax));
 
-/** A value alone, which is compared. */
+/** A value without expiry, as in a compare. */
 export const value: Codec<Value> = converted<Value, Lasting, unknown>(
   { write: lastingValue.write, read: (reader) => lastingValue.read(reader, 1) },
   (alone) => ({ value: alone }),

@@ -1,6 +1,6 @@
 /** Valid addresses of members: addresses that every node and client can dial. */
 
-// Node and browsers both have this class, but this room is compiled without the types of either.
+// Node and browsers both have this class, but this module is compiled without the types of either.
 declare const URL: new (url: string) => { readonly hostname: string };
 
 const PARTS =
@@ -18,7 +18,7 @@ export function isAddress(text: string): boolean {
 }
 
 function isHost(host: string): boolean {
-  // A final dot marks a complete name.
+  // A trailing dot marks a fully qualified name.
   const labels = host.replace(/\.$/u, '').split('.');
   if (NUMBER.test(labels.at(-1) ?? '')) return IPV4.test(host);
   return host.length <= 253 && !host.startsWith('-') && !labels.includes('');

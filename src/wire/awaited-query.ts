@@ -1,4 +1,4 @@
-/** A question that a node answers once it has applied a certain entry (C8). */
+/** A query that a node answers once it has applied a given entry (C8). */
 import { decode, DecodeError, type Decoded } from '../base/binary.ts';
 import { rest, struct, u53, type Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
@@ -6,7 +6,7 @@ import { NODE_CODES } from '../base/node-codes.ts';
 import { Writer } from '../base/writer.ts';
 
 export interface AwaitedQuery {
-  /** The index of the entry. */
+  /** The log index that the node must have applied. */
   readonly since: number;
   readonly query: Uint8Array;
 }
@@ -23,7 +23,7 @@ export function encodeAwaitedQuery(awaited: AwaitedQuery): Uint8Array {
 /** Decodes a query as a view of `bytes`; never throws. */
 export function decodeAwaitedQuery(bytes: Uint8Array): Decoded<AwaitedQuery> {
   return decode(bytes, (reader) => {
-    if (reader.u8() !== NODE_CODES.awaited) throw new DecodeError('no question that waits');
+    if (reader.u8() !== NODE_CODES.awaited) throw new DecodeError('not an awaited query');
     return layout.read(reader, null);
   });
 }

@@ -30,7 +30,7 @@ import type { NodeStatement, Signed, StatementOf } from '../consensus/model/stat
 import type { ClientContext } from './context.ts';
 import { signed } from './signed.ts';
 
-/** Signatures, strictly ascending by signer. So there is one encoding, and each signer counts once. */
+/** Signatures must be strictly ascending by signer, so that there is one encoding and each signer counts once. */
 export function signatures<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<readonly Signed<NodeStatement & StatementOf<K>>[]> {

@@ -14,7 +14,7 @@ import type { ClientContext } from './context.ts';
 import { evidence } from './evidence.ts';
 import { signed } from './signed.ts';
 
-/** Uses a writer of its own, because the message around it is being written. */
+/** Uses a new writer, because the enclosing message may be using the shared one. */
 function bytesOf(value: Configuration): Uint8Array {
   const writer = new Writer(4_096);
   configuration.write(writer, value);
@@ -26,7 +26,7 @@ export function configurationDigest(value: Configuration, digest: Digest): Hash 
   return digest(bytesOf(value));
 }
 
-/** The configuration has its own length, because its digest is signed. */
+/** The configuration has its own length prefix, because its digest is signed. */
 export const change: Codec<Change, ClientContext> = converted(
   struct({
     encoded: bytes(limits.configurationBytesMax),

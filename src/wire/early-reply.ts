@@ -1,7 +1,7 @@
 /**
- * A process tells a voter which replies it wants to all requests of its session: usual ones, early ones (C7), replies
- * that make a receipt (R2), or replies that share a signature (C10). The voter sends each early reply or receipt as an
- * answer to this question. So programs of earlier releases that use the same key ignore them.
+ * A client process sends a voter a query that sets the reply mode of its session: usual replies, early replies (C7),
+ * replies that form a receipt (R2), or replies that share a signature (C10). The voter sends each early reply or
+ * receipt as an answer to this query, so that clients of earlier releases with the same key ignore them.
  */
 import type { Decoded } from '../base/binary.ts';
 import { decode } from '../base/binary.ts';
@@ -12,9 +12,9 @@ import { hash, index, term } from '../consensus/model/layout.ts';
 import { resultsLayout } from './results.ts';
 
 /**
- * The last three are of C10. In an entry with the requests of many clients, `early-shared` means `shared`, and
- * `early-spared` means that the voter replies only if the client has sent the request to it. Nodes answer with an error
- * to kinds that they do not know.
+ * The last three modes belong to C10. For an entry with requests of many clients, `early-shared` acts as `shared`, and
+ * with `early-spared` the voter replies only if the client sent the request to it. Nodes answer unknown modes with an
+ * error.
  */
 const WISHES = ['usual', 'early', 'receipt', 'shared', 'early-shared', 'early-spared'] as const;
 
@@ -26,12 +26,15 @@ export function askFor(wish: ReplyWish): Uint8Array {
   return Uint8Array.of(NODE_CODES.replies, WISHES.indexOf(wish));
 }
 
-/** The kind of replies that a process asks for; null if the query asks for something else. */
+/** Returns null for any other query. */
 export function replyWishIn([code, wish = WISHES.length, ...rest]: Uint8Array): ReplyWish | null {
   return code === NODE_CODES.replies && rest.length === 0 ? (WISHES[wish] ?? null) : null;
 }
 
-/** The nonce of the question: the session, twice. A refusal names a question by the first half of its nonce. */
+/**
+ * The nonce of the reply mode query is the session id twice, because a refusal identifies a query by the first half of
+ * its nonce.
+ */
 export function sessionNonce(session: string): string {
   return session.repeat(2);
 }

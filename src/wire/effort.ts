@@ -7,7 +7,7 @@ import type { Digest } from '../consensus/model/ids.ts';
 import type { EntriesBody, PeerMessage, ProofBody } from '../consensus/model/message.ts';
 import { signaturesIn } from './entry.ts';
 
-/** How many signatures a node has to check at most to verify a message: the message's own, and all in it. */
+/** An upper bound on the signatures that verifying a message takes: its own, and all that it contains. */
 export function signaturesOf(message: PeerMessage, digest: Digest): number {
   switch (message.kind) {
     case 'append-entries':

@@ -63,7 +63,7 @@ export function formatEvidenceLine(
   return line;
 }
 
-/** Parses a line. Returns its content, or the name of a wrong field and the fault in it. */
+/** Returns the line's content, or an error that names the invalid field. */
 export function parseEvidenceLine(text: string, digest: Digest): ProofLineResult<EvidenceLine> {
   return parseProofLine(text, FORMAT, (line) => readEvidence(line, digest));
 }

@@ -37,7 +37,7 @@ export const evidence: Codec<EvidenceBody> = struct({
   second: testimony,
 });
 
-/** The first byte of such a query. The host answers it itself, without the machine. */
+/** The host answers this query itself, without the state machine. */
 export const EVIDENCE_QUERY: number = NODE_CODES.evidence;
 
 export function encodeEvidence(body: EvidenceBody): Uint8Array {
@@ -60,7 +60,7 @@ export function decodeEvidenceQuery(bytes: Uint8Array): Decoded<EvidenceId> {
   });
 }
 
-/** Null if the node does not have it. */
+/** Null if the node does not have the requested evidence. */
 const answer = optional(evidence);
 
 export function encodeEvidenceAnswer(body: EvidenceBody | null): Uint8Array {

@@ -1,6 +1,6 @@
 /**
- * Frames of the handshake (L1): version ‖ code of handshakes ‖ code of the frame ‖ fields. The layouts of Hello and
- * Reject are the same in every version, so that nodes of different versions can tell each other why they disconnect.
+ * Frames of the handshake (L1): version ‖ code of handshakes ‖ code of the frame ‖ fields. Hello and Reject have the
+ * same layout in every version, so that nodes of different versions can report why they disconnect.
  */
 import { assert } from '../base/assert.ts';
 import { DecodeError, decode } from '../base/binary.ts';
@@ -69,7 +69,7 @@ const frames: Codec<Fields, WireContext | null> = union(
   'no frame of a handshake',
 );
 
-/** Encodes a frame. The reason of a Reject is cut at 255 bytes. */
+/** The reason of a Reject is truncated to 255 bytes. */
 export function encodeHandshake(frame: HandshakeFrame): Uint8Array {
   const version = frame.kind === 'hello' ? frame.version : versionOf(CODES[frame.kind]);
   const bytes = Writer.written((writer) =>
@@ -89,8 +89,8 @@ function frameBytesMax(takesEpochs: boolean): number {
 }
 
 /**
- * Decodes a frame. The two sides of the handshake check the order of frames themselves. Only with a context does this
- * accept frames that prove an epoch.
+ * Accepts frames that prove an epoch only if `context` is given. The initiator and the acceptor check the order of
+ * frames themselves.
  */
 export function decodeHandshake(
   bytes: Uint8Array,

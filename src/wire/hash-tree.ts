@@ -1,7 +1,7 @@
 /**
- * C10: a hash tree, as in RFC 9162 (Certificate Transparency). One signature under its root covers all leaves, and the
- * hashes beside the way from a leaf to the root prove that leaf to anybody. The hash of a leaf begins with another byte
- * than that of an inner node, so none can stand for the other.
+ * C10: a Merkle tree, as in RFC 9162 (Certificate Transparency). One signature over the root covers all leaves, and the
+ * sibling hashes on the path from a leaf to the root prove that leaf. Leaves and inner nodes are hashed with different
+ * prefix bytes, so that neither can pass for the other.
  */
 import { Writer } from '../base/writer.ts';
 import type { Digest, Hash } from '../consensus/model/ids.ts';
@@ -20,7 +20,7 @@ function hashPair(left: Hash, right: Hash, digest: Digest): Hash {
   return Writer.passing((writer) => writer.u8(INNER).hex(left).hex(right), digest);
 }
 
-/** Makes a tree of one leaf or more. At the end of a row, a node without a neighbour moves up unchanged. */
+/** Needs at least one leaf. At the end of a row, a node without a sibling moves up unchanged. */
 export function treeOf(leaves: readonly Hash[], digest: Digest): HashTree {
   const rows = [leaves];
   for (let row = leaves; row.length > 1;) {
@@ -39,12 +39,12 @@ export function rootOf(tree: HashTree): Hash {
   return tree.at(-1)?.[0] as Hash;
 }
 
-/** The hashes beside the way from a leaf to the root, from below. */
+/** The sibling hashes on the path from a leaf to the root, lowest first. */
 export function pathFrom(place: number, tree: HashTree): readonly Hash[] {
   return tree.slice(0, -1).flatMap((row, height) => row[neighbour(place >> height)] ?? []);
 }
 
-/** The root of the tree of `count` leaves that has this leaf at this place; null if the path does not fit. */
+/** The root of a tree of `count` leaves that has this leaf at index `place`; null if the path does not fit. */
 export function rootFrom(
   leaf: Hash,
   { place, count, path }: { place: number; count: number; path: readonly Hash[] },

@@ -28,7 +28,6 @@ function checksum(header: string, secretKey: Uint8Array, digest: Digest): string
   return digest(concatBytes(utf8(`${header}\n`), secretKey)).slice(0, 16);
 }
 
-/** The text of a key file. */
 export function formatKeyFile(key: KeyFile, digest: Digest): string {
   const header = `tangaroa-key 1 ${key.kind} ${key.name}`;
   if (!HEADER.test(header)) throw new RangeError(`not a name for a key: '${key.name}'`);
@@ -41,7 +40,7 @@ export function formatKeyFile(key: KeyFile, digest: Digest): string {
  * the secret.
  */
 export function parseKeyFile(text: string, digest: Digest): KeyFileResult {
-  // Any white space separates words, because editors and mail programs break lines in other places.
+  // Any white space separates words, because editors and mail programs may rewrap lines.
   const words = text.split(/\s+/u).filter((word) => word !== '');
   const [header, body] = [words.slice(0, 4).join(' '), words.slice(4).join(' ')];
   const head = HEADER.exec(header);

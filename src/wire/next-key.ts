@@ -5,7 +5,7 @@ import type { ClusterId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 
 export const NEXT_KEY_QUERY: Uint8Array = Uint8Array.of(NODE_CODES.nextKey);
 
-/** What the next key signs. The bytes begin with a letter, so they differ from all other signed messages. */
+/** The bytes that the next key signs. They begin with a letter, so they differ from all other signed messages. */
 export function possessionBytes(cluster: ClusterId, node: NodeId, key: PublicKey): Uint8Array {
   return utf8(`tangaroa next key\n${cluster}\n${node}\n${toHex(key)}`);
 }

@@ -50,7 +50,7 @@ export function headOf(
   return { tangaroa: name, version: VERSION, clusterId };
 }
 
-/** Parses a text with `read`. Returns the result, or the name of a wrong field and the fault in it. */
+/** Parses a line with `read`. Returns the result, or an error that names the invalid field. */
 export function parseProofLine<T>(
   text: string,
   format: ProofFormat,

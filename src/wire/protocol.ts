@@ -1,4 +1,4 @@
-/** The protocols that a genesis document can name. A cluster keeps its protocol for ever. */
+/** The protocols that a genesis document can name. A cluster never changes its protocol. */
 import { hashChain } from '../consensus/model/entry.ts';
 import type { Naming } from '../consensus/model/entry.ts';
 import type { Digest } from '../consensus/model/ids.ts';
@@ -15,7 +15,6 @@ export function isProtocolName(text: string): text is ProtocolName {
   return (PROTOCOL_NAMES as readonly string[]).includes(text);
 }
 
-/** How a protocol names entries. */
 export function namingOf(protocol: ProtocolName, digest: Digest): Naming {
   switch (protocol) {
     case 'tangaroa':

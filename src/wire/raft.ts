@@ -22,7 +22,7 @@ const place = struct<Place>({ index, term });
 
 const answer = oneOf(['outdated', 'matched', 'missing'], 'answer');
 
-/** A term, an answer, and the position or place that the answer names. */
+/** The term, the kind of answer, and then the matched position or the hint. */
 const response: Codec<RaftAppendEntriesResponse> = {
   write: (writer, { term: own, matched, hint }) => {
     term.write(writer, own);
@@ -114,9 +114,8 @@ export function encodeRaftMessage(message: RaftMessage): Uint8Array {
 }
 
 /**
- * Decodes a frame. The message is then canonical and within limits, its names are computed, and its entries follow each
- * other. The message does not keep the frame in memory. The link identifies the sender, and `crypto/` checks the
- * clients' signatures.
+ * The decoded message is canonical and within limits, its hashes are computed, and its entries are consecutive. It does
+ * not keep the frame in memory. The link identifies the sender, and `crypto/` checks the clients' signatures.
  */
 export function decodeRaftMessage(frame: Uint8Array, context: WireContext): Decoded<RaftMessage> {
   return decodeFrame(messages, frame, context);

@@ -1,6 +1,6 @@
 /**
- * Receipts: a client's question about a request of its own, the voters' answer (R1), and both with the signatures of a
- * quorum, as bytes that anyone can verify (R3).
+ * Receipts: a client's query about one of its requests, and the voters' answer (R1). Together with the signatures of a
+ * quorum, they form a receipt that anyone can verify (R3).
  */
 import { decode, DecodeError, Reader } from '../base/binary.ts';
 import type { Decoded } from '../base/binary.ts';
@@ -18,16 +18,10 @@ import { READ_NONCE_BYTES, STATEMENTS } from '../consensus/model/signing.ts';
 import { resultsLayout } from './results.ts';
 import { commandsLayout } from './request.ts';
 
-/**
- * The first byte of the question of R1. Nodes of earlier releases answer with an error, which is shorter than any
- * header.
- */
+/** The first byte of R1's query. Nodes of earlier releases answer with an error, which is shorter than any header. */
 export const RECEIPT_QUERY: number = NODE_CODES.receipt;
 
-/**
- * The request's statement in 82 bytes. It omits the session of a process (C2), because the question's nonce begins with
- * the session.
- */
+/** The request's statement in 82 bytes. It omits the session id (C2), because the query's nonce begins with that id. */
 const statement: Codec<RequestStatement> = {
   write: (writer, request) => {
     STATEMENTS['client-request'].write(writer, { ...request, session: undefined });
@@ -53,7 +47,7 @@ export function encodeReceiptQuery(request: RequestStatement): Uint8Array {
 
 export function decodeReceiptQuery(bytes: Uint8Array): Decoded<RequestStatement> {
   return decode(bytes, (reader) => {
-    if (reader.u8() !== RECEIPT_QUERY) throw new DecodeError('not a question for a receipt');
+    if (reader.u8() !== RECEIPT_QUERY) throw new DecodeError('not a receipt query');
     return statement.read(reader, null);
   });
 }
@@ -146,7 +140,7 @@ export function decodeReceipt(bytes: Uint8Array): Decoded<Receipt> {
   return decode(bytes, (reader) => receipt.read(reader, null));
 }
 
-/** The statement that each voter signed: its answer to the question of R1 (M1). */
+/** The statement that each voter signed (M1): its answer to R1's query. */
 export function testimoniesIn(
   { request, header, results, epoch: of, signatures: all }: Receipt,
   digest: Digest,

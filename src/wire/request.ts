@@ -50,8 +50,8 @@ export function requestDigest(statement: RequestStatement, context: ClientContex
 }
 
 /**
- * Makes a request of this process. The statement must describe the commands, and both must be within limits. If not,
- * this program has a bug.
+ * Builds a request that this process sends. The statement must describe the commands, and both must be within limits. A
+ * violation is a bug.
  */
 export function makeRequest(
   statement: RequestStatement,
@@ -68,9 +68,9 @@ export function makeRequest(
 }
 
 /**
- * Decodes a request. `bytes` and `commands` stay views of the input. Checked are the canonical layout, the limits, that
- * the statement has the count and digest of the commands, and that its numbers fit 64 bits. `crypto/` checks the
- * signature, the client and the session's window (C1, C2).
+ * Checks the canonical layout, the limits, the statement's count and digest of the commands, and that the sequence
+ * numbers fit 64 bits. `crypto/` checks the signature, the client and the session's window (C1, C2). `bytes` and
+ * `commands` are views of the input.
  */
 export function decodeRequest(encoded: Uint8Array, context: ClientContext): Decoded<ClientRequest> {
   return decode(encoded, (reader) => readRequest(reader, encoded, context));

@@ -1,6 +1,6 @@
 /**
  * The file of a sealing key. Each line has the time from which its key seals new values, in seconds since 1970, and
- * supersedes the lines above it. Files of release 0.3.0 may have several keys. All keys open values.
+ * supersedes the lines above it. Files of release 0.3.0 may have several keys. All keys remain usable for decryption.
  *
  *     tangaroa-sealing-key 1 "acme/"
  *     1772355600 <64 hexadecimal characters of the secret> <16 of the checksum>
@@ -10,18 +10,18 @@ import { laterFormat } from '../base/later-release.ts';
 import type { Digest } from '../consensus/model/ids.ts';
 
 export interface SealingKey {
-  /** 8 hexadecimal digits, which sealed values name. */
+  /** 8 hexadecimal digits, by which a sealed value identifies its key. */
   readonly id: string;
   /** 32 bytes. */
   readonly secret: Uint8Array;
-  /** The time from which it seals, in milliseconds since 1970. */
+  /** The time from which this key seals new values, in milliseconds since 1970. */
   readonly fromMs: number;
 }
 
 export interface SealingKeys {
-  /** The values of all keys that begin with this are sealed. */
+  /** Values under this key prefix are sealed. */
   readonly prefix: string;
-  /** One for each line. */
+  /** One key for each line of the file. */
   readonly keys: readonly SealingKey[];
 }
 
@@ -39,11 +39,11 @@ export function makeSealingKey(secret: Uint8Array, fromMs: number, digest: Diges
 
 interface Line {
   readonly key: SealingKey;
-  /** Orders the lines of all files: the key's time, but later than the line above it. */
+  /** The sort key across all files: the key's start time, raised if necessary to follow the line above it. */
   readonly rankMs: number;
 }
 
-/** Neither the names nor the order of the files matter, so machines with the same keys agree. */
+/** Neither the names nor the order of the files matter, so all computers with the same keys rank them equally. */
 function ranked(files: readonly SealingKeys[]): readonly Line[] {
   const lines = files.flatMap(({ keys }) => {
     let rankMs = -Infinity;
@@ -58,8 +58,9 @@ export function oldestFirst(files: readonly SealingKeys[]): readonly SealingKey[
 }
 
 /**
- * The lines for a new key that supersedes all keys in `files`. One of those may wait for a later time, and somebody who
- * leaves may have copied it. Then a first line with a still later time ranks the new key above it.
+ * Returns the lines for a new key that supersedes all keys in `files`. An existing key may have a start time in the
+ * future, and a departing user may have copied it. In that case, an extra first line with a still later time ranks the
+ * new key above it.
  */
 export function superseding(key: SealingKey, files: readonly SealingKeys[]): readonly SealingKey[] {
   const highestMs = ranked(files).at(-1)?.rankMs ?? -Infinity;
@@ -67,17 +68,19 @@ export function superseding(key: SealingKey, files: readonly SealingKeys[]): rea
   return [{ ...key, fromMs: wholeSeconds(highestMs) + 1_000 }, key];
 }
 
-/** Files have times in seconds. */
 export function wholeSeconds(ms: number): number {
   return ms - (ms % 1_000);
 }
 
-/** The newest key whose time has come. With a slow clock, no time may have come. `keys`: the oldest first. */
+/**
+ * The newest key whose start time has passed, or the oldest key if none has, as with a slow clock. `keys` is sorted
+ * oldest first.
+ */
 export function sealingKeyAt(keys: readonly SealingKey[], nowMs: number): SealingKey | undefined {
   return keys.findLast(({ fromMs }) => fromMs <= nowMs) ?? keys[0];
 }
 
-/** ASCII without spaces, so that no editor and no mail program changes it. */
+/** Escapes the prefix to ASCII without spaces, so that editors and mail programs do not change it. */
 function quotedPrefix(prefix: string): string {
   return JSON.stringify(prefix).replace(/[^!-~]/gu, (character) =>
     character
@@ -100,9 +103,9 @@ export function formatSealingFile({ prefix, keys }: SealingKeys, digest: Digest)
   return `${[header, ...lines].join('\n')}\n`;
 }
 
-/** Reads such a text, or returns the reason why it is invalid. The reason never quotes the text, which has secrets. */
+/** The reason for an invalid file never quotes the text, which contains secrets. */
 export function parseSealingFile(text: string, digest: Digest): SealingFileResult {
-  // Any white space separates words, because editors and mail programs break lines in other places.
+  // Any white space separates words, because editors and mail programs may rewrap lines.
   const words = text.split(/\s+/u).filter((word) => word !== '');
   const [magic, format = '', quoted = '', ...rest] = words;
   const fail = (reason: string): SealingFileResult => ({ ok: false, reason });

@@ -13,9 +13,9 @@ export function isServiceName(text: string): text is ServiceName {
 }
 
 /**
- * The newest edition of each service's commands. New clusters begin with it, and every cluster keeps its edition,
- * because all its nodes have to execute the same. A release that does not know an edition cannot read the genesis of a
- * cluster with it.
+ * The newest format version (`edition` in the genesis) of each service's commands. New clusters start with it. A
+ * cluster never changes its version, because all its nodes must execute the same commands. A release that does not know
+ * a version cannot read a genesis that names it.
  */
 export const NEWEST_EDITION = { 'key-value': 2, etcd: 3 } as const;
 
@@ -31,8 +31,8 @@ export function isEdition(service: ServiceName, edition: unknown): boolean {
 }
 
 /**
- * The last field of a genesis. Edition 1 of the key-value service writes nothing, because clusters were made without this
- * field before there were other services. Edition 1 of any other service writes no number.
+ * The last field of a genesis. Version 1 of the key-value service writes nothing, because the field did not exist
+ * before there were other services. Version 1 of any other service writes only the name.
  */
 export const service: Codec<Service> = {
   write: (writer, { name, edition }) => {

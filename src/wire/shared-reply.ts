@@ -1,8 +1,8 @@
 /**
- * C10: one signature for the results of all requests of an entry. Each client gets its own result, and the path that
- * leads from it to the signed root of a hash tree.
- * Nodes send a frame to all processes that share a key. Those of earlier releases would end a link over which a frame of
- * a new kind comes. So a shared reply has the form of an answer to a question that no process asks.
+ * C10: one signature for the results of all requests of an entry. Each client gets its own result, and the path from it
+ * to the signed root of a Merkle tree. Nodes send a frame to all processes that share a key, and those of earlier
+ * releases would close the link on an unknown kind of frame. So a shared reply is sent as a ReadReply, with a nonce
+ * that no query uses.
  */
 import { decode, DecodeError } from '../base/binary.ts';
 import type { Decoded } from '../base/binary.ts';
@@ -18,10 +18,10 @@ import { resultsLayout } from './results.ts';
 
 /** A tree has at most 2^16 leaves. */
 const PATH_MAX = 16;
-/** Processes choose their nonces at random. */
+/** Processes choose their nonces at random, so no query has this one. */
 const UNASKED = 'ff'.repeat(READ_NONCE_BYTES);
 
-/** The leaf for a request. Its digest identifies the client, the session and the commands (M1). */
+/** The request's digest identifies the client, the session and the commands (M1). */
 export function leafOf(
   { requestDigest, results }: Pick<SharedReply, 'requestDigest' | 'results'>,
   digest: Digest,
@@ -30,7 +30,7 @@ export function leafOf(
   return hashLeaf(leaf, digest);
 }
 
-/** What the statement of the answer has no field for. */
+/** The fields that do not fit into the statement of a ReadReply. */
 interface Rest extends Pick<SharedReply, 'place' | 'path' | 'results'> {
   readonly term: Term;
   readonly count: number;
@@ -46,7 +46,7 @@ const layout: Codec<Rest> = struct({
   results: resultsLayout,
 });
 
-/** The reply in the form of an answer. The signature is that of the shared statement. */
+/** The ReadReply carries the signature of the shared statement. */
 export function answerWith(reply: SharedReply, digest: Digest): ReadReply {
   const { signed, requestDigest } = reply;
   const { epoch, index } = signed.statement;
@@ -67,7 +67,7 @@ export function isShared({ signed }: ReadReply): boolean {
   return signed.statement.nonce === UNASKED;
 }
 
-/** Reads only replies whose path leads to the signed root. */
+/** Fails unless the reply's path leads to the signed root. */
 export function sharedIn({ signed, result }: ReadReply, digest: Digest): Decoded<SharedReply> {
   const { epoch, applied: index, prepared, queryDigest: requestDigest } = signed.statement;
   return decode(result, (reader) => {

@@ -1,7 +1,7 @@
 /**
- * B2: an administrator's queries for a snapshot. The answer to a query for a piece consists of the piece's bytes alone.
- * So the digest that the node signs (M1) is the digest of the whole part, and nobody computes it twice. Nodes that do
- * not know these queries answer with an error.
+ * B2: an administrator's queries for a snapshot. The answer to a `piece` query contains only the piece's bytes. So the
+ * digest that the node signs (M1) is the digest of the whole part, and is computed only once. Nodes that do not know
+ * these queries answer with an error.
  */
 import { decode, DecodeError } from '../base/binary.ts';
 import type { Decoded } from '../base/binary.ts';
@@ -26,13 +26,13 @@ export type SnapshotQuery =
   | { readonly type: 'piece'; readonly digest: Hash; readonly from: number };
 
 export interface AboutSnapshot {
-  /** The name of the machine that made the state, as this node reports it. */
+  /** The name of the state machine that produced the state, as this node reports it. */
   readonly machine: string;
-  /** Whether this node is going to make the snapshot. */
+  /** Whether this node is going to take the snapshot. */
   readonly isDue: boolean;
   /** How many bytes of its state the node has read for this snapshot so far. */
   readonly bytes: number;
-  /** The checkpoints after that entry that this node has. */
+  /** The Checkpoints that this node has for the snapshot. */
   readonly checkpoints: readonly Signed<CheckpointStatement>[];
 }
 
