@@ -40,7 +40,10 @@ export class FairQueue<Key, Item> {
     options: { readonly laneBytesMax: number; readonly bytesMax: number },
     onDropped: (item: Item) => void = () => undefined,
   ) {
-    assert(options.laneBytesMax <= options.bytesMax, 'one lane may fill');
+    assert(
+      options.laneBytesMax <= options.bytesMax,
+      'the bound of one lane is within the total bound',
+    );
     this.#laneBytesMax = options.laneBytesMax;
     this.#bytesMax = options.bytesMax;
     this.#onDropped = onDropped;
@@ -135,7 +138,7 @@ export class FairQueue<Key, Item> {
   #fullest(): [Key, Lane<Item>] {
     let fullest: [Key, Lane<Item>] | null = null;
     for (const one of this.#lanes) if (one[1].bytes > (fullest?.[1].bytes ?? 0)) fullest = one;
-    assert(fullest !== null, 'a lane that has to make room has items');
+    assert(fullest !== null, 'the fullest lane has items');
     return fullest;
   }
 

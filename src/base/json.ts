@@ -52,7 +52,7 @@ function syntaxFault(text: string, error: Error, lineOf: (offset: number) => str
   // Newer engines add a line and column, which are wrong here because the engine parsed the trimmed text.
   const message = error.message.replace(/ \(line \d+ column \d+\)$/u, '');
   if (text.startsWith('{') && !text.endsWith('}') && !message.includes('after JSON'))
-    return 'it ends before it is whole';
+    return 'it ends unexpectedly';
   const position = / at position (\d+)/u.exec(message)?.[1];
   return shown(message) + (position === undefined ? '' : lineOf(Number(position)));
 }

@@ -33,6 +33,6 @@ export function patternDoubt(prefix: string): string | null {
  */
 export function prefixDoubt(prefix: string): string | null {
   const isOpen = /[\p{L}\p{N}]$/u.test(prefix);
-  const open = `${prefix} also covers ${prefix}2: end it with a / for names of its own`;
+  const open = `${prefix} also covers ${prefix}2: end it with a / to exclude such keys`;
   return patternDoubt(prefix) ?? (isOpen ? open : null);
 }

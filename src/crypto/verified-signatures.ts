@@ -20,7 +20,7 @@ export class VerifiedSignatures {
   #old = new Map<string, Remembered>();
 
   constructor(max: number) {
-    assert(max >= 2, 'a cache of two generations needs two places');
+    assert(max >= 2, 'a cache of two generations needs two slots');
     this.#generationMax = Math.floor(max / 2);
   }
 

@@ -32,7 +32,7 @@ function keyProblem({ length }: Uint8Array): CommandProblem | null {
 const NO_EXPIRY: CommandProblem = {
   code: 'no-expiry',
   reason:
-    'values cannot expire in this cluster, because an earlier release has made it. They can in a new one that `tangaroa restore` makes of a backup',
+    'values cannot expire in this cluster, because an earlier release created it. They can in a new cluster that `tangaroa restore` creates from a backup',
 };
 
 /** A time in 1973. Any timestamp in seconds is lower, and a put with it would expire its key at once. */

@@ -58,7 +58,7 @@ export function compareValues(a: Value, b: Value): number | null {
 
 /** A key with a 16-bit length prefix. As the bound of a range, it may be empty. */
 export const bound: Codec<Uint8Array> = {
-  write: (writer, key) => writer.u16(key.length).raw(key),
+  write: (writer, encoded) => writer.u16(encoded.length).raw(encoded),
   read: (reader) => {
     const length = reader.u16();
     if (length > limits.keyBytesMax) throw new DecodeError(`key of ${length} bytes`);

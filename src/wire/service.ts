@@ -24,9 +24,9 @@ export interface Service {
   readonly edition: number;
 }
 
-export function isEdition(service: ServiceName, edition: unknown): boolean {
+export function isEdition(name: ServiceName, edition: unknown): boolean {
   return (
-    Number.isInteger(edition) && Number(edition) >= 1 && Number(edition) <= NEWEST_EDITION[service]
+    Number.isInteger(edition) && Number(edition) >= 1 && Number(edition) <= NEWEST_EDITION[name]
   );
 }
 

@@ -67,7 +67,7 @@ function marked<T>(codec: Codec<T>) {
       Writer.written((writer) => codec.write(writer.u8(SNAPSHOT_QUERY), value)),
     decode: (encoded: Uint8Array): Decoded<T> =>
       decode(encoded, (reader) => {
-        if (reader.u8() !== SNAPSHOT_QUERY) throw new DecodeError('nothing about a snapshot');
+        if (reader.u8() !== SNAPSHOT_QUERY) throw new DecodeError('not a snapshot query or answer');
         return codec.read(reader, null);
       }),
   };

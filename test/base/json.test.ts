@@ -48,7 +48,7 @@ describe('JSON that people write', () => {
 
   test('invalid JSON is described, with its line', () => {
     expect(reasonOf(' \n')).toBe('not JSON: it is empty');
-    expect(reasonOf('{"a":[1,2')).toBe('not JSON: it ends before it is whole');
+    expect(reasonOf('{"a":[1,2')).toBe('not JSON: it ends unexpectedly');
     expect(reasonOf('\n\n{"a":1\n "b":2}')).toMatch(/^not JSON: .*\(line 4/u);
     expect(reasonOf('{"a":\u001b[2J}')).not.toMatch(/\p{Cc}/u);
   });

@@ -327,7 +327,7 @@ describe('join', () => {
       return (await stage.run(...words, file, '--dry-run')).err;
     };
     expect(await add(text.replace('7005', '7006'))).toContain('its signature does not hold');
-    expect(await add(text.slice(0, 90))).toContain('it ends before it is whole');
+    expect(await add(text.slice(0, 90))).toContain('it ends unexpectedly');
     expect(await add('')).toContain('n5.json is not a request of a node: not JSON: it is empty');
     expect(await add('x'.repeat(20_000))).toContain('more than 16384 bytes');
     expect(await add(text, 'client', 'add')).toContain('use tangaroa member add');

@@ -139,14 +139,14 @@ describe('verify', () => {
       const { code, out } = await evidence(['verify', fileOf(whole, last.slice(0, length))]);
       expect(code).toBe(EXIT_CODES.input);
       expect(out.split('\n')[1]).toBe(
-        'line 2  cannot be read: not JSON: it ends before it is whole, and so does the file: ' +
+        'line 2  cannot be read: not JSON: it ends unexpectedly, and so does the file: ' +
           'it seems to be cut off, copy or export it again',
       );
     }
     // A missing newline is no loss, and only the last line can have been cut with the file.
     expect((await evidence(['verify', fileOf(whole, last.slice(0, -1))])).code).toBe(0);
     const { out } = await evidence(['verify', fileOf(`${last.slice(0, 40)}\n`, whole)]);
-    expect(out.split('\n')[0]).toBe('line 1  cannot be read: not JSON: it ends before it is whole');
+    expect(out.split('\n')[0]).toBe('line 1  cannot be read: not JSON: it ends unexpectedly');
   });
 
   test('has an exit code for each kind of invalid file, decided by the first invalid line', async () => {

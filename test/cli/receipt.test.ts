@@ -72,7 +72,7 @@ test('says what is wrong with an invalid receipt, with an exit code for each cas
   const cases = [
     [forged, 'not-proven', 'r.json DOES NOT HOLD: bad read-reply signature of n3'],
     [foreign, 'damaged', 'r.json is not judged: it is of cluster abababababababab…'],
-    [PUT.slice(0, 300), 'input', 'r.json cannot be read: not JSON: it ends before it is whole'],
+    [PUT.slice(0, 300), 'input', 'r.json cannot be read: not JSON: it ends unexpectedly'],
     ['', 'input', 'r.json cannot be read: not JSON: it is empty'],
     [evidence.split('\n')[0]!, 'input', 'receipt.tangaroa must be "receipt", not "evidence"'],
     [Buffer.of(0x41, 0xff, 0x0a), 'input', 'r.json is not UTF-8'],

@@ -183,7 +183,7 @@ describe('S2: a suspicion certificate', () => {
     ['is valid if a quorum wants the term', suspects, 5, /verified/u],
     ['is valid if a quorum wants a later term', suspicionOf(cluster, 7).suspects, 5, /verified/u],
     ['is valid if the terms differ, but none is lower', mixed, 3, /verified/u],
-    ['is invalid if one voter wants a lower term', mixed, 4, /wants no term as high as 4/u],
+    ['is invalid if one voter wants a lower term', mixed, 4, /asks for no term as high as 4/u],
     ['needs a quorum', suspects.slice(1), 5, /^no quorum$/u],
     ['needs at least one voter', [], 5, /./u],
     [

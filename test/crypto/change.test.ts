@@ -94,7 +94,11 @@ describe('G3: a change', () => {
       changeOf(cluster, { ...next, epoch: 0 as Epoch }),
       /^other-epoch$/u,
     ],
-    ['must follow from the present configuration', changeOf(cluster, fewer), /change by a target/u],
+    [
+      'must follow from the present configuration',
+      changeOf(cluster, fewer),
+      /name new voters as its target/u,
+    ],
     ['G4: may bring valid keys', changeOf(cluster, withKey(goodKey)), /^verified$/u],
     [
       'G4: may bring no keys of small order',

@@ -85,7 +85,7 @@ test('for an invalid line, the reason names the wrong field and the fault', () =
   expect(reasonOf('')).toBe('not JSON: it is empty');
   expect(reasonOf('evidence')).toMatch(/^not JSON: /u);
   for (const length of [1, 20, line.length - 1])
-    expect(reasonOf(line.slice(0, length))).toBe('not JSON: it ends before it is whole');
+    expect(reasonOf(line.slice(0, length))).toBe('not JSON: it ends unexpectedly');
   expect(reasonOf('[1]')).toMatch(/^evidence.tangaroa must be /u);
   expect(reasonOf(JSON.stringify({ ...fields, id: 'x'.repeat(10_000) })).length).toBeLessThan(400);
 });

@@ -63,14 +63,14 @@ function whyNotDead(
   silent: readonly Signed<SilentStatement>[],
   timestamp: number,
 ): string | null {
-  if (deadAfterMs === null) return 'no voter is ever called dead here';
+  if (deadAfterMs === null) return 'this cluster does not replace dead voters';
   const isOf = ({ statement }: Signed<SilentStatement>): boolean =>
     statement.node === node &&
     statement.epoch === epoch &&
     Math.abs(statement.timeMs - timestamp) <= parameters.clockDriftMs;
   return isQuorum(voters, new Set(silent.filter(isOf).map(({ signer }) => signer)))
     ? null
-    : `no quorum hears nothing of ${node} now`;
+    : `no quorum has recently reported ${node} as silent`;
 }
 
 /**
@@ -83,7 +83,7 @@ export function whyNotSuspended({
   replacesConvicted,
   suspended,
 }: Configuration): string | null {
-  if (!replacesConvicted) return 'no voter is replaced because of evidence here';
+  if (!replacesConvicted) return 'this cluster does not replace convicted voters';
   return suspended.length < faultsTolerated(voters.length)
     ? null
     : `${suspended.length} nodes are suspended already`;

@@ -78,14 +78,14 @@ export interface EpochFrame {
 /** The reasons of a Reject. Each is encoded as its index: append new ones. */
 export const REJECTIONS = {
   malformed: 'not a frame of the handshake, or not the expected one',
-  version: 'another version of the protocol, or no TLS where the node wants it',
+  version: 'another version of the protocol, or no TLS where the node requires it',
   cluster: 'another cluster',
   'unknown-id': 'no node or client of that name is in the configuration',
-  direction: 'the node dialed itself; release 80091ea also says it to peers with a higher id',
+  direction: 'the node dialed itself; release 80091ea also sends this to peers with a higher id',
   epoch: 'another configuration',
   signature: 'the signature is not that of the key in the configuration',
   timeout: 'the handshake took too long',
-  'too-many-connections': 'this key has used too much of the node: wait',
+  'too-many-connections': 'this key has exceeded its rate limit on the node: retry later',
   stopping: 'this node is shutting down',
   certificate: "the other end's TLS certificate is missing, invalid or not its own",
 } as const;

@@ -344,7 +344,7 @@ describe('a change that several administrators sign', () => {
       ['hello', 'it is not a signed change: not JSON'],
       ['{}', 'it is not a signed change'],
       [[], 'there is none'],
-      [text.slice(0, -40), 'it ends before it is whole'],
+      [text.slice(0, -40), 'it ends unexpectedly'],
       [text.replace(/..",?\n\}/u, '"\n}'), 'it was changed or cut off'],
       [text.replace(/"cluster": ".{4}/u, '"cluster": "0000'), 'it belongs to another cluster'],
       [[text, other.text], 'the texts describe different changes'],
