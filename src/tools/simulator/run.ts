@@ -83,8 +83,8 @@ function beyondPromises({ plan, nodeIds, isBetrayed, scripts }: World): string {
     return `${nodeIds[node]} is one:\n${tried.join('')}`;
   });
   const count = liars(plan.nodes);
-  const stood = count === 0 ? 'no liar' : count === 1 ? '1 liar' : `${count} liars`;
-  return `${title} stands ${stood} among ${plan.nodes} nodes. ${lies.join('')}What breaks:\n`;
+  const limit = count === 0 ? 'no traitor' : count === 1 ? '1 traitor' : `${count} traitors`;
+  return `${title} tolerates ${limit} among ${plan.nodes} nodes. ${lies.join('')}What breaks:\n`;
 }
 
 export function replayOf(seed: number, fixed: Fixed): string {

@@ -12,7 +12,7 @@ export interface SnapshotPlan {
   readonly losesStates: boolean;
   /** Whether an honest node's disk loses committed entries (D6). */
   readonly damagesLogs: boolean;
-  /** Whether administrators order snapshots (B1): one after each entry whose index is a multiple of `BACKUP_EVERY`. */
+  /** B1: whether administrators request snapshots for backups, at a fixed interval of entries. */
   readonly makesBackups: boolean;
   /** Whether a seed with configuration changes ends with the lagging-voter scenario. */
   readonly hasEnding: boolean;

@@ -44,8 +44,8 @@ import type { Grounds, Process, Running, SimProtocol } from './protocol.ts';
 import { watchCore } from './node/observed.ts';
 
 /**
- * How many epochs the end of a run may take. Each begins with the shortest timeouts. A change under way is completed,
- * lost disks are replaced, and there is one further change.
+ * How many epochs the end of a run may take: to complete a change in progress, to replace lost disks, and for one last
+ * change. Each epoch begins with the shortest timeouts.
  */
 const EPOCHS_TO_END = 6;
 
@@ -162,7 +162,7 @@ export class SimTangaroa implements SimProtocol {
     return {
       running: { protocol: 'tangaroa', core },
       replica,
-      look: (status) => checkers?.looked(self, status, core.state),
+      look: (status) => checkers?.polled(self, status, core.state),
       ended: () => possession?.ended(),
     };
   }

@@ -45,7 +45,7 @@ export const LYING_LEADER: Lesson = {
     {
       title: 'Nobody notices',
       look: 'raft',
-      text: 'The nodes now hold different data for good. No node can tell, since each has a log that looks right. Even if an operator finds out one day, nothing proves which node lied, because no message was signed.',
+      text: 'The nodes now hold different data permanently. No node can tell, since each has a log that looks right. Even if an operator finds out one day, nothing proves which node lied, because no message was signed.',
       actions: [write('Ben', 'y', '2')],
       sights: [
         answered('raft', 'Ben', 'y=2', 'done', 'The cluster goes on as if nothing had happened'),

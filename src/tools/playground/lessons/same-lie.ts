@@ -72,7 +72,7 @@ export const SAME_LIE: Lesson = {
       ],
     },
     {
-      title: 'One liar, two outcomes',
+      title: 'One faulty node, two outcomes',
       look: 'tangaroa',
       text: 'Ana and Ben ask two honest nodes for x. Raft gives them different values, no node notices, and n1 still leads. Tangaroa gives both the value that Ana wrote, and the operator has a proof of who lied. That is what the signatures, the hashes and the fourth node are for.',
       actions: [read('Ana', 'x', N2), read('Ben', 'x', N3)],

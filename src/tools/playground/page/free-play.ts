@@ -55,8 +55,8 @@ const DEEDS: readonly Deed[] = [
     make: between('slow'),
   },
   {
-    text: 'Mend link',
-    title: 'The link between two nodes is whole',
+    text: 'Restore link',
+    title: 'Makes the link between two nodes work normally again',
     fits: two,
     make: between('mend'),
   },
@@ -90,7 +90,7 @@ export class FreePlay {
       stop: () => this.#act(each('honest')(this.#nodes)),
     });
     this.#client = new ClientForm({ act: deps.act });
-    const heal = press('Mend all links', '', () => deps.act({ type: 'heal' }));
+    const heal = press('Restore all links', '', () => deps.act({ type: 'heal' }));
     this.element = el(
       'div',
       { class: 'free' },

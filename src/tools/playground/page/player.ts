@@ -15,7 +15,7 @@ const QUIET = 9;
 const FRAME_MS_MAX = 500;
 
 export const SPEEDS: readonly number[] = [0.25, 0.5, 1, 2, 4];
-/** How far a step moves while messages are under way, and how long it searches for the next message. */
+/** How far one step advances while messages are in flight, and how far it searches for the next message. */
 const STEP_MS = 8;
 const STEP_MS_MAX = 5_000;
 

@@ -19,7 +19,7 @@ export function seedForm(
     'fieldset',
     {},
     el('legend', {}, 'A seed of the simulator'),
-    el('p', {}, 'The same run as that of npm run sim -- --seed: a storm of faults, with traitors.'),
+    el('p', {}, 'The same run as that of npm run sim -- --seed: random faults, with traitors.'),
     el('div', { class: 'fields' }, el('label', { for: 'sim' }, 'Seed'), seed, protocol),
     press('Watch it', '', () => {
       if (Number.isInteger(seed.valueAsNumber) && seed.validity.valid)
@@ -37,7 +37,7 @@ export function seedGuide(
   return [
     el('p', { class: 'place' }, 'A seed of the simulator'),
     el('h2', {}, `Seed ${seed}`),
-    el('p', {}, 'Everything here was drawn from the seed: nodes, faults, clients and liars.'),
+    el('p', {}, 'Everything here was drawn from the seed: nodes, faults, clients and traitors.'),
     ended === null
       ? el('p', { id: 'outcome' }, 'It is still being simulated.')
       : outcomeText(ended, run),

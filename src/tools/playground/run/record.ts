@@ -53,7 +53,7 @@ export class Record {
     this.#said.set(key, said.says);
     this.#letters.set(said.letters, (this.#letters.get(said.letters) ?? new Set()).add(said.name));
     const number = this.#flights.length;
-    const flight = { from, to, sentMs, arrivesMs, number, said, isNews, broken };
+    const flight: SeenFlight = { from, to, sentMs, arrivesMs, number, said, isNews, broken };
     this.#flights.push(flight);
     const name = `${broken?.node} ${broken?.rule}`;
     if (broken !== null && !this.#broken.has(name)) this.#broken.set(name, flight);

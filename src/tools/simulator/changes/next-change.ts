@@ -30,7 +30,7 @@ function byName(clients: readonly ClientRecord[]): readonly ClientRecord[] {
 /** C1: a client that returns gets another id. */
 export const addClient: NextChange = ({ epoch, clients }, means) => {
   const { random, clientKeys } = means;
-  // Only rogue clients are excluded, since a change must list valid public keys.
+  // Rogue clients never return, because a change may only list keys that are valid points.
   const mayCome = clientKeys.all.filter(({ kind }) => kind !== 'rogue');
   const absent = mayCome.filter(({ name }) => clients.every((client) => client.name !== name));
   if (absent.length === 0) return null;

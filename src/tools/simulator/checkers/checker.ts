@@ -139,12 +139,12 @@ export interface Checker<M = never, S = never> {
   /** A process has opened its log. The log begins at `base` (K4) and ends in `epoch`. */
   opened?(node: NodeId, base: BaseRecord | null, data: StoredData, epoch: Epoch): void;
   /** A node has deleted parts of snapshots. */
-  swept?(node: NodeId): void;
+  partsDeleted?(node: NodeId): void;
   /**
    * A node has lost its data directory, and got a new one with another key. Its earlier promises do not bind the new
    * key.
    */
-  erased?(node: NodeId): void;
+  diskReplaced?(node: NodeId): void;
   /** G8: a node has stopped permanently, because it is not a member from `epoch` on. */
   left?(node: NodeId, epoch: Epoch): void;
   /** C7: the machine is about to execute an entry that is prepared, and not committed yet. */
@@ -164,7 +164,7 @@ export interface Checker<M = never, S = never> {
   committed?(node: NodeId, entries: readonly Entry[]): void;
   reported?(node: NodeId, report: Report): void;
   /** Called periodically, with the node's status and the whole state of its core. */
-  looked?(node: NodeId, status: HostStatus, state: S): void;
+  polled?(node: NodeId, status: HostStatus, state: S): void;
   /** The run has ended: every request was answered, and all honest nodes are equal. */
   finished?(): void;
 }

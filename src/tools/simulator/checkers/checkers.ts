@@ -9,7 +9,7 @@ import { LocalReads } from './local-reads.ts';
 import { Requests } from './requests.ts';
 import { EqualState } from './state.ts';
 
-type OfProtocol = 'received' | 'decided' | 'looked';
+type OfProtocol = 'received' | 'decided' | 'polled';
 /** The events that occur under every protocol. */
 type Events = Required<Omit<Checker, 'name' | 'tallies' | OfProtocol>>;
 
@@ -64,8 +64,8 @@ export class Checkers<M, S> {
     this.#each((checker) => checker.received?.(node, from, message, status));
   }
 
-  looked(node: NodeId, status: HostStatus, state: S): void {
-    this.#each((checker) => checker.looked?.(node, status, state));
+  polled(node: NodeId, status: HostStatus, state: S): void {
+    this.#each((checker) => checker.polled?.(node, status, state));
   }
 
   finished(): void {

@@ -41,7 +41,7 @@ export class Memory<S extends object> implements Checker<never, S> {
     this.#bounds = bounds;
   }
 
-  looked(node: NodeId, { queues }: HostStatus, state: S): void {
+  polled(node: NodeId, { queues }: HostStatus, state: S): void {
     for (const name of Object.keys(queues) as (keyof Queues)[])
       this.#compare(node, `queues.${name}`, queues[name], this.#bounds.queues[name]);
     const looks = this.#looks.get(node) ?? 0;

@@ -123,11 +123,11 @@ export class Snapshots implements Checker {
       this.#cuts++;
       this.#diskOf(node).whole = record.record;
     }
-    this.swept(node);
+    this.partsDeleted(node);
   }
 
   /** Checks the disk after a write, or after some of its parts were deleted. */
-  swept(node: NodeId): void {
+  partsDeleted(node: NodeId): void {
     const disk = this.#disks.get(node);
     if (disk === undefined || disk.base === null) return;
     const { base, whole, committed, data } = disk;

@@ -91,7 +91,7 @@ export class Specification implements Checker {
   }
 
   /** The node's next key has not promised anything yet. */
-  erased(node: NodeId): void {
+  diskReplaced(node: NodeId): void {
     this.#disks.delete(node);
   }
 

@@ -36,7 +36,7 @@ export class Succession implements Checker {
     this.#entered.set(node, epoch);
   }
 
-  erased(node: NodeId): void {
+  diskReplaced(node: NodeId): void {
     this.#entered.delete(node);
   }
 

@@ -38,7 +38,7 @@ export class Survival implements Checker {
     this.#optionsOf = typeof options === 'function' ? options : () => options;
   }
 
-  erased(node: NodeId): void {
+  diskReplaced(node: NodeId): void {
     for (const holders of this.#holders.values()) holders.delete(node);
     this.#erased.add(node);
   }

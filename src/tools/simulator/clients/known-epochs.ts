@@ -9,7 +9,7 @@ import type { SimProtocol } from '../protocol.ts';
 
 export interface KnownEpochsDeps {
   readonly history: ConfigurationHistory;
-  readonly protocol: Pick<SimProtocol, 'believedOf' | 'makeVerifier'>;
+  readonly protocol: SimProtocol;
 }
 
 export class KnownEpochs {

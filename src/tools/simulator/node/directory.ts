@@ -22,7 +22,7 @@ export class SimDirectory {
   readonly state: SimDisk;
   /** The parts of snapshots. */
   readonly parts: PartDisk;
-  /** The counter of writes is on a disk that never loses data, because the log must not be behind it. */
+  /** The counter of writes never loses data here. A node compares its log with it to detect lost writes. */
   readonly mark: LogMark & { writes: number } = {
     writes: 0,
     advance(writes: number): void {
@@ -70,7 +70,7 @@ export class SimDirectory {
       const position = positionOfKey(key);
       return position !== null && isDamaged(position);
     });
-    // If a node has never written anything, it could not prove after damage that it has promised nothing.
+    // Skip a node that has never written: after damage, it could not prove that it has promised nothing.
     if (entries.length === 0 || this.mark.writes === 0) return;
     const [key, value] = random.pick(entries);
     const at = random.below(value.length);

@@ -131,7 +131,7 @@ export class SimNode {
     this.#proofs = null;
     this.#directory = this.#makeDirectory();
     this.keys.renew();
-    if (this.#watch.isWatched) this.#world.protocol.checkers.notify('erased', this.id);
+    if (this.#watch.isWatched) this.#world.protocol.checkers.notify('diskReplaced', this.id);
   }
 
   /** D1, G4: the disk breaks, and the node forgets all of its promises. */
@@ -184,8 +184,8 @@ export class SimNode {
       proofs: this.#proofs,
       world: this.#world,
       directory: this.#directory,
-      // A node with an old copy of its disk lacks records, which is no violation. The checkers of other nodes still
-      // judge its messages.
+      // A node with an old copy of its disk lacks records, which is no violation. Its messages are still checked where
+      // other nodes receive them.
       watch: { ...this.#watch, isWatched: this.#watch.isWatched && !this.#isOldCopy },
       skewMs: () => this.#skewNow(),
       connected: (peer) => this.connected(peer),

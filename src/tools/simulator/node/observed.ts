@@ -114,7 +114,7 @@ export function watchParts(
     ...parts,
     keep: async (names) => {
       await parts.keep(names);
-      if (isWatched) watchers.notify('swept', id);
+      if (isWatched) watchers.notify('partsDeleted', id);
     },
   };
 }

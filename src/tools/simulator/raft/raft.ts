@@ -117,7 +117,7 @@ export class SimRaft implements SimProtocol {
     return {
       running: { protocol: 'raft', core },
       replica,
-      look: (status) => checkers?.looked(options.self, status, core.state),
+      look: (status) => checkers?.polled(options.self, status, core.state),
       ended: () => possession?.ended(),
     };
   }

@@ -108,8 +108,8 @@ function statesOf(n: number, replaced: number): readonly (readonly Voter[])[] {
 }
 
 /**
- * The reads whose result lacks an entry. Further answers never make a rule forbid a read, as long as they belong to the
- * same epochs and to states that are late enough. So only the reads with all such answers are tried.
+ * The candidate reads whose result lacks `entry`. Adding a reply from the same epochs and a recent enough state never
+ * makes a rule forbid a read. So it suffices to try the reads that include all such replies.
  */
 function readsWithout(
   entry: number,

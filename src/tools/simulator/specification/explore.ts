@@ -1,12 +1,12 @@
 /**
- * Tries everything that the rules allow to honest voters beside f traitors, within some terms and indexes. It looks for
- * two honest nodes that commit different entries at the same index.
+ * A model checker for agreement. It enumerates all steps that the rules allow to honest voters, given f traitors and a
+ * few terms and indexes. It searches for two honest nodes that commit different entries at the same index.
  *
- * - There is no model of a leader. Voters accept whatever the rules allow, as if each leader lied. So any voter may be
- *   the traitor, and honest voters only differ in what they have signed.
- * - Every run can be sorted, and only sorted runs are tried: first all votes of a term, then everything that is
- *   accepted in it, then everything that is prepared. This suffices because no rule looks at signatures of later terms,
- *   and the rules for accepting do not look at what was prepared.
+ * - Leaders are not modelled. Voters accept whatever the rules allow, as if every leader were faulty. So any voter may
+ *   be the traitor, and honest voters only differ in what they have signed.
+ * - Every run can be sorted, and only sorted runs are tried: first all votes of a term, then its accept steps, then its
+ *   prepare steps. This suffices because no rule depends on signatures of later terms, and the rules for accepting do
+ *   not depend on what was prepared.
  */
 import type { Entry, Rule, Step, Voter, World } from './rules.ts';
 import { agree, contains, faultsOf, forbids, isPartOf, quorumOf, RULES, sign } from './rules.ts';

@@ -14,10 +14,10 @@ test('a violation that its node catches is reported at the end of the run', () =
   const checkers = new Checkers([]);
   checkers.add({
     name: 'etcd watches',
-    swept() {
+    partsDeleted() {
       throw violation;
     },
   });
-  expect(() => checkers.notify('swept', 'n1' as NodeId)).toThrow(violation);
+  expect(() => checkers.notify('partsDeleted', 'n1' as NodeId)).toThrow(violation);
   expect(() => checkers.finished()).toThrow(violation);
 });

@@ -42,7 +42,7 @@ function following(): { readonly p: Puppets; readonly state: State } {
 function looking(state: object, queues: Partial<Queues> = {}): () => void {
   const checker = new Memory(tangaroaBounds(OPTIONS));
   const status = { queues: { ...EMPTY, ...queues } } as HostStatus;
-  return () => checker.looked(idOf(2), status, state);
+  return () => checker.polled(idOf(2), status, state);
 }
 
 test('an honest node keeps its limits, as a follower, a candidate and a leader', () => {
@@ -56,7 +56,7 @@ test('an honest node keeps its limits, as a follower, a candidate and a leader',
   expect(state.role.type).toBe('leader');
   expect(looking(state)).not.toThrow();
   const checker = new Memory(tangaroaBounds(OPTIONS));
-  checker.looked(idOf(2), { queues: EMPTY } as HostStatus, state);
+  checker.polled(idOf(2), { queues: EMPTY } as HostStatus, state);
   expect(checker.fullest.get('tally.voters')).toBe(1);
 });
 

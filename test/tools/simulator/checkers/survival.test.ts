@@ -76,7 +76,7 @@ test('G8: a node may leave when the present voters hold the committed entries, w
     checker.committed(idOf(1), [first]);
     if (holders.includes(3)) checker.committed(idOf(3), [next]);
     // A disk that fails in time counts as one of the tolerated faults.
-    for (const number of [2, 4]) checker.erased(idOf(number));
+    for (const number of [2, 4]) checker.diskReplaced(idOf(number));
     checker.left(idOf(1), 1 as Epoch);
   };
   leaves(1, 2, 3, 4);

@@ -152,7 +152,7 @@ export function belowItsBase(me: Traitor, term: number): NamedBase | null {
   return { rank, position, certificate };
 }
 
-/** The traitors also sign Responses for an entry of the term itself. */
+/** Builds the invalid certificate. To complete its quorum, the traitors sign Responses for the term's first entry. */
 function certifyBelow(
   me: Traitor,
   chain: readonly Link[],

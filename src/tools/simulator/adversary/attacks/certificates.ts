@@ -139,8 +139,8 @@ const withheld: AttackKind = {
 const TERMS_BACK = 3;
 
 /**
- * The worst execution that N5 prevents: the attack ends terms between accepted and prepared, and then shows
- * certificates for entries below the base.
+ * Attempts the execution that N5 prevents: it ends terms after an entry is accepted but before it is prepared, and then
+ * sends certificates for entries below the base.
  */
 const belowBase: AttackKind = {
   name: 'below-base',

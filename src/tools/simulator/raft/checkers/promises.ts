@@ -81,7 +81,7 @@ export class Promises implements Checker<RaftMessage, State> {
   }
 
   /** The term and vote in memory must not contradict those on the disk. */
-  looked(node: NodeId, _status: HostStatus, { term, votedFor }: State): void {
+  polled(node: NodeId, _status: HostStatus, { term, votedFor }: State): void {
     const kept = this.#of(node);
     if (term < kept.term)
       this.#broken(node, `it is in term ${term}`, `its disk is in ${kept.term}`);
