@@ -42,7 +42,11 @@ describe('G3: changes that administrators may make', () => {
 
   test.each<[string, Partial<Configuration>, RegExp]>([
     ['other voters', { voters: [n00, n01, n02] }, /name new voters as its target/u],
-    ['a new key of a voter', { members: withMember(n02, { publicKey: otherKey }) }, /n02 votes/u],
+    [
+      'a new key of a voter',
+      { members: withMember(n02, { publicKey: otherKey }) },
+      /n02 is a voter/u,
+    ],
     [
       'a timeout that falls by more than a factor of four',
       {

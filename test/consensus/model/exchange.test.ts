@@ -126,7 +126,12 @@ describe('G10: a convicted voter', () => {
   });
 
   test.each<[string, Partial<Configuration>, Exchange, RegExp]>([
-    ['if an administrator has switched this off', { replacesConvicted: false }, exchange, /here/u],
+    [
+      'if an administrator has switched this off',
+      { replacesConvicted: false },
+      exchange,
+      /does not replace convicted voters/u,
+    ],
     ['while the voters change', { target: [n00, n01, n02] }, exchange, /changing already/u],
     [
       'if f nodes are suspended already',
@@ -155,9 +160,13 @@ describe('G10: a convicted voter', () => {
     const suspended = { ...after, clients };
     const next = { ...suspended, epoch: 2 as Epoch };
     const standbys = [n03, n05];
-    expect(changeFault(suspended, { ...next, suspended: [], standbys })).toMatch(/another one/u);
+    expect(changeFault(suspended, { ...next, suspended: [], standbys })).toMatch(
+      /only with a new key/u,
+    );
     const target = [n00, n01, n02, n03];
-    expect(changeFault(suspended, { ...next, suspended: [], target })).toMatch(/another one/u);
+    expect(changeFault(suspended, { ...next, suspended: [], target })).toMatch(
+      /only with a new key/u,
+    );
     const members = next.members.map((each) =>
       each.id === n03 ? { ...each, publicKey: new Uint8Array(32).fill(9) } : each,
     );
