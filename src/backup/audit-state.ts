@@ -41,7 +41,7 @@ export async function auditSnapshot(
 
 /**
  * Returns the index at which the state was verified. Returns null if the node has no state, or one that it will replace
- * at its next start. Works on a copy of the state in `workshop`.
+ * at its next start. Works on a copy of the state in `scratch`.
  *
  * @throws BackupError `unreadable`
  */

@@ -100,7 +100,6 @@ export async function chooseChain(
 
 interface Ranked {
   readonly chain: Chain;
-  /** The rank of the highest certificate on the chain. */
   readonly rank: Rank;
 }
 

@@ -84,7 +84,7 @@ export interface StoppedLog extends LogCopy {
   readonly snapshot: Stable | null;
   /** The hashes that the log's commit certificates prove, by index. */
   readonly certified: ReadonlyMap<LogIndex, Hash>;
-  /** Remarks for the operator. */
+  /** Warnings for the operator. */
   readonly notes: readonly string[];
 }
 

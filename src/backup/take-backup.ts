@@ -18,7 +18,7 @@ import { openBackup, openForBackup, writeBackup } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
 import { PartSource } from './part-source.ts';
 
-/** How many snapshots are tried. Each later one has fewer new parts to copy. */
+/** How many snapshots the command tries to download. Each later attempt reuses the parts that it already has. */
 const ATTEMPTS = 3;
 const POLL_MS = 200;
 /** The timeout for a node's answer to a query about a snapshot. */

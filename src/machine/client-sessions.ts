@@ -6,8 +6,8 @@
  * acknowledgement applies to the whole key: it voids the unexecuted requests that other processes signed earlier. So no
  * request of a crashed process is executed late. A process that still runs signs its commands again.
  *
- * Nodes remember a bounded number of requests per key. Beyond that, they evict the least recently used session, and
- * refuse new sessions any number up to its highest.
+ * Nodes remember a bounded number of requests per key. Beyond that, they evict the least recently used session.
+ * From then on, a request of an unknown session is void unless its numbers are above those of the evicted one.
  */
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';

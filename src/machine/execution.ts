@@ -32,7 +32,7 @@ export class Execution {
   readonly budget: EntryBudget = new EntryBudget();
   /** Null if there are no limits (Q1). */
   usage: Usage | null = null;
-  /** The sessions that changed. */
+  /** The sessions that this entry has changed. */
   readonly sessions: Set<Session> = new Set();
   /** The position of the running command among all commands of the entry. */
   place = 0;

@@ -32,7 +32,6 @@ export const FRAME_BYTES = 1;
 
 const FRAME_CODE = { command: 7, query: 8 } as const;
 
-/** Whether a command or query is in this encoding. */
 export function isFramed([code]: Uint8Array): boolean {
   return code === FRAME_CODE.command || code === FRAME_CODE.query;
 }

@@ -30,7 +30,6 @@ const NO_BYTES = new Uint8Array();
 export class Overlay implements DatabaseReader {
   /** One buffer for all records of the entry, to save allocations. */
   readonly arena: Writer;
-  /** The index of the entry. */
   readonly index: number;
   #below: DatabaseReader;
   readonly #writes: Write[] = [];

@@ -4,7 +4,6 @@ import { limits } from '../base/limits.ts';
 export interface QueryLimit {
   /** Runs `callback` every `intervalMs` until the returned function is called. */
   readonly every: (intervalMs: number, callback: () => void) => () => void;
-  /** Reports a query that exceeded the limit. */
   readonly onTimeout: (error: QueryTimeout) => void;
 }
 

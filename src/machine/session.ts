@@ -38,7 +38,6 @@ export class Session {
     return this.#head;
   }
 
-  /** The requests that the session remembers. */
   get executed(): readonly ExecutedRequest[] {
     return this.#executed;
   }

@@ -35,7 +35,6 @@ async function* recordsIn(
   }
 }
 
-/** The key ranges of a client's records. */
 const rangesOf = (client: string): readonly KeysBetween[] => [
   sessionRange(sessionKey(client)),
   processesRange(client),

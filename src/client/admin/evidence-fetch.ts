@@ -34,7 +34,6 @@ export interface Holder {
   givenUp: string | null;
 }
 
-/** A piece of evidence to fetch. */
 interface Piece {
   readonly id: EvidenceId;
   readonly holders: readonly Holder[];

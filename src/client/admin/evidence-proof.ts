@@ -78,7 +78,7 @@ export class EvidenceChecker {
     return this.#genesis.document.protocol === 'tangaroa';
   }
 
-  /** Verifies a line of a file. */
+  /** Verifies one line of an evidence file. */
   line(text: string): EvidenceVerdict {
     checkArguments('EvidenceChecker.line', arguments);
     const parsed = parseEvidenceLine(text, this.#digest);

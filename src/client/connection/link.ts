@@ -43,7 +43,6 @@ type State =
   | { readonly type: 'up'; readonly connection: Connection; readonly sinceMs: number }
   | { readonly type: 'closed' };
 
-/** An answer that a connected node has not sent yet. */
 interface Debt {
   readonly sinceMs: number;
   /** Since when no byte has arrived, and how many bytes had arrived by then. */

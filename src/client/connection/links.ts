@@ -52,7 +52,6 @@ export class Links {
     this.#all = all;
   }
 
-  /** The link to a node; null if the node is not a member. */
   get(node: NodeId | null): Link | null {
     return this.all.find(({ id }) => id === node) ?? null;
   }
@@ -69,7 +68,6 @@ export class Links {
     for (const link of this.all) link.close();
   }
 
-  /** The members that do not serve this client now. */
   missing(): readonly MissingNode[] {
     return this.all.flatMap(({ id, member, whyMissing }) =>
       whyMissing === null ? [] : [{ node: id, address: member.address, reason: whyMissing }],
@@ -84,7 +82,6 @@ export class Links {
     );
   }
 
-  /** The links to connected nodes that answer. */
   serving(): readonly Link[] {
     return this.all.filter(({ whyMissing }) => whyMissing === null);
   }

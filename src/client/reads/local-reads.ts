@@ -30,7 +30,7 @@ export interface Round {
 }
 
 export interface Asking {
-  /** See `ask`. */
+  /** See `LocalReads.ask`. */
   readonly isOwn?: boolean;
   readonly round?: Round | null;
 }
@@ -53,13 +53,11 @@ interface PendingRead {
   readonly caller: Caller<LocalAnswer>;
 }
 
-/** The answer of a single node. */
 export interface LocalAnswer {
   readonly node: NodeId;
   /** The log index that the node had applied. */
   readonly index: number;
   readonly result: Uint8Array;
-  /** The digest of the result. */
   readonly digest: Hash;
 }
 

@@ -48,7 +48,6 @@ export interface QuestionOptions {
   /** Whether the log may not have reached the entry yet. */
   readonly isPatient: boolean;
   readonly endMs: number;
-  /** See `ClientDeps`. */
   readonly onCounted: ((counted: CountedAnswers) => void) | undefined;
 }
 

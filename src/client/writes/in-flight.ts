@@ -86,7 +86,6 @@ export class Flight {
     return this.#roundTrip.smoothedMs < 2 * this.#roundTrip.leastMs;
   }
 
-  /** The oldest request, or null. */
   get oldest(): Outstanding | null {
     const [oldest = null] = this.requests;
     return oldest;

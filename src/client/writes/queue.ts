@@ -9,7 +9,6 @@ import type { Caller } from '../deadlines.ts';
 import { checkSealed } from '../refusals.ts';
 import type { Sealer } from '../sealing/sealer.ts';
 
-/** A command and its caller. */
 export interface Command {
   readonly type: CommandType;
   readonly bytes: Uint8Array;

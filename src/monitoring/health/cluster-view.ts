@@ -207,10 +207,8 @@ function because(reason: string): string {
   return reason === '' ? '' : ` (${networkFault(reason) ?? reason})`;
 }
 
-/** How many more faults the cluster can tolerate. */
 export interface Reserve {
   readonly voters: number;
-  /** How many voters every decision needs. */
   readonly quorum: number;
   /** How many voters run and are not known to be faulty. */
   readonly healthy: number;

@@ -156,7 +156,6 @@ export function overviewOf(
   };
 }
 
-/** Describes a node that downloads a snapshot (K6). */
 export function fetchingText({ index, percent }: Snapshots['fetching'] & object): string {
   return `is downloading the state after entry ${grouped(index)} from its peers: ${percent} % is here`;
 }

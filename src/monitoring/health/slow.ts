@@ -119,7 +119,6 @@ function pacesOf(
   });
 }
 
-/** How many requests were executed between the two views. */
 export function executedBetween(view: ClusterView, earlier: ClusterView): number {
   return Math.max(0, ...pacesOf(view, earlier).map(({ commits }) => sumOf(commits)));
 }

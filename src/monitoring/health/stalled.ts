@@ -114,7 +114,6 @@ function partsOf(view: ClusterView, index: number): readonly Part[] {
   });
 }
 
-/** Explains why a running node has not signed. */
 function whyUnsigned(view: ClusterView, id: NodeId): string {
   const report = view.reports.get(id);
   const { epoch, term, leader } = leadershipIn(view);
