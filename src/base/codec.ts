@@ -60,10 +60,7 @@ export function text(bytesMax = 255): Codec<string> {
   };
 }
 
-/**
- * Human-readable text. It is truncated to 255 bytes at a character boundary, so that a long text never makes a message
- * invalid.
- */
+/** Human-readable text, truncated to 255 bytes between characters so that it never makes a message invalid. */
 export const clippedText: Codec<string> = {
   write: (writer, value) => {
     const all = utf8(value);
@@ -165,10 +162,7 @@ export interface Range {
   readonly what: string;
 }
 
-/**
- * A 32-bit count, then the items. The decoder does not preallocate by the count, because a faulty peer may send any
- * count.
- */
+/** A 32-bit count, then the items. Decoding does not preallocate, because a faulty peer may send any count. */
 export function list<T, C>(item: Codec<T, C>, { min, max, what }: Range): Codec<readonly T[], C> {
   return {
     write: (writer, items) => {
@@ -271,9 +265,7 @@ export function converted<T, U, C>(
   };
 }
 
-/**
- * Adds a check to `codec`, for each value that is read. `fault` returns null for a valid value, otherwise the reason.
- */
+/** Validates each decoded value. `fault` returns null for a valid value, and otherwise the reason. */
 export function checked<T, C>(
   codec: Codec<T, C>,
   fault: (value: T, context: C) => string | null,

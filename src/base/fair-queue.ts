@@ -1,7 +1,4 @@
-/**
- * One bounded queue (a _lane_) for each key, served round-robin (L2). A sender that floods its own lane delays no other
- * sender.
- */
+/** A bounded queue (_lane_) for each key, served round-robin (L2), so that a flood delays only its sender. */
 import { assert } from './assert.ts';
 
 interface Waiting<Item> {

@@ -13,10 +13,7 @@ export function literalIn(text: string): string | null {
   return literal === text ? null : literal;
 }
 
-/**
- * Warns that a prefix looks like a pattern but is taken literally, and suggests another. Null if it does not look like
- * a pattern.
- */
+/** If the prefix looks like a pattern, warns that it is taken literally and suggests another; otherwise null. */
 export function patternDoubt(prefix: string): string | null {
   const literal = literalIn(prefix);
   if (literal === null) return null;

@@ -1,7 +1,4 @@
-/**
- * A seeded generator of integers (splitmix32). Callers pass it on and never share a global one, so that runs can be
- * replayed.
- */
+/** A seeded generator of integers (splitmix32). There is no global instance, so that runs can be replayed. */
 export class Random {
   #state: number;
 

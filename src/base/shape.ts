@@ -6,9 +6,7 @@
 import { hasHalfPair } from './bytes.ts';
 import { quoted } from './text.ts';
 
-/**
- * Returns null for a valid value. Otherwise returns an error message, to which the caller prepends the value's name.
- */
+/** Returns null for a valid value, or an error message to which the caller prepends the value's name. */
 export type Check = (value: unknown) => string | null;
 
 /** A check; `[x]` for an array of x; or a plain object with exactly these fields. */
@@ -81,10 +79,7 @@ export function having(shapes: Shapes): Check {
   };
 }
 
-/**
- * Checks an object of one of several shapes. `nameOf` chooses the shape by the object's fields. `problem` is the result
- * if none fits.
- */
+/** `nameOf` selects one of `shapes` by the object's fields. If it selects none, the error is `problem`. */
 export function variant(
   shapes: Shapes,
   nameOf: (given: Readonly<Record<string, unknown>>) => unknown,
@@ -147,10 +142,7 @@ function fields(shapes: Shapes): Check {
   );
 }
 
-/**
- * Describes a value without showing it, because it may be a secret key. Only numbers are shown, because they help to
- * find the mistake.
- */
+/** Names only the type, because the value may be a secret key. Numbers are shown, to help find the mistake. */
 function kindOf(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === 'number') return `the number ${value}`;
@@ -168,9 +160,7 @@ function isBytes(value: unknown): value is Uint8Array {
   return tagOf(value) === 'Uint8Array';
 }
 
-/**
- * Like `satisfying`, but an exception from `fits` counts as a mismatch, for example if a part of the value is missing.
- */
+/** Like `satisfying`, but an exception from `fits`, such as for a missing field, counts as a mismatch. */
 export function whole<T>(expected: string, fits: (value: T) => boolean): Check {
   return matching(expected, (value) => {
     try {

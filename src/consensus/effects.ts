@@ -25,10 +25,7 @@ export interface CoreOptions {
 export class CoreState<M> {
   readonly self: NodeId;
   readonly configuration: Configuration;
-  /**
-   * Nodes that this node may ask for data: the other members of the configuration, and all nodes that have linked
-   * since.
-   */
+  /** The nodes to ask for data: the other members of the configuration, and all nodes that linked since. */
   readonly peers: NodeId[];
   /** A node that is not a voter follows the log, and signs no votes or Responses (G1). */
   readonly isVoter: boolean;
@@ -36,10 +33,7 @@ export class CoreState<M> {
   now: Now;
   /** The effects of the present step. */
   effects: Effect<M>[] = [];
-  /**
-   * The core ignores all further inputs: the epoch has ended (G6), or more nodes are faulty than the protocol
-   * tolerates.
-   */
+  /** The core ignores further inputs, because the epoch has ended (G6) or too many nodes are faulty. */
   halted = false;
   /** The tickets of the newest write and of the newest durable write. */
   ticket: Ticket = 0;

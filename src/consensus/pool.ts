@@ -97,10 +97,7 @@ export class Pool {
     return this.#sums.has(origin);
   }
 
-  /**
-   * C2: whether the request was executed since this process started, or its client has acknowledged its number or a
-   * higher one.
-   */
+  /** C2: whether the request was executed since this process started, or its number was acknowledged. */
   wasExecuted({ statement }: ClientRequest): boolean {
     return this.#spent.has(statement);
   }
@@ -110,10 +107,7 @@ export class Pool {
     return !this.#byDigest.has(request.digest) && !this.wasExecuted(request);
   }
 
-  /**
-   * Keeps a request unless it was executed. Returns false if the share of its origin, or its client's part of that
-   * share, is full (S4).
-   */
+  /** Keeps a request unless it was executed. Returns false if its origin's or its client's share is full (S4). */
   add(request: ClientRequest, origin: NodeId, nowMs: number): boolean {
     if (this.wasExecuted(request)) return true;
     const known = this.#byDigest.get(request.digest);

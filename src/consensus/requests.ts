@@ -66,9 +66,7 @@ export function nextBatch<M>(s: CoreState<M>, inFlight: number): readonly Client
   return batch;
 }
 
-/**
- * N1: creates the leader's next entry. Its timestamp is never lower than the parent's, even if the clock was set back.
- */
+/** N1: creates the leader's next entry. Its timestamp is never below its parent's, even if the clock went back. */
 export function nextEntry<M>(
   { now, configuration: { epoch }, term }: CoreState<M>,
   { header, hash }: Linked,

@@ -88,10 +88,7 @@ export class Acceptor {
     return hello.epoch > this.#challenge.epoch;
   }
 
-  /**
-   * An initiator may ask this side to sign first only once, because it is still unauthenticated, and signing costs more
-   * than asking.
-   */
+  /** An unauthenticated initiator may ask only once that this side sign first, because signing costs more. */
   #mayTurn(hello: Hello): boolean {
     return !this.#hasTurned && this.#isBehind(hello);
   }

@@ -194,10 +194,7 @@ export class Epochs {
     return `this client was removed in epoch ${until + 1}; epoch ${this.configuration.epoch} is in force`;
   }
 
-  /**
-   * Whether this epoch or a later one lists a node. A removed node may not read entries that were ordered afterwards
-   * (L1).
-   */
+  /** Whether `epoch` or a later one lists the node. A removed node may not read later entries (L1). */
   isListedSince(id: NodeId, epoch: Epoch): boolean {
     return this.#configurations.slice(epoch).some((each) => memberOf(each, id) !== null);
   }

@@ -7,14 +7,9 @@ export type Fault =
   | { readonly type: 'invalid'; readonly reason: string }
   /** The message is of another epoch, so this keyring cannot verify it. */
   | { readonly type: 'other-epoch'; readonly epoch: Epoch }
-  /**
-   * The message is dropped: its signer is not in the configuration, or this node does not know enough to check it (N2).
-   */
+  /** The signer is not in the configuration, or this node cannot check the message yet (N2). It is dropped. */
   | { readonly type: 'unknown'; readonly reason: string }
-  /**
-   * `culprit` signed something that breaks a rule (N2; S1 `rogue`). The node that passed the message on need not be
-   * faulty.
-   */
+  /** `culprit` signed something that breaks a rule (N2; S1 `rogue`). The node that relayed it may be honest. */
   | {
       readonly type: 'accused';
       readonly culprit: NodeId;

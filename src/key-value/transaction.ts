@@ -39,10 +39,7 @@ export function sizeOf(result: OperationResult | ErrorResult): number {
   return result.type === 'get' && result.found !== null ? bytesOfValue(result.found) : 21;
 }
 
-/**
- * `order` is null if the values have no order, because one is bytes and the other a counter, or because the key does
- * not exist.
- */
+/** `order` is null if the key does not exist, or if one value is bytes and the other a counter. */
 function isRelated(relation: Relation, order: number | null): boolean {
   switch (relation) {
     case 'equal':

@@ -92,9 +92,7 @@ export function encodeNodeToClientMessage(
   return encodeFrame(nodeMessages, sent);
 }
 
-/**
- * Decodes a node's message to a client. Results are views of a copy, because the frame may be part of a larger buffer.
- */
+/** Results are views of a copy of the frame, because the frame may be part of a larger buffer. */
 export function decodeNodeToClientMessage(
   frame: Uint8Array,
   context: WireContext,

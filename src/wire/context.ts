@@ -3,10 +3,7 @@ import type { ClusterId, Digest } from '../consensus/model/ids.ts';
 import { namingOf } from './protocol.ts';
 import type { ProtocolName } from './protocol.ts';
 
-/**
- * The data that decoding needs besides the bytes. Derived values, such as hashes, are always computed and never
- * trusted.
- */
+/** What decoders need besides the bytes. They always recompute derived values, such as hashes. */
 export interface WireContext {
   readonly clusterId: ClusterId;
   readonly digest: Digest;

@@ -31,10 +31,7 @@ export function replyWishIn([code, wish = WISHES.length, ...rest]: Uint8Array): 
   return code === NODE_CODES.replies && rest.length === 0 ? (WISHES[wish] ?? null) : null;
 }
 
-/**
- * The nonce of the reply mode query is the session id twice, because a refusal identifies a query by the first half of
- * its nonce.
- */
+/** Repeats the session id, because a refusal identifies a query by the first half of its nonce. */
 export function sessionNonce(session: string): string {
   return session.repeat(2);
 }

@@ -35,10 +35,7 @@ export function formatKeyFile(key: KeyFile, digest: Digest): string {
   return `${header}\n${toHex(key.secretKey)} ${checksum(header, key.secretKey, digest)}\n`;
 }
 
-/**
- * Returns the key in `text`, or the reason why the text is invalid. The reason never quotes the text, which may contain
- * the secret.
- */
+/** The reason for an invalid file never quotes the text, which may contain the secret. */
 export function parseKeyFile(text: string, digest: Digest): KeyFileResult {
   // Any white space separates words, because editors and mail programs may rewrap lines.
   const words = text.split(/\s+/u).filter((word) => word !== '');

@@ -83,10 +83,7 @@ const messages: Codec<RaftMessage, WireContext> = union(
   'no kind of message',
 );
 
-/**
- * Explains why entries are not in order, or returns null: indexes must have no gaps, and terms ascend up to the
- * leader's.
- */
+/** Indexes must have no gaps, and terms must ascend up to the leader's. Returns the violation, or null. */
 function disorderIn({
   term: own,
   previous,

@@ -58,9 +58,7 @@ export interface VoteRefusal extends Message<'vote-refusal'> {
   readonly certificate: Certificate;
 }
 
-/**
- * Requests the entries from index `from` up to `head`, a position that the sender learned from another message (N2).
- */
+/** Requests the entries from index `from` up to `head`, a position that another message has named (N2). */
 export interface FetchEntriesBody {
   readonly from: LogIndex;
   readonly head: Position;
@@ -156,9 +154,7 @@ export interface ClientReply {
 export interface SharedReply {
   readonly kind: 'shared-reply';
   readonly signed: SignedOf<'shared-reply'>;
-  /**
-   * The request's leaf index in the Merkle tree, and its inclusion proof: the sibling hashes from the leaf to the root.
-   */
+  /** The request's leaf index in the Merkle tree, and the sibling hashes from that leaf to the root. */
   readonly place: number;
   readonly path: readonly Hash[];
   readonly requestDigest: Hash;

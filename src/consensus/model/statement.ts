@@ -116,10 +116,7 @@ export const STATEMENT_KINDS = {
       client: 'clientId',
       first: 'u64',
       requestDigest: 'hash',
-      /**
-       * Index of the entry that executed the request; 0 for a request that is void (too old, or with a reused sequence
-       * number).
-       */
+      /** The entry that executed the request; 0 if the request is void (too old, or a reused number). */
       index: 'index',
       resultsDigest: 'hash',
     },
@@ -220,10 +217,7 @@ export const STATEMENT_KINDS = {
       /** The index and the term of the entry that executed the requests. */
       index: 'index',
       term: 'term',
-      /**
-       * The number of leaves, and the root, of the Merkle tree over the requests and their results
-       * (`wire/hash-tree.ts`).
-       */
+      /** The leaf count and root of the Merkle tree over requests and results (`wire/hash-tree.ts`). */
       count: 'u16',
       root: 'hash',
     },

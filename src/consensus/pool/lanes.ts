@@ -1,7 +1,4 @@
-/**
- * The queues of the request pool. Taking requests costs time in proportion to their number, not to the size of the
- * pool.
- */
+/** The queues of the request pool. The cost of taking requests does not depend on the size of the pool. */
 import { limits } from '../../base/limits.ts';
 import type { ClientId, Hash, NodeId, Term } from '../model/ids.ts';
 import type { ClientRequest } from '../model/request.ts';

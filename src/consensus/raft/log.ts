@@ -118,10 +118,7 @@ export class Log {
     return this.#slots.slice(this.#committed + 1 - this.#first).map(({ entry }) => entry as Entry);
   }
 
-  /**
-   * The entries for one AppendEntries, starting at `from`, as far as they are in memory. The first entry may exceed the
-   * size limit.
-   */
+  /** Entries in memory for one AppendEntries, starting at `from`. The first may exceed the size limit. */
   chunk(from: LogIndex): readonly Entry[] {
     const entries: Entry[] = [];
     let bytes = 0;

@@ -38,10 +38,7 @@ export interface RaftRequestVote {
   /** The candidate's term; in a pre-vote the term that it would enter. */
   readonly term: Term;
   readonly isPreVote: boolean;
-  /**
-   * The leader is transferring its leadership, so voters grant the vote although they have a live leader (dissertation
-   * 4.2.3).
-   */
+  /** Set in a leadership transfer: voters vote although they have a live leader (dissertation 4.2.3). */
   readonly isTransfer: boolean;
   /** lastLogIndex and lastLogTerm. */
   readonly last: Place;

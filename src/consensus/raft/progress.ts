@@ -72,10 +72,7 @@ export class Progress {
     this.#inFlightBytes += bytes;
   }
 
-  /**
-   * "If successful: update nextIndex and matchIndex for follower." `mark` is the id of the entry at `matched`, if
-   * known.
-   */
+  /** "If successful: update nextIndex and matchIndex for follower." `mark` identifies that entry, if known. */
   matched(matched: LogIndex, mark: Mark | null): void {
     if (matched > this.match) this.match = matched;
     if (this.state === 'replicate') return this.#land();

@@ -1,6 +1,4 @@
-/**
- * The messages of a leader: entries from each follower's nextIndex on, and heartbeats. Equal messages are encoded once.
- */
+/** A leader's messages: entries from each follower's nextIndex, and heartbeats. Equal messages are encoded once. */
 import { assert } from '../../base/assert.ts';
 import type { Entry } from '../model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../model/ids.ts';

@@ -34,9 +34,7 @@ export function vote(s: State, candidate: NodeId): void {
   s.termTicket = store(s, [voteRecord(s)]);
 }
 
-/**
- * Becomes a follower. The node keeps the requests of its own clients; other nodes forward theirs to the next leader.
- */
+/** A former leader keeps only its own clients' requests. Other nodes forward theirs to the next leader. */
 export function follow(s: State): void {
   if (s.role.type === 'leader') {
     s.pool.dropForeign();

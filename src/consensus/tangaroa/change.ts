@@ -40,9 +40,7 @@ export function forwardChange(s: State): void {
   send(s, leader, s.deps.signBody({ kind: 'forward-change', body: change }));
 }
 
-/**
- * The configuration with which a leader may end the epoch, in an entry after `tip`; null if there is no justified one.
- */
+/** The configuration with which a leader may end the epoch after `tip`; null if no change is justified. */
 export function successorOf(
   s: State,
   tip: Header,
@@ -99,10 +97,7 @@ export function learnersIn({ readies, configuration }: State): readonly NodeProg
   });
 }
 
-/**
- * A peer counts as active for this long. Links show activity once a second, and Ready arrives once per heartbeat
- * interval.
- */
+/** A peer counts as active for this long. Links show activity each second, and Ready each heartbeat interval. */
 const HEARD_MS = 3_000;
 
 function isHeard({ heard, readies, now }: State, id: NodeId): boolean {

@@ -279,9 +279,7 @@ function highestProof(proofs: readonly Proven[], proof: Need['proof']): Proven |
   return such.find(({ head }) => head.index === highestIndex(such));
 }
 
-/**
- * E5: handles proven entries whose first index follows the commit index, but whose parent is not the committed entry.
- */
+/** E5: handles proven entries that directly follow the commit index, but do not extend the committed entry. */
 function checkConnection(s: State, entries: readonly Entry[], proofs: readonly Proven[]): void {
   const { committed } = s.chain;
   const first = entries.find(({ header }) => header.index === committed.index + 1);

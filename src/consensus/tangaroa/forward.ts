@@ -5,9 +5,7 @@ import type { State } from './state.ts';
 import { send } from '../effects.ts';
 import { candidateOf } from './term.ts';
 
-/**
- * L2: the leader may already have these requests, and decoding them costs time. So retries are sent in small batches.
- */
+/** L2: retries go in small batches, because the leader may have the requests already, and decoding costs time. */
 export const REPEATED_FORWARD: ForwardBounds = { requests: 64, bytes: 65_536 };
 
 /** Forwards waiting requests to the proven leader: at once, to every new leader, and again until they are executed. */

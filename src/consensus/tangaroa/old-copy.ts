@@ -62,10 +62,7 @@ export function hearVoter(s: State, from: NodeId, message: Verified<AppendEntrie
   }
 }
 
-/**
- * Halts if a peer presents a Response that this node signed and has forgotten. If the node continued, it would
- * equivocate.
- */
+/** Halts if a peer presents a Response that this node signed and has forgotten. Otherwise it would equivocate. */
 export function haltForgotten(s: State, message: Verified<PeerMessage>): void {
   if (!isForgotten(s, message) || message.kind !== 'append-entries-response') return;
   const { term, accepted } = message.signed.statement;
@@ -75,10 +72,7 @@ export function haltForgotten(s: State, message: Verified<PeerMessage>): void {
   halt(s, 'restored-copy', text, [message]);
 }
 
-/**
- * Called when a link comes up. Ensures that this node has a Response to send: its last one, or one that names no
- * position.
- */
+/** Called when a link comes up. A node without a Response to send signs one that names no position. */
 export function greet(s: State, peer: NodeId): void {
   if (s.memory === null || !s.isVoter) return;
   const { metMs } = s.memory;

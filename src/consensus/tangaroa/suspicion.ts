@@ -1,6 +1,4 @@
-/**
- * Section 4: suspicion. A voter signs a request for a new term with another leader, and nodes count these statements.
- */
+/** Section 4: suspicion. Voters sign requests for a new term with another leader, and nodes count them. */
 import { limits } from '../../base/limits.ts';
 import { REDIAL } from '../../base/redial.ts';
 import { bySigner } from '../model/certificate.ts';

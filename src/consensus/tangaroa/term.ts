@@ -1,7 +1,4 @@
-/**
- * Terms: which node may lead a term (E1), what moves a node into a term (M4), and how it proves its term to other nodes
- * (M5).
- */
+/** Terms: which node may lead one (E1), how a node enters one (M4), and how it proves its term to peers (M5). */
 import { limits } from '../../base/limits.ts';
 import { assert } from '../../base/assert.ts';
 import type { Certificate } from '../model/certificate.ts';
@@ -86,9 +83,7 @@ export function learnTerm(s: State, proof: TermProof): void {
   if (proof.type === 'bundle' && term === s.term) learnLeader(s, proof.bundle);
 }
 
-/**
- * S2: keeps only the Suspects that ask for this term or a later one. A faulty node may have added one for a lower term.
- */
+/** S2: keeps only Suspects that ask for this term or a later one. A faulty node may have added others. */
 function wanting(term: Term, proof: Extract<TermProof, { type: 'suspicion' }>): TermProof {
   const suspects = proof.certificate.suspects.filter(({ statement }) => statement.wanted >= term);
   return { type: 'suspicion', certificate: { suspects } };
