@@ -9,7 +9,7 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(byteText(bytes));
 }
 
-/** The bytes of a text, or null if the text is not the canonical form that `toBase64` writes. */
+/** Returns null unless the text is in the canonical form that `toBase64` writes. */
 export function fromBase64(text: string): Uint8Array | null {
   try {
     const binary = atob(text);

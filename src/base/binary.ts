@@ -34,7 +34,7 @@ export class Reader {
     return this.#bytes[this.#take(1)] as number;
   }
 
-  /** The next byte, if there is one, without moving past it. */
+  /** Peeks at the next byte without consuming it. */
   get next(): number | undefined {
     return this.#bytes[this.#offset];
   }

@@ -5,7 +5,7 @@ export const DURATION_BOUNDS_MS = [
   1, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700, 1_000, 2_000, 5_000,
 ] as const;
 
-/** Counts since the process started. */
+/** Cumulative since the process started. */
 export interface DurationCounts {
   readonly counts: readonly number[];
   readonly sumMs: number;

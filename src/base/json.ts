@@ -80,7 +80,7 @@ function findRepeatedField(text: string): { name: string; offset: number } | nul
   return null;
 }
 
-/** The offset after the closing quote. */
+/** Returns the offset after the closing quote. */
 function endOfString(text: string, start: number): number {
   for (let at = start + 1; ; at++) {
     at = text.indexOf('"', at);

@@ -49,7 +49,6 @@ export function isPlainRole(role: string): role is PlainRole {
   return role === 'writer' || role === 'admin' || role === 'reader';
 }
 
-/** The duty with which a role begins. */
 export function dutyIn(role: string): Duty | undefined {
   return DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
 }

@@ -17,7 +17,6 @@ export const BLOCK_BYTES = 32;
 const HEAD: RegExp = new RegExp(`^${MARK}[0-9a-f]{${ID_CHARACTERS}}:$`, 'u');
 
 export interface SealedValue {
-  /** The id of the sealing key. */
   readonly keyId: string;
   readonly nonce: Uint8Array;
   /** The encrypted value and its authenticator. */

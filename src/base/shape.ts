@@ -45,7 +45,6 @@ export function nullable(shape: Shape): Check {
   return (value) => (value === undefined || value === null ? null : check(value));
 }
 
-/** Permits a text, or a value of this shape. */
 export function textOr(shape: Shape): Check {
   const check = checkOf(shape);
   return (value) => {

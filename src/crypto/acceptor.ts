@@ -58,7 +58,7 @@ export class Acceptor {
     this.#reader = new EpochReader(deps);
   }
 
-  /** Whether epoch frames may come, which are larger than others. */
+  /** Whether epoch frames, which are larger than others, may arrive. */
   get takesEpochs(): boolean {
     return this.#hasTurned;
   }

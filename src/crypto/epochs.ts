@@ -152,7 +152,6 @@ export class Epochs {
     return this.proofsAfter(epoch).filter(({ entry }) => entry.header.index <= index);
   }
 
-  /** The entry with which an epoch began. */
   beginningOf(epoch: Epoch): Entry {
     return this.proofOf(epoch)?.entry ?? this.#genesis;
   }
@@ -214,7 +213,7 @@ export class Epochs {
     return this.latestKeysOf(id).some((each) => equalBytes(each, key));
   }
 
-  /** The epoch since which a member has had its present key. */
+  /** V1: the epoch in which a member got its current key. */
   keySince(id: NodeId): Epoch {
     return keySince(this.#configurations, id);
   }

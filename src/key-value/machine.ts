@@ -75,7 +75,7 @@ function run(command: Command, context: RawContext, arena: Writer): Answer {
   }
 }
 
-/** Checks the client's role and the budgets. */
+/** Checks the client's role, and charges the command to the budgets. Returns an error code, or null. */
 function begin(command: Command, context: RawQueryContext): ResultCode | null {
   if (forbiddenIn(command, context.client.role) !== null) return 'forbidden';
   const { operations, reads } = costOf(command, context);

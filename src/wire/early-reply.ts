@@ -37,7 +37,7 @@ export function sessionNonce(session: string): string {
 }
 
 export interface EarlyReply {
-  /** The term in which the voter has prepared the entry. */
+  /** The term in which the voter prepared the entry. */
   readonly term: Term;
   readonly index: LogIndex;
   readonly requestDigest: Hash;

@@ -44,7 +44,6 @@ export function evidenceId(
   return digest(writer.u53(epoch).u53(term).u53(index).finish()) as string as EvidenceId;
 }
 
-/** The positions that a statement names explicitly. */
 export function namedPositions({ signed: { statement } }: Testimony): readonly Position[] {
   return statement.kind === 'append-entries'
     ? [statement.head, statement.previous]

@@ -144,7 +144,6 @@ export interface Read {
   readonly query: Uint8Array;
 }
 
-/** node → client: the result of a request. */
 export interface ClientReply {
   readonly kind: 'client-reply';
   readonly signed: SignedOf<'client-reply'>;
@@ -188,6 +187,5 @@ export type ClientMessage =
   | { readonly kind: 'client-request'; readonly request: ClientRequest }
   | Read
   | { readonly kind: 'change'; readonly change: Change };
-/** Messages that a node signs for a client. */
 export type NodeReply = ClientReply | SharedReply | ReadReply | Refusal;
 export type NodeToClientMessage = NodeReply | Succession;

@@ -99,7 +99,6 @@ export const STATEMENT_KINDS = {
       client: 'clientId',
       /** Sequence number of the first command; the others follow it without a gap. */
       first: 'u64',
-      /** The number of commands. */
       count: 'u16',
       /** Digest of `encodeCommands(commands)`. */
       commandsDigest: 'hash',

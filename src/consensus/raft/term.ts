@@ -13,7 +13,7 @@ import type { State } from './state.ts';
 import { restartTimer } from './state.ts';
 import { report, store } from '../effects.ts';
 
-/** Enters a higher term as a follower. `votedFor` is this node's vote in that term, or null. */
+/** Enters the term as a follower. `votedFor` is this node's vote in that term, or null. */
 export function enterTerm(s: State, term: Term, votedFor: NodeId | null): void {
   assert(term > s.term, 'terms only grow');
   s.term = term;

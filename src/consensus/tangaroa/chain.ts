@@ -176,7 +176,6 @@ export class Chain {
     if (this.#held.delete(entry.hash)) this.#heldBytes -= entry.payload.length;
   }
 
-  /** How many entries above the commit index satisfy a condition. */
   countHeld(isAsked: (entry: Entry) => boolean): number {
     let count = 0;
     for (const { entry } of this.#held.values()) if (isAsked(entry)) count++;
