@@ -69,7 +69,7 @@ function nextConfiguration({ configuration }: Genesis): Configuration {
   return { ...configuration, epoch: NEXT_EPOCH };
 }
 
-/** Builds a `Reason` for the founding entry that clients of all releases can decode. */
+/** Builds a `ChangeReason` for the founding entry that clients of all releases can decode. */
 export function signedReason(genesis: Genesis, { id, secretKey }: Administrator): Reason {
   const { clusterId } = genesis;
   const wanted = configurationDigest(nextConfiguration(genesis), digest);

@@ -1,7 +1,7 @@
 /**
  * Keeps a link to one peer up: dials, authenticates (L1), and dials again when the link ends. The delay doubles with
  * every failure. It is random, so that nodes which lost each other at the same time do not dial at the same time. Only
- * a link that lasted for `REDIAL.stableMs` resets the delay, because a link to a faulty peer may end at once.
+ * a link that lasted for `REDIAL_BACKOFF.stableMs` resets the delay, because a link to a faulty peer may end at once.
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';

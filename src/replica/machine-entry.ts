@@ -124,7 +124,7 @@ export function newLoadOf(entry: Entry, outcomes: readonly Outcome[]): RequestLo
 
 /**
  * Applies committed entries again that the machine has lost, because its disk is not synced. This must happen before
- * the core is made (`Recovered.applied`).
+ * the core is made (`RecoveredState.applied`).
  *
  * @throws HostFailure
  */

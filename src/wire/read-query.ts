@@ -1,4 +1,4 @@
-/** The operations that a `Read` can carry. The first byte of its query selects one (`base/node-codes.ts`). */
+/** The operations that a Read can carry. The first byte of its query selects one (`base/node-codes.ts`). */
 import { NODE_CODES } from '../base/node-codes.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
 import type { RequestStatement } from '../consensus/model/statement.ts';

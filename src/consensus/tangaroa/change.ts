@@ -28,7 +28,7 @@ export function onForwardChange(s: State, { body }: Verified<ForwardChange>): vo
   s.wanted = { change: body, sinceMs: null, forwardedAtMs: -Infinity };
 }
 
-/** S4: forwards the wanted change at once, to every new leader, and again while the epoch lasts. */
+/** S4: forwards the pending change at once, to every new leader, and again while the epoch lasts. */
 export function forwardChange(s: State): void {
   const leader = candidateOf(s, s.term);
   if (s.wanted === null || !s.leader.proven || leader === s.self) return;

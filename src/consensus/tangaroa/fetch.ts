@@ -190,7 +190,7 @@ function firstMissing(s: State, { head }: Need, start: Start): LogIndex {
 
 /**
  * M6: this node verifies the answer to its open fetch, and a late answer only if it brings something new. Otherwise a
- * peer that was asked once could keep this node verifying for ever. The answer must come from its signer, because other
+ * peer that was asked once could keep this node verifying indefinitely. The answer must come from its signer, because other
  * nodes could replay it.
  */
 export function wantsEntries(s: State, { signed, body }: Entries, from: NodeId): boolean {
