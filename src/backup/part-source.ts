@@ -1,4 +1,5 @@
 /** B2: downloads the parts of a snapshot from a cluster. Any node may serve a part, because the digest verifies it. */
+import { backoffMs } from '../base/backoff.ts';
 import { concatBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { TangaroaClient } from '../client/client.ts';
@@ -7,8 +8,7 @@ import type { Hash, NodeId } from '../consensus/model/ids.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 
 /** The timeout for one chunk of a part. It doubles with each failure, because the network may be slow. */
-const PATIENCE_MS = 10_000;
-const DOUBLINGS_MAX = 4;
+const PIECE_TIMEOUT = { minMs: 10_000, maxMs: 160_000 } as const;
 
 /** Most parts fit into one chunk. A manifest, which lists the digests of all parts, may need several. */
 const PIECES_MAX = 1 + Math.ceil((32 * limits.snapshotPartsMax) / limits.snapshotPartBytesMax);
@@ -66,8 +66,8 @@ export class PartSource {
 
   async #readFrom(node: NodeId, digest: Hash): Promise<Answer> {
     const pieces: Uint8Array[] = [];
-    const patience = 2 ** Math.min(DOUBLINGS_MAX, this.#failures.get(node) ?? 0);
-    const call = { timeoutMs: PATIENCE_MS * patience, signal: this.#signal };
+    const timeoutMs = backoffMs(PIECE_TIMEOUT, this.#failures.get(node) ?? 0);
+    const call = { timeoutMs, signal: this.#signal };
     try {
       while (pieces.length < PIECES_MAX) {
         const from = pieces.length * limits.snapshotPartBytesMax;

@@ -1,4 +1,5 @@
 /** Exponential backoff for nodes and clients that reconnect, and the timeout of each attempt. */
+import { backoffMs } from './backoff.ts';
 import { limits } from './limits.ts';
 
 export const REDIAL = {
@@ -10,9 +11,6 @@ export const REDIAL = {
 
 /** Doubles with every failure, up to a bound, so that even a slow machine eventually gets enough time. */
 export function handshakeTimeoutMs(failures: number): number {
-  return Math.min(limits.slowHandshakeMs, limits.handshakeTimeoutMs * 2 ** Math.min(failures, 16));
+  return backoffMs({ minMs: limits.handshakeTimeoutMs, maxMs: limits.slowHandshakeMs }, failures);
 }
 
-export function redialDelayMs(failures: number): number {
-  return Math.min(REDIAL.maxMs, REDIAL.minMs * 2 ** Math.min(failures, 16));
-}

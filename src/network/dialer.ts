@@ -3,9 +3,10 @@
  * every failure. It is random, so that nodes which lost each other at the same time do not dial at the same time. Only
  * a link that lasted for `REDIAL_BACKOFF.stableMs` resets the delay, because a link to a faulty peer may end at once.
  */
+import { backoffMs } from '../base/backoff.ts';
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import { handshakeTimeoutMs, REDIAL, redialDelayMs } from '../base/redial.ts';
+import { handshakeTimeoutMs, REDIAL } from '../base/redial.ts';
 import { messageOf } from '../base/text.ts';
 import type { HandshakeFrame } from '../consensus/model/handshake.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
@@ -152,5 +153,5 @@ export class Dialer {
 
 /** Exponential backoff with jitter: between half and all of `redialDelayMs`. `chance` is a random number in [0, 1). */
 export function dialDelayMs(failures: number, chance: number): number {
-  return redialDelayMs(failures) * (0.5 + chance / 2);
+  return backoffMs(REDIAL, failures) * (0.5 + chance / 2);
 }

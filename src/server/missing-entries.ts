@@ -2,6 +2,7 @@
  * D6: requests entries from peers that the disk has lost, and sends peers the entries that they have lost. The node
  * knows the hash of the highest lost entry, so an answer with other entries is recognised and only costs a question.
  */
+import { backoffMs } from '../base/backoff.ts';
 import { messageOf } from '../base/text.ts';
 import { limits } from '../base/limits.ts';
 import type { Entry } from '../consensus/model/entry.ts';
@@ -30,7 +31,7 @@ export interface MissingEntriesDeps extends Pick<
 type Gap = Pick<LostEntries, 'from' | 'to'>;
 
 /** How long a peer may take to answer. The time doubles once all peers have failed. */
-const PATIENCE_MS = { min: 1_000, max: 60_000 } as const;
+const ANSWER_TIMEOUT = { minMs: 1_000, maxMs: 60_000 } as const;
 const PAUSE_MS = 250;
 /** The log warns after this many attempts without an answer, then after twice as many, and so on. */
 const WARN_AFTER = 4;
@@ -104,7 +105,7 @@ export class MissingEntries {
     const body = { from: Math.max(gap.from, head.index - span + 1) as LogIndex, head };
     this.#asked = { peer, body };
     const rounds = Math.floor(this.#failures / peers.length);
-    this.#nextAtMs = now + Math.min(PATIENCE_MS.max, PATIENCE_MS.min * 2 ** rounds);
+    this.#nextAtMs = now + backoffMs(ANSWER_TIMEOUT, rounds);
     links.sendToPeer(peer, encodePeerMessage(signer.signBody({ kind: 'fetch-entries', body })));
   }
 

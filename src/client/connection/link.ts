@@ -2,8 +2,9 @@
  * The link to one node. It dials, authenticates (L1), transfers frames, and redials with exponential backoff and
  * jitter.
  */
+import { backoffMs } from '../../base/backoff.ts';
 import { reported } from '../../base/text.ts';
-import { handshakeTimeoutMs, REDIAL, redialDelayMs } from '../../base/redial.ts';
+import { handshakeTimeoutMs, REDIAL } from '../../base/redial.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
@@ -160,7 +161,7 @@ export class Link {
     const nowMs = this.#nowMs();
     // Only a stable link resets the backoff, because a link to a faulty node may break repeatedly.
     if (state.type === 'up' && nowMs - state.sinceMs >= REDIAL.stableMs) this.#failures = 0;
-    const pauseMs = redialDelayMs(this.#failures++);
+    const pauseMs = backoffMs(REDIAL, this.#failures++);
     const retryAtMs = nowMs + pauseMs / 2 + this.#deps.random.below(pauseMs / 2 + 1);
     this.#state = { type: 'idle', retryAtMs };
     state.connection.close();

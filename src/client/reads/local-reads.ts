@@ -2,6 +2,7 @@
  * Local reads (C5): a signed query to one node, and its signed answer. Local reads are not ordered, so the client may
  * ask another node instead, and may send the same bytes again (M3).
  */
+import { backoffMs } from '../../base/backoff.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
@@ -17,8 +18,7 @@ import type { CallOptions } from '../ports.ts';
 const QUEUE_MAX = 4_096;
 /** The most queries in flight to a node: half of what the node accepts from a client (L2). */
 const READS_PER_NODE_MAX: number = limits.readsPerClientMax / 2;
-const RESEND_FIRST_MS = 400;
-const RESEND_MAX_MS = 3_000;
+const RESEND = { minMs: 400, maxMs: 3_000 } as const;
 
 /**
  * Queries that go to several nodes together. Once the reachable nodes have answered, the client stops waiting for the
@@ -189,8 +189,8 @@ export class Reads {
     // The client prefers voters, because a joining node may be far behind.
     const serving = links.serving().filter(({ id }) => identity.configuration.voters.includes(id));
     const link = read.target ?? serving[this.#turn++ % serving.length];
-    const backoffMs = Math.min(RESEND_MAX_MS, RESEND_FIRST_MS * 2 ** Math.min(read.attempts, 6));
-    read.resendAtMs = clock.monotonicMs() + backoffMs + random.below(backoffMs >> 2);
+    const delayMs = backoffMs(RESEND, read.attempts);
+    read.resendAtMs = clock.monotonicMs() + delayMs + random.below(delayMs >> 2);
     this.#release(read);
     if (link?.isUp !== true) return;
     const asked = this.#asked.get(link) ?? 0;

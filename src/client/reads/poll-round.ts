@@ -2,6 +2,7 @@
  * C5, C8: one request to all voters of an epoch. It carries the queries of several polls, and each poll evaluates the
  * answers separately.
  */
+import { backoffMs } from '../../base/backoff.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { errorCodeIn } from '../../machine/error-result.ts';
 import { encodeHostQuery } from '../../machine/host-query.ts';
@@ -12,7 +13,7 @@ import type { CountedAnswers } from '../ports.ts';
 import type { VoterAnswer, VoterAnswers } from './voter-answers.ts';
 
 /** The backoff before the client asks again if voters answered before they had applied the entry. */
-const PAUSE_MS = { min: 10, max: 100 } as const;
+const PAUSE = { minMs: 10, maxMs: 100 } as const;
 
 export interface Heard {
   /** The index of the last entry in the state that the answer describes. */
@@ -117,7 +118,7 @@ export class Question {
       answers.awaited === answers.bound &&
       [...this.open].every(({ since }) => answers.since(since).length === 0);
     const isDue = !isEarly && (isVain || answers.size === this.asked.size);
-    const pauseMs = Math.min(PAUSE_MS.max, PAUSE_MS.min * 2 ** Math.min(round - 1, 9));
+    const pauseMs = backoffMs(PAUSE, round - 1);
     this.againMs = Math.min(this.againMs, isDue ? nowMs : nowMs + pauseMs);
   }
 }

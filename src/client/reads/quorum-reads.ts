@@ -2,6 +2,7 @@
  * C5: linearizable reads without the log. The client asks all voters until f+1 of them agree. If they do not in time,
  * the read goes through the log like a write.
  */
+import { backoffMs } from '../../base/backoff.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import type { CommandType } from '../answers.ts';
 import type { Polls } from './polls.ts';
@@ -9,7 +10,7 @@ import type { AbortSignalLike, ClientClock } from '../ports.ts';
 import type { Heard } from './poll-round.ts';
 
 /** After a failure, reads go through the log for this time, which doubles with each further failure. */
-const PAUSE_MS = { min: 100, max: 30_000 } as const;
+const PAUSE = { minMs: 100, maxMs: 30_000 } as const;
 
 /** The result on which f+1 voters agree, and an index that all of them have applied. */
 export interface Agreed {
@@ -47,7 +48,7 @@ export class QuorumReads {
   /** Reads that fail during one backoff period count as one failure. */
   #failed(nowMs: number): void {
     if (nowMs < this.#notBeforeMs) return;
-    this.#notBeforeMs = nowMs + Math.min(PAUSE_MS.max, PAUSE_MS.min * 2 ** this.#failures++);
+    this.#notBeforeMs = nowMs + backoffMs(PAUSE, this.#failures++);
   }
 }
 

@@ -3,6 +3,7 @@
  * number that was used with the key. A cluster that still has a node of an earlier release supports only one session
  * per key. All processes with the key then share it, and may take each other's numbers.
  */
+import { backoffMs } from '../../base/backoff.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -16,7 +17,7 @@ import type { Reads } from '../reads/local-reads.ts';
 
 const SESSION_QUERY: Uint8Array = encodeHostQuery({ type: 'session' });
 /** How long the first round of queries waits for a quorum. Each later one waits twice as long, up to a limit. */
-const ROUND_MS = { first: 1_000, max: 8_000 } as const;
+const ROUND_TIMEOUT = { minMs: 1_000, maxMs: 8_000 } as const;
 
 export type Numbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
 
@@ -125,8 +126,8 @@ export class ProcessSession {
    */
   async #highestUsed(): Promise<bigint> {
     const reports = new Map<NodeId, bigint>();
-    for (let waitMs: number = ROUND_MS.first; !this.#reads.isClosed; waitMs *= 2) {
-      await this.#askAll(reports, Math.min(waitMs, ROUND_MS.max));
+    for (let round = 0; !this.#reads.isClosed; round++) {
+      await this.#askAll(reports, backoffMs(ROUND_TIMEOUT, round));
       const descending = [...reports].sort(([, a], [, b]) => (a < b ? 1 : a > b ? -1 : 0));
       const reaching = new Set<NodeId>();
       for (const [node, number] of descending)

@@ -1,4 +1,5 @@
 /** K6, K7: decides whether this node downloads a snapshot, and which one. */
+import { backoffMs } from '../../base/backoff.ts';
 import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import type { Manifest } from '../../wire/snapshot.ts';
@@ -10,7 +11,7 @@ import type { SnapshotsDeps } from './ports.ts';
 /** How long the log or a download may make no progress before the node accepts an offer, or switches to another one. */
 const PATIENCE_MS = 2_000;
 /** A download's timeout doubles with each failure of its source, because the network link may be slow. */
-const DOUBLINGS_MAX = 7;
+const STALL_TIMEOUT = { minMs: PATIENCE_MS, maxMs: 256_000 } as const;
 /** The timeout once the source has answered that it lacks a part. */
 const LACKING_MS = 250;
 
@@ -103,8 +104,8 @@ export class StateTransfer {
 
   #hasStalled({ download, source }: Attempt, nowMs: number): boolean {
     const isLacking = source === null ? download.lacking.size > 0 : download.lacking.has(source);
-    const doublings = Math.min(this.#failuresOf(source), DOUBLINGS_MAX);
-    return nowMs - download.progressMs > (isLacking ? LACKING_MS : PATIENCE_MS * 2 ** doublings);
+    const timeoutMs = isLacking ? LACKING_MS : backoffMs(STALL_TIMEOUT, this.#failuresOf(source));
+    return nowMs - download.progressMs > timeoutMs;
   }
 
   #candidates(nowMs: number): readonly Candidate[] {
