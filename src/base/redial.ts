@@ -13,4 +13,3 @@ export const REDIAL = {
 export function handshakeTimeoutMs(failures: number): number {
   return backoffMs({ minMs: limits.handshakeTimeoutMs, maxMs: limits.slowHandshakeMs }, failures);
 }
-

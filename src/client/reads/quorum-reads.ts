@@ -8,6 +8,7 @@ import type { CommandType } from '../answers.ts';
 import type { Polls } from './polls.ts';
 import type { AbortSignalLike, ClientClock } from '../ports.ts';
 import type { Heard } from './poll-round.ts';
+import { agreeingAnswers } from './voter-answers.ts';
 
 /** After a failure, reads go through the log for this time, which doubles with each further failure. */
 const PAUSE = { minMs: 100, maxMs: 30_000 } as const;
@@ -37,7 +38,7 @@ export class QuorumReads {
   ): Promise<Agreed | null> {
     if (this.#clock.monotonicMs() < this.#notBeforeMs) return null;
     const agreed = await this.#polls.inquire(
-      { type, bytes, since: null, judge: alike },
+      { type, bytes, since: null, judge: agreedResult },
       { signal },
     );
     if (agreed !== null) this.#failures = 0;
@@ -53,11 +54,8 @@ export class QuorumReads {
 }
 
 /** Finds a result that more than `faults` voters gave, so that one of them is honest. */
-function alike(heard: readonly Heard[], faults: number): Agreed | null {
-  for (const { bytes } of heard) {
-    const same = heard.filter((other) => equalBytes(other.bytes, bytes));
-    if (same.length > faults)
-      return { index: Math.min(...same.map(({ applied }) => applied)), result: bytes };
-  }
-  return null;
+function agreedResult(answers: readonly Heard[], faults: number): Agreed | null {
+  const group = agreeingAnswers(answers, faults, (a, b) => equalBytes(a.bytes, b.bytes));
+  if (group[0] === undefined) return null;
+  return { index: Math.min(...group.map(({ applied }) => applied)), result: group[0].bytes };
 }

@@ -109,3 +109,16 @@ export function isOfVoter(
   if (typeof verdict === 'object') link.drop(verdict.invalid);
   return verdict === 'valid';
 }
+
+/** The first group of more than `faults` equal answers, so that an honest voter gave one; empty if there is none. */
+export function agreeingAnswers<T>(
+  answers: readonly T[],
+  faults: number,
+  equal: (a: T, b: T) => boolean,
+): readonly T[] {
+  for (const answer of answers) {
+    const group = answers.filter((other) => equal(answer, other));
+    if (group.length > faults) return group;
+  }
+  return [];
+}

@@ -5,9 +5,10 @@
  */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import type { Said } from '../../client/reads/polls.ts';
+import { agreeingAnswers } from '../../client/reads/voter-answers.ts';
 import { contentOf, type Answer, type RangeQuery, type State } from '../machine/query.ts';
 import { after, isBefore, revisionAt, type WriteId } from '../machine/write.ts';
-import { claimsIn, common, reachedIn, sharedIn, type AnswerOf, type Claim } from './claims.ts';
+import { claimsIn, reachedIn, sharedIn, type AnswerOf, type Claim } from './claims.ts';
 
 /** A state that the cluster has reached. */
 export interface Known extends State {
@@ -48,7 +49,8 @@ function countUpTo(most: number, claims: readonly State[], of: keyof State): num
 
 /** The answer that f+1 nodes gave in the same state. Only this proves what has no history. */
 export function presentIn(said: readonly Said[], faults: number): Answer | null {
-  return common(claimsIn(said), faults, (a, b) => equalBytes(a.bytes, b.bytes))?.answer ?? null;
+  const [same] = agreeingAnswers(claimsIn(said), faults, (a, b) => equalBytes(a.bytes, b.bytes));
+  return same?.answer ?? null;
 }
 
 /** Writes by their ids. They never change, so only nodes that have not made them yet do not count. */
@@ -59,7 +61,7 @@ export function writesIn(
 ): Answer | null {
   const needed = Math.max(0, ...ids.map(({ revision }) => revision));
   const claims = claimsIn(said).filter(({ revision }) => revision >= needed);
-  return common(claims, faults, hasSameContent)?.answer ?? null;
+  return agreeingAnswers(claims, faults, hasSameContent)[0]?.answer ?? null;
 }
 
 function hasSameContent(a: Claim, b: Claim): boolean {
@@ -72,7 +74,7 @@ export function keyIn(said: readonly Said[], faults: number): AnswerOf<'range'> 
   for (const { revision } of claims.toSorted((a, b) => b.revision - a.revision)) {
     if (countUpTo(revision, claims, 'revision') <= faults) return null;
     const shown = claims.filter((claim) => showsKeyAt(revision, claim));
-    const answer = common(shown, faults, hasSameContent)?.answer;
+    const answer = agreeingAnswers(shown, faults, hasSameContent)[0]?.answer;
     if (answer?.type === 'range') return { ...answer, revision };
   }
   return null;
@@ -96,7 +98,7 @@ export function rangeIn(
   faults: number,
 ): AnswerOf<'range'> | 'apart' | null {
   const claims = claimsIn(said).filter(({ revision }) => revision >= revisionAt(at));
-  const same = common(claims, faults, hasSameContent)?.answer;
+  const same = agreeingAnswers(claims, faults, hasSameContent)[0]?.answer;
   if (same?.type === 'range') return same;
   if (claims.length <= 2 * faults) return null;
   const answers = claims.flatMap(({ answer }) => {

@@ -2,6 +2,7 @@
 import { equalBytes } from '../../base/bytes.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Said } from '../../client/reads/polls.ts';
+import { agreeingAnswers } from '../../client/reads/voter-answers.ts';
 import {
   decodeAnswer,
   decodeState,
@@ -58,21 +59,14 @@ export function refusalIn(
   const refusals = said.flatMap(({ result }) =>
     result.type === 'answer' || result.code === except ? [] : [result],
   );
-  return common(refusals, faults, (a, b) => a.type === b.type && a.code === b.code);
+  return (
+    agreeingAnswers(refusals, faults, (a, b) => a.type === b.type && a.code === b.code)[0] ?? null
+  );
 }
 
 /** The highest number that f+1 nodes claim to have reached, so that an honest one has. 0 if there are fewer. */
 export function reachedIn(claimed: readonly number[], faults: number): number {
   return claimed.toSorted((a, b) => b - a)[faults] ?? 0;
-}
-
-/** The first item that equals at least f others; null if there is none. */
-export function common<T>(
-  all: readonly T[],
-  faults: number,
-  equal: (a: T, b: T) => boolean,
-): T | null {
-  return all.find((one) => all.filter((other) => equal(one, other)).length > faults) ?? null;
 }
 
 /**
@@ -90,8 +84,8 @@ export function sharedIn<A extends Answer, End>(
       const one = cut(answer, end);
       return one === null ? [] : [{ one, bytes: Writer.written(writtenAnswer(one)) }];
     });
-    const same = common(cuts, faults, (a, b) => equalBytes(a.bytes, b.bytes));
-    if (same !== null) return same.one;
+    const [same] = agreeingAnswers(cuts, faults, (a, b) => equalBytes(a.bytes, b.bytes));
+    if (same !== undefined) return same.one;
   }
   return null;
 }

@@ -136,7 +136,7 @@ export const BY_SEEDS: readonly Mutant[] = [
     name: 'read-by-one-word',
     rule: 'C5',
     why: 'the answer of one voter is no result of a read',
-    edits: [['if (same.length > faults)', 'if (same.length >= faults)']],
+    edits: [['agreeingAnswers(answers, faults,', 'agreeingAnswers(answers, faults - 1,']],
     seeds: 10,
     fixed: { ...LIAR, attacks: ['read-behind'], stormMs: 4000 },
   },
