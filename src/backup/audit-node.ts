@@ -62,11 +62,14 @@ export async function auditNode(
     await auditSnapshot(node, log);
     const { genesis, parts, machine: name } = node;
     const { service = 'key-value' } = genesis.document;
-    const deps = { genesis, judge, parts, machine: machineOf(genesis) };
+    const machine = machineOf(genesis);
     const state =
       ownMachine(service, name) ??
       (await auditState(choice, workshop, {
-        ...deps,
+        genesis,
+        judge,
+        parts,
+        machine,
         onProgress: (...at) => onProgress('executed', ...at),
       }));
     const { epoch } = epochs.configuration;
@@ -92,8 +95,9 @@ async function readUndamaged(
   if (existsSync(file)) await copyFile(file, copy);
   const mark = new FileMark(copy);
   try {
+    const { genesis, context } = judge;
     const { owner, recovered } = log;
-    await readPromises(database, { ...judge, owner, mark, applied: recovered.committed });
+    await readPromises(database, { genesis, context, owner, mark, applied: recovered.committed });
   } finally {
     mark.close();
   }

@@ -48,7 +48,7 @@ export async function auditSnapshot(
 export async function auditState(
   choice: Choice,
   workshop: string,
-  deps: Omit<StateOfChainDeps, 'database'>,
+  { genesis, judge, machine, parts, onProgress }: Omit<StateOfChainDeps, 'database'>,
 ): Promise<LogIndex | null> {
   const { log } = choice;
   const path = join(log.path, 'state');
@@ -62,11 +62,12 @@ export async function auditState(
     if (record === undefined) return null;
     const applied = APPLIED.decode(APPLIED_KEY, record);
     if (applied.index < (log.snapshot?.index ?? 1)) return null;
-    const last = await entryAt(choice, applied.index as LogIndex, deps.judge);
+    const last = await entryAt(choice, applied.index as LogIndex, judge);
     if (last?.hash !== applied.hash)
       throw wrong(path, `was made from another entry ${applied.index} than the one in the log`);
     const { database } = await openPart(join(workshop, 'made'), 'state');
-    await using made = await stateOfChain({ ...choice, last }, [log], { ...deps, database });
+    const deps = { genesis, judge, machine, parts, database, onProgress };
+    await using made = await stateOfChain({ ...choice, last }, [log], deps);
     const key = await firstDifference(recordsOf(own), recordsOf(database));
     if (key !== null)
       throw wrong(

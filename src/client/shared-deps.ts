@@ -5,7 +5,7 @@ import type { Links } from './connection/links.ts';
 import type { Deadlines } from './deadlines.ts';
 import type { ClientDeps } from './ports.ts';
 
-export interface SharedDeps extends ClientDeps {
+export interface SharedDeps extends Pick<ClientDeps, 'clock' | 'randomBytes' | 'digest'> {
   readonly identity: Identity;
   readonly random: Random;
   readonly links: Links;

@@ -37,7 +37,7 @@ export interface SignerDeps {
   /** `encodeBody` of `wire/body.ts`. */
   readonly encodeBody: (body: AnyBody) => Uint8Array;
   /** Called with each statement that was signed. */
-  readonly onSigned?: (signed: Signed) => void;
+  readonly onSigned?: ((signed: Signed) => void) | undefined;
 }
 
 export interface Signer {

@@ -37,7 +37,7 @@ export interface Peer {
 
 export interface PeersDeps extends DialerDeps {
   /** The address at which to dial a peer. By default the one in the configuration. */
-  readonly addressOf?: (peer: NodeId) => Address;
+  readonly addressOf?: ((peer: NodeId) => Address) | undefined;
 }
 
 export function replacedKey(id: NodeId): string {

@@ -48,5 +48,5 @@ export interface Protocol<M extends AnyMessage> {
   /** Signs answers to clients. */
   readonly signer: Pick<Signer, 'sign' | 'signRefusal' | 'signSuccession'>;
   /** C3: decides which node answers a client. Without it every node answers, and the client needs f+1 equal answers. */
-  readonly replyPolicy?: ReplyToAsker;
+  readonly replyPolicy?: ReplyToAsker | undefined;
 }

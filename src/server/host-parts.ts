@@ -27,6 +27,6 @@ export interface HostPartDeps extends Omit<
   readonly ed25519: Ed25519;
   readonly signer: Signer;
   /** Called when the state was replaced by one from peers. */
-  readonly onInstalled?: () => void;
+  readonly onInstalled?: (() => void) | undefined;
   readonly whyRemoved: (newest: Epochs, settled: () => Epoch | null) => string | null;
 }

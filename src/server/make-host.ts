@@ -16,22 +16,50 @@ export interface MakeHostDeps extends HostPartDeps {
 export async function makeHost(
   deps: MakeHostDeps,
 ): Promise<{ readonly host: Host; readonly snapshots: Snapshots | null }> {
-  const { loaded, links, newest, kept, snapshotLinks = links } = deps;
+  const { data, loaded, machine, links, newest, kept, snapshotLinks = links } = deps;
+  const { clock, log, context, ed25519, signer, onInstalled } = deps;
   const hostDeps = { links: snapshotLinks, newest, host: () => host, catchUp: () => catchUp };
   const snapshots = (await kept?.forHost(loaded, hostDeps)) ?? null;
   const whyRemoved: HostDeps['whyRemoved'] = (settled) => deps.whyRemoved(newest, settled);
-  const isRaft = deps.data.genesis.document.protocol === 'raft';
-  const entries = isRaft ? null : new MissingEntries({ ...deps, store: loaded.store });
+  const isRaft = data.genesis.document.protocol === 'raft';
+  const entries = isRaft
+    ? null
+    : new MissingEntries({ store: loaded.store, newest, links, signer, context, clock, log });
   const states = kept && snapshots && { kept, snapshots };
-  const catchUp = new CatchUp({ ...deps, entries, states });
+  const catchUp = new CatchUp({
+    data,
+    loaded,
+    machine,
+    newest,
+    entries,
+    states,
+    clock,
+    log,
+    onInstalled,
+  });
   const host: Host = new Host({
-    ...deps,
+    machine,
+    links,
+    log,
+    makeReplica: deps.makeReplica,
+    mayRead: deps.mayRead,
+    whileAbsent: deps.whileAbsent,
+    onSettled: deps.onSettled,
     epochs: loaded.epochs,
     catchUp,
     whyRemoved,
     ...(snapshots && {
       snapshots,
-      removal: new RemovalWatch({ ...deps, snapshots, whyRemoved }),
+      removal: new RemovalWatch({
+        newest,
+        links,
+        signer,
+        context,
+        ed25519,
+        clock,
+        snapshots,
+        whyRemoved,
+      }),
     }),
   });
   return { host, snapshots };

@@ -39,12 +39,13 @@ export class EvidenceReader {
 
   /** Fetches and verifies evidence that `nodes` name and that was not verified before. */
   async gather(nodes: readonly NodeReport[], options: CallOptions): Promise<EvidenceReport> {
-    const { signs } = this.#deps.checker;
+    const { checker, reads } = this.#deps;
+    const { signs } = checker;
     const proven = this.#proven;
     const unproven: UnprovenEvidence[] = [];
     const named = holdersIn(nodes, unproven);
     for (const id of proven.keys()) if (!named.has(id)) proven.delete(id);
-    if (signs) await new EvidenceFetch(options, { ...this.#deps, proven, unproven }).run(named);
+    if (signs) await new EvidenceFetch(options, { checker, reads, proven, unproven }).run(named);
     const held = [...proven.values()].map((evidence): HeldEvidence => {
       const refuted = unproven.filter(({ id }) => id === evidence.id).map(({ node }) => node);
       const heldBy = (named.get(evidence.id) ?? []).map(({ node }) => node);

@@ -59,7 +59,7 @@ export interface LinkEvents {
   received(link: Link, frame: Uint8Array): void;
 }
 
-export interface LinkDeps extends ClientDeps {
+export interface LinkDeps extends Pick<ClientDeps, 'transport' | 'clock' | 'randomBytes'> {
   readonly identity: Identity;
   readonly random: Random;
   readonly events: LinkEvents;

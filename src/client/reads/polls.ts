@@ -11,7 +11,7 @@ import { encodeFramed, type FramedResult } from '../../machine/frame.ts';
 import { decodeHostResult } from '../../machine/host-query.ts';
 import { readResult } from '../answers.ts';
 import type { Answer } from '../api.ts';
-import type { AbortSignalLike, CallOptions, ClientOptions } from '../ports.ts';
+import type { AbortSignalLike, CallOptions, ClientDeps, ClientOptions } from '../ports.ts';
 import type { Link } from '../connection/link.ts';
 import type { Pipeline } from '../writes/pipeline.ts';
 import { Question } from './poll-round.ts';
@@ -47,7 +47,8 @@ export interface Poll<T> extends Pick<Inquiry<T>, 'since'> {
   readonly judge: (said: readonly Said[], faults: number) => T | null;
 }
 
-export interface PollsDeps extends SharedDeps {
+export interface PollsDeps extends Omit<SharedDeps, 'random' | 'digest'> {
+  readonly onCounted: ClientDeps['onCounted'];
   readonly pipeline: Pick<Pipeline, 'isSettled' | 'send'>;
   /** Requests frequent calls of `tick` while polls wait. */
   readonly hurry: () => void;

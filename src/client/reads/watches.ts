@@ -42,7 +42,7 @@ interface Question {
   readonly frame: Uint8Array;
 }
 
-export interface WatchesDeps extends SharedDeps {
+export interface WatchesDeps extends Omit<SharedDeps, 'random' | 'digest'> {
   /** Requests frequent calls of `tick`. */
   readonly hurry: () => void;
 }

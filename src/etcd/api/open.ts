@@ -56,8 +56,18 @@ export interface EtcdServer {
 }
 
 export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdServer> {
-  const { node, own, ownRole, log, tls = null } = options;
-  const inner = openServices({ ...options, time: REAL_TIME });
+  const { node, client, cluster, own, ownRole, members, sealer, log, tls = null } = options;
+  const inner = openServices({
+    node,
+    client,
+    cluster,
+    own,
+    ownRole,
+    members,
+    sealer,
+    log,
+    time: REAL_TIME,
+  });
   const { services, state, committed, pools } = inner;
   const methods = loadMethods();
   const access = new Access({
@@ -67,15 +77,21 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   });
   const guard = new LeaderGuard(committed);
   const calls = new LiveCalls();
-  const deps = { services, access, guard, pools, calls, log };
   const { hasAuthority = true } = tls ?? {};
   const gateway = new Gateway(methods, {
-    ...deps,
+    services,
+    access,
+    guard,
+    pools,
+    calls,
+    log,
     hasAuthority,
     pages: pagesOf({ state, node, own }),
   });
-  const http1 = new Http1(gateway, new WebSockets({ ...deps, gateway }));
-  const http2 = new Http2({ grpc: new GrpcCalls(methods, deps), gateway, log });
+  const webSockets = new WebSockets({ services, access, guard, pools, calls, log, gateway });
+  const grpc = new GrpcCalls(methods, { services, access, guard, pools, calls, log });
+  const http1 = new Http1(gateway, webSockets);
+  const http2 = new Http2({ grpc, gateway, log });
   const enter = (socket: Socket): void => {
     if (access.enter(socket) !== null || hasAuthority) return;
     // Its calls are denied. If the connection ended at once, programs would try again and report a timeout.

@@ -53,19 +53,18 @@ export function openServices(options: ServiceOptions): OpenServices {
   const state = new OwnState(node, committed, pools.answers, time, sealing);
   const cluster = new Cluster(options.client, state, time);
   const headers = new Headers(state, clusterName, own);
-  const deps = { state, cluster, headers, time, log, own, ownRole };
-  const hub = new WatchHub(deps);
-  const countdown = new Countdown(deps);
-  const compaction = new Compaction(deps);
-  const recipes = new Recipes({ ...deps, hub });
+  const hub = new WatchHub({ state, headers, time, log });
+  const countdown = new Countdown({ state, cluster, time, log, own, ownRole });
+  const compaction = new Compaction({ state, cluster, time, log, ownRole });
+  const recipes = new Recipes({ state, cluster, headers, hub });
   return {
     services: {
-      KV: new KeyValueService({ ...deps, compaction }),
-      Lease: new LeaseService({ ...deps, countdown }),
-      Watch: watchService({ ...deps, hub }),
+      KV: new KeyValueService({ state, cluster, headers, compaction }),
+      Lease: new LeaseService({ state, cluster, headers, time, countdown }),
+      Watch: watchService({ state, headers, time, hub }),
       Lock: recipes,
       Election: recipes,
-      ...administration({ ...deps, node, members, clusterName }),
+      ...administration({ state, headers, time, own, node, members, clusterName }),
     },
     state,
     committed,

@@ -30,7 +30,7 @@ interface TlsOwner {
 export async function openNodeTls(
   { path, self, known }: TlsOwner,
   { files, plain = false, wantsCertificates = false }: NodeTlsOptions,
-  deps: Omit<LiveCredentialsDeps, 'renew'>,
+  { log, clock }: Omit<LiveCredentialsDeps, 'renew'>,
 ): Promise<NodeTls | null> {
   const own = nodeTlsFiles(path);
   const renew = files === undefined ? () => renewNode(path, self) : () => Promise.resolve();
@@ -41,7 +41,7 @@ export async function openNodeTls(
   const credentials = await LiveCredentials.open(
     files ?? { ca: own.ca, own: { cert: own.node, key: own.node } },
     () => nodeOwner(known, self),
-    { ...deps, renew },
+    { log, clock, renew },
   );
   return { credentials, plain, wantsCertificates };
 }

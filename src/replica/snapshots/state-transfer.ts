@@ -130,8 +130,13 @@ export class StateTransfer {
     present?.end();
     const { index } = stable;
     const text = `downloading the state after entry ${index} from peers; this node is at ${applied()}`;
+    const { parts, links, digest, onBegun, onFailure } = this.#deps;
     const deps: DownloadDeps = {
-      ...this.#deps,
+      parts,
+      links,
+      digest,
+      onBegun,
+      onFailure,
       nowMs: () => clock.now().monotonicMs,
       onMissing: () => log('info', 'fetching-state', text, { index, applied: applied() }),
       onDone: (manifest) => {
