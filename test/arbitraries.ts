@@ -61,7 +61,7 @@ import type { WireContext } from '../src/wire/context.ts';
 import { encodeContent } from '../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../src/wire/request.ts';
 
-/** The cluster of the values, and the digest that hashes them. */
+/** The cluster that the generated values belong to, and the hash function for them. */
 export const context: WireContext = {
   clusterId: 'c1'.repeat(32) as ClusterId,
   digest: portableDigest,
@@ -86,7 +86,7 @@ export const nodeId: Arbitrary<NodeId> = fc
   .stringMatching(/^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/u)
   .map((text) => text as NodeId);
 
-/** Small numbers collide, large ones test the width. */
+/** Small numbers make collisions likely, and large ones test the width of the encoding. */
 const number = fc.oneof(fc.nat({ max: 5 }), fc.maxSafeNat());
 export const epoch: Arbitrary<Epoch> = number.map((value) => value as Epoch);
 export const term: Arbitrary<Term> = fc
@@ -262,7 +262,7 @@ export const configuration: Arbitrary<Configuration> = fc
     first: fc.option(nodeId),
     deadAfterMs: fc.option(fc.integer({ min: 1_000, max: 60_000 })),
     replacesConvicted: fc.boolean(),
-    // One seed for all keys makes them unique, which random bytes are only almost surely.
+    // All keys derive from one seed, which guarantees that they differ. Random bytes could collide.
     seed: fc.nat({ max: 255 }),
     roles: fc.array(fc.constantFrom(...ROLES), { maxLength: LIST }),
     // Q1: most configurations have no limits, like those of earlier releases.

@@ -8,7 +8,7 @@ import { OPTIONS } from './reports.ts';
 const read = (...args: string[]) => readArguments(args);
 
 describe('requests', () => {
-  test('a name alone plays the attack with the defaults', () => {
+  test('a name alone runs the attack with the defaults', () => {
     expect(read('equivocate')).toEqual({
       type: 'play',
       name: 'equivocate',
@@ -22,7 +22,7 @@ describe('requests', () => {
     });
   });
 
-  test('numbers and flags may stand anywhere', () => {
+  test('numbers and flags may come in any position', () => {
     const asked =
       '--rounds 3 --seconds 0.5 equivocate --nodes=7 --rogues 2 --in-flight 8 --clients 2';
     const more = '--minutes 5 --seed 4294967295 exhaustion --protocol raft --verbose --html x.html';
@@ -50,7 +50,7 @@ describe('requests', () => {
     expect(read('--json', 'file', 'all')).toMatchObject({ json: 'file', name: 'all' });
   });
 
-  test('--list, --help and --from play nothing', () => {
+  test('--list, --help and --from run no attack', () => {
     expect(read('--list')).toEqual({ type: 'list', isJson: false });
     expect(read('--list', '--json')).toEqual({ type: 'list', isJson: true });
     expect(read('-h', 'whatever')).toEqual({ type: 'help' });

@@ -1,4 +1,4 @@
-/** Tests that the lab damages files as it reports. */
+/** Tests that the attack lab damages files in the way that it reports. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -15,8 +15,8 @@ function client(done: readonly (readonly [number, number])[], change: Partial<Op
 
 const stretch = { fromMs: 1_000, toMs: 3_000 };
 
-describe('figures of a stretch', () => {
-  test('figures count the operations that ended within the stretch, including its begin but not its end', () => {
+describe('figures of an interval', () => {
+  test('figures count the operations that ended within the interval, including its start but not its end', () => {
     const one = client(
       [
         [999, 5],
@@ -37,7 +37,7 @@ describe('figures of a stretch', () => {
     });
   });
 
-  test('without an acknowledged operation, the stretch is one gap, and has no latency', () => {
+  test('without an acknowledged operation, the interval is one gap, and has no latency', () => {
     expect(figuresOf([client([])], stretch)).toMatchObject({
       acknowledged: 0,
       perSecond: 0,
@@ -54,7 +54,7 @@ describe('figures of a stretch', () => {
     expect(figuresOf([b], stretch).gapMs).toBe(1_600);
   });
 
-  test('a gap that began before the stretch counts from its beginning', () => {
+  test('a gap that began before the interval counts from its beginning', () => {
     expect(figuresOf([client([[100, 1]]), client([[1_400, 1]])], stretch).gapMs).toBe(1_600);
     expect(figuresOf([client([[100, 1]]), client([[1_900, 1]])], stretch).gapMs).toBe(1_800);
   });

@@ -10,7 +10,7 @@ function broken(change: Partial<Round>, attack: LabAttack = LEADER): readonly st
   return judge(aRound(change), attack, 'tangaroa').broken;
 }
 
-/** The load's figures in each phase, then those of the singled-out client. */
+/** The figures of all clients in each phase, then those of the targeted client. */
 const went = (all: Phases, victim: Phases = {}) => ({ load: load(all, victim) });
 const nothing = { did: {}, broke: [], said: [] };
 const culprits = ['node1'];
@@ -141,7 +141,7 @@ test('in plain Raft nobody signs, so there is no evidence', () => {
   expect(judge(aRound({ honest: honest() }), LEADER, 'raft').broken).toEqual([]);
 });
 
-describe.each(['during', 'after'] as const)('%s an attack, writes go on', (phase) => {
+describe.each(['during', 'after'] as const)('%s an attack, writes continue', (phase) => {
   const gap = (gapMs: number) => ({ [phase]: { gapMs } });
 
   test.each([LEADER, FOLLOWER])('for all clients: $name', (attack) => {
@@ -151,7 +151,7 @@ describe.each(['during', 'after'] as const)('%s an attack, writes go on', (phase
     ]);
   });
 
-  test('for the singled-out client', () => {
+  test('for the targeted client', () => {
     const longer = 800 * TARGETS.victimTimeoutsMax;
     expect(broken(went({}, gap(longer)))).toEqual([]);
     expect(broken(went({}, gap(longer + 1)))[0]).toContain(

@@ -6,7 +6,7 @@ import { keyOf, ownerOf, PREFIX, valueOf } from '../../scripts/attack/load/ledge
 const client = fc.stringMatching(/^[a-z0-9]{1,12}$/u);
 const number = fc.integer({ min: 0, max: 999_999_999 });
 
-test('a key tells the client and the number of its record', () => {
+test('a key encodes the client and the number of its record', () => {
   fc.assert(
     fc.property(client, number, (name, at) => {
       const key = keyOf(name, at);
@@ -17,7 +17,7 @@ test('a key tells the client and the number of its record', () => {
 });
 
 test.each(['lab/', 'lab/load1', 'lab/load1/12', 'lab/Load1/000000012', 'lab/a/000000012/x', 'x'])(
-  '%s is no key of the load',
+  '%s is not a key of the workload',
   (key) => {
     expect(ownerOf(key)).toBeNull();
   },

@@ -50,7 +50,7 @@ test('the page describes each attack, its outcome, and how to reproduce it', () 
     expect(page).toContain(text);
 });
 
-test('two protocols stand side by side, each attack once', () => {
+test('two protocols are shown side by side, with each attack once', () => {
   const other = aReport(
     [aResult(LEADER, [lost], raft), aResult(FOLLOWER, [lost], raft)],
     raft.options,
@@ -92,7 +92,7 @@ describe('curves', () => {
     expect(svg.match(/class="span"/gu)).toHaveLength(1);
   });
 
-  test('a client that an attack singles out has its own curve', () => {
+  test('a client that an attack targets has its own curve', () => {
     expect(chart(aRound())).not.toContain('singled-out');
     const censored = load({}, { during: { perSecond: 6 } });
     expect(chart(aRound({ load: censored }))).toContain('the singled-out client');

@@ -1,5 +1,6 @@
 /**
- * Tests that an attacker's reports about a real node are true, and that it would report a node that lets in a stranger.
+ * Tests that an attacker reports a real node's behaviour correctly, and would report a node that admits an
+ * unauthenticated peer.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Outside, OutsiderAttack } from '../../scripts/attack/attack.ts';
@@ -28,11 +29,11 @@ afterEach(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-describe('a caller without a right to enter', () => {
+describe('an unauthorized peer', () => {
   const knock = (claim: Claim, address = node.address) =>
     intrude(notes, { node: BETA, address }, 'a stranger', (link) => introduce(link, claim));
 
-  test('is counted by the reason of the refusal, and breaks no promise', async () => {
+  test('is counted by the reason of the refusal, and violates no guarantee', async () => {
     await knock(node.claim('alpha', { pen: penOf(freshKey().secretKey) }));
     await knock(node.claim('alpha', { id: 'nobody' }));
     await knock(node.claim('alpha'), node.addressOf('delta'));
@@ -44,7 +45,7 @@ describe('a caller without a right to enter', () => {
     expect(notes.report.broke).toEqual([]);
   });
 
-  test('breaks a promise if the node lets it in, or sends it data', async () => {
+  test('violates a guarantee if the node admits it, or sends it data', async () => {
     await knock(node.claim('alpha'));
     expect(notes.report.broke[0]).toBe('beta let in a stranger');
     await intrude(notes, { node: BETA, address: node.address }, 'a spy', async (link) => {
@@ -81,7 +82,7 @@ function outside(): Outside {
   };
 }
 
-/** The others need further nodes, or take a member's place. */
+/** The other attacks need further nodes, or impersonate a member. */
 const strangers = LEAKY_FOLLOWER.filter(({ name }) => !/^(?:s[qn]|dump)/u.test(name));
 test.each(strangers)(
   '$name: a real node refuses every attempt',
@@ -108,7 +109,7 @@ test("a node sends nothing to a server that listens at a peer's address without 
   expect(Object.keys(notes.report.did)[0]).toMatch(/^no answer: the peer /u);
 });
 
-describe('an attacker on the path', () => {
+describe('a man in the middle', () => {
   /** The outcome of a handshake through a tap at the address of `alpha`. */
   async function through(pass: TapDeps['pass'], name: string): Promise<unknown> {
     const address = node.addressOf('alpha');
@@ -119,7 +120,7 @@ describe('an attacker on the path', () => {
     return outcome;
   }
 
-  test('passes every frame on, and distinguishes members from clients', async () => {
+  test('forwards every frame, and distinguishes members from clients', async () => {
     const passed: (NodeId | null)[] = [];
     const pass: TapDeps['pass'] = ({ peer }, _, frame) => {
       if (isHandshake(frame)) passed.push(peer);
@@ -150,7 +151,7 @@ test('an attack stops acting when it is over', async () => {
   expect(acts).toBe(3);
 });
 
-test('a tape keeps the first and the newest frames of each kind, and draws every kind alike', () => {
+test('a recording keeps the first and the newest frames of each kind, and samples all kinds equally', () => {
   const tape = new Tape();
   const random = new Random(7);
   expect(tape.draw(random)).toBeNull();

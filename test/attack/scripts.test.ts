@@ -1,4 +1,7 @@
-/** Attack scripts (docs/attacks.md): how they are read, what their changes become, and how their errors are reported. */
+/**
+ * Tests attack scripts (docs/attacks.md): how they are loaded, how their changes to messages take effect, and how their
+ * errors are reported.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -51,7 +54,7 @@ describe('a script', () => {
       readFileSync(path.join(ROOT, 'docs/attacks.md'), 'utf8'),
     ) ?? [];
 
-  test('of the manual takes place, and the follower gets its entries from the others', async () => {
+  test('from the manual takes effect, and the follower gets its entries from the other nodes', async () => {
     expect((await simulate(saved(WITHHOLD))).trace).toContain('withholds entries');
   });
 
@@ -62,7 +65,7 @@ describe('a script', () => {
       expect((await compileScript(saved(bytes, 'js'))).name).toBe('imported');
   });
 
-  test('has taken place if it changed a message without logging, and not if it changed nothing', async () => {
+  test('counts as an attack if it changed a message without logging, and not if it changed nothing', async () => {
     const changes = saved(
       scriptWith(
         "onSend(m) { if (m.kind === 'append-entries') m.signed.statement.sequence += 1000; }",
@@ -78,7 +81,7 @@ describe('a script', () => {
     expect((await simulate(copies)).attacks).toEqual({});
   });
 
-  test('begins with new variables in each seed, and may delay messages', async () => {
+  test('begins with fresh variables in each seed, and may delay messages', async () => {
     const hook =
       'onSend(m, to, node) { node.delay(count++ % 7, () => node.send(to, m)); return []; }';
     const file = saved(`let count = 0;\n${scriptWith(hook)}`);
@@ -98,7 +101,7 @@ describe('a script', () => {
     expect((await simulate(saved(scriptWith(hook)))).trace).toContain('is convicted');
   });
 
-  test('that lies to clients is believed in plain Raft, and outvoted in Tangaroa', async () => {
+  test('that lies to clients deceives them in plain Raft, and is outvoted in Tangaroa', async () => {
     const file = saved(
       scriptWith(
         "onReply(m, _, node) { if (m.results) m.results = m.results.map(() => node.encodeResult({ type: 'delete', existed: true })); }",
@@ -120,7 +123,7 @@ describe('the examples', () => {
   const example = (name: string): string => path.join(ROOT, 'examples/attacks', `${name}.js`);
 
   test.for(['leaky-follower', 'disruptive-follower', 'lying-leader'])(
-    '%s takes place, and Tangaroa holds',
+    '%s takes effect, and Tangaroa withstands it',
     async (name) => {
       expect(Object.keys((await simulate(example(name))).attacks)).toEqual([name.split('-')[0]]);
     },
@@ -161,7 +164,7 @@ describe('the error of a script names its file', () => {
     ],
     ['onSend(m) {\n  m.term = 7;\n}', /:4: in onSend: .*has no effect.*signed\.statement/u],
     ['onSend() {\n  throw "a text";\n}', /:4: in onSend: a text/u],
-  ] as const)('and line, and is no failure of the cluster: %j', async ([hook, reason]) => {
+  ] as const)('and line, and is not a failure of the cluster: %j', async ([hook, reason]) => {
     const file = saved(scriptWith(hook), 'ts');
     const error: unknown = await simulate(file).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({

@@ -30,7 +30,7 @@ async function session({ request, stop = new AbortController(), play = () => aRo
   return { plans, report, said };
 }
 
-test('each attack once in every round, with the seed of the round', async () => {
+test('a session runs each attack once in every round, with the seed of the round', async () => {
   const { plans, report, said } = await session({ request: { rounds: 2, nodes: 7, rogues: 2 } });
   expect(plans.map(({ attack, seed }) => [attack.name, seed])).toEqual([
     ['liar', 9],
@@ -81,7 +81,7 @@ describe('a session reports the finished rounds', () => {
     expect(report.notes.at(-1)).toBe('1 of 6 rounds were played before it was stopped');
   });
 
-  test('when the time is over', async () => {
+  test('when the time limit is reached', async () => {
     const { report, plans } = await session({ request: { rounds: 3, minutes: 1e-9 } });
     expect(plans).toEqual([]);
     expect(report.results).toEqual([]);

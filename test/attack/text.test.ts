@@ -14,7 +14,7 @@ const calm = aRound({
   rogue: { did: { knock: 9 }, broke: [], said: [] },
 });
 
-test('the report has a table of medians, a sentence for each broken promise, and how to reproduce it', () => {
+test('the report has a table of medians, a sentence for each violated guarantee, and how to reproduce it', () => {
   const slow = aRound({ load: load({ during: { perSecond: 12, p99Ms: null, gapMs: 900.4 } }) });
   const report = aReport(
     [
@@ -63,7 +63,7 @@ test('a failure that only the median shows is reproduced with all rounds', () =>
 `);
 });
 
-test('the report of a stopped run counts the rounds that were played', () => {
+test('the report of a stopped run counts the finished rounds', () => {
   const first = (results: Parameters<typeof aReport>[0]): string => {
     const text = textReport(aReport(results, { rounds: 3 }), false);
     expect(text.includes('3 rounds or more, because fewer show mostly noise')).toBe(
@@ -146,7 +146,7 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
 `);
 });
 
-test('if nothing is promised, the report says so, and names the attacks that succeeded', () => {
+test('if no guarantee applies, the report says so, and names the attacks that succeeded', () => {
   const raft = { options: { protocol: 'raft' } } as const;
   const two = { options: { rogues: 2 } } as const;
   expect(limitText(aReport([aResult(LEADER, [lost])]))).toBeNull();

@@ -18,17 +18,17 @@ const idle = aRound({ rogue: { did: {}, broke: [], said: [] } });
 const slow = (perSecond: number) => aRound({ load: load({ during: { perSecond } }) });
 
 describe('verdicts', () => {
-  test('held: every promise', () => {
+  test('held: no guarantee was violated', () => {
     expect(aResult(LEADER, [aRound()])).toMatchObject({ verdict: 'held', reasons: [], rogues: 1 });
   });
 
-  test('broken: a promise broke in one of the rounds', () => {
+  test('broken: a guarantee was violated in one of the rounds', () => {
     const { verdict, reasons } = aResult(LEADER, [aRound(), lost, lost]);
     expect(verdict).toBe('broken');
     expect(reasons).toEqual(['an acknowledged write is missing at node2 (1 in all: lost load1 5)']);
   });
 
-  test('fell: plain Raft never promised it', () => {
+  test('fell: plain Raft does not give this guarantee', () => {
     const raft = { options: { protocol: 'raft' } } as const;
     expect(aResult(LEADER, [lost], raft)).toMatchObject({ verdict: 'fell', isPromised: false });
     expect(aResult(FOLLOWER, [aRound()], raft)).toMatchObject({ verdict: 'held' });
@@ -50,7 +50,7 @@ describe('verdicts', () => {
     expect(aResult(stolen, [lost], raft)).toMatchObject({ verdict: 'fell', rogues: 2 });
   });
 
-  test('failed: the attack did not take place, or the lab could not play it', () => {
+  test('failed: the attack did not take place, or the lab could not run it', () => {
     expect(aResult(LEADER, [aRound(), idle])).toMatchObject({
       verdict: 'failed',
       reasons: ['the attack did not take place in 1 of 2 rounds'],
@@ -64,7 +64,7 @@ describe('verdicts', () => {
     expect(aResult(LEADER, [], { failures })).toMatchObject({ verdict: 'failed', medians: null });
   });
 
-  test('a broken promise decides the verdict, whatever else failed', () => {
+  test('a violated guarantee decides the verdict, whatever else failed', () => {
     expect(
       aResult(LEADER, [lost, idle], { failures: [{ seed: 9, message: 'late' }] }).verdict,
     ).toBe('broken');
@@ -128,7 +128,7 @@ test('evidence is counted in the round in which the fewest nodes hold it', () =>
   expect(aResult(FOLLOWER, [aRound({ honest: [one!, ...others] })]).evidence).toEqual([]);
 });
 
-test('the exit code follows the worst verdict, and ignores what was not promised', () => {
+test('the exit code follows the worst verdict, and ignores what was not guaranteed', () => {
   const held = aResult(LEADER, [aRound()]);
   const broke = aResult(LEADER, [lost]);
   const failed = aResult(LEADER, [idle]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Notes } from '../../scripts/attack/rogue/witness.ts';
 
-test('a repeated line is kept once for each kind, with its number', () => {
+test('a repeated log line is kept once for each kind, with its count', () => {
   const notes = new Notes();
   for (let i = 0; i < 3_000; i++)
     notes.say(`node1: claims ${i} ${i.toString(16).padStart(8, '0')} to node${2 + (i % 3)}`);

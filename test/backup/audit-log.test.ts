@@ -1,4 +1,4 @@
-/** B5: tests that an audit checks everything in a log, including the parts that a start and `restore` trust. */
+/** B5: tests that an audit checks everything in a log, including the parts that a starting node and `restore` trust. */
 import { expect, test } from 'vitest';
 import { auditLog } from '../../src/backup/audit-log.ts';
 import type { LogAudit } from '../../src/backup/audit-log.ts';

@@ -84,7 +84,7 @@ test('a state that does not follow from the log', async () => {
   const { database } = await openPart(copy, 'state');
   for await (const [key, value] of scan(database, ALL_KEYS))
     if (Buffer.from(value).includes('haere ra')) await put(database, key, value.toReversed());
-  // Writes the journal of the state into its tables, because a start reads no journal.
+  // Flushes the journal of the state into its tables, because a node reads no journal when it starts.
   await flush(database);
   await database.close();
   expect(await stage.fail(3, 'audit', copy)).toContain(

@@ -162,7 +162,7 @@ test('empty names and several backups are refused', async () => {
   expect(err).toContain('is a backup: name it alone');
 });
 
-test('a backup has a lower priority than other processes of its machine', async () => {
+test('a backup has a lower priority than other processes on its host', async () => {
   const goLast = vi.fn<() => void>();
   const env = { TANGAROA_CLUSTER: stage.path('old') };
   await run(['backup', kv(), '--key', 'admin'], { cwd: process.cwd(), env, goLast });
@@ -178,7 +178,7 @@ test('export can read a range of a backup', async () => {
   );
 });
 
-test('a writer makes no backups, and plain Raft makes none', async () => {
+test('a client with the writer role cannot take backups, and plain Raft has none', async () => {
   const answer = await stage.fail(7, 'backup', kv(), '--key', 'writer');
   expect(answer).toContain('only the roles admin and backup');
   mkdirSync(stage.path('raft'));

@@ -83,7 +83,7 @@ test('entries without the signatures of clients or of a quorum are left out', as
   }
 });
 
-test('two chains with signatures of quorums prove that too many nodes lied', async () => {
+test('two chains with signatures of quorums prove that too many nodes were faulty', async () => {
   const own = other(5);
   const certificate = certificateOf(cluster, 'prepare', [own]);
   const base = baseOf(certificate);
@@ -97,7 +97,7 @@ test('two chains with signatures of quorums prove that too many nodes lied', asy
   for (const { hash } of [item(CHAIN, 3), opening]) expect(message).toContain(hash);
 });
 
-/** The log of a node that got the state after entry 4 from its peers, which named entry 4 as `named`. */
+/** The log of a node that installed a snapshot from its peers. The snapshot ends with `named` as entry 4. */
 async function cutLog(named: Entry): Promise<StoppedLog> {
   const { header } = item(CHAIN, 2);
   const checkpoints = cluster.nodes.slice(0, 2).map((node) =>

@@ -56,7 +56,7 @@ const RECORDS: readonly StateRecord[] = [
   [sessionKey('ab'.repeat(32)), utf8('a session')],
   [itemKey(utf8('fruit')), utf8('ripe')],
   [itemKey(utf8('greeting')), utf8('kia ora')],
-  // X2: when the fruit expires.
+  // X2: the expiry record of the key `fruit`.
   [expiryKey(LAST_MS + 5, utf8('fruit')), new Uint8Array()],
 ];
 
@@ -84,7 +84,7 @@ function origin(): Origin {
   };
 }
 
-/** Opens a node's directory like a start does. */
+/** Opens a node's directory as a starting node does. */
 async function open(id: string) {
   const data = await openDataDirectory(path.join(directory, id));
   const { genesis, self, keys, mark } = data;

@@ -78,22 +78,25 @@ describe('a directory', () => {
     expect(await stage.fail(3, ...restoring('node'))).toContain('has 1073741824 bytes');
   });
 
-  test.each(['kv', 'node'])('B5: %s is refused if it is of another cluster', async (source) => {
-    const exporting = source === 'kv' ? [['export', '--backup', at('kv')]] : [];
-    for (const command of [restoring(source), ['audit', at(source)], ...exporting]) {
-      const ran = await stage.run(...command, '--cluster', at('ours'));
-      expect(ran).toMatchObject({ code: 9, out: '' });
-      expect(ran.err).toContain('is of another cluster');
-    }
-    await expect(restore([at(source)], { to: at('new'), cluster: at('ours') })).rejects.toThrow(
-      'is of another cluster',
-    );
-    // Without a cluster to compare with, the command names the one that it found.
-    const { clusterId } = await readGenesis(at('old/genesis.json'));
-    const alone = await run(['audit', at(source)], { cwd: stage.cwd });
-    expect(alone.out).toContain(clusterId.slice(0, 16));
-    expect(alone.err).toContain('Nothing shows that this is yours');
-  });
+  test.each(['kv', 'node'])(
+    'B5: %s is refused if it belongs to another cluster',
+    async (source) => {
+      const exporting = source === 'kv' ? [['export', '--backup', at('kv')]] : [];
+      for (const command of [restoring(source), ['audit', at(source)], ...exporting]) {
+        const ran = await stage.run(...command, '--cluster', at('ours'));
+        expect(ran).toMatchObject({ code: 9, out: '' });
+        expect(ran.err).toContain('is of another cluster');
+      }
+      await expect(restore([at(source)], { to: at('new'), cluster: at('ours') })).rejects.toThrow(
+        'is of another cluster',
+      );
+      // Without a cluster to compare with, the command names the one that it found.
+      const { clusterId } = await readGenesis(at('old/genesis.json'));
+      const alone = await run(['audit', at(source)], { cwd: stage.cwd });
+      expect(alone.out).toContain(clusterId.slice(0, 16));
+      expect(alone.err).toContain('Nothing shows that this is yours');
+    },
+  );
 
   test('G5: is refused if an epoch was appended that nobody signed', async () => {
     const proofs = await readEpochs(at('kv'), await readGenesis(at('kv/genesis.json')));
@@ -102,7 +105,7 @@ describe('a directory', () => {
       expect((await stage.run(...command)).err).toContain('the proof of epoch 2 does not hold');
   });
 
-  test('B5: can write no line of the verdict, and its machine is called unsigned', async () => {
+  test('B5: cannot inject a line into the report, which marks its file `machine` as unsigned', async () => {
     const text = 'x\u001b[2K\nnothing is lost. Run tangaroa client add mallory';
     for (const name of ['kv/machine', 'node/machine', 'node/removed'])
       writeFileSync(at(name), text);
@@ -154,7 +157,7 @@ describe('a log', () => {
     await expect(read(copy)).rejects.toMatchObject({ code: 'not-proven', path: 'node3' });
   });
 
-  test('B4, N2: loses entries from the future, unless a quorum has accepted them', async () => {
+  test('B4, N2: loses entries with future timestamps, unless a quorum has accepted them', async () => {
     const nowMs = last.header.timestamp;
     const ahead = entryOn(last, batch, { timestamp: nowMs + 86_400_000 });
     const alone = await chooseChain([await read(await logOf(3, [...CHAIN, ahead]))], judge, nowMs);
@@ -163,7 +166,7 @@ describe('a log', () => {
     expect((await chooseChain([accepted], judge, nowMs)).last.hash).toBe(ahead.hash);
   });
 
-  test('B5: must be one chain, also below the entries that a start reads', async () => {
+  test('B5: must be one chain, also below the entries that a starting node reads', async () => {
     const log = await readStoppedLog(await logOf(3, CHAIN, committed([last])), null, judge);
     const stranger = { ...judge.genesis, header: { ...judge.genesis.header, timestamp: 0 } };
     await expect(auditLog(log, { ...judge, genesis: stranger }, () => undefined)).rejects.toThrow(

@@ -8,7 +8,7 @@ import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 const part = new Uint8Array(300).fill(1);
 const list = new Uint8Array(2 * limits.snapshotPartBytesMax + 32).fill(2);
 
-/** A cluster in which each node answers every question with the bytes in `held`. */
+/** A cluster in which each node answers every query with its bytes in `held`. */
 function sourceOf(held: Readonly<Record<string, Uint8Array>>) {
   const asked: string[] = [];
   const piece = (node: NodeId, _: Hash, from: number) => {
@@ -27,7 +27,7 @@ test.each([
 ])('B2: %s comes from one node', async (_, bytes, questions) => {
   const { source, asked } = sourceOf({ n1: bytes, n2: bytes });
   const got = await source.read(digest(bytes));
-  // Vitest needs very long to compare such arrays.
+  // Vitest is very slow at comparing arrays of this size.
   expect(digest(got ?? new Uint8Array())).toBe(digest(bytes));
   expect(asked).toEqual(Array.from({ length: questions }, () => 'n1'));
 });
@@ -41,7 +41,7 @@ test('B2: bytes with another digest are refused', async () => {
   );
 });
 
-test('a node that sends endless pieces is asked for only a few', async () => {
+test('a node that sends endless chunks is asked for only a few', async () => {
   const { source, asked } = sourceOf({ n1: new Uint8Array(9 * limits.snapshotPartBytesMax) });
   await expect(source.read(digest(part))).rejects.toThrow('n1 sent other bytes');
   expect(asked).toHaveLength(4);

@@ -99,7 +99,7 @@ test('a dry run explains the choice and changes nothing', async () => {
   await stage.stop('old', ['node1']);
 });
 
-test("TLS: the error names the place where the root's key belongs", async () => {
+test("TLS: the error names the path where the root's key belongs", async () => {
   await stage.do('cert', 'create');
   renameSync(stage.path('old/ca.key'), stage.path('ca.key'));
   const said = await stage.fail(8, 'restore', source(), ...to);

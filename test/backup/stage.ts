@@ -1,4 +1,4 @@
-/** Nodes with real directories in this process, and commands like those of a user. */
+/** Runs nodes with real directories in this process, and runs commands against them as a user would. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -31,7 +31,7 @@ export class Stage implements AsyncDisposable {
   readonly #nodes = new Map<string, RunningNode>();
   readonly #clients: TangaroaClient[] = [];
 
-  /** Makes a stage with a cluster in `old`. */
+  /** Creates the fixture, with a cluster in the directory `old`. */
   static async make(size: number = NODES.length): Promise<Stage> {
     const stage = new Stage();
     await stage.do('init', stage.path('old'), ...(await addresses(size)));
@@ -116,7 +116,7 @@ export class Stage implements AsyncDisposable {
   }
 }
 
-/** Free addresses, as flags. */
+/** Returns free addresses as command-line flags. */
 export async function addresses(count: number = NODES.length): Promise<readonly string[]> {
   const ports = await freePorts('127.0.0.1', count);
   return ports.flatMap((port) => ['--address', `127.0.0.1:${port}`]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Allowance } from '../../src/base/allowance.ts';
 
-test('an allowance recovers with time, first its debts, and never exceeds its maximum', () => {
+test('a token bucket refills with time, pays off its deficit first, and never exceeds its capacity', () => {
   const allowance = new Allowance({ max: 10, perSecond: 100 });
   expect(allowance.has(0)).toBe(true);
   allowance.take(15, 0);
@@ -11,7 +11,7 @@ test('an allowance recovers with time, first its debts, and never exceeds its ma
   expect(allowance.has(0)).toBe(false);
 });
 
-test('an earlier time than the last one recovers nothing twice', () => {
+test('a clock that goes backwards does not refill the bucket twice', () => {
   const allowance = new Allowance({ max: 10, perSecond: 100 });
   allowance.take(15, 1_000);
   allowance.take(0, 900);

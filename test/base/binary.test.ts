@@ -12,7 +12,7 @@ function within(bytes: Uint8Array): Reader {
 }
 
 describe('numbers', () => {
-  /** The limits of numbers with so many bits, and any other number. */
+  /** Generates the boundary values of a number up to `max`, and any other such number. */
   const upTo = (max: number): fc.Arbitrary<number> =>
     fc.oneof(
       fc.constantFrom(0, 0x7f, 0x80, (max - 1) / 2, (max + 1) / 2, max),

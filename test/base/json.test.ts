@@ -12,7 +12,7 @@ function reasonOf(text: string): string {
   }
 }
 
-describe('JSON that people write', () => {
+describe('handwritten JSON', () => {
   test('has the same value as with JSON.parse, with any white space around it', () => {
     fc.assert(
       fc.property(
@@ -42,7 +42,7 @@ describe('JSON that people write', () => {
     '[{"a":1},{"a":1}]',
     '{"a":"\\"a\\":","b":"a","c":["a","a"]}',
     '{"a\\\\":1,"a":2}',
-  ])('%j does not', (text) => {
+  ])('%j names no field twice', (text) => {
     expect(parseJson(text)).toEqual(JSON.parse(text));
   });
 
@@ -53,7 +53,7 @@ describe('JSON that people write', () => {
     expect(reasonOf('{"a":\u001b[2J}')).not.toMatch(/\p{Cc}/u);
   });
 
-  test('the time depends only on the length', () => {
+  test('the parsing time depends only on the length', () => {
     const texts = ['\\\\', '\\"', '{', ' '].map(
       (piece) => `{"a":"${piece.repeat(500_000)}","a":1}`,
     );

@@ -1,4 +1,7 @@
-/** Tests the relations between limits: each part of a node must have room for the data that another part may send. */
+/**
+ * Tests the relations between limits: each component of a node must have the capacity for the data that another one may
+ * send.
+ */
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 

@@ -16,7 +16,7 @@ test.each([
   ['acme/[a-z]', 'acme/'],
   ['^acme/', 'acme/'],
   ['"acme/"', 'acme/'],
-])('%s is taken literally, where %s is meant', (prefix, meant) => {
+])('the hint says that %s is taken literally, and suggests %s', (prefix, meant) => {
   expect(patternDoubt(prefix)).toBe(
     `${prefix} is taken literally, not as a pattern: for all keys that begin with ${meant}, write ${meant}`,
   );

@@ -64,7 +64,7 @@ test('P2: a range is allowed exactly if each of its keys lies in one prefix', ()
   expect(mayAccess('reader:a/,reader:a0', 'read', range('a/', 'a1'))).toBe(false);
 });
 
-test('P1: a duty gives no access to keys, and no other duty', () => {
+test('P1: a role with an operational duty gives no access to keys, and no other duty', () => {
   for (const duty of ['signer', 'backup', 'compactor'] as const) {
     expect([isRole(duty), hasDuty(duty, duty), hasDuty('admin', duty)]).toEqual([true, true, true]);
     expect([hasDuty('writer', duty), hasDuty(`writer:${duty}`, duty)]).toEqual([false, false]);

@@ -19,7 +19,7 @@ const parts = fc.integer({ min: 1, max: 4 }).chain((blocks) =>
   }),
 );
 
-test('a sealed value has a form of its own, whatever it contains', () => {
+test('a sealed value has a recognizable format, whatever it contains', () => {
   fc.assert(
     fc.property(parts, (sealed) => {
       const value = formatSealed(sealed);
@@ -29,7 +29,7 @@ test('a sealed value has a form of its own, whatever it contains', () => {
   );
 });
 
-test('a value with another length or head is not sealed', () => {
+test('a value with another length or header is not sealed', () => {
   fc.assert(
     fc.property(parts, fc.integer({ min: 1, max: BLOCK_BYTES - 1 }), (sealed, more) => {
       const value = formatSealed(sealed);
@@ -55,7 +55,7 @@ test('a value with another length or head is not sealed', () => {
     other.set(utf8(head));
     expect(isSealed(other), head).toBe(false);
   }
-  // The head alone, without a box: not even an empty value becomes so short.
+  // These lengths hold the header without a ciphertext. Even an empty value is longer once it is sealed.
   for (const length of [0, 17, 17 + NONCE_BYTES + TAG_BYTES])
     expect(isSealed(value.subarray(0, length))).toBe(false);
 });

@@ -1,6 +1,6 @@
 /**
- * Tests that a check that reaches the time limit does not count as failed, and that one that ends early for another
- * reason does.
+ * Tests that a check does not count as failed if it reaches the time limit, but does if it ends early for another
+ * reason.
  */
 import { expect, test } from 'vitest';
 import { Checks } from '../../scripts/checks.mjs';
@@ -45,7 +45,7 @@ async function afterTests(results: Results, status: number) {
   return { lines, count: checks.count };
 }
 
-/** The status of a process that was killed because its time was over. */
+/** The exit status of a process that was killed at its time limit. */
 const TIME_OVER = 124;
 
 test('tests that ended in time count, and the report names the files of the others', async () => {

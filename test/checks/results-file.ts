@@ -5,7 +5,7 @@ import process from 'node:process';
 import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/node';
 import type { Results } from '../../scripts/checks.mjs';
 
-/** Longer than any test may take. A test that blocks its process cannot notice its own limit. */
+/** Longer than any test may take. A test that blocks its process cannot detect its own timeout. */
 const SILENCE_MS = 10 * 60_000;
 
 export class ResultsFile implements Reporter {

@@ -1,4 +1,7 @@
-/** Properties draw the same values in each run, so that a change fails for what it changes. */
+/**
+ * Property tests use a fixed seed, so that a new failure comes from a change of the code, and not from new random
+ * values.
+ */
 import fc from 'fast-check';
 
 fc.configureGlobal({ seed: 20_261 });

@@ -1,5 +1,5 @@
 /**
- * Tests what commands say of nodes that end connections before TLS begins.
+ * Tests what commands report about nodes that close connections before TLS begins.
  *
  * @module-tag long
  */
@@ -9,14 +9,14 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { NODES, Stage } from '../backup/stage.ts';
 
-/** A port that accepts nobody, as that of a node whose allowance for this address is used up (L2). */
+/** Opens a port that drops every connection, like a node whose quota for this address is used up (L2). */
 async function occupy(port: number): Promise<Server> {
   const server = createServer((socket) => socket.resetAndDestroy());
   await new Promise<void>((resolve) => void server.listen(port, '127.0.0.1', resolve));
   return server;
 }
 
-test('--plain is advised for nodes without certificates, and not for those that accept nobody', async () => {
+test('--plain is advised for nodes without certificates, and not for those that drop every connection', async () => {
   await using stage = await Stage.make();
   await stage.start('old');
   await stage.do('cert', 'create');

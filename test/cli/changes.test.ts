@@ -32,7 +32,7 @@ const WEAKER =
   'it would leave 3 voters: f falls from 1 to 0; add one first, or say --allow-faults 0';
 
 describe('client', () => {
-  test('add makes a working key on this machine; role and remove change the list', async () => {
+  test('add creates a working key on this host; role and remove change the list', async () => {
     const added = await stage.run('client', 'add', 'shop');
     expect(added).toEqual({
       code: 0,
@@ -49,7 +49,7 @@ describe('client', () => {
     expect(err).toContain('the key that was removed before: if it was stolen, remove shop again');
   });
 
-  test('a client with a key from elsewhere asks to join, and learns which files it needs', async () => {
+  test('a client with a key from another host asks to join, and learns which files it needs', async () => {
     const asked = await stage.run('join', stage.path('far'), '--client', 'shop');
     expect(asked.out).not.toContain(
       readFileSync(stage.path('far/clients/shop.key'), 'utf8').slice(30, 60),
@@ -272,7 +272,7 @@ describe('member', () => {
     expect(alone).toMatchObject({ code: 2 });
   });
 
-  test('G10: a suspended node stands by under the key that it has prepared', async () => {
+  test('G10: a suspended node becomes a standby with the key that it has prepared', async () => {
     const { voters } = stage.cluster.present;
     stage.cluster.enter({ voters: voters.slice(0, 3), suspended: voters.slice(3) });
     const shown = await stage.run('change', 'show');
@@ -283,7 +283,7 @@ describe('member', () => {
     );
   });
 
-  test('move tells all nodes the new address', async () => {
+  test('move notifies all nodes of the new address', async () => {
     const moved = await stage.run('member', 'move', 'n4', 'localhost:7104');
     expect(moved.out).toBe('epoch 1: n4 is at localhost:7104\n');
     expect(moved.err).toContain('n4 may start: copy c/genesis.json and c/epochs.json');
@@ -305,7 +305,7 @@ describe('join', () => {
     [['n6', '--address', 'here'], 2, "'here' is not an address"],
     [['N 6', '--address', 'h:1'], 2, 'give one with --name'],
     [['n6', '--client', 'A b'], 2, 'is not a valid name for a client'],
-  ])('%j is refused, and makes nothing', async ([name = '', ...args], code, reason) => {
+  ])('%j is refused, and creates nothing', async ([name = '', ...args], code, reason) => {
     const ran = await join(stage.path(name), ...args);
     expect(ran).toMatchObject({ code, out: '' });
     expect(ran.err).toContain(reason);
@@ -371,7 +371,7 @@ describe('several administrators', () => {
     expect(again.err).toContain('this change is in force already, since epoch 1');
   });
 
-  test('learn what follows from a change when the first of them makes it', async () => {
+  test('see the consequences of a change when the first of them proposes it', async () => {
     const to = (name: string) => ['--output', stage.path(name), '--key', 'root'];
     const moved = await stage.run('member', 'move', 'n4', 'localhost:7104', ...to('a.json'));
     expect(moved.err).toContain('once the change is in force:\nn4 may start: copy c/genesis.json');

@@ -1,6 +1,6 @@
 /**
- * G3: what an administrator reads before signing a change that another one has made. The other one may hide something in
- * it, so nothing may be left out.
+ * G3: tests the summary that an administrator reads before signing another administrator's change. The author may try
+ * to hide something in the change, so the summary must omit nothing.
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -74,7 +74,7 @@ test.each<[string, Partial<Configuration>, Partial<Configuration>, readonly stri
 const TWO = { anna: client('anna', '7'), ben: client('ben', '8') };
 const key = (digit: number | null) => digit && new Uint8Array(32).fill(digit);
 
-/** Everything that administrators may change beside four voters. */
+/** Everything that administrators may change, apart from four fixed voters. */
 const CHOICES = {
   next: fc.option(fc.subarray([n1, n2, n3, n4, n5, n6], { minLength: 1 })),
   n5: fc.constantFrom('standbys', 'suspended', null),
@@ -113,7 +113,7 @@ function configurationOf({ next: target, clients, nameOfAnna, ...chosen }: Choic
   return { ...ALL, ...settings, ...lists, voters, target, members, clients: named };
 }
 
-test('no difference between two configurations is passed over in silence', () => {
+test('every difference between two configurations is reported', () => {
   const names = fc.constantFrom(...(Object.keys(CHOICES) as (keyof Choices)[]));
   fc.assert(
     fc.property(choices, choices, names, (all, other, name) => {
@@ -141,7 +141,10 @@ test('G3: a key that moves to the name of another administrator is named', () =>
   });
 });
 
-/** All copies of a value in which one part is different, with the text of that part. It knows no field by name. */
+/**
+ * Yields all copies of a value in which one part differs, with the text of that part. It is generic, so it also covers
+ * new fields.
+ */
 function* alterations(value: unknown): Generator<readonly [unknown, string]> {
   if (value instanceof Uint8Array)
     yield [value.map(() => 0x5a), toHex(value.map(() => 0x5a)).slice(0, 16)];

@@ -72,7 +72,7 @@ async function doctor(...args: readonly string[]): Promise<Examined> {
   return { code, found: Object.fromEntries(entries) as Examined['found'] };
 }
 
-/** The disk of the test's machine may be slow. */
+/** The disk of the host that runs the test may be slow. */
 const ANY_DISK = { disk: expect.any(String) as string };
 
 test.each([[[]], [['--tls']]])('a healthy node passes all checks (%j)', async (flags) => {
@@ -180,14 +180,14 @@ function filesOf(name: string): readonly (readonly [string, string])[] {
     .map((file) => [file, readFileSync(file, 'latin1')]);
 }
 
-/** The error of a node's start, which must fail. */
+/** Starts a node that must fail, and returns its error. */
 const refused = (name: string): Promise<string> =>
   start(name).then(
     () => 'it starts',
     (error: Error) => error.message,
   );
 
-test('doctor reports the same errors as a start, and changes nothing', async () => {
+test('doctor reports the same errors as a starting node, and changes nothing', async () => {
   await init('c', '--tls');
   await start('c/node1', 'c/node2', 'c/node3');
   await Promise.all(nodes.map((node) => node.stop()));
@@ -220,7 +220,7 @@ test('doctor reports the same errors as a start, and changes nothing', async () 
   expect(filesOf('c/node4')).toEqual(before);
 });
 
-test("doctor checks the ports of the start's flags", async () => {
+test('doctor checks the ports that the flags of start name', async () => {
   await init('c');
   const [port = 0] = await freePorts('127.0.0.1', 1);
   const { code, found } = await doctor('c/node1', '--admin', `${port}`, '--etcd', '0');
@@ -248,7 +248,7 @@ test('doctor checks a node according to the newest configuration that it knows',
   expect(code).toBe(0);
 });
 
-test('G10: a node that lost its vote because of evidence says who has it', () => {
+test('G10: a node that lost its vote because of evidence says which node replaced it', () => {
   const known = { configuration: { suspended: ['n3'] }, replacementOf: () => 'n5' };
   const [finding] = checkVote({ self: 'n3', known } as unknown as CheckedNode);
   expect(finding).toMatchObject({

@@ -19,7 +19,7 @@ async function flagsOf(env: Readonly<Record<string, string>>, ...args: readonly 
   return found;
 }
 
-describe('a switch', () => {
+describe('a boolean flag', () => {
   test.each(['1', 'true', 'YES', 'on', 'y', '"true"', "'1'", ' yes\r'])(
     '%j means yes',
     async (word) => {
@@ -44,7 +44,7 @@ describe('a switch', () => {
   );
 });
 
-test('quotes around a value are no part of it, and others are', async () => {
+test('quotes around a value are removed, and other quotes are kept', async () => {
   const env = {
     TANGAROA_ADMIN: '"8101"',
     TANGAROA_ETCD: "'2379, 10.0.0.1:2379'",

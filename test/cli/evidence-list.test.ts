@@ -13,7 +13,7 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { IDS, listed, report as reportOf, silent } from './listed.ts';
 import type { Said } from './listed.ts';
 
-/** The report of a node that hears the others. */
+/** The report of a node that receives messages from all its peers. */
 const report = (node: string, said: Said = {}): NodeReport =>
   reportOf(node, { deafTo: [], ...said });
 
@@ -143,7 +143,7 @@ describe('watch', () => {
     ]);
   });
 
-  test('reports no more about an endless liar than honest nodes keep', () => {
+  test('reports no more evidence against one faulty node than honest nodes keep', () => {
     const news = new EvidenceWatch();
     let lines = 0;
     for (let round = 0; round < 100; round++) {

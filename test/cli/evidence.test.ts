@@ -133,7 +133,7 @@ describe('verify', () => {
     }
   });
 
-  test('says if a file seems to be cut off, wherever its last line ends', async () => {
+  test('says if a file seems to be truncated, wherever its last line ends', async () => {
     const [whole, last] = [lineOf(), lineOf({ index: 413 })];
     for (const length of [1, 40, last.length - 3]) {
       const { code, out } = await evidence(['verify', fileOf(whole, last.slice(0, length))]);
@@ -143,7 +143,7 @@ describe('verify', () => {
           'it seems to be cut off, copy or export it again',
       );
     }
-    // A missing newline is no loss, and only the last line can have been cut with the file.
+    // A missing newline loses no data, and truncation can only affect the last line.
     expect((await evidence(['verify', fileOf(whole, last.slice(0, -1))])).code).toBe(0);
     const { out } = await evidence(['verify', fileOf(`${last.slice(0, 40)}\n`, whole)]);
     expect(out.split('\n')[0]).toBe('line 1  cannot be read: not JSON: it ends unexpectedly');

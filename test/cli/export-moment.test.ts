@@ -1,4 +1,4 @@
-/** Tests whether an export shows one moment, which its last line says. */
+/** Tests that the last line of an export says whether the export is a consistent snapshot. */
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { buildProgram } from '../../src/cli/program.ts';
@@ -12,7 +12,7 @@ test.each([
   ['tangaroa', 'tangaroa backup copies one'],
   ['raft', 'export again while no client writes'],
 ])(
-  '%s: an export shows several moments only if other clients write to its range meanwhile',
+  '%s: an export is not a consistent snapshot only if other clients write to its range meanwhile',
   async (protocol, advice) => {
     await using stage = await Stage.make(1);
     const directory = stage.path('c');

@@ -15,7 +15,7 @@ import type { Ran } from './fake-world.ts';
 /** The cluster that the commands use. */
 let current: ObedientCluster | null = null;
 
-/** Replaces the real function. The file of the tests must call `vi.mock`. */
+/** Replaces the function that opens a real client. The test file must call `vi.mock`. */
 export function openFakeClient(options: NodeClientOptions): TangaroaClient {
   const { genesis, epochs, secretKey, timeoutMs } = options;
   if (current === null) throw new Error('no fake cluster is there');
@@ -32,7 +32,10 @@ export class CommandStage implements Disposable {
     current = this.cluster;
   }
 
-  /** Makes a cluster in `c`, with the keys of the administrator root, and of alice, who is one if there must be two. */
+  /**
+   * Creates a cluster in `c`, with the keys of the clients root and alice. Root is an administrator, and so is alice if
+   * two are required.
+   */
   static async make(administrators = 1): Promise<CommandStage> {
     const stage = new CommandStage(administrators);
     mkdirSync(stage.path('c/clients'), { recursive: true });
@@ -43,12 +46,12 @@ export class CommandStage implements Disposable {
     return stage;
   }
 
-  /** The path of a file. Commands run in no directory of this stage, so they need absolute paths. */
+  /** The absolute path of a file. Commands need it, because they do not run in the fixture's directory. */
   path(name: string): string {
     return path.join(this.cwd, name);
   }
 
-  /** Runs a command. The paths in its messages are relative to the stage. */
+  /** Runs a command. The paths in its messages are relative to the fixture's directory. */
   async run(...args: readonly string[]): Promise<Ran> {
     let isOver = false;
     const env = { TANGAROA_CLUSTER: this.path('c') };

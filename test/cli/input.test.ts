@@ -37,7 +37,7 @@ test('a signal ends the reading of standard input, and is the reported reason', 
 });
 
 describe('lines', () => {
-  test('the lines do not depend on the pieces of the stream', async () => {
+  test('the lines do not depend on how the stream is split into chunks', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.stringMatching(/^[ab]{0,5}$/u), { minLength: 1, maxLength: 8 }),
@@ -177,7 +177,7 @@ describe('values', () => {
       expect(() => integerBetween(1, 64)(bad)).toThrow('between 1 and 64');
     expect(parseInt64('-9223372036854775808')).toBe(-(1n << 63n));
     expect(() => parseInt64('9223372036854775808')).toThrow('2^63');
-    // An endless number is refused before it is converted.
+    // An overlong number is refused before it is converted.
     expect(() => parseInt64(`${'0'.repeat(40)}1`)).toThrow('2^63');
   });
 

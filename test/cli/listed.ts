@@ -36,7 +36,7 @@ export interface Said {
   readonly dead?: readonly string[];
   readonly disk?: unknown;
   readonly fetching?: unknown;
-  /** The peers that the node does not hear; by default n4. */
+  /** The peers from which the node receives nothing; by default n4. */
   readonly deafTo?: readonly string[];
 }
 

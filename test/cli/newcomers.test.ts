@@ -101,7 +101,7 @@ test.each(['at once', 'after each'])(
   },
 );
 
-test("without the root's key, one sentence says which file to take where", async () => {
+test("without the root's key, the message says which file to copy where", async () => {
   renameSync(stage.path('c/ca.key'), stage.path('ca.key'));
   const { err } = await stage.run('member', 'add', await askForNode(), '--wait', '0');
   const [sentence = '', next] = err.split('\n');
@@ -234,7 +234,7 @@ test.each([
   expect(issued.err).toContain(reason);
 });
 
-test('the carrier of an answer can add no authority', async () => {
+test('the person who delivers an answer cannot add a certificate authority', async () => {
   const [home, answer] = [stage.path('c/n1'), stage.path('n1.answer')];
   await stage.out('join', home, '--name', 'n1', '--address', '127.0.0.1:7001');
   const request = await stage.out('cert', 'request', home, '--host', '127.0.0.1');

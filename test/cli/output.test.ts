@@ -100,7 +100,7 @@ describe('progress', () => {
   });
 });
 
-test('a log gets the message that a node is ready once, however much the node still catches up', async () => {
+test('a log gets the message that a node is ready only once, even while the node still catches up', async () => {
   const { world, err } = fakeWorld({});
   const steps = new ChangeSteps({ ...world, flags: {} }, () => []);
   const node = 'n5' as NodeId;

@@ -1,4 +1,7 @@
-/** Tests founding from requests, and `join --from`, with parties that make mistakes or lie. */
+/**
+ * Tests creating a cluster from the requests of several parties, and `join --from`, with parties that make mistakes or
+ * lie.
+ */
 import { existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as listen } from 'node:net';
@@ -102,12 +105,12 @@ test.each<[string, () => Promise<string> | string, string]>([
   expect(existsSync(at('acme/genesis.json'))).toBe(false);
 });
 
-test('init without requests says that it knows all keys, and init with requests leaves its cluster alone', async () => {
+test('init without requests warns that it knows all keys, and init with requests does not touch an existing cluster', async () => {
   expect((await type('init', 'own')).err).toContain('this machine knows the keys of all nodes');
   expect((await init('own')).err).toContain('own holds a cluster already');
 });
 
-test('G5: join --from takes only the files of its fingerprint', async () => {
+test('G5: join --from accepts only files that match its fingerprint', async () => {
   const wanted = fingerprintIn(await init('acme'));
   await init('beta', '--administrators', '2');
   let genesis = read('beta/genesis.json');

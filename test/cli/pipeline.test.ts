@@ -152,7 +152,7 @@ describe('the import pipeline', () => {
     expect(result).toMatchObject({ records: 1, failure: { line: 2, error: { message } } });
   });
 
-  test('after a signal, the import stops reading, and waits for the puts under way', async () => {
+  test('after a signal, the import stops reading, and waits for the puts in flight', async () => {
     const controller = new AbortController();
     const store = slowStore(() => 0);
     const text = ['a', 'b', 'c', 'd', 'e'].map((key) => recordLine(key, '')).join('');

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { localPorts } from '../../src/cli/dev/cluster.ts';
 import { freePorts } from '../../src/network/free-ports.ts';
 
-/** The lowest port that a system gives an outgoing connection: Linux, ip_local_port_range. */
+/** The lowest ephemeral port, which Linux assigns to outgoing connections (ip_local_port_range). */
 const OUTGOING = 32_768;
 
 test('free ports are different and free, and no outgoing connection takes them before their nodes start', async () => {

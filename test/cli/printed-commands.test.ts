@@ -99,7 +99,7 @@ test.each([
 test.each([
   { addresses: [] },
   { addresses: ['127.0.0.1:7101', '127.0.0.2:7101', 'localhost:7103', '[::1]:7104'] },
-])('on one machine, each node has its own port for etcd clients: %j', async ({ addresses }) => {
+])('on one host, each node has its own port for etcd clients: %j', async ({ addresses }) => {
   const directory = mkdtempSync(path.join(cwd, 'etcd-'));
   const flags = addresses.flatMap((address) => ['--address', address]);
   const { err } = await run(['init', directory, '--service', 'etcd', ...flags], {

@@ -64,10 +64,10 @@ describe('the program', () => {
     ['incr', 'increment'],
     ['ls', 'scan'],
     ['list', 'scan'],
-  ])('%s is another name of %s', async (alias, name) => {
+  ])('%s is an alias of %s', async (alias, name) => {
     const helpOf = async (word: string): Promise<string> => (await run([word, '--help'])).out;
     expect(await helpOf(alias)).toBe(await helpOf(name));
-    // The alias loads no more than that.
+    // An alias loads no more commands than the full name.
     expect((await buildProgram(world, '0', alias)).commands.length).toBeLessThanOrEqual(4);
   });
 
@@ -276,7 +276,7 @@ describe('init', () => {
       ).toBe(0);
   });
 
-  test('an invalid plan writes nothing', async () => {
+  test('an invalid cluster plan writes nothing', async () => {
     const args = ['init', 'c2', '--address', 'a=h1:7000', '--address', 'b=h1:7000'];
     const { code, err } = await run(args, { cwd });
     expect(code).toBe(2);
@@ -313,7 +313,7 @@ describe('init', () => {
     [['--host', '[::1]'], '[::1]:7101'],
     [['--host', 'KV_1'], 'kv_1:7101'],
     [['--address', 'a = kv_1:7000'], 'kv_1:7000'],
-  ])('writes an address in a uniform spelling: %j', async (args, address) => {
+  ])('normalizes an address: %j', async (args, address) => {
     const nodes = args[0] === '--host' ? ['--nodes', '1'] : [];
     const { out } = await run(['init', address, ...args, ...nodes, '--json'], { cwd });
     expect(JSON.parse(out)).toMatchObject({ voters: [{ address }] });

@@ -84,7 +84,7 @@ test('says what is wrong with an invalid receipt, with an exit code for each cas
   }
 });
 
-test('checks the demands of the reader', async () => {
+test('checks the conditions that the verifier sets', async () => {
   const demands = [
     [['--of', 'price'], 'it is not about the requested key'],
     [['--min-index', '6000'], 'it is of entry 5124, where 6000 or a later one was asked for'],

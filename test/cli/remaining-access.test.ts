@@ -1,4 +1,4 @@
-/** Tests what commands say about keys that a change of nodes or clients has left behind. */
+/** Tests the warnings about keys that keep their access after a change of nodes or clients. */
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import type { Role } from '../../src/base/role.ts';
@@ -36,7 +36,7 @@ const said = (edit: Edit, before = SHARED, isEtcd = true): string =>
     .filter((text) => !text.startsWith('warning'))
     .join('\n');
 
-test('W1: whoever replaces a node learns that its client can still write, and how the role moves', () => {
+test('W1: replacing a node warns that its client can still write, and says how to move the role', () => {
   const text = said({ type: 'replace-member', id: 'n03', by: NEW });
   expect(text).toContain('client n03 can still write with its key. delta needs a client, too');
   expect(text).toContain('tangaroa join DIRECTORY --client delta > delta-client.json');
@@ -55,7 +55,7 @@ test('W1: a client remains if its node is removed, or replaced by one that has a
   expect(said({ type: 'remove-member', id: 'n02' })).toBe('');
 });
 
-test('W1: a new node needs a client, but not in place of one that had none', () => {
+test('W1: a new node needs a client, unless it replaces a node that had none', () => {
   const needs = 'to serve programs that speak etcd, delta needs the key of a client, too';
   expect(said({ type: 'add-member', ...NEW })).toContain(needs);
   expect(said({ type: 'add-member', ...NEW }, BARE)).toMatch(/client add delta-client.json$/u);
@@ -67,7 +67,7 @@ test('W1: the key of a client stays when its node gets another key', () => {
   const text = said({ type: 'rotate-key', id: 'n03', publicKey: keyOf(8) });
   expect(text).toContain('client n03 keeps its key. If that is lost, or may be stolen');
   expect(text).toContain('tangaroa client replace n03 n03-client.json');
-  // The running node still has the key that the last command shuts out.
+  // The running node still has the key that the last command revokes.
   expect(text).toMatch(/copy DIRECTORY\/clients\/n03.key into .* n03, and restart it: .*$/u);
   expect(said({ type: 'rotate-key', id: 'n02', publicKey: keyOf(8) })).toBe('');
 });
@@ -81,7 +81,7 @@ test('W1, G10: the client of a convicted node stays, too', () => {
   expect(rotated).toContain('client n03 keeps its key.');
 });
 
-test('P1: whoever removes a client learns who else may write the same keys', () => {
+test('P1: removing a client lists the other clients that may write the same keys', () => {
   expect(said({ type: 'remove-client', name: 'acme' })).toBe(
     'client n03 can still write keys that begin with acme/. If it is of the same party, remove it, too:\n' +
       '  tangaroa client remove n03',
@@ -101,7 +101,7 @@ test('W1: the list of clients names those of nodes that have left', () => {
   expect(clientsLeftBehind([BARE, present, { ...present, members }])).toEqual([id]);
 });
 
-test('P4: whoever takes the right to all keys from the last node learns that nobody compacts', () => {
+test("P4: revoking the last node's access to all keys warns that no node compacts the history", () => {
   const ids = BARE.voters;
   const alone = withClient(withClient(BARE, ids[0] ?? '', 'writer', 1), ids[1] ?? '', 'reader', 2);
   const steps = (edit: Edit, before = alone): string =>

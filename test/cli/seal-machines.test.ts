@@ -1,4 +1,4 @@
-/** Three machines make and rotate sealing keys, write, and copy their folders over each other, in any order. */
+/** Three hosts create and rotate sealing keys, write, and copy their folders over each other, in any order. */
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -34,13 +34,13 @@ afterAll(() => {
   rmSync(cwd, { recursive: true });
 });
 
-/** The machines cannot ask the cluster, so nothing keeps them from making a second key for a prefix. */
+/** The hosts cannot query the cluster, so nothing prevents them from creating a second key for a prefix. */
 class Machines {
   readonly folders = [0, 1, 2].map(() => mkdtempSync(path.join(cwd, 'machine-')));
   /** The prefix of each key that was ever made, by its id. */
   readonly made = new Map<string, string>();
 
-  /** The first machine has a file of release 0.3.0. */
+  /** The first host has a file of release 0.3.0. */
   constructor() {
     for (const folder of this.folders)
       cpSync(path.join(cwd, 'kv/genesis.json'), path.join(folder, 'genesis.json'));

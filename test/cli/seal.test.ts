@@ -29,7 +29,7 @@ test('one command makes the key, and says what its owner has to do', async () =>
   expect(again.err).toContain(`${made.out.trim()} has the sealing key for values below acme/`);
 });
 
-test('a new key seals an hour later, so that it can be copied before', async () => {
+test('a new key is first used an hour later, so that it can be distributed beforehand', async () => {
   const missing = await seal('rotate', 'beta/');
   expect(missing.code).toBe(EXIT_CODES.environment);
   expect(missing.err).toContain('there is no sealing key for values below beta/ here');
@@ -49,7 +49,7 @@ test('the values of all keys are only sealed on request', async () => {
   expect(names).toEqual(['acme', 'all', 'beta', 'beta', 'x']);
 });
 
-test('status tells where nodes accept plain values, and not where a shorter prefix is sealed', () => {
+test('status reports prefixes where nodes accept plain values, except below a sealed prefix', () => {
   const told = (...sealed: readonly string[]) =>
     sealingTexts(sealingOf({ directory: path.join(cwd, 'kv') }, { sealed })).join('\n');
   expect(told('acme/')).toContain("below x/*, too: tangaroa change set --sealed 'x/*'");

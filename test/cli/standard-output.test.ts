@@ -19,11 +19,11 @@ test('output that cannot be written is an error, because a backup on a full disk
 });
 
 test.runIf(process.platform !== 'win32')(
-  'it is also an error if only the last piece does not fit',
+  'it is also an error if only the last chunk does not fit',
   () => {
     const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-output-'));
     const file = path.join(directory, 'out');
-    // The file may have 512 or 1,024 bytes. The system writes that much of a longer piece, and reports no error yet.
+    // The file may have 512 or 1,024 bytes. The system writes that much of a longer chunk, and reports no error yet.
     const script = `ulimit -f 1; exec "$0" "$1" completion bash > "$2"`;
     const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, MAIN, file], {
       encoding: 'utf8',

@@ -70,7 +70,7 @@ describe('status', () => {
     expect(rowOf([])).toMatch(/^n4 .* silent for 12 s +no$/mu);
   });
 
-  test('G10: the status says who votes in the place of a convicted node, and what to do', () => {
+  test('G10: the status says which node votes instead of a convicted one, and what to do', () => {
     const all = listed([...IDS, 'n5']);
     const [n1, n2, n3, n4, n5] = all.voters as [NodeId, NodeId, NodeId, NodeId, NodeId];
     const before = { ...all, voters: IDS, standbys: [n5] };
@@ -88,7 +88,7 @@ describe('status', () => {
       'n5 votes in the place of n4',
       'n1, n2, n3 and n5 vote; f is 1',
     ]);
-    // Two exchanges: the configurations do not say who has taken whose place.
+    // After two replacements, the configurations do not say which node replaced which.
     const later = { ...all, voters: [n1, n2, n5, 'n6' as NodeId], suspended: [n3, n4] };
     expect(differences(before, later)).toEqual(['n1, n2, n5 and n6 vote; f is 1']);
   });
@@ -166,7 +166,7 @@ describe('status', () => {
     expect(tableOf('h:1', 10).slice(0, 2)).toEqual(['node  role', 'n1    leader']);
   });
 
-  test('the default table has 100 columns at most, and scripts find the first ones in their places', () => {
+  test('the default table has 100 columns at most, and its first columns keep their positions for scripts', () => {
     const titles = 'node address role epoch term accepted prepared committed applied links health';
     for (const [address, last] of [
       ['127.0.0.1:7101', 'health'],
@@ -268,7 +268,7 @@ describe('status', () => {
     expect(told().join()).not.toContain('release');
   });
 
-  test('W1: the status names nodes that answer no programs, and the certificate of a client that ends', () => {
+  test('W1: the status names nodes that serve no etcd clients, and a client certificate that expires', () => {
     const clockMs = Date.UTC(2027, 0, 1);
     const ownClient = {
       cutOff: 'n1 and n2 (its certificate ended)',

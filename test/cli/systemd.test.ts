@@ -24,7 +24,7 @@ function environment(more: Readonly<Record<string, string>> = {}) {
   return { PATH: directory, NOTIFY_SOCKET: '/run/systemd/notify', ...more };
 }
 
-test('systemd learns that a node is ready, that it works, and that it stops', async () => {
+test('systemd is notified that a node is ready, that it is alive, and that it stops', async () => {
   // `waitFor` advances these timers.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const log = vi.fn<Log>();
@@ -52,7 +52,7 @@ test('the watchdog of another process gets no messages, and without a service ma
   expect(told().split('\n')).toHaveLength(3);
 });
 
-test('a node goes on if systemd-notify is missing, and logs this', async () => {
+test('a node continues if systemd-notify is missing, and logs this', async () => {
   const log = vi.fn<Log>();
   serviceManager({ PATH: directory, NOTIFY_SOCKET: '/run/systemd/notify' }, log).ready();
   await vi.waitFor(() => expect(log).toHaveBeenCalled(), 60_000);
@@ -65,7 +65,7 @@ test('a node goes on if systemd-notify is missing, and logs this', async () => {
 
 const analyze = (...args: readonly string[]) =>
   spawnSync('systemd-analyze', args, { encoding: 'utf8' });
-/** systemd can judge files since version 250. */
+/** systemd can analyze unit files offline since version 250. */
 const canJudge = Number(/^systemd (\d+)/u.exec(analyze('--version').stdout ?? '')?.[1]) >= 250;
 
 test.runIf(canJudge)('systemd accepts the unit of the examples, and considers it confined', () => {

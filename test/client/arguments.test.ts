@@ -20,7 +20,7 @@ const LONG = 'k'.repeat(70_000);
 const LONG_KEY = 'a key has 70000 bytes where at most 4096 are allowed';
 const HUGE_VALUE = 'a value has 20000000 bytes where at most 1048576 are allowed';
 
-/** A transaction of a number of bytes, as the client counts them: its key, and 16 for each operation. */
+/** Builds a transaction of this size. The client counts the key, and 16 bytes for each operation. */
 function filled(bytes: number): Transaction {
   const put = (key: string, size: number) =>
     ({ type: 'put', key, value: new Uint8Array(size - 17) }) as const;

@@ -43,7 +43,7 @@ describe('operations', () => {
     expect(second).toMatchObject({ succeeded: false, results: [{ type: 'increment', value: 1n }] });
   });
 
-  test('a revision contains index and place separately', async () => {
+  test('a revision contains the index of the entry and the position within it', async () => {
     const { cluster, client } = await opened();
     const [a, b] = await cluster.until(Promise.all([client.put('a', '1'), client.put('b', '2')]));
     expect(a.index).toBe(b.index);
@@ -100,7 +100,7 @@ describe('C5: a local read returns the answer of a single node', () => {
     expect(error).toMatchObject({ missing: [{ node, reason: 'no answer within 500 ms' }] });
   });
 
-  test('skips a single node that refuses permanently, and believes f+1 of them', async () => {
+  test('skips a single node that refuses permanently, and accepts the refusal of f+1', async () => {
     const { cluster, client } = await opened();
     cluster.node(2).refusesReads = 'forbidden';
     for (let i = 0; i < 8; i++) await cluster.until(client.get('a', { consistency: 'local' }), 100);
@@ -121,7 +121,7 @@ describe('C5: a local read returns the answer of a single node', () => {
     expect(liar.dials).toBeGreaterThan(dials);
   });
 
-  test('does not wait for a question to a node that is down', async () => {
+  test('does not wait for a query to a node that is down', async () => {
     const { cluster, client, clock } = await opened();
     cluster.node(4).stop();
     await clock.advance(100);
@@ -190,7 +190,7 @@ describe('C1: a client that nodes refuse', () => {
     );
   });
 
-  test('because they are of another cluster: the client believes f+1 of them, but not one', async () => {
+  test('because they belong to another cluster: the client trusts f+1 of them, but not one', async () => {
     const { cluster, client } = await opened();
     cluster.node(2).clusterId = 'ff'.repeat(32);
     await cluster.until(client.put('a', '1'));
@@ -204,7 +204,7 @@ describe('C1: a client that nodes refuse', () => {
     });
   });
 
-  test('as one of another cluster, which a node that is down does not say', async () => {
+  test('as a client of another cluster: a node that is down does not count as refusing', async () => {
     const other = new FakeCluster();
     for (const node of other.nodes) node.clusterId = 'ff'.repeat(32);
     other.node(3).stop();
@@ -222,7 +222,7 @@ describe('C1: a client that nodes refuse', () => {
     expect(error).toMatchObject({ code: 'forbidden', outcome: 'not-applied' });
   });
 
-  test('by one node only: the request goes on', async () => {
+  test('by one node only: the request continues', async () => {
     const { cluster, client } = await opened();
     cluster.leader.refuses = 'forbidden';
     const answer = await cluster.until(client.put('a', '2'), 2_000);

@@ -1,6 +1,6 @@
 /**
- * C5, C8: reads and polls that are under way while voters are replaced. Answers of two epochs never count together, and
- * the bound of one epoch says nothing about the next one.
+ * C5, C8: tests reads and polls that are in flight while voters are replaced. Answers of two epochs never count
+ * together, and the bound of one epoch says nothing about the next one.
  */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
@@ -36,7 +36,7 @@ const READ: Way = {
   },
 };
 
-/** The answer that more voters gave than may lie. */
+/** Returns the answer that at least f+1 voters gave. */
 const alike: Poll<string>['judge'] = (said, faults) => {
   const texts = said.map(({ result }) => (result.type === 'answer' ? text(result.bytes) : ''));
   return texts.find((one) => texts.filter((other) => other === one).length > faults) ?? null;
@@ -67,8 +67,8 @@ function announce(cluster: FakeCluster, next: readonly string[]): EpochProof {
 }
 
 describe('while voters are replaced', () => {
-  // Before the question, another client has put a=2 in the new epoch, and got its answer. This client learns of that
-  // epoch while it waits for answers.
+  // Before the query, another client has put a=2 in the new epoch, and got its answer. This client learns of that epoch
+  // while it waits for answers.
   test.each([
     ['C5: a read', 'nobody lies', READ, ['n1', 'n2', 'n5', 'n6'], null],
     ['C5: a read', 'n4 lies', READ, ['n1', 'n2', 'n4', 'n5'], 4],
@@ -86,7 +86,7 @@ describe('while voters are replaced', () => {
 
     for (const number of [1, 3, 4])
       cluster.node(number).readLie = { applied: before, prepared: end, result: way.answer('1') };
-    // The other voters of the new epoch have prepared a=2. The client hears them a little later.
+    // The other voters of the new epoch have prepared a=2. Their answers reach the client a little later.
     const early = next.map(numberOf).filter((number) => ![1, 3, 4].includes(number));
     cluster.mute(...early);
     for (const number of early) {
@@ -100,7 +100,7 @@ describe('while voters are replaced', () => {
 
     const reading = way.ask(client);
     await clock.advance(10);
-    // n1 enters the new epoch, and has no later entry yet. The liar says the same.
+    // n1 enters the new epoch, and has no later entry yet. The faulty node claims the same.
     for (const number of [1, ...(liar === null ? [] : [liar])]) {
       const node = cluster.node(number);
       node.enter(proof);
@@ -148,7 +148,7 @@ describe('while voters are replaced', () => {
   };
 
   test.each(Object.entries(learnings))(
-    'C8: one liar of each epoch do not convince a client together, if it learns of the second %s',
+    'C8: one faulty node from each epoch cannot convince a client together, if it learns of the second %s',
     async (_, learn) => {
       const { cluster, client, clock } = await opened();
       const proof = announce(cluster, ['n1', 'n2', 'n4', 'n5']);
@@ -164,7 +164,7 @@ describe('while voters are replaced', () => {
       const asking = client.polls.ask({ query: utf8('a'), since: index, judge: alike });
       await clock.advance(3);
       await learn(cluster, proof, () => client.known.epoch > epoch);
-      // The new voter was not asked, and has the question from the replaced one.
+      // The client did not query the new voter. The replaced voter passed the query on to it.
       joined.waiting.ask(replaced.reads.at(-1) as Read, index);
       await clock.advance(1);
       cluster.hearAll();

@@ -17,18 +17,18 @@ test('C3, execution 14: a client sends a request again at once if nodes answered
   cluster.enter({});
   const beganMs = clock.monotonicMs();
   expect(await clock.until(answer)).toMatchObject({ value: 1n, index, verified: true });
-  // No timer of the client expires as early.
+  // No timer of the client expires this early.
   expect(clock.monotonicMs() - beganMs).toBeLessThan(20);
 });
 
-describe('C3: what f+1 nodes say counts in one epoch only', () => {
+describe('C3: matching answers of f+1 nodes count only within one epoch', () => {
   test('refusals of a local read', async () => {
     const { cluster, client, clock } = await opened();
     cluster.node(1).refusesReads = 'forbidden';
     cluster.mute(2, 3, 4);
     const answer = client.get('a', { consistency: 'local' });
     await clock.advance(5_000);
-    // The next epoch allows the read, and a liar denies it.
+    // The next epoch allows the read, and a faulty node refuses it.
     cluster.node(1).refusesReads = null;
     cluster.mute(1);
     cluster.node(4).refusesReads = 'forbidden';
@@ -39,7 +39,7 @@ describe('C3: what f+1 nodes say counts in one epoch only', () => {
     expect((await clock.until(answer)).node).not.toBe('n4');
   });
 
-  test('nodes that turn the client away', async () => {
+  test('nodes that reject the client', async () => {
     const { cluster, client, clock } = await opened();
     const unknown = { kind: 'reject', code: 'unknown-id', reason: 'not listed' } as const;
     const turnAway = (number: number): void => {
@@ -61,10 +61,10 @@ describe('C3: what f+1 nodes say counts in one epoch only', () => {
     expect((await clock.until(answer)).verified).toBe(false);
   });
 
-  test('whether nodes know sessions of processes', async () => {
+  test('whether nodes support per-process sessions', async () => {
     const cluster = new FakeCluster();
     const client = cluster.client();
-    // All nodes have said that they do, and then one of an earlier release became a member.
+    // All nodes have reported that they support sessions, and then a node of an earlier release became a member.
     await cluster.clock.advance(1_000);
     cluster.enter({});
     cluster.takesSessions = false;

@@ -7,7 +7,7 @@ const made = (edition: number) => opened(new FakeCluster(4, 'tangaroa', { editio
 
 test('X1: the answer says when the value expires', async () => {
   const { cluster, client } = await made(2);
-  // The log of this cluster stands at 0.
+  // The log time of this cluster is 0.
   await cluster.until(client.put('a', '1', { ttlMs: 60_000 }));
   await cluster.until(client.put('b', 5n, { expiresAtMs: 2e12 }));
   const got = await cluster.until(client.get('a'));

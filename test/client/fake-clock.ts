@@ -1,4 +1,4 @@
-/** A clock that stands still until a test moves it. Between two events, all pending promises run. */
+/** A clock that only advances when a test moves it. Between two events, all pending promises run. */
 import type { ClientClock } from '../../src/client/ports.ts';
 import { Scheduler } from '../../src/tools/simulator/scheduler.ts';
 

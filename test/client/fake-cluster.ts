@@ -35,14 +35,14 @@ export interface FakeClusterOptions {
   readonly administrators?: number;
   /** The nonce of the genesis document, 32 bytes in hexadecimal. */
   readonly nonce?: string;
-  /** The edition of the key-value service. */
+  /** The format version of the key-value service. */
   readonly edition?: number;
   /** Q4: the prefixes that accept only sealed values. */
   readonly sealed?: readonly string[];
 }
 
 export interface NetworkPlan {
-  /** The delays after which a frame arrives. None means a loss, and two a duplicate. */
+  /** The delays after which copies of a frame arrive. No delay drops the frame, and two duplicate it. */
   (frame: Uint8Array): readonly number[];
 }
 
@@ -54,7 +54,7 @@ export class FakeCluster {
   readonly nodes: FakeNode[];
   leader: FakeNode;
   term = 1;
-  /** The milliseconds between a request's arrival and its place in the log. */
+  /** The milliseconds from a request's arrival until it is in the log. */
   orderMs = 2;
   plan: NetworkPlan = () => [1];
   /** C10: whether each entry has the requests of many clients. */
@@ -161,7 +161,7 @@ export class FakeCluster {
     for (const node of this.nodes) node.mute = false;
   }
 
-  /** The number of requests that each node got since they were last forgotten. */
+  /** The number of requests that each node has received since its list was last cleared. */
   get asked(): readonly number[] {
     return this.nodes.map(({ requests }) => requests.length);
   }
@@ -170,7 +170,7 @@ export class FakeCluster {
     for (const { requests } of this.nodes) requests.length = 0;
   }
 
-  /** Pretends that other processes with the client's key have used all numbers up to this one. */
+  /** Pretends that other processes with the client's key have used all sequence numbers up to this one. */
   useUpTo(number: bigint): void {
     this.machine.useUpTo(number, this.genesis.configuration.clients[0]!.id);
   }
@@ -189,7 +189,7 @@ export class FakeCluster {
     return node;
   }
 
-  /** G6: all nodes enter the next epoch, with the given changes, and tell their clients. */
+  /** G6: all nodes enter the next epoch, with the given changes, and notify their clients. */
   enter(change: Partial<Configuration>): void {
     const { clusterId } = this.genesis;
     const secretOf = (id: NodeId): Uint8Array => testSecretKey(Number(id.slice(1)) - 1);

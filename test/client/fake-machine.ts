@@ -19,7 +19,7 @@ export class FakeMachine extends Model {
   index = 1;
   /** The number of commands in each executed request. */
   readonly bundles: number[] = [];
-  /** The largest results of a shared request. Beyond this, further commands get no answer. */
+  /** The size limit for the results of a batched request. Further commands get no answer. */
   resultBytesMax = Infinity;
 
   /** The answer to a repeated request; null if the request must be ordered. */

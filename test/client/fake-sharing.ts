@@ -8,7 +8,10 @@ import type { ReplyWish } from '../../src/wire/early-reply.ts';
 import { pathFrom, rootOf, treeOf } from '../../src/wire/hash-tree.ts';
 import { leafOf } from '../../src/wire/shared-reply.ts';
 
-/** The wish in a query. `shares`: false for a node of an earlier release, which does not know all wishes. */
+/**
+ * The reply mode that a query asks for. `shares` is false for a node of an earlier release, which does not know all
+ * modes.
+ */
 export function wishIn(query: Uint8Array, shares: boolean): ReplyWish | null {
   const wish = replyWishIn(query);
   return shares || !wish?.includes('ared') ? wish : null;

@@ -11,7 +11,7 @@ function idOfEvidence(body: EvidenceBody, { genesis }: FakeCluster): string {
   return evidenceId(genesis.clusterId, subjectOf(body), portableDigest);
 }
 
-/** V4: the answer to a question for evidence that the node holds. */
+/** V4: the answer to a query for evidence that the node holds. */
 export function evidenceFor(query: Uint8Array, node: FakeNode, cluster: FakeCluster): Uint8Array {
   const id = decodeEvidenceQuery(query);
   if (!id.ok) throw new Error(id.reason);

@@ -1,18 +1,18 @@
-/** C8: keeps questions of a fake node until an entry is applied. */
+/** C8: holds the queries to a fake node until an entry is applied. */
 import type { Read } from '../../src/consensus/model/message.ts';
 import { decodeReadQuery } from '../../src/wire/read-query.ts';
 
 export class FakeWaiting {
   readonly #answer: (read: Read) => void;
   #reads: Read[] = [];
-  /** False for nodes of earlier releases, which do not know such questions. */
+  /** False for nodes of earlier releases, which do not support such queries. */
   isKnown = true;
 
   constructor(answer: (read: Read) => void) {
     this.#answer = answer;
   }
 
-  /** Answers a question now, or once the cluster has applied its entry. */
+  /** Answers a query now, or once the cluster has applied its entry. */
   ask(read: Read, applied: number): void {
     const decoded = decodeReadQuery(read.query);
     if (!this.isKnown || decoded.type !== 'awaited') return this.#answer(read);

@@ -28,10 +28,10 @@ test('L2: an invalid frame closes the link, which the client then restores', asy
 });
 
 describe('C4: where requests go', () => {
-  /** A request with this value is too large to be shown after slow answers (C11). */
+  /** A request with this value is too large to be broadcast after slow answers (C11). */
   const UNSHOWN = 'x'.repeat(32_768);
 
-  test('C4: after silence, a request goes to all nodes with the same bytes (M3), and repetitions wait longer', async () => {
+  test('C4: after a timeout, a request goes to all nodes with the same bytes (M3), and retries back off', async () => {
     const { cluster, client, clock } = await opened();
     cluster.leader.stalls = true;
     const put = client.put('a', '2', { timeoutMs: 60_000 });
@@ -94,7 +94,7 @@ describe('C4: where requests go', () => {
       return { cluster, client, clock };
     }
 
-    test('C4: a client whose requests are answered asks nobody who leads', async () => {
+    test('C4: a client whose requests are answered does not query for the leader', async () => {
       const { cluster, client, clock } = await preparing();
       const asked = statusAsked(cluster);
       for (let i = 0; i < 100; i++) {
@@ -116,7 +116,7 @@ describe('C4: where requests go', () => {
       expect(cluster.asked).toEqual([0, 1, 0, 0]);
     });
 
-    test('C4: a term that one liar names changes nothing', async () => {
+    test('C4: a term that one faulty node names changes nothing', async () => {
       const { cluster, client, clock } = await preparing();
       cluster.node(3).preparedIn = 1_000_000 as Term;
       const asked = statusAsked(cluster);
@@ -125,7 +125,7 @@ describe('C4: where requests go', () => {
       expect(cluster.asked).toEqual([10, 0, 0, 0]);
     });
 
-    test('C4: after one late answer the client goes on with the leader, and after two in a row it does not', async () => {
+    test('C4: the client keeps its leader after one late answer, but not after two in a row', async () => {
       const { cluster, client, clock } = await preparing();
       const putAfter = async (orderMs: number) => {
         cluster.orderMs = orderMs;
@@ -140,7 +140,7 @@ describe('C4: where requests go', () => {
       expect(await putAfter(2)).toEqual([1, 1, 1, 1]);
     });
 
-    test('C4: a client that always has a request under way returns to a leader that is no longer late', async () => {
+    test('C4: a client that always has a request in flight returns to a leader that is no longer late', async () => {
       const { cluster, client, clock } = await preparing();
       let isOver = false;
       const work = async (): Promise<void> => {
@@ -200,7 +200,7 @@ describe('C4: where requests go', () => {
 });
 
 describe('without a quorum', () => {
-  test('no write is acknowledged, the error names the missing nodes, and the client later goes on by itself', async () => {
+  test('no write is acknowledged, the error names the missing nodes, and the client later recovers automatically', async () => {
     const { cluster, client, clock } = await opened();
     cluster.node(2).stop();
     cluster.node(4).stop();
@@ -274,7 +274,7 @@ describe('without a quorum', () => {
     expect((error as { missing: unknown[] }).missing).toHaveLength(4);
   });
 
-  test('the client dials after growing pauses, up to a limit', async () => {
+  test('the client dials with a growing backoff, up to a limit', async () => {
     const { cluster, clock } = await opened();
     await clock.advance(6_000);
     cluster.node(2).stop();
@@ -300,7 +300,7 @@ test('the client waits longer each time for a slow handshake, up to a limit', as
   expect(waits.slice(0, 5)).toEqual([1, 2, 4, 8, 8]);
 });
 
-test('the time for an attempt begins when its turn has come', async () => {
+test('the timeout of a connection attempt starts when the attempt leaves the queue', async () => {
   const cluster = new FakeCluster();
   const connection = { ...NO_CONNECTION, isWaiting: true };
   let dials = 0;

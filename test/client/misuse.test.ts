@@ -195,7 +195,7 @@ function methodsOf(name: string, self: object, prototype: object = self): Record
   );
 }
 
-/** Copies of a value in which one part, however deep, is replaced by junk, or which have one field too many. */
+/** Yields copies of a value in which one part, at any depth, is replaced by junk, or which have an extra field. */
 function* spoiled(value: unknown): Generator {
   yield* JUNK;
   if (value instanceof AbortSignal || value instanceof Uint8Array) return;

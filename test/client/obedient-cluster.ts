@@ -1,4 +1,6 @@
-/** A cluster that carries out every change of an administrator: it is soon in force, and the next voters are ready. */
+/**
+ * A fake cluster that applies every change of an administrator after a short delay. The next voters are always ready.
+ */
 import { configurationAfter } from '../../src/consensus/model/change.ts';
 import type { Change } from '../../src/consensus/model/change.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
@@ -9,7 +11,7 @@ const SOON_MS = 50;
 
 export class ObedientCluster extends FakeCluster {
   ignores: (change: Change) => boolean = () => false;
-  /** G7: whether the leader makes the next voters the voters. */
+  /** G7: whether the leader completes a change by promoting the next voters. */
   steps = true;
 
   constructor(options: FakeClusterOptions = {}) {

@@ -7,7 +7,7 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { UNSIGNED } from '../../src/crypto/sign.ts';
 import { FakeCluster, opened } from './fake-cluster.ts';
 
-/** With four nodes or more, a client of Tangaroa would not believe a single node. */
+/** With four nodes or more, a client of Tangaroa would not trust a single node. */
 const ofRaft = (size = 4): ReturnType<typeof opened> => opened(new FakeCluster(size, 'raft'));
 
 test('the node that was asked answers, and the result is marked as unverified', async () => {
@@ -67,7 +67,7 @@ test('C4: if the leader is lost before it answers, the client asks all nodes, an
   expect(cluster.machine.bundles).toHaveLength(2);
 });
 
-test('C2: the client begins above the highest number that any node reports', async () => {
+test('C2: the client begins above the highest sequence number that any node reports', async () => {
   const { cluster, client, clock } = await ofRaft();
   const said = BigInt(clock.wallMs() + 3_600_000) * 1_000n;
   cluster.node(2).sessionLie = said;
@@ -77,7 +77,7 @@ test('C2: the client begins above the highest number that any node reports', asy
   expect(requests.at(-1)!.statement.first).toBeGreaterThan(said);
 });
 
-test('trust can be combined differently: signed requests, and a single unverified reply', async () => {
+test('trust settings are independent: signed requests work with a single unverified reply', async () => {
   const cluster = new FakeCluster();
   const makeTrust: MakeTrust = (options, deps) => ({
     ...raftTrust(options, deps),

@@ -1,4 +1,4 @@
-/** Tests what programs do with answers beside reading their fields. */
+/** Tests how programs convert and print answers and errors. */
 import { deepStrictEqual } from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import { printable, readable } from '../../src/client/readable.ts';
@@ -23,7 +23,7 @@ describe('text() and json()', () => {
     expect((await cluster.until(got)).results).toMatchObject([{ type: 'get', value: 7n }]);
   });
 
-  test('read the answer of a machine', () => {
+  test('read the answer of a state machine', () => {
     expect(readable({ result: new TextEncoder().encode('[1]') }).json()).toEqual([1]);
   });
 
@@ -32,7 +32,7 @@ describe('text() and json()', () => {
     expect(() => item.json()).toThrow('the value of "user/7" is not text');
   });
 
-  test('refuse a value that would come out wrong', () => {
+  test('refuse a value that would be decoded wrongly', () => {
     expect(() => readable({ value: bytes }).text()).toThrow(/not text/u);
     expect(() => readable({ value: new TextEncoder().encode('a') }).json()).toThrow(/not JSON/u);
     expect(() => readable({ value: 2n ** 53n + 1n }).json()).toThrow(/hold exactly/u);
@@ -66,7 +66,7 @@ test('programs compare and copy the fields alone', () => {
   expect(structuredClone(readable({ ...fields }))).toEqual(fields);
 });
 
-test('an error leads to the function that called, and names the operation with its key', async () => {
+test('the stack of an error includes the caller, and its message names the operation and the key', async () => {
   const { cluster, client } = await opened();
   await cluster.until(client.put('visits', 'a text'));
   const countVisit = async (): Promise<unknown> => await client.increment('visits');

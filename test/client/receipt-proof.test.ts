@@ -181,7 +181,7 @@ test('a receipt of a put of 200 bytes has at most 2 KB', () => {
   expect(textOf(make({ command })).length).toBeLessThan(2_000);
 });
 
-test('R3, 4: it must be about the key that the reader names, and as new as the reader demands', () => {
+test('R3, 4: it must be about the key that the verifier names, and as recent as the verifier demands', () => {
   expect(reasonOf(make(), { key: 'greeting', minIndex: 5_124n, maxAgeMs: 60_000 })).toBe('holds');
   expect(reasonOf(make(), { key: 'greetings' })).toBe(
     'not-proven: it is not about the requested key',
@@ -241,7 +241,7 @@ describe('test vectors', () => {
       expect(existsSync(at(name)) ? readFileSync(at(name), 'utf8') : null).toBe(text);
   });
 
-  test('are valid for the library, and for a reader of the page', () => {
+  test('are valid for the library, and for an implementation that follows the manual', () => {
     const deps = { ...DEPS, ed25519: portableEd25519 };
     const parsed = parseGenesis(files['genesis.json']!, portableDigest);
     if (!parsed.ok) throw new Error(parsed.reason);

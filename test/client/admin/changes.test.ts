@@ -45,7 +45,7 @@ class Stage {
 }
 
 describe('a change', () => {
-  test('G3: goes to all nodes until it is in force, and is done when the voters answer in its epoch', async () => {
+  test('G3: is sent to all nodes until it is in force, and is done when the voters answer in its epoch', async () => {
     const stage = new Stage();
     await stage.until(stage.follow(stage.client.change(ANNA)));
     expect(stage.steps).toEqual([
@@ -106,14 +106,14 @@ describe('a change', () => {
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
   });
 
-  test('P1: does not take a node that is still starting for one of an earlier release', async () => {
+  test('P1: does not mistake a node that is still starting for one of an earlier release', async () => {
     const stage = new Stage();
     Object.assign(stage.cluster.node(2), { knowsPrefixes: false, role: 'repairing' });
     await stage.until(stage.follow(stage.client.change({ ...ANNA, role: 'writer:anna/' })));
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
   });
 
-  test('P1: is made although a node is away and cannot say what it knows', async () => {
+  test('P1: is made although a node is down and cannot report its features', async () => {
     const stage = new Stage();
     stage.cluster.node(4).stop();
     const edit: Edit = { ...ANNA, role: 'writer:anna/' };
@@ -121,7 +121,7 @@ describe('a change', () => {
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
   });
 
-  test('Q4: is not sent if some nodes cannot read one of several new things', async () => {
+  test('Q4: is not sent if some nodes lack one of several new features', async () => {
     const stage = new Stage();
     stage.cluster.nodes[1]!.knowsSealing = false;
     const limits = [{ prefix: 'acme/', bytes: 2 ** 30 }];
@@ -131,7 +131,7 @@ describe('a change', () => {
     expect((error as Error).message).toContain('does not support sealed prefixes');
   });
 
-  test('is not sent if the caller gives up before', async () => {
+  test('is not sent if the caller aborts first', async () => {
     const stage = new Stage();
     stage.cluster.mute(4);
     const end = new AbortController();
@@ -278,7 +278,7 @@ describe('a change of voters', () => {
     expect((await stage.until(stage.client.readChange(text))).missing).toBe(0);
   });
 
-  test('G7: the client names another leader if all nodes are ready and nothing happens', async () => {
+  test('G7: the client transfers the leadership if all nodes are ready and nothing happens', async () => {
     const { stage, following } = await joint();
     await stage.cluster.clock.advance(10_000);
     expect(stage.present).toMatchObject({ epoch: 1, first: 'n1' });
@@ -290,7 +290,7 @@ describe('a change of voters', () => {
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 3 });
   });
 
-  test('G7: the client names no other leader while a joining node is silent', async () => {
+  test('G7: the client does not transfer the leadership while a joining node is silent', async () => {
     const { stage } = await joint();
     stage.cluster.node(2).stop();
     await stage.cluster.clock.advance(25_000);

@@ -1,6 +1,6 @@
 /**
- * Tests the configurations that follow from an administrator's edits: nodes accept each (G3), or the error names a way
- * out.
+ * Tests the configurations that result from an administrator's edits: nodes accept each one (G3), or the error says
+ * what to do instead.
  */
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/base/bytes.ts';
@@ -33,7 +33,7 @@ const refused = (edit: Edit, present = PRESENT, options: EditOptions = {}): stri
 const idsOf = ({ members }: Configuration): string => members.map(({ id }) => id).join(' ');
 
 describe('voters', () => {
-  test('adding, removing or replacing one makes a target, and the leader stays', () => {
+  test('adding, removing or replacing one sets the target voters, and the leader stays', () => {
     const added = after({ type: 'add-member', ...NEW });
     expect(added).toMatchObject({ voters: PRESENT.voters, first: LEADER });
     expect(added.target).toEqual([...PRESENT.voters, 'n09']);
@@ -114,7 +114,7 @@ describe('voters', () => {
 describe('standbys', () => {
   const present = after({ type: 'add-standby', ...NEW });
 
-  test('a new standby is a member at once, and the first one also sets the time after which voters are dead', () => {
+  test('a new standby is a member at once, and the first one also sets the time after which voters count as dead', () => {
     expect(present).toMatchObject({ standbys: ['n09'], target: null, deadAfterMs: 120_000 });
     const again = { ...NEW, id: 'n08', address: 'h:8', publicKey: toHex(new Uint8Array(32)) };
     const two = after({ type: 'add-standby', ...again, deadAfterMs: 9_000 }, present);
@@ -143,7 +143,7 @@ describe('G10: a suspended node', () => {
   const voters = PRESENT.voters.slice(0, 3);
   const present: Configuration = { ...PRESENT, voters, suspended: ['n03' as NodeId] };
 
-  test('stands by under another key, with or without its disk, or another node does in its place', () => {
+  test('becomes a standby with another key, with or without its disk, or is replaced by another standby', () => {
     const rotated = after({ type: 'rotate-key', id: 'n03', publicKey: KEY }, present);
     expect(rotated).toMatchObject({ suspended: [], standbys: ['n03'], target: null });
     expect(rotated.members[3]).toMatchObject({

@@ -140,7 +140,7 @@ describe('a line of a file', () => {
     });
   });
 
-  test('in the name of a stranger, or against nodes of plain Raft, proves nothing', () => {
+  test('in the name of an unknown node, or against nodes of plain Raft, proves nothing', () => {
     expect(verifyEvidence(lineOf(make({}, 'n9' as NodeId)), genesis, DEPS)).toMatchObject({
       fault: 'not-proven',
       reason: 'n9 is not a voter of epoch 0',
@@ -202,7 +202,7 @@ describe('evidence of a running cluster', () => {
     expect(report.nodes.map(({ ok }) => ok)).toEqual([true, true, false, true]);
   });
 
-  test('false evidence is shown as that of the lying node, beside the true evidence', async () => {
+  test('false evidence is attributed to the node that served it, and shown beside the true evidence', async () => {
     const cluster = new FakeCluster();
     const body = make();
     const forged = { ...body, culprit: 'n4' as NodeId };
@@ -224,7 +224,7 @@ describe('evidence of a running cluster', () => {
     }
   });
 
-  test('a node that names invalid or endless ids is heard only as far as an honest one would go', async () => {
+  test('a node that names invalid or endless ids is queried for no more pieces than an honest one can hold', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).evidenceLie = ['7', 'ID', null];
     cluster.node(2).evidenceLie = named(5_000);
@@ -244,7 +244,7 @@ describe('evidence of a running cluster', () => {
     cluster.node(2).evidence = bodies;
     const report = await gather(cluster);
     expect(askedOf(cluster.node(1))).toBe(limits.readsPerClientMax / 4);
-    // A liar does not count as a holder, and the report also lists evidence that no node proved.
+    // A faulty node does not count as a holder, and the report also lists evidence that no node proved.
     const refuted = report.unproven.map(({ id }) => id);
     expect(report.proven).toHaveLength(20);
     for (const { id, heldBy } of report.proven)
@@ -256,7 +256,7 @@ describe('evidence of a running cluster', () => {
     );
   });
 
-  /** Loses the answers of `n1` about these pieces. */
+  /** Drops the answers of `n1` about these pieces. */
   function slow(cluster: FakeCluster, isSlow: (id: string) => boolean): void {
     cluster.plan = (frame) => {
       const decoded = decodeNodeToClientMessage(frame, cluster.context);
@@ -268,10 +268,10 @@ describe('evidence of a running cluster', () => {
     };
   }
 
-  test('a client goes on asking a slow node while some of its answers arrive, and repeats late questions once', async () => {
+  test('a client keeps querying a slow node while some of its answers arrive, and retries late queries once', async () => {
     const { cluster, ids } = full();
-    // The answer about one of the first 16 pieces is lost until the client has given up once. No other node has this
-    // piece.
+    // The answer about one of the first 16 pieces is dropped until the client has timed out once. No other node has
+    // this piece.
     const lost = new Set(ids.slice(0, 1));
     const client = cluster.client();
     slow(cluster, (id) => lost.has(id));
@@ -306,7 +306,7 @@ describe('evidence of a running cluster', () => {
     );
     expect(askedOf(cluster.node(1))).toBe(16);
 
-    // The node serves one piece meanwhile. Once all questions of a batch were late, the client does not ask for the
+    // The node serves one piece meanwhile. Once all queries of a batch have timed out, the client does not ask for the
     // rest.
     slow(cluster, (id) => id !== ids[0]);
     expect(Object.keys(held(await gather(cluster)))).toEqual(ids.slice(0, 1));

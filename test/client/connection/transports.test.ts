@@ -96,7 +96,7 @@ describe.each(transports)('the transport of a %s', (name, transport) => {
     expect(heard).toHaveLength(3);
   });
 
-  test('ends when a text frame arrives, even if the node goes on', async () => {
+  test('ends when a text frame arrives, even if the node keeps the connection open', async () => {
     const address = await serve((socket) => {
       socket.send('text');
       socket.send(Uint8Array.of(1));
@@ -165,7 +165,7 @@ test('if a browser refuses to connect at all, the connection fails', async () =>
   ]);
 });
 
-test('the dependencies for Node and for browsers have a clock, random numbers and bundling', async () => {
+test('the dependencies for Node and for browsers have a clock, random numbers and batching', async () => {
   const globals = {
     WebSocket: WebSocket as unknown as WebSocketConstructor,
     crypto: globalThis.crypto,

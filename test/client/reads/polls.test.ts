@@ -1,4 +1,4 @@
-/** C8: tests polls while the state changes, and with nodes that lie, lag or are old. */
+/** C8: tests polls while the state changes, and with nodes that lie, lag or run an earlier release. */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { Poll, Said } from '../../../src/client/reads/polls.ts';
@@ -23,7 +23,7 @@ const all =
     said.length < count ? null : said.map(textIn);
 
 describe('C8: a poll', () => {
-  test('shares its question with others, and orders nothing in the log', async () => {
+  test('shares its query with other polls, and orders nothing in the log', async () => {
     const { cluster, client } = await opened();
     const ordered = cluster.machine.bundles.length;
     const asked = cluster.nodes.map(({ reads }) => reads.length);
@@ -37,7 +37,7 @@ describe('C8: a poll', () => {
       expect(reads.length - (asked[at] ?? 0)).toBe(1);
   });
 
-  test('ignores answers from before the question, whatever a voter claims', async () => {
+  test('ignores answers from before the query, whatever a voter claims', async () => {
     const { cluster, client } = await opened();
     const { index } = cluster.machine;
     // All nodes have prepared the last write, and n3 has not applied it yet.
@@ -49,7 +49,7 @@ describe('C8: a poll', () => {
     expect(await cluster.until(answers)).toHaveLength(4);
   });
 
-  test('gets its answer from one question, once the next entry is applied', async () => {
+  test('gets its answer from one query, once the next entry is applied', async () => {
     const { cluster, client } = await opened();
     const { index } = cluster.machine;
     const asked = cluster.node(2).reads.length;
@@ -105,7 +105,7 @@ describe('C8: a poll', () => {
     expect(await cluster.until(client.polls.ask(poll))).toBe(null);
   });
 
-  test('ends with the client', async () => {
+  test('ends when the client closes', async () => {
     const { cluster, client } = await opened();
     const next = { query: QUERY, since: 1e6, isPatient: true, judge: alike };
     const answer = client.polls.ask(next);

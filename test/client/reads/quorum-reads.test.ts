@@ -1,4 +1,4 @@
-/** C5: tests linearizable reads without the log, with nodes that lie, lag or are old. */
+/** C5: tests linearizable reads without the log, with nodes that lie, lag or run an earlier release. */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -51,7 +51,7 @@ describe('C5: a quorum read', () => {
     expect(ordered(cluster)).toBe(before);
   });
 
-  test('orders nothing in the log, and waiting reads share a question', async () => {
+  test('orders nothing in the log, and waiting reads share a query', async () => {
     const { cluster, client } = await opened();
     const before = ordered(cluster);
     const answers = await cluster.until(
@@ -65,7 +65,7 @@ describe('C5: a quorum read', () => {
     for (const { reads } of cluster.nodes) expect(reads.length).toBeLessThan(5);
   });
 
-  test('asks no more questions at once than nodes accept, and limits the waiting ones', async () => {
+  test('sends no more queries at once than nodes accept, and limits the waiting ones', async () => {
     const { cluster, client } = await opened();
     const start = new Uint8Array(limits.keyBytesMax).fill(0xfe);
     const end = new Uint8Array(limits.keyBytesMax).fill(0xff);

@@ -20,7 +20,7 @@ function setWatched(cluster: FakeCluster, watched: FakeCluster['nodes'][number][
   for (const node of cluster.nodes) node.watched = watched;
 }
 
-test('C9: f+1 voters cause a read, and a liar causes none', async () => {
+test('C9: notifications of f+1 voters trigger a read, and those of one faulty node do not', async () => {
   const { cluster, client } = await opened();
   setWatched(cluster, 'nothing changed');
   cluster.node(1).watched = [0, 7, 65_535];
@@ -32,7 +32,7 @@ test('C9: f+1 voters cause a read, and a liar causes none', async () => {
   expect(cluster.node(2).reads.length).toBeLessThan(reads + 3);
   cluster.node(2).watched = [0];
   await cluster.until(client.put('a', '2'));
-  // The questions are renewed, and now two voters say that the value has changed.
+  // The subscriptions are renewed, and now two voters report that the value has changed.
   await cluster.clock.advance(9_000);
   expect(seen).toEqual(['1', '2']);
   await client.close();
@@ -40,7 +40,7 @@ test('C9: f+1 voters cause a read, and a liar causes none', async () => {
   expect(seen).toEqual(['1', '2', 'closed']);
 });
 
-test('C9: with voters of earlier releases, the client looks every second', async () => {
+test('C9: with voters of earlier releases, the client polls every second', async () => {
   const { cluster, client } = await opened();
   const seen = follow(client, 'a');
   await cluster.clock.advance(500);
@@ -49,7 +49,7 @@ test('C9: with voters of earlier releases, the client looks every second', async
   expect(seen).toEqual(['1', '2']);
 });
 
-test('C9: the client looks less often again once voters have room for its question', async () => {
+test('C9: the client polls less often again once voters have capacity for its subscription', async () => {
   const { cluster, client } = await opened();
   setWatched(cluster, []);
   follow(client, 'a');
@@ -61,7 +61,7 @@ test('C9: the client looks less often again once voters have room for its questi
   expect(cluster.node(1).reads.length).toBeLessThan(reads + 5);
 });
 
-test('C9: all watches of a client share a question', async () => {
+test('C9: all watches of a client share a subscription', async () => {
   const { cluster, client } = await opened();
   setWatched(cluster, 'nothing changed');
   for (let at = 0; at < 300; at++) follow(client, `k${at}`);
@@ -70,7 +70,7 @@ test('C9: all watches of a client share a question', async () => {
   expect(asked.length).toBeLessThan(4);
 });
 
-test('a watch ends with its signal, and goes on after an outage', async () => {
+test('a watch ends with its signal, and continues after an outage', async () => {
   const { cluster, client } = await opened();
   const end = new AbortController();
   const seen = follow(client, 'a', end.signal);
@@ -90,7 +90,7 @@ test('a watch ends with its signal, and goes on after an outage', async () => {
 test.each([
   ['cluster', 'wrong-cluster'],
   ['unknown-id', 'unknown-client'],
-] as const)('a watch ends if the nodes refuse the client for good: %s', async (code, error) => {
+] as const)('a watch ends if the nodes refuse the client permanently: %s', async (code, error) => {
   const { cluster, client } = await opened();
   setWatched(cluster, 'nothing changed');
   const seen = follow(client, 'a');
@@ -103,7 +103,7 @@ test.each([
   expect(seen).toEqual(['1', error]);
 });
 
-test('a watch ends when its caller leaves, although nothing changes', async () => {
+test('a watch ends when its caller stops iterating, although nothing changes', async () => {
   const { cluster, client } = await opened();
   setWatched(cluster, 'nothing changed');
   const answers = client.watch('a');
@@ -118,7 +118,7 @@ test('a watch ends when its caller leaves, although nothing changes', async () =
   expect(cluster.node(1).reads.length).toBe(reads);
 });
 
-test('a watch waits for its first answer as long as timeoutMs says, and for later ones without end', async () => {
+test('a watch waits timeoutMs for its first answer, and indefinitely for later ones', async () => {
   const { cluster, client, clock } = await opened();
   setWatched(cluster, null);
   const running = client.watch('a', { timeoutMs: 1_000 });
@@ -136,7 +136,7 @@ test('a watch waits for its first answer as long as timeoutMs says, and for late
   expect(await clock.until(next)).toMatchObject({ value: { value: Uint8Array.of(0x32) } });
 });
 
-test('the error that ends a waiting watch names its key, and leads to the caller', async () => {
+test('the error that ends a waiting watch names its key, and its stack includes the caller', async () => {
   const { cluster, client, clock } = await opened();
   setWatched(cluster, 'nothing changed');
   const showLogin = async (): Promise<void> => {

@@ -114,7 +114,7 @@ test('counters below a sealed prefix are refused with the reason', async () => {
   await clock.until(client.increment('b'));
 });
 
-test('a value that cannot be opened is an error for its readers alone', async () => {
+test('a value that cannot be unsealed is an error only for its readers', async () => {
   const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
   await clock.until(client.put('a2', 'x'));
   const reader = cluster.client({ sealer: sealerOf(sealingKeys('a', 'two')) });
@@ -134,7 +134,7 @@ test('a value that cannot be opened is an error for its readers alone', async ()
   expect(() => stored.json()).toThrow('is sealed with the sealing key');
 });
 
-test('a watch shows opened values', async () => {
+test('a watch shows unsealed values', async () => {
   const { client, clock } = await opened(new FakeCluster(), { sealer });
   const [one, all] = [client.watch('a'), client.watch({ prefix: 'a' })];
   const next = async (): Promise<readonly unknown[]> => {
@@ -179,7 +179,7 @@ test('a transaction may compare the value of a key and something else of it', as
   expect(succeeded).toBe(true);
 });
 
-test('if only the receipt is missing, the error has the opened answer', async () => {
+test('if only the receipt is missing, the error has the unsealed answer', async () => {
   const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
   for (const node of cluster.nodes) node.receiptLie = () => new Uint8Array();
   const options = { receipt: true, timeoutMs: 5_000 };
@@ -233,7 +233,7 @@ test('comparisons of a sealed value are repeated until their timeout', async () 
   });
 });
 
-test('Q4: neither the key of an enclosing prefix nor an older key stands in', async () => {
+test('Q4: neither the key of an enclosing prefix nor an older key is used as a substitute', async () => {
   const cluster = new FakeCluster(4, 'tangaroa', { sealed: ['a/staff/'] });
   const fault = 'has mode 0644';
   for (const [key, of, reason] of [

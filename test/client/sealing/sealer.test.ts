@@ -36,7 +36,7 @@ test('seals the values of keys below the prefix, and no others', () => {
   );
 });
 
-test('sealed values show neither equal values nor the length of short ones', () => {
+test('sealed values reveal neither equal values nor the length of short ones', () => {
   const sealer = sealerOf(acme);
   const [yes, again, no] = ['true', 'true', 'false'].map((text) => sealer.seal(key, utf8(text)));
   expect(yes).not.toEqual(again);
@@ -58,7 +58,7 @@ test('a value that was changed, moved to another key, or sealed with a missing k
   );
 });
 
-test('the newest key whose time has come seals, and all of them open', () => {
+test('the newest active key seals, and all keys unseal', () => {
   const keys = [sealingKey('old', 100), sealingKey('new', 200)];
   const at = (wallMs: number) => new Sealer(() => [{ prefix: '', keys }], depsAt(wallMs));
   const idOf = (value: Uint8Array): string => Buffer.from(value).toString('latin1', 8, 16);
@@ -67,7 +67,7 @@ test('the newest key whose time has come seals, and all of them open', () => {
   for (const value of made) expect(at(0).open(key, value)).toEqual(utf8('x'));
 });
 
-test('a key that was added later takes the place of one that waits for its time', () => {
+test('a key that was added later replaces one that is not active yet', () => {
   const keys = [sealingKey('old', 100), sealingKey('copied', 300), sealingKey('new', 200)];
   for (const nowMs of [250, 350])
     expect(new Sealer(() => [{ prefix: '', keys }], depsAt(nowMs)).keyFor(key)).toBe(keys[2]);
@@ -76,7 +76,7 @@ test('a key that was added later takes the place of one that waits for its time'
   expect(new Sealer(() => files, depsAt(250)).keyFor(key)).toBe(keys[2]);
 });
 
-test('the longest prefix decides, and the keys of shorter ones still open older values', () => {
+test('the longest prefix decides, and the keys of shorter ones still unseal older values', () => {
   const before = sealerOf(acme);
   const after = sealerOf(acme, sealingKeys('acme/a', 'two'));
   expect(after.open(key, before.seal(key, utf8('x')))).toEqual(utf8('x'));
@@ -84,7 +84,7 @@ test('the longest prefix decides, and the keys of shorter ones still open older 
   expect(before.open(other, after.seal(other, utf8('x')))).toEqual(utf8('x'));
 });
 
-test('coversAny tells if a range has a key whose values are sealed', () => {
+test('coversAny returns whether a range has a key whose values are sealed', () => {
   const sealer = sealerOf(sealingKeys('b/', 'one'));
   const covers = (start: string, end: string | null): boolean =>
     sealer.coversAny(utf8(start), end === null ? null : utf8(end));
@@ -92,13 +92,13 @@ test('coversAny tells if a range has a key whose values are sealed', () => {
   expect([covers('a', 'c'), covers('', null), covers('b/x', 'b/y')]).toEqual([true, true, true]);
 });
 
-test('Q4: the sealing key of one prefix opens no value below another', () => {
+test('Q4: the sealing key of one prefix unseals no value below another', () => {
   // The other company has only the key that both share, and uses it for a key of acme.
   const shared = sealingKeys('shared/', 'two');
   const forged = sealerOf({ ...shared, prefix: '' }).seal(key, utf8('of another company'));
   expect(isSealed(forged)).toBe(true);
   expect(() => sealerOf(acme, shared).open(key, forged)).toThrow('belongs to the prefix shared/');
-  // Nor does the key of a longer prefix open a value beside it.
+  // The key of a longer prefix does not unseal a value outside that prefix, either.
   expect(() => sealerOf(acme, { ...shared, prefix: 'acme/b' }).open(key, forged)).toThrow('forged');
 });
 
@@ -108,7 +108,7 @@ test('never seals twice', () => {
   for (const files of [acme, newer, stranger])
     expect(sealerOf(files).seal(key, sealed)).toBe(sealed);
   expect(() => sealerOf(acme).seal(other, sealed)).toThrow('written for another key');
-  // A value from before the prefix had its own key gets that key.
+  // A value that was sealed before the prefix had its own key is sealed again with that key.
   const inner = sealingKeys('acme/a', 'inner');
   expect(sealerOf(inner).open(key, sealerOf(acme, inner).seal(key, sealed))).toEqual(utf8('x'));
 });

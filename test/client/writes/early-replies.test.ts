@@ -33,7 +33,7 @@ test('C7: the client asks for early replies again on each new link', async () =>
   expect(asked()).toBe(before + 1);
 });
 
-/** The kinds of replies that the client has wanted of a node since it had this many questions. */
+/** The reply modes that the client has requested from a node after the first `since` queries. */
 const wishesOf = ({ reads }: FakeNode, since: number) =>
   reads.slice(since).flatMap(({ query }) => replyWishIn(query) ?? []);
 
@@ -86,7 +86,7 @@ test('C7: one late request does not end early replies while later ones are answe
 test('C7, R2: a request with an early answer needs no other reply when the client then wants a receipt', async () => {
   const { cluster, client } = await preparing();
   const put = client.put('a', '1');
-  // Its early replies are under way when the client tells the nodes to send no more.
+  // The request's early replies are in flight when the client asks the nodes to send no more.
   await cluster.clock.advance(3);
   const receipt = client.increment('n', 1n, { receipt: true });
   const before = cluster.clock.monotonicMs();

@@ -84,7 +84,7 @@ async function run(
     else if (each.do === 'elect') cluster.elect(cluster.node(each.node + 1));
     else if (each.do === 'join') clients.push(cluster.client());
     else {
-      // Starts a new process with the same key. Requests of the old one may still be under way.
+      // Starts a new process with the same key. Requests of the old one may still be in flight.
       await clients.shift()?.close();
       clock.wallStartMs -= each.backMs;
       clients.push(cluster.client());
@@ -119,6 +119,6 @@ test('C2, M3: exactly once, whatever the network does', async () => {
     ),
     { numRuns: 40 },
   );
-  // The runs were not empty.
+  // Guards against runs that pass because they did nothing.
   expect(acknowledged).toBeGreaterThan(500);
 });

@@ -1,5 +1,6 @@
 /**
- * Tests a client with a full queue in a separate process, because a client that never rests could not fail in this one.
+ * Tests a client with a full queue. It runs in a separate process, because a client in a busy loop would block this
+ * one, and the test could not fail.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -10,7 +10,7 @@ async function stalled() {
 }
 
 describe('timeouts', () => {
-  test('a request that was sent has an unknown outcome, one that was not is certain, and neither ends late', async () => {
+  test('a sent request has an unknown outcome, an unsent one is known not to be applied, and both time out on time', async () => {
     const { client, clock } = await stalled();
     const endMs = clock.monotonicMs() + 500;
     const sent = client.put('a', '1', { timeoutMs: 500 });
@@ -94,7 +94,7 @@ describe('timeouts', () => {
     },
   );
 
-  test('other operations of the same request go on', async () => {
+  test('other operations of the same request continue', async () => {
     const { cluster, client, clock } = await stalled();
     const patient = client.increment('n');
     const hasty = client.increment('n', 1n, { timeoutMs: 200 });
