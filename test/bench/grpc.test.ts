@@ -5,7 +5,7 @@ import type { Http2Server, ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { openChannel } from '../../bench/load/drivers/grpc.ts';
 import type { Channel } from '../../bench/load/drivers/grpc.ts';
-import { encodeFrame, FrameReader, FRAME } from '../../bench/load/drivers/http2-frames.ts';
+import { FrameReader, FrameWriter, TYPE } from '../../src/etcd/http2/frames.ts';
 
 let server: Http2Server | null = null;
 let channel: Channel | null = null;
@@ -83,11 +83,16 @@ test('a connection that ends ends its calls', async () => {
   await expect(dying.call('/kv/Put', [Buffer.from('b')])).rejects.toThrow();
 });
 
-test('the reader assembles frames from pieces of any size', () => {
+test('the reader assembles a server’s frames, which have no preface, from chunks of any size', () => {
   const payloads = ['', 'one', 'x'.repeat(300)].map((payload) => Buffer.from(payload));
-  const bytes = Buffer.concat(payloads.map((payload) => encodeFrame(FRAME.data, 1, 7, payload)));
+  const writer = new FrameWriter();
+  for (const payload of payloads) {
+    writer.begin(TYPE.data, 1, 7, payload.length);
+    writer.put(payload);
+  }
+  const bytes = writer.take();
   for (const size of [1, 5, 9, 10, 1_000]) {
-    const reader = new FrameReader();
+    const reader = new FrameReader({ expectsPreface: false });
     const frames = [];
     for (let at = 0; at < bytes.length; at += size)
       frames.push(...reader.read(bytes.subarray(at, at + size)));

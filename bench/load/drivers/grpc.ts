@@ -7,22 +7,19 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import {
-  encodeFrame,
-  encodeSettings,
   FLAG,
-  FRAME,
-  FRAME_BYTES_MAX,
   FrameReader,
-  isStatusOk,
+  FrameWriter,
+  PAYLOAD_BYTES_MAX,
   PREFACE,
-  readSettings,
-  requestHeaders,
   SETTING,
-  uint32,
-  WINDOW_INITIAL,
-  WINDOW_MAX,
-} from './http2-frames.ts';
-import type { Frame } from './http2-frames.ts';
+  TYPE,
+  UINT31_MAX,
+} from '../../../src/etcd/http2/frames.ts';
+import type { Frame } from '../../../src/etcd/http2/frames.ts';
+import { WINDOW_BYTES } from '../../../src/etcd/http2/outgoing.ts';
+import { readSettings } from '../../../src/etcd/http2/settings.ts';
+import { isStatusOk, requestHeaders } from './grpc-headers.ts';
 
 interface Call {
   resolve: (message: Uint8Array) => void;
@@ -31,11 +28,10 @@ interface Call {
 }
 
 const PREFIX_BYTES = 5;
-/** SETTINGS_HEADER_TABLE_SIZE, _ENABLE_PUSH, _INITIAL_WINDOW_SIZE */
 const SETTINGS = [
-  [1, 0],
-  [2, 0],
-  [4, WINDOW_MAX],
+  [SETTING.headerTableBytes, 0],
+  [SETTING.enablePush, 0],
+  [SETTING.initialWindow, UINT31_MAX],
 ] as const;
 /** Refills the connection's window when this many bytes of it were used. */
 const REFILL_BYTES = 2 ** 24;
@@ -43,24 +39,25 @@ const REFILL_BYTES = 2 ** 24;
 /** @returns length-prefixed, not compressed */
 function messageOf(parts: readonly Uint8Array[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
-  if (PREFIX_BYTES + length > FRAME_BYTES_MAX)
+  if (PREFIX_BYTES + length > PAYLOAD_BYTES_MAX)
     throw new RangeError(`a call of ${length} bytes does not fit a frame`);
-  return Buffer.concat([Buffer.of(0), uint32(length), ...parts]);
+  const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...parts]);
+  message.writeUInt32BE(length, 1);
+  return message;
 }
 
 export class Channel {
   #socket: Socket;
   #authority: string;
-  #reader = new FrameReader();
+  #reader = new FrameReader({ expectsPreface: false });
+  #writer = new FrameWriter();
   #calls = new Map<number, Call>();
   /** those that no window or stream is free for */
   #waiting: { path: string; body: Buffer; call: Call }[] = [];
-  /** written together, when what runs now has ended */
-  #outbox: Buffer[] = [];
   #headers = new Map<string, ReturnType<typeof requestHeaders>>();
   #nextStream = 1;
-  #streamsMax = WINDOW_MAX;
-  #window = WINDOW_INITIAL;
+  #streamsMax = UINT31_MAX;
+  #window = WINDOW_BYTES;
   #used = 0;
   #ended: Error | null = null;
   #isReady: () => void = () => undefined;
@@ -78,8 +75,9 @@ export class Channel {
     socket.on('data', (chunk) => this.#received(chunk));
     socket.on('error', (error) => this.#end(error));
     socket.on('close', () => this.#end(new Error(`${authority} closed the connection`)));
-    const room = uint32(WINDOW_MAX - WINDOW_INITIAL);
-    this.#write(PREFACE, encodeSettings(SETTINGS), encodeFrame(FRAME.windowUpdate, 0, 0, room));
+    socket.write(PREFACE);
+    this.#write().settings(SETTINGS);
+    this.#write().numbers(TYPE.windowUpdate, 0, UINT31_MAX - WINDOW_BYTES);
   }
 
   get hasEnded(): boolean {
@@ -107,10 +105,8 @@ export class Channel {
       const stream = this.#nextStream;
       this.#nextStream += 2;
       this.#calls.set(stream, call);
-      this.#write(
-        encodeFrame(FRAME.headers, FLAG.endHeaders, stream, this.#headersOf(path, stream)),
-        encodeFrame(FRAME.data, FLAG.endStream, stream, body),
-      );
+      this.#write().headers(stream, this.#headersOf(path, stream), 0);
+      this.#writeFrame(TYPE.data, FLAG.endStream, stream, body);
     }
   }
 
@@ -120,45 +116,53 @@ export class Channel {
     return stream === 1 ? known.first : known.next;
   }
 
-  #write(...frames: readonly Buffer[]): void {
-    if (this.#outbox.push(...frames) > frames.length) return;
-    setImmediate(() => {
-      this.#socket.write(Buffer.concat(this.#outbox));
-      this.#outbox = [];
-    });
+  /** Returns the writer for a further frame. All frames of one turn of the event loop go out in one write. */
+  #write(): FrameWriter {
+    if (this.#writer.length === 0) setImmediate(() => this.#socket.write(this.#writer.take()));
+    return this.#writer;
+  }
+
+  #writeFrame(type: number, flags: number, stream: number, payload: Buffer): void {
+    this.#write().begin(type, flags, stream, payload.length);
+    this.#writer.put(payload);
   }
 
   #received(chunk: Buffer): void {
-    for (const frame of this.#reader.read(chunk)) this.#handle(frame);
+    try {
+      for (const frame of this.#reader.read(chunk)) this.#handle(frame);
+    } catch (error) {
+      this.#end(new Error(`${this.#authority} sent invalid HTTP/2: ${String(error)}`));
+      return;
+    }
     if (this.#used < REFILL_BYTES) return;
-    this.#write(encodeFrame(FRAME.windowUpdate, 0, 0, uint32(this.#used)));
+    this.#write().numbers(TYPE.windowUpdate, 0, this.#used);
     this.#used = 0;
   }
 
   #handle({ type, flags, stream, payload }: Frame): void {
     const call = this.#calls.get(stream);
     switch (type) {
-      case FRAME.data:
+      case TYPE.data:
         this.#used += payload.length;
         call?.chunks.push(payload);
         return;
-      case FRAME.headers:
+      case TYPE.headers:
         if (call !== undefined && (flags & FLAG.endStream) !== 0)
           this.#finish(stream, call, payload);
         return;
-      case FRAME.reset:
+      case TYPE.reset:
         call?.reject(new Error(`${this.#authority} gave up a call (${payload.toString('hex')})`));
         this.#calls.delete(stream);
         return this.#sendWaiting();
-      case FRAME.settings:
+      case TYPE.settings:
         return this.#configured(flags, payload);
-      case FRAME.ping:
-        if ((flags & FLAG.ack) === 0) this.#write(encodeFrame(FRAME.ping, FLAG.ack, 0, payload));
+      case TYPE.ping:
+        if ((flags & FLAG.ack) === 0) this.#writeFrame(TYPE.ping, FLAG.ack, 0, payload);
         return;
-      case FRAME.windowUpdate:
-        if (stream === 0) this.#window += payload.readUInt32BE(0) & WINDOW_MAX;
+      case TYPE.windowUpdate:
+        if (stream === 0) this.#window += payload.readUInt32BE(0) & UINT31_MAX;
         return this.#sendWaiting();
-      case FRAME.goAway:
+      case TYPE.goAway:
         return this.#end(new Error(`${this.#authority} ends the connection`));
       default:
     }
@@ -175,8 +179,8 @@ export class Channel {
 
   #configured(flags: number, payload: Buffer): void {
     if ((flags & FLAG.ack) !== 0) return;
-    this.#streamsMax = readSettings(payload).get(SETTING.maxStreams) ?? this.#streamsMax;
-    this.#write(encodeFrame(FRAME.settings, FLAG.ack, 0, Buffer.alloc(0)));
+    this.#streamsMax = readSettings(payload).get(SETTING.streamsMax) ?? this.#streamsMax;
+    this.#write().begin(TYPE.settings, FLAG.ack, 0, 0);
     this.#isReady();
   }
 

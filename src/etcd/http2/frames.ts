@@ -26,7 +26,7 @@ export const SETTING = {
   headersBytesMax: 6,
 } as const;
 
-const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
+export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const HEAD_BYTES = 9;
 /** The largest payload that every peer has to accept. This side accepts no larger one either. */
 export const PAYLOAD_BYTES_MAX = 16_384;
@@ -58,7 +58,12 @@ export function contentOf({ type, flags, payload }: Frame): Buffer {
 export class FrameReader {
   /** The beginning of the next frame. */
   #begun: Buffer = NO_BYTES;
-  #hasPreface = false;
+  #hasPreface: boolean;
+
+  /** Only a client sends the preface, so a reader of a server's frames expects none. */
+  constructor({ expectsPreface = true }: { readonly expectsPreface?: boolean } = {}) {
+    this.#hasPreface = !expectsPreface;
+  }
 
   /** @throws Http2Failure */
   *read(chunk: Buffer): Generator<Frame, void, undefined> {
