@@ -1,7 +1,7 @@
 /**
- * Finds out why nodes end connections before TLS begins. A node without certificates does so, as long as a cluster moves
- * to TLS. Others do so while too many connections from this address have not authenticated (L2), and then nobody should
- * do without encryption.
+ * Diagnoses why nodes close connections before the TLS handshake. Either a node has no certificates yet, because the
+ * cluster is migrating to TLS, or too many connections from this address have not authenticated (L2). In the second
+ * case, the user must not be advised to turn encryption off.
  */
 import { toHex } from '../../base/bytes.ts';
 import { TangaroaError } from '../../client/errors.ts';
@@ -16,13 +16,12 @@ import { freshBytes } from '../../platform/native-crypto.ts';
 import type { CliError } from '../cli-error.ts';
 import type { ClusterFiles } from './files.ts';
 
-/** The hint for a cluster that moves to TLS. */
 export const MOVING_TO_TLS = 'while the cluster moves to TLS, add --plain';
 export const WITHOUT_CERTIFICATES = 'it has no certificates, and answers without TLS';
 const CROWDED =
   'it accepts no connections from this address for now, because too many did not authenticate: see what else runs here, and whether its key or certificate is refused';
 
-/** Whether a node answers without TLS. This only says hello, and proves nothing. */
+/** Whether any node answers without TLS. The probe only sends a Hello, so the answer is not authenticated. */
 async function isPlain({ genesis, configuration }: ClusterFiles): Promise<boolean> {
   const hello: Hello = {
     kind: 'hello',
@@ -44,7 +43,7 @@ async function reasonIn(cluster: ClusterFiles): Promise<string> {
   return (await isPlain(cluster)) ? WITHOUT_CERTIFICATES : CROWDED;
 }
 
-/** Names the cause in the reports of nodes that ended the connection. */
+/** Replaces "closed before TLS" in the nodes' reports with the diagnosed cause. */
 export async function explainReports(
   reports: readonly NodeReport[],
   cluster: ClusterFiles,
@@ -72,7 +71,7 @@ function withReason(error: TangaroaError, reason: string): TangaroaError {
   });
 }
 
-/** Names the cause in the error of a command. */
+/** Replaces "closed before TLS" in a command's error with the diagnosed cause. */
 export async function explainError(error: CliError, cluster: ClusterFiles): Promise<CliError> {
   if (!error.message.includes(ENDED_BEFORE_TLS)) return error;
   const reason = await reasonIn(cluster);

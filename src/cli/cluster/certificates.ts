@@ -1,4 +1,7 @@
-/** Certificates for a whole cluster, beside the keys that `init` makes (`network/certificates/files.ts`). */
+/**
+ * Issues the certificates of a whole cluster, and stores them next to the keys that `init` generates
+ * (`network/certificates/files.ts`).
+ */
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -68,7 +71,7 @@ export async function makeCertificates(
   return made;
 }
 
-/** W14: whether the certificate in a file has ended, because its client has another key now. */
+/** W14: whether the certificate in `file` is obsolete, because its client has a new key. */
 async function isOfOtherKey(file: string, clientKey: string): Promise<boolean> {
   const { certificate } = await readParts(file);
   const named = certificate === '' ? null : clientKeyIn(new X509Certificate(certificate));
@@ -86,8 +89,8 @@ async function writeCertified(
 }
 
 /**
- * Reads what a request to join asks the root for. The certificate is for the name and key under which the newcomer wants
- * to be listed. `file`: the file of the request.
+ * Reads the certificate request inside a join request. The certificate is bound to the name and key in the join
+ * request. `file`: the name of the request in messages.
  *
  * @throws TlsError, CliError `input` if the request does not ask for a certificate
  */
@@ -110,8 +113,8 @@ export function orderOf(
 }
 
 /**
- * Anybody can write a request. So it gets no certificate with the name of a listed client that has another key, or with
- * the host of another node.
+ * Refuses to certify the name of a listed client that has another key, or the host of another node. Anybody can write a
+ * request, so it may be an impersonation.
  *
  * @throws CliError `input`
  */

@@ -1,8 +1,8 @@
 /**
- * Lets only one command at a time write to the directory of a backup. The lock is a directory inside it, because only
- * one process can create a directory, even if containers share a volume. The holder updates the lock's modification
- * time every second, so the lock of a killed process soon becomes free. A process that was suspended for longer finds a
- * different time there, and knows that it has lost the lock.
+ * Lets only one command at a time write to a backup directory. The lock is a subdirectory, because creating one is
+ * atomic, even if containers share a volume. The holder updates the lock's modification time every second, so the lock
+ * of a killed process soon becomes stale. A holder that was suspended for longer detects from a changed time that it
+ * has lost the lock.
  */
 import { mkdirSync, realpathSync, rmSync, statSync, utimesSync } from 'node:fs';
 import path from 'node:path';
@@ -14,10 +14,10 @@ import { shownPath } from './files.ts';
 
 const RETRY_MS = 50;
 const RENEW_MS = 1_000;
-/** On a busy machine, several updates may be late. */
+/** A lock is stale after several missed renewals, because a busy machine may delay some. */
 const SILENCE_MS_MAX = 5_000;
 
-/** Whether this call made the directory. */
+/** Returns whether this call created the directory. */
 function make(directory: string): boolean {
   try {
     mkdirSync(directory, { mode: 0o700 });
@@ -40,8 +40,8 @@ function tryLock(lock: string): boolean {
   if (renewedMs === undefined) return false;
   // The clock may have been set back since, so the difference may have either sign.
   const isSilent = Math.abs(Date.now() - renewedMs) > SILENCE_MS_MAX;
-  // Several commands may find the same silent lock. Only one of them can create the directory inside, which also renews
-  // the lock.
+  // Several commands may find the same stale lock. Only one of them can create the subdirectory, which also renews the
+  // lock.
   return isSilent && make(path.join(lock, `${renewedMs}`));
 }
 
@@ -51,7 +51,7 @@ export interface DirectoryLock {
   release(): void;
 }
 
-/** Keeps a lock that was just made or taken over. */
+/** Renews a newly acquired lock until it is released. */
 function hold(lock: string, shown: string): DirectoryLock {
   let ownMs = renewedAt(lock);
   const isHeld = (): boolean => renewedAt(lock) === ownMs;
@@ -62,7 +62,7 @@ function hold(lock: string, shown: string): DirectoryLock {
       utimesSync(lock, now, now);
       ownMs = renewedAt(lock);
     } catch {
-      // After some more failures, another command may take the lock.
+      // The next tick tries again. If renewals keep failing, another command may take the lock.
     }
   };
   const timer = setInterval(renew, RENEW_MS);

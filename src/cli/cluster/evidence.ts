@@ -1,4 +1,4 @@
-/** Finds the evidence for a command: from the nodes of a cluster or from a file, all of it or a single piece. */
+/** Loads evidence for commands, from the nodes of a cluster or from a file. */
 import { limits } from '../../base/limits.ts';
 import type { EvidenceReport, HeldEvidence } from '../../client/admin/evidence.ts';
 import { EvidenceChecker } from '../../client/admin/evidence-proof.ts';
@@ -22,13 +22,13 @@ export interface EvidenceView extends Omit<EvidenceReport, 'nodes'> {
   readonly cluster: ClusterStatus;
 }
 
-/** Asks every node, and waits `timeout` for each. */
+/** Queries every node for its evidence, and waits up to `--timeout`. */
 export async function askEvidence(session: Session): Promise<EvidenceView> {
   const report = await session.client.evidence(session.call);
   return { ...report, cluster: await settleLags(session, statusIn(session, report.nodes)) };
 }
 
-/** Warns on standard error if evidence may be missing. */
+/** Warns on standard error if some nodes did not answer, because their evidence is missing. */
 export async function tellMissing({ cluster }: EvidenceView, { err }: World): Promise<void> {
   const { reports, nodes } = cluster;
   if (reports.size < nodes.length)
@@ -99,7 +99,7 @@ export function pickEvidence(
   throw new CliError('usage', what, { code: 'ambiguous-id', hint });
 }
 
-/** Messages for lines that do not verify, and the command's exit code. */
+/** The message and exit code for each way in which evidence or a receipt can fail verification. */
 export const FAULTS = {
   unreadable: { text: 'cannot be read', exit: 'input' },
   'other-cluster': { text: 'is not judged', exit: 'damaged' },

@@ -1,4 +1,4 @@
-/** The directory in which a party has made its keys with `join`, and which then gets the public files of the cluster. */
+/** A party's directory. `join` generates the party's keys in it, and later commands add the cluster's public files. */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -39,9 +39,9 @@ interface Holder {
 
 export interface Home {
   readonly directory: string;
-  /** The directory as the user would write it. */
+  /** The name of the directory in messages. */
   readonly shown: string;
-  /** The owners of the secret keys in it. */
+  /** The nodes and clients whose secret keys are in the directory. */
   readonly keys: readonly Holder[];
 }
 
@@ -60,7 +60,7 @@ export async function openHome(directory: string, shown: string): Promise<Home> 
   return { directory, shown, keys };
 }
 
-/** Whether a node has run there. Its log then belongs to its key and its cluster. */
+/** Whether a node has run in this directory. If so, its log is bound to its key and its cluster. */
 export function hasRun(directory: string): boolean {
   return [MARK, 'log', REMOVED].some((trace) => existsSync(path.join(directory, trace)));
 }
@@ -97,13 +97,13 @@ export function unlistedKeys({ keys }: Home, configuration: Configuration): read
   return keys.filter((key) => !listed.some((each) => isSame(each, key)));
 }
 
-/** Refuses a genesis in which somebody has left out or replaced a request of this party. @throws CliError */
+/** Refuses a genesis that omits one of this party's requests, or lists another key for it. @throws CliError */
 export function checkOwnRequests(home: Home, { configuration }: Genesis): void {
   for (const { kind, name } of unlistedKeys(home, configuration)) {
     const isTaken = listedIn(configuration).some(
       (each) => each.kind === kind && each.name === name,
     );
-    // The party may keep the key of a client for later.
+    // An unlisted client is allowed, because the party may add it later.
     if (kind === 'client' && !isTaken) continue;
     const what = isTaken ? 'has another key than the one' : 'is missing, although its key is';
     throw new CliError('input', `the request of the ${kind} ${name} ${what} in ${home.shown}`, {
@@ -114,8 +114,8 @@ export function checkOwnRequests(home: Home, { configuration }: Genesis): void {
 }
 
 /**
- * Writes the public files. Those of another cluster are replaced, unless a node has run with them. Returns the genesis
- * that was replaced, or null.
+ * Writes the genesis document and the epoch proofs. Files of another cluster are replaced, unless a node has run with
+ * them. Returns the genesis that was replaced, or null.
  *
  * @throws CliError, DiskError
  */
@@ -156,7 +156,7 @@ export async function keepPublicFiles(
   return former;
 }
 
-/** What the owner of a directory is about to trust, as JSON and as a text. */
+/** Describes a cluster as JSON and as text, so that the user can check it before trusting it. */
 export function describeCluster(
   { keys }: Home,
   genesis: Genesis,

@@ -1,4 +1,4 @@
-/** Makes the files of a cluster: genesis document, data directories and keys of clients. Writes all of them or none. */
+/** Creates the files of a cluster atomically: the genesis document, the data directories and the client keys. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { utf8 } from '../../base/bytes.ts';
@@ -24,9 +24,8 @@ export const KNOWS_ALL_KEYS =
   'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/sharing.md';
 
 /**
- * Makes the cluster in `directory`, which must not exist or be empty.
- * `extend`: adds further files.
- * `finish`: runs before the files are moved to their place.
+ * Creates the cluster in `directory`, which must be empty or not exist. `extend`: adds further files to the staging
+ * directory. `finish`: runs before the files are moved to `directory`.
  *
  * @throws CliError `usage` if the plan makes no valid genesis, `environment` if the directory cannot be written
  */
@@ -79,8 +78,8 @@ export async function makeCluster(
 }
 
 /**
- * Finds a client that may write and whose key is in the cluster's directory, and a key of the store that it may write
- * to. Null if there is none.
+ * Chooses a client and a key for an example `put`. The client's key file must be in `directory`, and its role must
+ * allow the write. Returns null if there is no such client.
  */
 export function firstWriter(
   directory: string,
@@ -96,7 +95,7 @@ export function firstWriter(
   return bound ?? null;
 }
 
-/** The next steps with the new files, as commands to paste. */
+/** The commands that start the new nodes and write a first value, ready to paste. */
 export function startSteps(
   directory: string,
   cwd: string,
@@ -116,7 +115,7 @@ export function startSteps(
       const home = forShell(path.join(shown, id));
       // Nodes on one machine cannot share a port.
       const before = machines.slice(0, at).filter((each) => each === machines[at]).length;
-      // W1: a node without a client of its own serves no programs, and does not start with this flag.
+      // W1: a node without its own client cannot serve the etcd API, and would refuse to start with `--etcd`.
       const isServing = isEtcd && clients.some(({ name }) => name === id);
       const port = isServing ? ` --etcd ${ETCD_PORT + before}` : '';
       return `  tangaroa start ${home}${port}    # ${address}`;

@@ -1,4 +1,4 @@
-/** Finds out from the configurations which role each node has, since when, and why it cannot be removed. */
+/** Derives from the configurations each node's role, the epoch in which it joined, and whether it can be removed. */
 import { assert } from '../../base/assert.ts';
 import { toHex } from '../../base/bytes.ts';
 import { editConfiguration } from '../../client/admin/edit.ts';
@@ -32,7 +32,7 @@ export function historyOf(genesis: Genesis, epochs: readonly EpochProof[]): Hist
   return [genesis.configuration, ...epochs.map(({ entry }) => configurationIn(entry))];
 }
 
-/** The configurations that the client of a session has followed. */
+/** All configurations that the session's client has verified. */
 export function historyIn({ client, cluster }: Session): History {
   return historyOf(cluster.genesis, client.epochs);
 }

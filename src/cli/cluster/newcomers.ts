@@ -1,6 +1,6 @@
 /**
- * Tells the user which files a newly listed node or client still needs: the proofs of the present configuration (G5),
- * and with TLS the answer to its certificate request.
+ * Builds the instructions for a newly added node or client. It needs the proofs of the current configuration (G5), and
+ * with TLS also its certificate.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
@@ -31,7 +31,7 @@ import type { Session } from './session.ts';
 
 type Newcomer = Pick<JoinRequest, 'join' | 'name'>;
 
-/** G5: the argument of `join --from` for the newest known epoch, with a voter that answers if there is one. */
+/** G5: the argument of `join --from` for the newest known epoch. It names a reachable voter if there is one. */
 export function sourceOf({ client, cluster }: Session): string {
   const { members, voters } = client.known;
   const voting = members.filter(({ id }) => voters.includes(id));
@@ -39,7 +39,10 @@ export function sourceOf({ client, cluster }: Session): string {
   return `${(up ?? voting[0])?.address}/${fingerprintOf(cluster.genesis, client.epochs)}`;
 }
 
-/** The step that copies these files. `answer`: the file with the newcomer's certificate, if it needs one. */
+/**
+ * The instruction to copy or fetch the cluster's public files. `answer`: the file with the new member's certificate, if
+ * it needs one.
+ */
 export function copyStep(
   { join, name }: Newcomer,
   session: Session,
@@ -60,8 +63,8 @@ export function copyStep(
 }
 
 /**
- * Checks that the newcomer's certificate can be issued, if the root's key is here. The steps issue it. `file`: the
- * request. @throws TlsError, CliError
+ * The instructions for a join request in `file`. If the root key is here, this validates the certificate request now,
+ * and the returned function issues the certificate. @throws TlsError, CliError
  */
 export async function requestSteps(
   request: JoinRequest,
@@ -77,7 +80,7 @@ export async function requestSteps(
   return async (isInForce) => {
     if (!isInForce) return without(false);
     const target = answerFile(directory, request.name);
-    // The client of a node has the same name as the node, and both answers must remain in the file.
+    // A node's client has the same name as the node, so the file must keep both certificates.
     await writePem(target, await answerOrder(order), await earlierAnswer(target));
     return [copyStep(request, session, target)];
   };
@@ -88,7 +91,10 @@ async function earlierAnswer(file: string): Promise<string> {
   return blocks.map(({ pem }) => pem).join('');
 }
 
-/** The same for a client whose key was made here. It may not need a certificate. @throws TlsError */
+/**
+ * Like `joinInstructions`, for a client whose key was generated here. A cluster without a root certificate needs none.
+ * @throws TlsError
+ */
 export async function certificateSteps(
   client: Pick<JoinRequest, 'name' | 'publicKey'>,
   { cluster: { directory, genesis }, cwd }: Session,
@@ -115,8 +121,8 @@ export async function certificateSteps(
 }
 
 /**
- * The next steps for each node and client that a change has added, or given another key. Some of their requests may be on
- * other machines. Clients whose keys are here get their certificates.
+ * The instructions for each node and client that a change has added or given a new key. Their join requests may be on
+ * other machines. This issues certificates for clients whose keys are here.
  */
 export async function newcomerSteps(
   before: Configuration,
@@ -141,7 +147,7 @@ export async function newcomerSteps(
   return steps;
 }
 
-/** The next steps for one newcomer. They can be shown again later. */
+/** The instructions for one new node or client. This issues nothing, so it can be repeated. */
 export function stepsFor(newcomer: Newcomer, session: Session): readonly string[] {
   const { directory } = session.cluster;
   const answer = answerFile(directory, newcomer.name);

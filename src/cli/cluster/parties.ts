@@ -1,6 +1,7 @@
 /**
- * A cluster without a founder. Each party makes its keys with `join`, and sends the others a file with its requests.
- * The genesis follows from these files and the flags alone, so all parties that agree get the same one.
+ * Creates a cluster without a trusted founder. Each party generates its keys with `join`, and sends the others a file
+ * with its requests. The genesis depends only on these files and the flags, so all parties that agree compute the same
+ * one.
  */
 import { fromHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -24,11 +25,10 @@ import { doubtsAbout, HOST_DEFAULT, parseClients, PORT_DEFAULT } from './plan.ts
 /** A party's file has a line for each of its requests, and one with a genesis document for each attempt to restore. */
 const BYTES_MAX: number = 16 * limits.genesisBytesMax;
 
-/** What the files of all parties contain. */
 export interface Parties {
-  /** Each request once, with the name of its file. */
+  /** The join requests without duplicates, each with the name of its file. */
   readonly requests: readonly (JoinRequest & { readonly file: string })[];
-  /** The lines that `restore` has added, with their places. */
+  /** The signatures that `restore` has appended, each with its file and line for messages. */
   readonly consents: readonly (readonly [place: string, text: string])[];
 }
 
@@ -66,9 +66,9 @@ export async function readParties(cli: Cli, files: readonly string[]): Promise<P
 }
 
 export interface Terms extends Omit<GenesisDocument, 'nonce' | 'createdMs' | 'voters' | 'clients'> {
-  /** The clients of a cluster that is restored. They stay unless a request has their name. */
+  /** When restoring, the clients of the old cluster. A request with the same name replaces such a client. */
   readonly known?: readonly GenesisClient[];
-  /** What else makes this cluster differ from all others with the same keys. */
+  /** Extra input for the nonce, which distinguishes this cluster from others with the same keys. */
   readonly seed?: string;
 }
 
@@ -131,7 +131,10 @@ function refuseOwnNodes({ address, nodes, host, port, tls }: Flags): void {
     );
 }
 
-/** A request chooses its name, so the name gives it no role: only the flags do, or a key that had the role before. */
+/**
+ * A requester chooses its own name, so the name must not imply a role. The role comes from the flags, or from an old
+ * client with the same name and key.
+ */
 function clientsOf(
   flags: Flags,
   requests: Parties['requests'],
@@ -159,7 +162,7 @@ function clientsOf(
   });
 }
 
-/** What a party should know before it accepts this genesis. */
+/** Warnings that a party should read before it accepts this genesis. */
 export function warningsOf(
   { requests }: Parties,
   { document, configuration }: Genesis,

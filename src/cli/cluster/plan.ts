@@ -1,6 +1,6 @@
 /**
- * The cluster that `init` and `restore` will make, according to their flags. The plan is checked before any file is
- * written.
+ * Derives from the flags of `init` and `restore` the cluster that they will create. The plan is checked before any file
+ * is written.
  */
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
@@ -98,7 +98,7 @@ export function parseAddress(text: string): string {
   return formatAddress(address);
 }
 
-/** The address in one spelling, so that equal addresses are found. */
+/** Normalizes a node's address, so that duplicates can be detected. */
 function placeOf({ address }: PlannedNode): string {
   return address.replace(/^localhost\.?:/u, '127.0.0.1:').replace(/\.:/u, ':');
 }
@@ -125,8 +125,8 @@ export function parseNodes(texts: readonly string[]): readonly PlannedNode[] {
 }
 
 /**
- * Finds addresses that other machines can probably not dial. They only cause a warning, because all nodes and clients
- * may run on one machine, and a loopback address may lead to a tunnel.
+ * Warns of addresses that other machines probably cannot dial. They are not errors, because all nodes and clients may
+ * run on one machine, and a loopback address may lead to a tunnel.
  */
 export function doubtsAbout(nodes: readonly PlannedNode[]): readonly string[] {
   const hostOf = ({ address }: PlannedNode): string => readAddress(address).host;

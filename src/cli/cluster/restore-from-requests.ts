@@ -1,6 +1,7 @@
 /**
- * B3 without a party that has all keys. Each party makes the founding entry and the state from its own copy of the
- * source, and signs them with the key of its new node. Its directory is complete once a quorum has signed the same.
+ * B3: restores a cluster when no party has all keys. Each party builds the founding entry and the state from its own
+ * copy of the source, and signs them with the key of its new node. A party's directory is complete once a quorum has
+ * signed the same entry and state.
  */
 import path from 'node:path';
 import { beginLog, writeState } from '../../backup/found-cluster.ts';
@@ -36,19 +37,22 @@ import type { Parties } from './parties.ts';
 import { parametersOf } from './plan.ts';
 
 /**
- * W16: the parties share no clock but the time of their requests, and the old cluster may have run after that. The bound
- * on revisions is so generous that this covers more than a year.
+ * W16: the only time on which the parties agree is that of their requests, and the old cluster may have run after it.
+ * The bound on revisions is so generous that this margin covers more than a year.
  */
 const LATER_MS: number = 30 * DAY_MS;
 
-/** A line that a party has added to its file. Only the consent is signed; the rest explains why two parties differ. */
+/**
+ * A line that a party has appended to its file. The signatures cover only the `Consent`; the other fields explain why
+ * two parties disagree.
+ */
 interface Signed extends Consent {
-  /** The source, in words. */
+  /** Describes the last entry of the party's source. */
   readonly after: string;
   readonly genesis: Genesis;
 }
 
-/** `old`: the directory of the old cluster, whose keys of clients are copied. */
+/** `old`: the directory of the old cluster, from which client keys are copied. */
 export async function restoreFromRequests(
   cli: Cli,
   source: RestoreSource,
@@ -70,7 +74,7 @@ export async function restoreFromRequests(
     cli.program,
   );
   if (hasRun(target)) {
-    // The others had signed first, so the first run has completed the directory.
+    // An earlier run may have completed the directory, if the other parties had already signed.
     if (await isOf({ ...source, genesis }, target))
       return err.write(`${home.shown} is complete already. ${start}`);
     throw new CliError('environment', `${home.shown} belongs to another cluster`, {
@@ -137,7 +141,8 @@ function genesisFor({ flags }: Cli, parties: Parties, origin: Origin): Genesis {
     limits: flags.limits === undefined ? configuration.limits : keptLimits(flags.limits),
     parameters: parametersOf(flags, configuration.parameters),
     known: clientsOf(origin, []),
-    // V1: a party that repeats the command with another source signs for another cluster, and contradicts nothing.
+    // V1: if a party repeats the command with another source, the cluster id changes. So its two signatures do not
+    // count as equivocation.
     seed: `${genesis.clusterId} ${last.hash} ${origin.machine}`,
   });
 }

@@ -1,6 +1,6 @@
 /**
- * B5: a backup or a node's directory proves only that the cluster of its own genesis document made it, and anybody can
- * make a cluster. So commands compare that document with the one of `--cluster`.
+ * B5: a backup or a node's directory proves only that it comes from the cluster in its own genesis document, and
+ * anybody can create a cluster. So commands compare that document with the one of `--cluster`.
  */
 import { existsSync } from 'node:fs';
 import { clusterName, refuseOtherCluster } from '../../backup/proven-snapshot.ts';
@@ -10,8 +10,9 @@ import { DEFAULT_DIRECTORY } from '../flags.ts';
 import { findGenesisFile, readGenesis, shownPath } from './files.ts';
 
 /**
- * Compares the cluster of the directory `path`, which is `found`, with that of `--cluster`. Returns a warning if the user
- * has named none. `mayBeLost`: the same if the named one does not exist.
+ * Checks that `found`, the genesis of the directory `path`, is that of `--cluster`. Returns a warning if the user has
+ * named no cluster and the default one does not match. `mayBeLost`: also only warns if the named cluster does not
+ * exist.
  *
  * @throws BackupError `other-cluster`; CliError
  */

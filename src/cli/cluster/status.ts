@@ -34,7 +34,7 @@ export interface NodeLine {
   readonly reason: string | null;
   /** How many entries the node is behind the commit index. */
   readonly lag: number;
-  /** When other nodes last heard from this node; null for never. */
+  /** The time since any other node last received a message from this node; null for never. */
   readonly lastHeardAgoMs: number | null;
   readonly health: NodeHealth;
 }
@@ -52,7 +52,7 @@ export interface ClusterStatus extends ClusterView {
   readonly clocks: readonly ClockDifference[];
 }
 
-/** Evaluates the reports. `tookMs`: how long it took to ask all nodes. */
+/** `tookMs`: how long it took to query all nodes. */
 export function statusOf(
   protocol: ProtocolName,
   history: History,
@@ -89,7 +89,7 @@ export function statusOf(
     };
   });
   const serving = reports.map(([id]) => id).filter((id) => !isRepairing(view, id));
-  // Each node read its clock at some time during the question. Earlier versions do not report the clock.
+  // Each node read its clock at an unknown moment during the query. Earlier versions do not report the clock.
   const clocks = reports.flatMap(([id, { clockMs }]) =>
     clockMs === 0 ? [] : [[id, { leastMs: clockMs - tookMs, mostMs: clockMs }] as const],
   );
@@ -107,7 +107,7 @@ export function statusOf(
 /** A healthy node applies committed entries in less time. */
 const SETTLE_MS = 250;
 
-/** Asks all nodes, and waits up to `timeoutMs` for each one that can be reached; default: the timeout of the client. */
+/** Queries all nodes, and waits up to `timeoutMs` for each reachable one; default: the timeout of the client. */
 export async function askStatus(session: Session, timeoutMs?: number): Promise<ClusterStatus> {
   return settleLags(session, await look(session, timeoutMs), timeoutMs);
 }
@@ -121,7 +121,6 @@ async function look(session: Session, timeoutMs?: number): Promise<ClusterStatus
   return statusIn(session, answers, tookMs);
 }
 
-/** The status of the cluster of a session. */
 export function statusIn(
   session: Session,
   answers: readonly NodeReport[],
@@ -132,8 +131,8 @@ export function statusIn(
 }
 
 /**
- * Asks nodes that seem to be behind again. Clients write while nodes answer, so a node is only behind if it still lacks
- * the same entries then.
+ * Queries the nodes again if any seems to lag. Clients write while the nodes answer, so a node only counts as lagging
+ * if it still lacks the same entries after a pause.
  */
 export async function settleLags(
   session: Session,

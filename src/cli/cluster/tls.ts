@@ -1,5 +1,6 @@
 /**
- * The certificates that a command uses: the files that flags name, or those beside the genesis document and the key.
+ * Finds the certificates that a command uses: the files that flags name, or those next to the genesis document and the
+ * key.
  */
 import path from 'node:path';
 import type { ClientTls } from '../../network/client-transport.ts';
@@ -12,7 +13,7 @@ import type { Cli, Flags } from '../command.ts';
 import { KEY_SUFFIX } from '../../storage/key-files.ts';
 import type { ClusterFiles } from './files.ts';
 
-/** The TLS options of a node, which finds the certificates in its data directory by itself. @throws CliError */
+/** Without flags, the node uses the certificates in its data directory. @throws CliError */
 export function nodeTls({ flags, cwd }: Cli): NodeTlsOptions {
   const files = tlsFiles(flags, cwd);
   if (files?.own === null)
@@ -47,7 +48,8 @@ export async function clientTls(
   const { pem } = await readCredentials(files, owner).catch((error: unknown) => {
     const isNamed = flags.tlsCa === undefined || flags.tlsCert !== undefined;
     if (isNamed || !(error instanceof TlsError)) throw error;
-    // The certificate beside the key comes from the cluster's own authority, but these nodes use another authority.
+    // The certificate next to the key was issued by the cluster's own authority, but `--tls-ca` names another. So the
+    // client connects without a certificate.
     return readCredentials({ ...files, own: null }, owner);
   });
   return pem as ClientTls;

@@ -31,7 +31,7 @@ Examples:
   $ tangaroa audit cluster/n3
 `;
 
-/** The checked facts, as JSON fields and as lines. */
+/** The result of an audit, as JSON fields and as lines of text. */
 type Described = readonly [Json, readonly string[]];
 
 function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Backup): Described {
@@ -82,8 +82,8 @@ function aboutState(state: NodeAudit['state']): string {
 }
 
 /**
- * A directory for temporary copies. It is beside the data directory if possible, because tables can be linked there
- * instead of copied.
+ * Chooses a directory for temporary copies. It is next to the data directory if possible, because LevelDB tables can
+ * then be hard-linked instead of copied.
  */
 function workshopFor(directory: string): string {
   const name = `${path.basename(directory)}.${nameMeanwhile('copies')}`;

@@ -58,7 +58,7 @@ async function create(cli: Cli): Promise<void> {
   await print(cli, { directory: shown, made }, lines(made), notes);
 }
 
-/** Here, `--host` may be repeated. */
+/** In this command, `--host` may be repeated. */
 interface RequestFlags {
   readonly host?: readonly string[];
 }

@@ -1,4 +1,6 @@
-/** `tangaroa completion bash|zsh|fish`. The scripts do not start this program while a shell completes. */
+/**
+ * `tangaroa completion bash|zsh|fish`. The generated scripts are static: completing a word does not run this program.
+ */
 import { Argument } from 'commander';
 import type { Command, Option } from 'commander';
 import type { Cli, CliCommand } from '../command.ts';
@@ -38,7 +40,9 @@ function flagsOf({ long, short }: Option): readonly string[] {
   return [long, short].filter((name) => typeof name === 'string');
 }
 
-/** Completes the value of an option: nothing if it takes none, words, or a file. */
+/**
+ * The completion for an option's value: nothing if it takes no value, its choices if it has any, otherwise file names.
+ */
 function valueOf(option: Option, file: string, words: (choices: string) => string): string {
   if (option.isBoolean()) return '';
   return option.argChoices === undefined ? file : words(option.argChoices.join(' '));

@@ -41,7 +41,7 @@ import { importSource } from './import.ts';
 
 const POLL_MS = 100;
 const PATIENCE_MS = 60_000;
-/** A separate key, so that the user's commands and an import do not wait for each other. */
+/** `dev` uses another key than the user's commands, so that they and its import do not wait for each other. */
 const DEV_CLIENT = 'admin';
 
 const EXAMPLES = `
@@ -63,7 +63,7 @@ interface Running extends Cli, DevCluster {
   readonly supervisor: Supervisor;
 }
 
-/** Asks the nodes until a condition holds. `what` names the condition in the error. */
+/** Polls the nodes until a condition holds. `what` begins the error message. */
 async function waitFor(
   { flags, stop, supervisor }: Running,
   session: Session,
@@ -104,7 +104,7 @@ async function greet({ err, cluster, nodes, isNew, shown }: Running, leader: str
 async function suggest({ err, program, flags, shown, ports, cluster }: Running): Promise<void> {
   const place = flags.dir === DEFAULT_DIRECTORY ? '' : ` --cluster ${forShell(shown)}`;
   const { clients } = cluster.genesis.document;
-  // Other commands find the key of a client with this name by themselves, so they need no `--key`.
+  // Commands use the client `writer` by default, so they need no `--key` if it exists.
   const isUsual = clients.some(({ name, role }) => name === 'writer' && role === 'writer');
   const writer = isUsual ? null : firstWriter(cluster.directory, clients);
   const at = writer === null ? place : `${place} --key ${writer.name}`;
@@ -117,7 +117,7 @@ async function suggest({ err, program, flags, shown, ports, cluster }: Running):
       ? [...common, 'increment visits', 'scan --limit 10'].map(own)
       : [...common, 'watch greeting'].map(ofEtcd);
   const [first, ...others] = ports.admin;
-  // If the user kills the first node, another node still has a page to watch.
+  // Lists the other dashboards, too, in case the user kills the first node.
   const more = others.length === 0 ? '' : ` (other nodes: ${others.join(', ')})`;
   await err.write(
     lines([
@@ -162,7 +162,10 @@ async function run(running: Running, source: Source | null): Promise<void> {
   await supervisor.ended();
 }
 
-/** Explains what the remaining nodes can do, whichever command started them. */
+/**
+ * Describes whether the running voters still form a quorum. It probes their ports, because the user may have restarted
+ * some by hand.
+ */
 async function leftText({ genesis, configuration }: ClusterFiles): Promise<string> {
   const { voters, members } = configuration;
   const quorum = quorumSize(voters.length, faultsOf(genesis.document.protocol));
@@ -195,7 +198,7 @@ async function dev(cli: Cli): Promise<void> {
     // The configuration may have changed since the start.
     const left = await leftText(await findCluster(cluster.directory, cwd).catch(() => cluster));
     const command = [program, 'start', forShell(directory), ...own].join(' ');
-    // A node with damaged files would stop again at the next start. Its own message has said what to do.
+    // A node with damaged files would fail again, and its error message already says what to do.
     const next =
       error.exit === 'damaged' ? '' : `; start it again in a terminal of its own: ${command}`;
     await err.write(`${sentence(error)}; ${left}${next}\n`);
@@ -213,7 +216,7 @@ async function dev(cli: Cli): Promise<void> {
     // Ctrl-C is the normal end of `dev`. Only an interrupted import is an error.
     if (!stop.aborted || flags.once === true) throw error;
   } finally {
-    // Not awaited, so that a slow reader does not delay the end.
+    // The write is not awaited, so that a slow reader does not delay the shutdown.
     if (supervisor.running > 0) void err.write('stopping the nodes\n');
     await supervisor.stop();
   }

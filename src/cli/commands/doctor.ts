@@ -71,7 +71,6 @@ async function examine(node: CheckedNode, cli: Cli): Promise<Finding[]> {
   return [...found, ...peers.filter(({ check }) => check !== logTime[0]?.check)];
 }
 
-/** A line such as `fault    disk  …; make room`. */
 function lineOf({ check, verdict, text, advice }: Finding, width: number, style: Style): string {
   const what = advice === null ? text : `${text}; ${advice}`;
   return `${style(COLORS[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${check.padEnd(width)}  ${what}`;

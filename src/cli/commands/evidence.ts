@@ -28,7 +28,7 @@ import type { Style } from '../output/style.ts';
 import { repeat } from '../stop.ts';
 
 const WATCH_MS = 1_000;
-/** Every line of a file of another kind is unreadable, so only the first ones are shown. */
+/** If the user names the wrong file, every line is unreadable. So only the first few such lines are shown. */
 const UNREADABLE_SHOWN = 5;
 
 const EVIDENCE = `
@@ -111,7 +111,7 @@ function summary(evidence: HeldEvidence): string {
   return `${contradictionSentence(evidence)}\n\n${labelled(fields)}`;
 }
 
-/** All evidence in a file. A single invalid line is an error. */
+/** Reads and verifies all evidence in a file. A single invalid line is an error. */
 async function provenIn(cli: Cli, file: string): Promise<HeldEvidence[]> {
   const cluster = await findCluster(cli.flags.cluster, cli.cwd);
   const all: HeldEvidence[] = [];

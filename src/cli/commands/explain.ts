@@ -61,15 +61,15 @@ function explain(cli: Cli, code: string | undefined): Promise<void> {
 }
 
 /**
- * The meaning of an operating system's code. Messages end with such a code, as `(EACCES)`. Errors as JSON have it in
- * lower case.
+ * Explains an error code of the operating system, in upper or lower case. Messages end with `(EACCES)`, and JSON errors
+ * have `eacces`.
  */
 function systemError(code: string | undefined): readonly string[] {
   const known = [...getSystemErrorMap().values()].filter(([name]) => name === code?.toUpperCase());
   return known.map((row) => `errors of the operating system:\n${rowOf(row)}`);
 }
 
-/** The column in which the meanings begin, and the one where they end. */
+/** The columns at which the explanations begin and wrap. */
 const INDENT = 25;
 const WIDTH = 99;
 

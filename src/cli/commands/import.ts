@@ -34,7 +34,7 @@ Examples:
   $ tangaroa import records.jsonl --from-line 20001
 `;
 
-/** The error that stopped an import, with what was imported and where to continue. */
+/** Adds a hint to the error that stopped an import: which lines were imported, and where to continue. */
 function withResume({ failure, mayBeIn }: PipelineResult): unknown {
   const known = knownError(failure?.error);
   if (failure === null || !(known instanceof CliError)) return known;

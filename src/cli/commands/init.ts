@@ -122,7 +122,8 @@ async function initFromRequests(
       });
   }
   const hasNode = home.keys.some(({ kind }) => kind === 'node');
-  // Only a party of the new cluster replaces the genesis of its earlier attempt.
+  // An existing genesis is replaced only if the new cluster lists a key of this directory, as when a party repeats
+  // `init`.
   const isForeign = unlistedKeys(home, genesis.configuration).length === home.keys.length;
   const former = await readGenesis(path.join(home.directory, GENESIS_FILE), '').catch(
     () => genesis,

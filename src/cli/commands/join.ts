@@ -33,7 +33,7 @@ import { lines } from '../output/text.ts';
 import { withProgram } from '../printed-commands.ts';
 import type { World } from '../world.ts';
 
-/** In this command, each flag names a single value. */
+/** In this command, `--address` and `--client` take a single value. */
 interface JoinFlags {
   readonly address?: string;
   readonly name?: string;

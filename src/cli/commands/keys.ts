@@ -30,7 +30,7 @@ function fieldsOf({ kind, name, secretKey }: KeyFile): Fields {
   const { publicKey } = pairOf(secretKey);
   const shown = { kind, name, publicKey: toHex(publicKey) };
   if (kind === 'node') return shown;
-  // The id of a client that the genesis lists (C1).
+  // This is the id that the client has if the genesis lists it (C1).
   return { ...shown, clientId: deriveClientId(publicKey, 0 as Epoch, nativeDigest) };
 }
 
@@ -48,7 +48,7 @@ async function readAnyKey(file: string): Promise<KeyFile> {
   }
 }
 
-/** The owner of a key in the newest configuration that is stored here. */
+/** Describes the node or client that has this key in the newest stored configuration. */
 function listedAs(key: KeyFile, { configuration }: ClusterFiles): string {
   const { members, clients, epoch } = configuration;
   const own = pairOf(key.secretKey).publicKey;

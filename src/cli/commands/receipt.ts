@@ -37,7 +37,7 @@ Examples:
   $ curl https://example.org/price.json | tangaroa receipt verify - --of price --max-age 5m
 `;
 
-/** Describes an operation of a transaction, or one that stands alone. */
+/** Describes a single operation, which may be part of a transaction. */
 function describeOperation(
   command: Operation,
   answer: OperationAnswer,
@@ -73,7 +73,10 @@ function describeExpiry({ ttlMs, expiresAtMs }: Expiry): string {
   return `, which expires at ${new Date(expiresAtMs).toISOString()}`;
 }
 
-/** Describes the proven operation: as JSON fields, and as a text with lines for its parts. */
+/**
+ * Describes the command that a receipt proves: as JSON fields, as a summary, and as one line for each item or
+ * operation.
+ */
 function describeContent(
   { command, answer }: ReceiptContent,
   keyAs: Notation,

@@ -44,11 +44,11 @@ Examples:
 const KEPT =
   'backups, the history of keys and the logs of nodes keep the earlier copies for a while';
 
-/** For each page of values. */
+/** The timeout for each page of values. */
 const TIMEOUT_MS = 60_000;
-/** How long `seal new` asks the cluster, which need not run. */
+/** The timeout of `seal new`. It is short, because the cluster may not be running. */
 const ASK_MS = 3_000;
-/** Within this time, the owner copies the file to the other machines. */
+/** A rotated key takes effect after this delay, so that its owner can first copy the file to the other machines. */
 const COPY_MS = 3_600_000;
 
 interface SealFlags {
@@ -65,7 +65,7 @@ function prefixOf({ flags }: SealCli, given: string | undefined): string {
   if ((given === undefined) === (flags.all !== true))
     throw new CliError('usage', 'name a prefix of keys, or --all for all keys: one of them');
   const prefix = given ?? '';
-  // The configuration can only name such a prefix (Q4).
+  // The configuration accepts only prefixes of this form (Q4).
   if (!isPrefix(prefix)) throw new CliError('usage', `${prefix} is no prefix: ${PREFIX_FORM}`);
   return prefix;
 }
@@ -74,7 +74,6 @@ function named(prefix: string): string {
   return prefix === '' ? 'of all keys' : `below ${prefix}`;
 }
 
-/** The prefix as an argument of these commands. */
 function typed(prefix: string): string {
   return prefix === '' ? '--all' : forShell(prefix);
 }
@@ -86,7 +85,7 @@ function refuse(error: unknown): never {
 interface Present {
   readonly cluster: ClusterFiles;
   readonly files: readonly SealingFile[];
-  /** Those for the prefix itself. */
+  /** The files for exactly this prefix. */
   readonly known: readonly SealingFile[];
 }
 
@@ -133,11 +132,11 @@ function noKey(cli: SealCli, prefix: string): CliError {
 interface InCluster {
   /** The prefixes that the newest configuration seals. */
   readonly sealed: readonly string[];
-  /** The sealing keys of the first values below the prefix. */
+  /** The ids of the sealing keys that the first page of values under the prefix uses. */
   readonly keyIds: readonly string[];
 }
 
-/** Null if the cluster cannot be asked: it does not run yet, or this folder has no client key. */
+/** Returns null if the cluster cannot be queried: it is not running yet, or this directory has no client key. */
 async function askCluster(cli: Cli, prefix: string): Promise<InCluster | null> {
   const ask = async (session: Session): Promise<InCluster | null> => {
     const { client, call } = session;
@@ -228,7 +227,7 @@ const OBSTACLES: Readonly<Record<Obstacle, string>> = {
   unopened: 'this machine has no sealing key that fits',
 };
 
-/** The latest time from which a key that waits will seal values below the prefix; null if none waits. */
+/** The latest time at which a rotated key for values under the prefix takes effect; null if all are in effect. */
 function waitingUntil(files: readonly SealingFile[], prefix: string): number | null {
   const prefixes = [...new Set(files.map((file) => file.prefix))];
   const [enclosing] = prefixes
@@ -241,7 +240,7 @@ function waitingUntil(files: readonly SealingFile[], prefix: string): number | n
   return latestMs > Date.now() ? latestMs : null;
 }
 
-/** An error says how far the run came, because machines without the key cannot read those values any more. */
+/** An error states how many values were already sealed, because machines without the key can no longer read them. */
 async function sealAll(
   cli: Cli & SealCli,
   directory: string,

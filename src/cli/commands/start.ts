@@ -51,7 +51,7 @@ async function start(cli: Cli, directory: string): Promise<void> {
     const options = { directory: shown, ...listen, admin, etcd, tls: nodeTls(cli) };
     const node = await startNode(options, { log, stop });
     tell('ready');
-    // Only the parent of a supervised node is a service.
+    // A supervised node does not notify systemd, because its parent is the service.
     const manager = serviceManager(isSupervised ? {} : env, log);
     manager.ready();
     await Promise.race([aborted(stop), node.stopped]);

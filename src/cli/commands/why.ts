@@ -97,7 +97,10 @@ function answerTo(
   }
 }
 
-/** Says how many requests wait. If there are none, it says nothing: clients may still be trying to reach the nodes. */
+/**
+ * Describes how many requests are pending. It omits a count of zero, because clients may still be trying to reach the
+ * nodes.
+ */
 function waitingText(view: ClusterView): string {
   const waiting = reachedBy(view, ({ core }) => core.pending);
   return waiting === 0 ? '' : `, and ${counted(waiting, 'request')} wait`;

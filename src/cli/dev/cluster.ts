@@ -43,7 +43,7 @@ function nodesHere({ directory, genesis, configuration }: ClusterFiles): readonl
   });
 }
 
-/** Refuses flags that contradict the existing cluster, whose addresses cannot change. */
+/** Refuses flags that contradict the existing cluster, because `dev` cannot change it. */
 function refuseOtherFlags(
   { genesis, directory }: ClusterFiles,
   nodes: readonly Member[],
@@ -68,7 +68,7 @@ function refuseOtherFlags(
     refuse(`--port ${flags.port}`, `begins at ${address}`);
 }
 
-/** The user's command again, with this directory and free ports. */
+/** Rebuilds the user's `dev` command for a hint, with this directory and `--port 0`. */
 function devIn(dir: string, flags: Flags): string {
   const { nodes, protocol, service, tls, once } = flags;
   const given = Object.entries({ nodes, protocol, service, tls, import: flags.import, once })
@@ -111,10 +111,13 @@ export async function devCluster(cli: Cli): Promise<DevCluster> {
   return { cluster, nodes, isNew, ports };
 }
 
-/** A node's admin port is this much above the port of its links. */
+/** By default, a node's admin port is its peer port plus this offset. */
 const ADMIN_OFFSET = 1_000;
 
-/** The ports for everything but links: the usual ones. If other programs use one of them, any free ports. */
+/**
+ * Chooses the admin and etcd ports. If one default port of a kind is in use, all ports of that kind are chosen from the
+ * free ones.
+ */
 export async function localPorts(
   nodes: readonly { readonly address: string }[],
   isEtcd: boolean,
@@ -131,7 +134,7 @@ export async function localPorts(
 }
 
 /**
- * Names a taken address in one line, before anything is created or started.
+ * Fails early if a node's address is in use, before anything is created or started.
  *
  * @throws CliError `environment`, code `address-in-use`
  */
@@ -146,7 +149,7 @@ async function refuseTakenPorts(
   }
 }
 
-/** Whether a process listens on the address of a node. If the node is running, this is the node itself. */
+/** Whether any process listens on a node's address, including the node itself. */
 export async function isTaken({ address }: { readonly address: string }): Promise<boolean> {
   const place = parseAddress(address);
   return place !== null && !(await isFree(place.host, place.port));

@@ -13,7 +13,7 @@ import type { World } from '../world.ts';
 const STOP_MS = 10_000;
 
 /**
- * The messages of a supervised node to its parent over the IPC channel: the node listens, or the reason why it ends.
+ * What a supervised node sends its parent over the IPC channel: `ready` once it listens, or the reason why it exits.
  */
 export type ChildMessage = 'ready' | Pick<CliError, 'exit' | 'code' | 'message' | 'hint'>;
 
@@ -45,7 +45,7 @@ export class Supervisor {
   readonly #world: World;
   readonly #children = new Set<ChildProcess>();
   #isStopping = false;
-  /** Whether a node has ended without being told to. */
+  /** Whether a node has exited unexpectedly. */
   hasLostNode = false;
 
   constructor(options: SupervisorOptions, world: World) {
