@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The command `tangaroa`: runs one command in the real world, and ends with its exit code. */
+/** The entry point of `tangaroa`: runs one command, and exits with its exit code. */
 import process from 'node:process';
 import { RELEASE } from '../platform/release.ts';
 import { buildProgram } from './program.ts';

@@ -1,7 +1,6 @@
 /**
- * Completes the commands in messages. The source writes them as `tangaroa status`. Before a message is printed, the
- * command gets the name with which this program was called, and the flags for the cluster and the key. So users can
- * paste it.
+ * Makes the commands in messages ready to paste. The source writes them as `tangaroa status`. Before printing, each
+ * gets the name with which this program was called, and the current flags for the cluster and the key.
  */
 import { forShell } from '../base/text.ts';
 import type { Use } from './cluster/files.ts';
@@ -10,27 +9,25 @@ import { DEFAULT_DIRECTORY } from './flags.ts';
 
 const COMMANDS =
   'dev|init|join|start|gateway|doctor|status|why|explain|member|client|leader|change|evidence|receipt|put|delete|increment|get|scan|watch|txn|import|export|backup|restore|audit|keys|seal|cert|completion';
-/**
- * Does not match if the program was already named completely: `npx tangaroa start`, or a path that ends with its name.
- */
+/** Does not match a name that is already complete: `npx tangaroa start`, or a path that ends with `tangaroa`. */
 const PROGRAM = new RegExp(`(?<![\\w/.-]|npx )tangaroa(?= (?:${COMMANDS})\\b)`, 'gu');
-/** Commands that any client may run, so they get the present key. */
+/** Any client may run these commands, so they get the current `--key`. */
 const FOR_ALL =
   /\btangaroa (?:status|why|get|scan|export|seal values|evidence (?:list|show)|change show|(?:member|client) list)\b/gu;
-/** Commands that need only the folder of the cluster. */
+/** These commands need only the cluster's directory. */
 const FOR_FILES = /\btangaroa seal (?:new|rotate)\b/gu;
-/** Only administrators may run these commands, and the present key may belong to another client. */
+/** Only administrators may run these commands, so they get the current `--key` only if it is an administrator's. */
 const FOR_ADMINISTRATORS =
   /\btangaroa (?:change (?:set|cancel|submit)|member (?:replace|rotate-key|remove)|client (?:add|replace|role|remove))\b/gu;
 
-/** Repeats these flags as the present command received them. */
+/** Formats flags for a shell, and omits those that are undefined. */
 function again(flags: Readonly<Record<string, string | undefined>>): string {
   return Object.entries(flags)
     .flatMap(([flag, value]) => (value === undefined ? [] : [` --${flag} ${forShell(value)}`]))
     .join('');
 }
 
-/** `use`: the rights that the present command needs, and so its key has. */
+/** `use`: the access level of the current command, which its key must have. */
 export function toPaste(
   text: string,
   { program, flags, use }: Pick<Cli<Partial<Flags>>, 'program' | 'flags'> & { readonly use?: Use },

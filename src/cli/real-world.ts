@@ -1,4 +1,4 @@
-/** The real `World` of a process. */
+/** The `CliRuntime` of the real process. */
 import { fstatSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -21,7 +21,8 @@ function standardSink(fd: 1 | 2, onError: (error: unknown) => void): Sink {
   const stream: NodeJS.WriteStream = fd === 1 ? process.stdout : process.stderr;
   const isTerminal = isatty(fd);
   stream.on('error', onError);
-  // On a full disk, the stream would write a part of its last piece and report no error.
+  // Files are written directly, because on a full disk the stream would write only part of its last chunk, and report
+  // no error.
   const writeToFile = async (data: string | Uint8Array): Promise<void> => {
     try {
       writeFileSync(fd, data);
@@ -60,10 +61,7 @@ function currentDirectory(): string | null {
   }
 }
 
-/**
- * The command with which the user can call this program again: installed, through npm in a clone, or as a file of a
- * clone.
- */
+/** The command with which the user can run this program again: `tangaroa`, `npx tangaroa`, or `node` with a path. */
 function programName(): string {
   const entry = process.argv[1] ?? '';
   // npx also starts the program under its installed name, but from a directory that is not in the shell's path.

@@ -1,6 +1,5 @@
 /**
- * Notices when this process has to stop: after a signal, at the end of its terminal, and at the end of the npm that
- * started it.
+ * Detects when this process has to stop: on a signal, when its terminal closes, and when the npm that started it exits.
  */
 import { once, setMaxListeners } from 'node:events';
 import { constants } from 'node:os';
@@ -17,8 +16,8 @@ const LOOK_FOR_PARENT_MS = 1_000;
 /** If a hangup has reached this process, npm ends within this time. */
 const HANGUP_MS = 5_000;
 /**
- * Scripts of npm that must end with the shell: `npm start` and npx. Other scripts may start a cluster for later
- * scripts.
+ * The npm scripts under which this process stops when npm's shell exits: `npm start` and npx. Other scripts may start a
+ * cluster for later scripts.
  */
 const ENDS_WITH_SHELL: readonly string[] = ['start', 'npx'];
 
@@ -49,12 +48,12 @@ export function stopOnSignals(): { readonly stop: AbortSignal; stopWithNpm(): vo
   process.on('SIGTERM', onSignal);
   // Without a listener, Node would open its debugger, through which every local user could read this process's keys.
   process.on('SIGUSR1', () => undefined);
-  // Node listens to SIGHUP even under nohup. But nohup leaves no terminal for input, so this shows if the signal
-  // counts.
+  // Node receives SIGHUP even under nohup. But nohup detaches standard input from the terminal, so SIGHUP is only
+  // obeyed if the input is a terminal.
   const hasTerminal = isatty(0);
   process.on('SIGHUP', () => {
     hungUpMs = performance.now();
-    // The system and the shell may both report the end of the same terminal.
+    // The kernel and the shell may both send SIGHUP when the terminal closes.
     if (hasTerminal && !stop.aborted) controller.abort('SIGHUP');
   });
   const stopWithNpm = (): void => {
@@ -75,7 +74,7 @@ export async function aborted(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }
 
-/** Repeats `work` until the process has to stop, which is a normal end even while `work` is running. */
+/** Repeats `work` until `stop` is aborted. An error after the abort is ignored, because stopping is the normal end. */
 export async function repeat(
   stop: AbortSignal,
   everyMs: number,

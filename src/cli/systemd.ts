@@ -1,6 +1,6 @@
 /**
- * Tells systemd that this process is ready, alive or about to stop (`Type=notify`). It uses the program
- * `systemd-notify`, because Node cannot write to systemd's kind of socket.
+ * Notifies systemd that this process is ready, alive or stopping (`Type=notify`). It runs `systemd-notify`, because
+ * Node cannot write to Unix datagram sockets.
  */
 import { execFile } from 'node:child_process';
 import process from 'node:process';
@@ -32,7 +32,7 @@ export function serviceManager(
       }
     });
   };
-  // systemd restarts a process that sends nothing for this long.
+  // systemd restarts a process that sends nothing for `WATCHDOG_USEC`, so this one sends twice as often.
   const isForThis = Number(env['WATCHDOG_PID'] ?? process.pid) === process.pid;
   const everyMs = isForThis ? Number(env['WATCHDOG_USEC'] ?? 0) / 1_000 / 2 : 0;
   let watchdog: NodeJS.Timeout | undefined;
@@ -41,7 +41,7 @@ export function serviceManager(
       tell('READY=1');
       if (everyMs > 0) watchdog = setInterval(tell, everyMs, 'WATCHDOG=1').unref();
     },
-    // From now on systemd applies its own time limit.
+    // The watchdog ends here, because systemd applies its stop timeout from now on.
     stopping: () => {
       clearInterval(watchdog);
       tell('STOPPING=1');

@@ -1,10 +1,10 @@
 /**
- * Everything in its environment that a command may use, so that tests can replace it. Only `main.ts` uses the real
- * environment.
+ * The process facilities that a command may use. They are injected, so that tests can replace them. Only `main.ts`
+ * passes the real ones.
  */
 import type { Style } from './output/style.ts';
 
-/** An output. Its writes wait for a slow reader. */
+/** Standard output or standard error. Writes wait for a slow reader. */
 export interface Sink {
   write(data: string | Uint8Array): Promise<void>;
   readonly isTerminal: boolean;
@@ -17,9 +17,9 @@ export interface World {
   readonly cwd: string;
   readonly stdin: AsyncIterable<Uint8Array>;
   readonly stdinIsTerminal: boolean;
-  /** For data. */
+  /** Standard output, for data. */
   readonly out: Sink;
-  /** For messages, progress and logs. */
+  /** Standard error, for messages, progress and logs. */
   readonly err: Sink;
   /**
    * Aborted by the first SIGINT or SIGTERM, and by the end of the terminal (SIGHUP). The name of the signal is the
@@ -31,16 +31,16 @@ export interface World {
    * it. Under `npm start` and npx, `stop` is also aborted when the shell that npm used has ended.
    */
   serve(work: () => Promise<void>): Promise<void>;
-  /** Called synchronously when the process exits, for whatever reason. */
+  /** Registers a callback that runs synchronously when the process exits, for whatever reason. */
   onExit(callback: () => void): void;
-  /** Gives all other processes of this machine priority from now on. */
+  /** Lowers the scheduling priority of this process. */
   goLast(): void;
   readonly entry: string;
-  /** The command with which users call this program, for commands that they may paste. */
+  /** The command with which the user ran this program. Commands in messages begin with it. */
   readonly program: string;
 }
 
-/** Adds fields to a world. It does not copy the world, because some fields are only read when they are needed. */
+/** Adds fields to a runtime through its prototype chain. A copy would evaluate the getters, which must stay lazy. */
 export function extend<W extends World, M extends object>(world: W, more: M): W & M {
   return Object.assign(Object.create(world) as W, more);
 }

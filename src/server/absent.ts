@@ -1,4 +1,4 @@
-/** Answers clients while the node does not take part yet, because it repairs its log (D6) or downloads a state (K6). */
+/** Answers clients while the node has no replica, because it repairs its log (D6) or downloads a snapshot (K6). */
 import { utf8 } from '../base/bytes.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
 import { makeSigner } from '../crypto/sign.ts';
@@ -15,7 +15,7 @@ interface AbsentDeps extends Pick<MakeHostDeps, 'machine' | 'context' | 'ed25519
   readonly processStatus: () => ProcessStatus;
 }
 
-/** Answers questions about the node's status, and tells clients to send everything else to other nodes. */
+/** The handler answers status queries, and refuses all other requests, so that clients try another node. */
 export function answerAbsent(
   { self, keys }: Pick<NodeData, 'self' | 'keys'>,
   { machine, context, ed25519, links, newest, processStatus }: AbsentDeps,

@@ -1,4 +1,4 @@
-/** Connects a node to its admin port. The port itself does not depend on the node's parts. */
+/** Connects a node to its admin port. The port can open before the node's components exist. */
 import { readListen } from '../network/typed-address.ts';
 import type { Log } from '../replica/ports.ts';
 import { reportOf } from '../replica/status.ts';
@@ -35,7 +35,7 @@ export async function openAdminPort(
   return admin;
 }
 
-/** The prefixes whose sealing keys a node has, read again now and then. */
+/** Returns a cached lookup of the prefixes for which the node has sealing keys. */
 function prefixesAt(directory: string): () => readonly string[] {
   let known: readonly string[] = [];
   let readMs = -Infinity;
@@ -52,7 +52,10 @@ function prefixesAt(directory: string): () => readonly string[] {
   };
 }
 
-/** Reports the state of the node's parts on the admin port. `missing`: why programs are not served yet. */
+/**
+ * Reports the state of the node's components on the admin port. `missing`: returns why the node cannot serve
+ * applications yet.
+ */
 export function watchParts(
   admin: AdminPort,
   parts: NodeParts,
@@ -72,7 +75,7 @@ export function watchParts(
     }),
     connections: () => links.counts,
     missing,
-    // The host comes from the configuration, so a faulty peer cannot make the page link to another machine.
+    // The host name comes from the configuration, so a faulty peer cannot make the dashboard link to another machine.
     dashboards: () =>
       epochs.configuration.members.flatMap(({ id, address }) => {
         const port = links.adminPortOf(id);

@@ -26,7 +26,9 @@ function refuse(call: string, instead: string): void {
 const TIME = 'use context.now';
 const CHANCE = 'let the client draw it, and put it into the command';
 
-/** Replaces the functions for the rest of the process. Code outside of commands still gets the real ones. */
+/**
+ * Patches the clock and random functions for the lifetime of the process. They behave as before outside of commands.
+ */
 function setTraps(): void {
   if (isSet) return;
   isSet = true;
@@ -60,7 +62,7 @@ function setTraps(): void {
   });
 }
 
-/** Runs work of the host itself, which may read clocks. */
+/** Runs the host's own code, which may read clocks, without the check. */
 function unwatched<T>(work: () => T): T {
   return watched.run(undefined as never, work);
 }
@@ -87,7 +89,7 @@ function rowsOutside(all: AsyncIterable<Row>): AsyncIterable<Row> {
   return { [Symbol.asyncIterator]: () => iterator };
 }
 
-/** Wraps the context instead of copying it, because some of its numbers change. */
+/** Wraps the context instead of copying it, because some of its fields change while the command runs. */
 function within(context: Context): Context {
   return Object.create(context, { state: { value: outside(context.state) } }) as Context;
 }

@@ -1,6 +1,6 @@
 /**
- * Finds out for `doctor` how a node would start from its files. It opens copies of the log and the state, and changes
- * nothing.
+ * Predicts for `doctor` whether a node would start from its files. It opens copies of the log and the state, and
+ * changes nothing.
  */
 import { existsSync } from 'node:fs';
 import { access, constants, copyFile, mkdir, rm } from 'node:fs/promises';
@@ -33,9 +33,9 @@ export type Opening =
   | { readonly type: 'opens'; readonly timeMs: number }
   /** The node is running, and uses its files. */
   | { readonly type: 'runs' }
-  /** Damage that the node repairs when it starts, by itself or with the help of peers (D6). */
+  /** The files have damage that the node repairs when it starts, alone or with the help of peers (D6). */
   | { readonly type: 'mends'; readonly reason: string }
-  /** Only a program with this machine can start the node. */
+  /** Only a program that embeds this state machine can start the node. */
   | { readonly type: 'needs-machine'; readonly name: string; readonly timeMs: number }
   | { readonly type: 'refuses'; readonly reason: string };
 
@@ -53,7 +53,7 @@ async function checkWritable(path: string): Promise<void> {
 }
 
 export async function examineFiles(path: string, identity: Identity): Promise<Opening> {
-  // The copies are on the same file system, where tables can be linked instead of copied.
+  // The copies are on the same file system, so that LevelDB tables can be hard-linked instead of copied.
   const copy = join(path, `doctor.${process.pid}.copies`);
   try {
     await refuseLocked(path);
@@ -78,7 +78,7 @@ export async function examineFiles(path: string, identity: Identity): Promise<Op
 
 async function openCopy(copy: string, identity: Identity): Promise<Opening> {
   const { service = 'key-value' } = identity.genesis.document;
-  // The log of a node that has never run does not belong to any machine yet.
+  // The log of a node that has never run is not bound to a state machine yet.
   const own = existsSync(join(copy, MARK))
     ? ownMachine(service, await machineIn(copy, service))
     : undefined;

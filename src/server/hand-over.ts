@@ -1,4 +1,4 @@
-/** The end of a leader that stops. */
+/** Hands over the leadership when a leader shuts down. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import type { Epochs } from '../crypto/epochs.ts';
@@ -9,7 +9,10 @@ import { faultsOf, type ProtocolName } from '../wire/protocol.ts';
 const WAIT_MS = 1_000;
 const POLL_MS = 10;
 
-/** A leader resigns and waits for the end of its term. Otherwise the other nodes would have to wait for a timeout. */
+/**
+ * If this node leads, it resigns and waits for the end of its term. Otherwise the other nodes would have to wait for a
+ * timeout.
+ */
 export async function handOver(
   host: Pick<Host, 'status' | 'resign'>,
   epochs: Pick<Epochs, 'configuration'>,

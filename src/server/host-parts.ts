@@ -1,4 +1,4 @@
-/** What makes up the host of a node, real or simulated. */
+/** The dependencies of a node's host, real or simulated. */
 import type { Epoch } from '../consensus/model/ids.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import type { Epochs } from '../crypto/epochs.ts';
@@ -9,7 +9,6 @@ import type { Clock, Links, LoadedLog } from '../replica/ports.ts';
 import type { LogData } from '../storage/level-log.ts';
 import type { WireContext } from '../wire/context.ts';
 
-/** What the parts of a node's host have in common. */
 export interface HostPartDeps extends Omit<
   HostDeps,
   'catchUp' | 'snapshots' | 'removal' | 'epochs' | 'links' | 'whyRemoved'
@@ -18,15 +17,15 @@ export interface HostPartDeps extends Omit<
   readonly machine: ReplicatedMachine;
   readonly loaded: LoadedLog;
   readonly links: Links;
-  /** All epochs that the links have proven. */
+  /** All known epochs, including those that peers have proven and this log has not reached yet. */
   readonly newest: Epochs;
-  /** The links for frames about snapshots, if they differ from the other links. */
+  /** The links for snapshot messages, if they differ from `links`. */
   readonly snapshotLinks?: Links;
   readonly clock: Clock;
   readonly context: WireContext;
   readonly ed25519: Ed25519;
   readonly signer: Signer;
-  /** Called when the state was replaced by one from peers. */
+  /** Called after a snapshot from peers has replaced the state. */
   readonly onInstalled?: (() => void) | undefined;
   readonly whyRemoved: (newest: Epochs, settled: () => Epoch | null) => string | null;
 }

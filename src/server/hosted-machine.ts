@@ -1,4 +1,4 @@
-/** Prepares a program's machine for the host. */
+/** Chooses a node's state machine, and wraps it with error handling and optional determinism checks. */
 import { inspect } from 'node:util';
 import { isError } from '../base/text.ts';
 import type { Edition } from '../etcd/machine/transaction-layout.ts';
@@ -16,10 +16,7 @@ import { watchedMachine } from './determinism.ts';
 import { containErrors } from './machine-errors.ts';
 import { queryLimitOf } from './query-limit.ts';
 
-/**
- * Returns the machine that a node runs. `machine`: the program's own; without it, the machine of the service that the
- * genesis names.
- */
+/** `machine`: the embedding program's own; default: the machine of the service that the genesis names. */
 export function hosted(
   machine: Machine | RawMachine | undefined,
   { service, edition = 1 }: Pick<GenesisDocument, 'service' | 'edition'>,

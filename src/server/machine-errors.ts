@@ -1,7 +1,7 @@
 /**
- * A2: a machine may start work that fails after its answer, such as a promise without `await`. Node would then end the
- * process. All nodes execute the same command, so all of them would end at once. These errors go to the node's log
- * instead.
+ * A2: a state machine may start work that fails after it has answered, such as a promise without `await`. Node.js would
+ * then end the process. All nodes execute the same command, so all of them would crash at once. These errors go to the
+ * node's log instead.
  */
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import process from 'node:process';
@@ -9,13 +9,15 @@ import type { RawMachine } from '../machine/raw.ts';
 
 type OnError = (error: unknown) => void;
 
-/** The machine that started the running code; undefined for all other code of the process. */
+/**
+ * The error handler of the state machine that started the running code; undefined for all other code of the process.
+ */
 const owner = new AsyncLocalStorage<OnError>();
 let isWatching = false;
 
 /**
- * Replaces `emit` of the process for errors of machines. Node emits an event to learn whether an error is handled. A
- * listener would also handle the other errors of the program that embeds the node.
+ * Patches `process.emit` to intercept the unhandled errors of state machines. Node.js treats an error as handled if its
+ * event has a listener. So a listener would also swallow the errors of the program that embeds the node.
  */
 function watchProcess(): void {
   if (isWatching) return;
@@ -29,7 +31,7 @@ function watchProcess(): void {
     return true;
   };
   process.emit = answer as typeof process.emit;
-  // Before version 24, Node does not tell which code queued a microtask that throws.
+  // Before version 24, Node.js loses the async context of a microtask that throws.
   const { queueMicrotask: queue } = globalThis;
   globalThis.queueMicrotask = (callback) => {
     const onError = owner.getStore();
@@ -47,7 +49,7 @@ function watchProcess(): void {
 /** Wraps a machine. `onError` is called for errors that the machine's work did not handle. */
 export function containErrors(machine: RawMachine, onError: OnError): RawMachine {
   watchProcess();
-  // Runs outside of the machine's context, so that errors of the log do not count as the machine's.
+  // Runs outside of the machine's async context, so that errors while logging do not count as the machine's.
   const report = AsyncResource.bind(onError);
   return {
     raw: true,

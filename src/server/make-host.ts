@@ -1,4 +1,4 @@
-/** Makes the host of a node, real or simulated, with the parts that it shares between replicas. */
+/** Creates the host of a node, real or simulated, and the components that outlive its replicas. */
 import { Host } from '../replica/host.ts';
 import type { HostDeps } from '../replica/host.ts';
 import type { Snapshots } from '../replica/snapshots/snapshots.ts';

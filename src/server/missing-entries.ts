@@ -1,6 +1,6 @@
 /**
- * D6: requests entries from peers that the disk has lost, and sends peers the entries that they have lost. The node
- * knows the hash of the highest lost entry, so an answer with other entries is recognised and only costs a question.
+ * D6: fetches from peers the entries that this node's disk has lost, and serves the same requests of peers. The node
+ * knows the hash of the highest lost entry. So it detects a false answer, which only costs another request.
  */
 import { backoffMs } from '../base/backoff.ts';
 import { messageOf } from '../base/text.ts';
@@ -33,7 +33,7 @@ type Gap = Pick<LostEntries, 'from' | 'to'>;
 /** How long a peer may take to answer. The time doubles once all peers have failed. */
 const ANSWER_TIMEOUT = { minMs: 1_000, maxMs: 60_000 } as const;
 const PAUSE_MS = 250;
-/** The log warns after this many attempts without an answer, then after twice as many, and so on. */
+/** The node logs a warning after this many attempts without an answer, then after twice as many, and so on. */
 const WARN_AFTER = 4;
 
 export class MissingEntries {
@@ -43,7 +43,7 @@ export class MissingEntries {
   #asked: { readonly peer: NodeId; readonly body: FetchEntriesBody } | null = null;
   #nextAtMs = 0;
   #attempts = 0;
-  /** The number of questions without a useful answer. */
+  /** The number of requests without a useful answer. */
   #failures = 0;
   #end: { readonly found: () => void; readonly failed: (error: unknown) => void } | null = null;
 
@@ -52,7 +52,7 @@ export class MissingEntries {
     this.#deps = deps;
     this.#server = new FetchServer({
       store,
-      // The question names the hash of the last wanted entry. This hash proves all entries below it, so no certificate
+      // The request names the hash of the last wanted entry. This hash proves all entries below it, so no certificate
       // is needed.
       epochs: { configuration: newest.configuration, endAbove: () => null },
       mayRead: (peer, epoch) => newest.isListedSince(peer, epoch),
@@ -80,7 +80,7 @@ export class MissingEntries {
     return new Promise((found, failed) => (this.#end = { found, failed }));
   }
 
-  /** Asks again if an answer is late. Must be called regularly. */
+  /** Repeats the request if its answer is late. Must be called regularly. */
   step(): void {
     this.#server.serveWaiting();
     const { clock, links, log, signer } = this.#deps;
@@ -99,8 +99,8 @@ export class MissingEntries {
       });
     const [peer] = peers[this.#failures % peers.length] ?? [];
     if (peer === undefined) return;
-    // An answer must reach the end of the gap, at least with headers. So the node asks for fewer entries until an
-    // answer does.
+    // An answer must reach the end of the gap, at least with headers. So each failure halves the number of requested
+    // entries.
     const span = Math.max(1, limits.fetchEntriesTarget >> Math.min(this.#failures, 31));
     const body = { from: Math.max(gap.from, head.index - span + 1) as LogIndex, head };
     this.#asked = { peer, body };
@@ -148,7 +148,7 @@ export class MissingEntries {
   }
 }
 
-/** The entries to request. The hash of the head identifies every entry below it. */
+/** The requested entries in an answer; empty unless they form a hash chain up to the requested head. */
 function wantedOf(
   { entries, headers }: EntriesBody,
   { from, head }: FetchEntriesBody,

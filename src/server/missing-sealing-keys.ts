@@ -1,10 +1,10 @@
-/** Finds out which sealing keys a node lacks for the programs beside it, which write with the node's own client (W1). */
+/** Finds the sealing keys that a node lacks for its etcd clients, which write through the node's own client (W1). */
 import { keysUnder, mayAccess } from '../base/role.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 
 /**
- * The prefixes where these programs may write, but cannot, because nodes refuse plain values there (Q4).
- * `known`: the prefixes whose sealing keys the node has.
+ * The prefixes that the node's client has the right to write, but where nodes refuse its plain values (Q4). `known`:
+ * the prefixes whose sealing keys the node has.
  */
 export function missingSealingKeys(
   { clients, sealed }: Pick<Configuration, 'clients' | 'sealed'>,

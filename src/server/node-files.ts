@@ -1,6 +1,6 @@
 /**
- * Reads the files of a node before it has any link: its log, its state, and the epochs that they prove. `doctor` uses
- * this with copies.
+ * Opens a node's log and state, and reads the epochs that they prove, before any link exists. `doctor` does the same
+ * with copies.
  */
 import path from 'node:path';
 import { configurationKeyFault } from '../crypto/key.ts';
@@ -38,7 +38,7 @@ export interface NodeFiles extends Pick<Composition, 'makeReplica'> {
 export interface NodeFilesDeps {
   readonly log: Log;
   readonly ed25519: Ed25519;
-  /** Replaces `compose`, to build a node from other parts. */
+  /** Replaces `composeProtocol`, so that tests and benchmarks can substitute components. */
   readonly compose?: (data: NodeData, ed25519: Ed25519) => Composition;
 }
 
@@ -90,7 +90,8 @@ function checkGenesis(
   const reason = configurationKeyFault(configuration);
   if (reason !== null)
     throw new DiskError('genesis-invalid', path.join(directory, 'genesis.json'), reason);
-  // Section 1: smaller clusters work, but with f = 0. Plain Raft never tolerates faulty nodes, so it needs no warning.
+  // Clusters with fewer than four voters work, but with f = 0. Plain Raft never tolerates Byzantine nodes, so it needs
+  // no warning.
   if (voters.length < 4 && protocol === 'tangaroa')
     log('warn', 'few-voters', `${voters.length} voters tolerate no faulty node; four tolerate one`);
 }

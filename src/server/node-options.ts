@@ -1,4 +1,4 @@
-/** What a program says about the node that it starts. */
+/** The options of `startNode`. */
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import type { NodeTlsOptions } from '../network/tls/node-tls.ts';

@@ -18,12 +18,15 @@ import { copySealingFiles } from '../storage/sealing-files.ts';
 import type { PlannedNode } from '../storage/cluster-files.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
 
-/** The parts of the old cluster that continue. `configuration`: its newest configuration. */
+/** What a restored cluster inherits from the old one. `configuration`: its newest configuration. */
 export type OldCluster = Pick<Origin, 'genesis' | 'configuration'>;
 
 type KnownClients = NonNullable<GenesisDocument['clients']>;
 
-/** The clients in the last configuration, without those in `replaced` and those of nodes, which get new keys (W1). */
+/**
+ * The clients that the restored cluster keeps. This omits those in `replaced`, and the nodes' own clients, which get
+ * new keys (W1).
+ */
 export function clientsOf(
   { configuration, genesis }: OldCluster,
   replaced: readonly string[],
@@ -36,8 +39,8 @@ export function clientsOf(
 }
 
 /**
- * W1: returns the role of the client that belongs to a node. Old nodes keep that role, or have no client if they had
- * none. New nodes get a client that may write.
+ * W1: returns a lookup of the role of each node's own client. An old node keeps its role, or has no client if it had
+ * none. A new node gets a writer.
  */
 export function ownRoleIn({ configuration }: OldCluster): (node: string) => Role | null {
   return (node) => {
@@ -53,7 +56,7 @@ export function votersOf({ configuration }: OldCluster): readonly PlannedNode[] 
     .map(({ id, address }) => ({ id, address }));
 }
 
-/** Whether `tangaroa init` made `directory` for the old cluster. */
+/** Whether `directory` contains the genesis document of the old cluster. */
 export async function isOf({ genesis }: OldCluster, directory: string): Promise<boolean> {
   const found = await readGenesis(path.join(directory, GENESIS)).catch(() => null);
   return found?.clusterId === genesis.clusterId;
@@ -67,7 +70,7 @@ export async function copySecrets(from: string, to: string, clients: KnownClient
       await copyFile(path.join(from, name), path.join(to, name));
 }
 
-/** The same without the authority. */
+/** Like `copyClusterSecrets`, but without the certificate authority. */
 export async function copyClientSecrets(
   from: string,
   to: string,
@@ -89,7 +92,6 @@ export async function copyClientSecrets(
   await copySealingFiles(from, to);
 }
 
-/** Finds the client that a secret key belongs to. */
 export function clientWith(
   secretKey: Uint8Array,
   clients: readonly ClientRecord[],

@@ -1,6 +1,6 @@
 /**
- * The functions that load most of the program. They load it when they are called, so that clients start in half the
- * time.
+ * The public functions that need most of the code base. They import it only when they are called, so that programs that
+ * only use the client start in half the time.
  */
 import { checkArguments } from '../client/errors.ts';
 import type { Genesis } from '../wire/genesis.ts';

@@ -1,4 +1,4 @@
-/** Lets a program read the state of its own node. The answer is unsigned, and comes at once. */
+/** Lets a program read the state of the node that it embeds. The answer is unsigned, and involves no other node. */
 import { answerOf, readResult, wordOf } from '../client/answers.ts';
 import type { Answer } from '../client/api.ts';
 import { failed } from '../client/explain.ts';

@@ -17,7 +17,7 @@ export interface Progress {
 export interface ProgressDeps {
   readonly applied: () => number;
   readonly leader: () => NodeId | null;
-  /** Runs a callback after all messages that have arrived (see `Clock`). */
+  /** Runs a callback after the messages that have already arrived are handled (see `Clock`). */
   readonly defer: (callback: () => void) => void;
 }
 
@@ -36,14 +36,16 @@ export class ProgressFeed {
     return { ...this.#now, applied: this.#deps.applied() };
   }
 
-  /** Called when an entry of a term was applied. Each term begins with one. */
+  /**
+   * Called after an entry of `term` was applied. Each term begins with an entry, so this sees every change of leader.
+   */
   applied(term: number): void {
     const isNew = term !== this.#now.term || this.#now.leader === null;
     const leader = isNew ? this.#deps.leader() : this.#now.leader;
     this.#change({ term, leader });
   }
 
-  /** K6: the old state is gone, and the new one cannot be read yet. Listeners hear of this at once. */
+  /** K6: the old state is deleted, and the new one cannot be read yet. Listeners are notified synchronously. */
   stateEmptied(): void {
     for (const listener of this.#onEmptied) listener();
   }

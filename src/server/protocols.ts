@@ -1,7 +1,7 @@
 /**
  * Builds a replica for each epoch. Its core, keys, signer and verifier come from the epoch's configuration and the
- * stored data, and never change. The links, store, machine and clock continue across replicas, and are the same for
- * each protocol.
+ * stored data, and never change. The links, store, machine and clock outlive the replicas, and are the same for each
+ * protocol.
  */
 import { randomBytes } from 'node:crypto';
 import { Random } from '../base/random.ts';
@@ -32,17 +32,16 @@ import { nativeDigest } from '../platform/native-crypto.ts';
 import { signingKeys } from './membership.ts';
 import type { KnownKeys } from './membership.ts';
 
-/** The parts of a node that continue from one replica to the next, under every protocol. */
+/** The dependencies of a replica that belong to the node, and do not depend on the protocol. */
 export type Surroundings = Omit<ReplicaDeps<AnyMessage>, keyof Protocol<AnyMessage>>;
 
-/** Creates the replicas of a node. */
 export interface Composition {
   readonly naming: Naming;
   /** `recovered`: the data that was stored when the previous replica ended. Its genesis contains the configuration. */
   readonly makeReplica: (recovered: Recovered, surroundings: Surroundings) => AnyReplica;
 }
 
-/** Replaces parts of an honest node, for benchmarks and for attacks on test clusters. */
+/** Replaces components of an honest node, for benchmarks and for attacks on test clusters. */
 type Alter<M extends AnyMessage> = (honest: Protocol<M>) => Protocol<M>;
 
 /** The node for which a replica is built. */

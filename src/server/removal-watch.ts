@@ -1,7 +1,7 @@
 /**
- * G8: finds out that the node was removed if its own log does not show this. This is the case during a repair (D6), and
- * while the node waits for a state (K6), because a removed node gets neither. The node asks its peers whether the
- * newest known epoch has committed an entry.
+ * G8: detects that the node was removed when its own log cannot show this. That happens while it waits for lost entries
+ * (D6) or a snapshot (K6), because peers send a removed node neither. The node asks its peers whether the newest known
+ * epoch has committed an entry.
  */
 import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import { Keyring } from '../crypto/keyring.ts';
@@ -13,7 +13,7 @@ import type { Snapshots } from '../replica/snapshots/snapshots.ts';
 import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
 import type { HostPartDeps } from './host-parts.ts';
 
-/** Ends the start of a node that was removed from the cluster. */
+/** Thrown when a node that was removed from the cluster tries to start. */
 export class RemovedError extends Error {
   override readonly name = 'RemovedError';
 }
@@ -58,7 +58,7 @@ export class RemovalWatch {
     else if (whyRemoved(() => epoch) !== null) this.#ask(epoch);
   }
 
-  /** M5: peers answer a Ready of an unlisted node with the proof of their epoch, or of the next one. */
+  /** M5: when an unlisted node sends a Ready, peers answer with the proof of their epoch, or of the next one. */
   #ask(epoch: Epoch): void {
     const { clock, signer, links } = this.#deps;
     const timeMs = Math.round(clock.now().wallMs);
@@ -72,7 +72,6 @@ export class RemovalWatch {
     }
   }
 
-  /** Handles a frame of a peer. */
   hear(from: NodeId, frame: Uint8Array): void {
     if (!this.#asked.has(from)) return;
     const { context, ed25519, newest, links } = this.#deps;

@@ -1,6 +1,6 @@
 /**
- * Makes a new cluster from a backup, or from the remains of an old cluster. The program must have the cluster's machine
- * (B4).
+ * Creates a new cluster from a backup, or from the surviving nodes of an old cluster. The calling program must provide
+ * the cluster's state machine (B4).
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -73,7 +73,7 @@ export async function restoreCluster(
   return cluster.genesis;
 }
 
-/** The key that signs for the new cluster: that of any administrator whose key was copied. */
+/** Finds the key that signs for the new cluster: that of any administrator whose key was copied. */
 async function administratorIn(
   workshop: string,
   { configuration: { clients } }: Genesis,

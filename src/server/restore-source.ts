@@ -15,9 +15,12 @@ import { hosted } from './hosted-machine.ts';
 import type { OldCluster } from './old-cluster.ts';
 
 export interface RestoreSource extends OldCluster, AsyncDisposable {
-  /** The name of a program's own machine, which no node has signed; undefined for that of the cluster's service. */
+  /**
+   * The name of the custom state machine; undefined for the built-in one of the cluster's service. No node has signed
+   * this name.
+   */
   readonly ownMachine: string | undefined;
-  /** The last entry that the new cluster keeps. */
+  /** The index of the last entry that the new cluster keeps. */
   readonly index: number;
   /** The recovered logs of nodes; null for a backup. */
   readonly recovery: Recovery | null;
@@ -29,9 +32,8 @@ export interface RestoreSource extends OldCluster, AsyncDisposable {
 }
 
 /**
- * Opens a backup or the directories of nodes.
- * `workshop`: a directory for temporary copies, which is removed at the end.
- * `machine`: executes the commands in the logs of nodes; default: the machine of the cluster's service.
+ * Opens a backup or the directories of nodes. `scratch`: a directory for temporary copies, which is removed on
+ * disposal. `machine`: executes the commands in the logs of nodes; default: the machine of the cluster's service.
  *
  * @throws BackupError, DiskError, DamageError
  */

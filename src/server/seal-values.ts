@@ -1,7 +1,7 @@
 /**
- * Seals values that were written before their sealing key, or with an older one. Each value is written back only if
- * nobody has changed it since it was read, so programs may go on writing. What is sealed already is skipped, so an
- * interrupted run can be repeated.
+ * Seals values that are plain, or sealed with an older key. Each value is written back with a compare-and-swap, so
+ * other clients may keep writing. Values that are already sealed with the current key are skipped, so an interrupted
+ * run can be repeated.
  */
 import { prefixRange, utf8, equalBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
@@ -18,9 +18,9 @@ import type { ServiceName } from '../wire/service.ts';
 
 /** Items in a page, which is also the number of writes in flight. */
 const PAGE_ITEMS = 128;
-/** How often a value is read while others keep replacing it by values that need sealing. */
+/** The most attempts for one value, if other clients keep overwriting it with values that need sealing. */
 const TRIES_MAX = 4;
-/** How many of the values that are left a summary names. */
+/** A summary names at most this many of the values that could not be sealed. */
 const NAMED_MAX = 100;
 
 interface StoredValue {
@@ -38,28 +38,28 @@ export interface SealValuesOptions {
 }
 
 export interface SealValuesDeps {
-  /** It must not have a sealer of its own. */
+  /** The client must have no sealer, so that it reads and writes values as they are stored. */
   readonly client: TangaroaClient;
   readonly sealer: Sealer;
   readonly onProgress: (summary: SealSummary) => Promise<void>;
 }
 
 export interface SealSummary {
-  /** The values that were looked at. */
+  /** The number of values that were read. */
   found: number;
   sealed: number;
-  /** Those that others kept replacing by plain values, or with an older key. */
+  /** Values that other clients kept overwriting, in plain or with an older key. */
   changed: number;
-  /** Counters cannot be sealed. */
+  /** Counters, which cannot be sealed. */
   counters: number;
   /** Values that are too large once they are sealed. */
   tooLarge: number;
   /** Values that would exceed a limit once they are sealed (Q2). */
   noSpace: number;
-  /** Values that cannot be opened or sealed here, and why the first of them cannot. */
+  /** Values that the local keys cannot open or seal. `reason` is the error of the first one. */
   unopened: number;
   reason: string | null;
-  /** How many values are still plain or have an older key, and the first of them. */
+  /** How many values are still plain or have an older key. `named` lists the first of them. */
   left: number;
   readonly named: { readonly key: Uint8Array; readonly why: Obstacle }[];
 }
@@ -125,7 +125,7 @@ function pageOf(
   return (options.service === 'etcd' ? pageOfEtcd : pageOfKeyValue)(client, options, start, limit);
 }
 
-/** The ids of the sealing keys that the first values below the prefix name. */
+/** The ids of the sealing keys that the first page of values under the prefix uses. */
 export async function keyIdsBelow(
   options: SealValuesOptions,
   client: TangaroaClient,
@@ -151,7 +151,7 @@ async function replaceInEtcd(
   return done.ok && done.value.steps[0] === 1;
 }
 
-/** The value with the present key; null if it has that already. @throws SealError */
+/** Seals the value with the current key; null if it already has that key. @throws SealError */
 function resealed(
   key: Uint8Array,
   value: Uint8Array,

@@ -1,6 +1,7 @@
 /**
  * D8: rebuilds a state that an earlier release has written, because LevelDB may have restored old values in it (D7).
- * This file decides, and reports the progress. The node rebuilds the state as after its loss (K4, D4).
+ * This file decides whether to rebuild, and reports the progress. The rebuild itself is the same as after the loss of
+ * the state (K4, D4).
  */
 import { rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,8 +37,8 @@ export interface RebuildDeps extends NodeFilesDeps {
 }
 
 /**
- * Sets an outdated state aside, unless the node could not rebuild it. Then the node goes on with it, and tries again at
- * its next start.
+ * Archives an outdated state, so that the node rebuilds it. If a rebuild is impossible, the node keeps the state, and
+ * tries again at its next start.
  *
  * @throws HostFailure, DiskError
  */
@@ -72,7 +73,7 @@ async function lackOfSpace(directory: string): Promise<string | null> {
   return `that needs ${Math.ceil(needed / MIB)} MiB on the disk of ${directory}, and ${free} MiB are free. Free some space, and restart the node`;
 }
 
-/** Reads everything that the rebuild will read. */
+/** Reads everything that the rebuild will need. Returns what is missing, or null. */
 async function lackOfData(
   data: DataDirectory,
   applied: Position,
@@ -142,7 +143,7 @@ export class RebuildWatch {
   readonly #log: Log;
   readonly #clock: Clock;
   readonly #old: readonly OldState[];
-  /** The last entry of the old state. */
+  /** The index of the last entry that the old state had applied. */
   readonly #target: number;
   readonly #stopTimer: () => void;
   #hasEnded = false;
@@ -183,7 +184,10 @@ export class RebuildWatch {
     this.#hasEnded = true;
   }
 
-  /** 0 while the state is empty, is read from a snapshot, or is unreadable, which the node reports itself. */
+  /**
+   * Returns 0 while the state is empty, being restored from a snapshot, or unreadable. The node reports an unreadable
+   * state elsewhere.
+   */
   #applied(): number {
     try {
       return appliedIn(this.#data.state).index;

@@ -120,12 +120,12 @@ export async function startTestCluster(
 }
 
 const REPEAT_MS = 1_000;
-/** Codes of log lines about faults of a machine. */
+/** The log codes that report faults of a state machine. */
 const OF_MACHINE = ['command-failed', 'late-access', 'query-timeout', 'unawaited-error'];
 
 /**
- * Logs only errors that end a node, because tests start and stop clusters all the time. Every node reports the faults
- * of a machine, so each fault is only logged once.
+ * Passes on only errors and faults of the state machine, because tests start and stop clusters all the time. Every node
+ * reports the same fault, so repetitions are dropped.
  */
 export function testLog(log: Log, nowMs: () => number): Log {
   const saidAtMs = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** Reads a node's data directory: its identity, its cluster, and its certificate. */
+/** Checks a node's data directory: its identity, log, state and certificates. */
 import { existsSync } from 'node:fs';
 import { cp, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ export interface CheckedNode extends Identity {
   readonly directory: string;
 }
 
-/** Reads the files without which nothing else can be checked. @throws DiskError, KeyFileError */
+/** Reads the files that all other checks need. @throws DiskError, KeyFileError */
 export async function readNode(directory: string): Promise<CheckedNode> {
   return { directory, ...(await lookAtIdentity(directory)) };
 }
@@ -73,7 +73,7 @@ async function judgeFiles(
   }
 }
 
-/** G10: whether the node lost its vote because of evidence. */
+/** G10: warns if the node was suspended because of evidence against it. */
 export function checkVote({ self, known }: CheckedNode): readonly Finding[] {
   if (!known.configuration.suspended.includes(self)) return [];
   const by = known.replacementOf(self) ?? 'a standby';
@@ -88,7 +88,7 @@ export interface CheckedCertificates {
   readonly tls: NodeTls | null;
   /** Why other nodes refuse the client of this node (W1); null if they accept it. */
   readonly refusal: string | null;
-  /** The certificate of that client; null if it has none. */
+  /** The finding about that client's certificate; null if it has none. */
   readonly client: Finding | null;
 }
 
@@ -147,7 +147,10 @@ function judge(
   return make(check, `${subject} ${problem}`, advice);
 }
 
-/** N1: `untilMs`: the time of the log of the node `source`. */
+/**
+ * N1: warns if log timestamps are ahead of this machine's clock. `untilMs`: the latest timestamp in the log of the node
+ * `source`.
+ */
 export function checkLogTime(
   { known }: CheckedNode,
   source: string,

@@ -11,12 +11,12 @@ export function ok(check: string, text: string): Finding {
   return { check, verdict: 'ok', text, advice: null };
 }
 
-/** The node works, but perhaps badly. Or the check could not be made. */
+/** A warning means that the node works but may work badly, or that the check could not run. */
 export function warning(check: string, text: string, advice: string): Finding {
   return { check, verdict: 'warning', text, advice };
 }
 
-/** The node would not start, or would not take part in the cluster. */
+/** A fault means that the node would not start, or would not take part in the cluster. */
 export function fault(check: string, text: string, advice: string): Finding {
   return { check, verdict: 'fault', text, advice };
 }

@@ -1,4 +1,4 @@
-/** Checks the machine of a node: a disk that syncs quickly and has room, and enough open files. */
+/** Checks a node's machine: the disk's sync latency, its free space, and the limit on open files. */
 import { open, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
@@ -9,7 +9,7 @@ import type { Finding } from './finding.ts';
 
 const SYNCS = 25;
 const SYNC_BYTES = 4_096;
-/** If a sync takes longer, a faster disk would make the node faster. */
+/** Above this sync latency, the disk limits the speed of the node. */
 const SYNC_MS_GOOD = 10;
 const ROOM_BYTES_MIN = 1_073_741_824;
 /** Two databases have up to 1,000 open tables each; the rest is for connections. */
@@ -25,8 +25,8 @@ export function unwritable(directory: string, error: unknown): Finding {
 }
 
 /**
- * Checks how long a sync takes and how much room there is. `heartbeatMs`: if a sync takes longer than this, the node
- * delays every entry.
+ * Checks the sync latency and the free space. `heartbeatMs`: if a sync takes longer than this, the node delays every
+ * entry.
  */
 export async function checkDisk(directory: string, heartbeatMs: number): Promise<Finding> {
   const [medianMs, worstMs] = await timeSyncs(path.join(directory, `doctor.${process.pid}.tmp`));
@@ -65,7 +65,7 @@ interface Report {
   readonly userLimits?: { readonly open_files?: { readonly soft: number | 'unlimited' } };
 }
 
-/** Node.js has already raised the limit to the highest allowed value. */
+/** Node.js raises the soft limit to the hard limit at startup, so this sees the limit that a node would have. */
 export function checkOpenFiles(): Finding {
   const { userLimits } = process.report.getReport() as Report;
   const soft = userLimits?.open_files?.soft;

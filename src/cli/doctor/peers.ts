@@ -1,7 +1,7 @@
 /**
  * Checks whether this node and its peers reach each other, belong to one cluster, and agree on the time. Running peers
- * dial a node that they miss. So this check listens in place of the node for a few seconds, and refuses each link once
- * the peer has authenticated.
+ * keep dialing a node that is down. So this check listens on the node's address for a few seconds, and refuses each
+ * link once the peer has authenticated.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ import { fault, ok, warning } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { portTaken } from './ports.ts';
 
-/** A member of the cluster, and its answer to this node. */
+/** A member of the cluster, and the result of dialing it. */
 interface Dialed extends Probe {
   readonly id: NodeId;
   readonly address: string;
@@ -121,7 +121,7 @@ async function dial(
   return { id, address, isWelcome, ...found };
 }
 
-/** Explains why no peer can connect. */
+/** The finding for a failure to listen on the node's address. */
 function judgeListening(error: unknown, runs: boolean): Finding {
   if (!(error instanceof ListenError)) throw error;
   return error.code === 'address-in-use'
@@ -142,7 +142,7 @@ function judgeAddress(listens: string, own: Dialed | undefined, isReached: boole
   );
 }
 
-/** `heard`: whether the peer has dialed this node; null if no peer could connect. */
+/** `inbound`: the peers that have dialed this node; null if this check could not listen. */
 function judgePeer(
   { id, address, answer, reason, isWelcome }: Dialed,
   heard: ReadonlySet<NodeId> | null,
@@ -173,8 +173,8 @@ const TRUST =
 const LATER = 'start the others, and try again';
 
 /**
- * Explains a link to another cluster. The log belongs to the cluster in which it began, so the files cannot be moved to
- * this one.
+ * The advice if a peer belongs to another cluster. A node that has run cannot just get another genesis, because its log
+ * is bound to its cluster.
  */
 function otherCluster({ directory }: CheckedNode): string {
   const hasRun = existsSync(join(directory, MARK));

@@ -1,4 +1,4 @@
-/** Checks the ports for operators and programs that the flags name. */
+/** Checks that the ports of `--admin` and `--etcd` are free. */
 import { list } from '../../base/text.ts';
 import { checkEtcdApi } from '../../server/etcd/api.ts';
 import { formatAddress, listenError, ListenError } from '../../network/address.ts';
@@ -28,7 +28,7 @@ export async function checkPorts(
   return found;
 }
 
-/** Explains that a port is in use. `runs`: whether the node is running, and may itself use the port. */
+/** `runs`: whether the node is running, and may itself use the port. */
 export function portTaken(check: string, where: string, runs: boolean): Finding {
   const text = `${where} is taken by another process`;
   return runs

@@ -1,4 +1,4 @@
-/** Checks the sealing keys of a node, which it needs for programs that speak etcd. */
+/** Checks that a node has the sealing keys that its etcd clients need. */
 import { list } from '../../base/text.ts';
 import { COPY_ADVICE } from '../../client/sealing/seal-error.ts';
 import { missingSealingKeys } from '../../server/missing-sealing-keys.ts';

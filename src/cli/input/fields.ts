@@ -8,7 +8,7 @@ import { EXPIRY_MS_MAX } from '../../key-value/value.ts';
 import type { Notation } from '../output/encode.ts';
 import { parseBytes, parseInt64 } from './values.ts';
 
-/** An error whose message continues a sentence that begins with the place in the input. */
+/** An invalid field. The message has no subject, because the caller prefixes the position in the input. */
 export class FieldError extends Error {
   override readonly name = 'FieldError';
 }
@@ -29,7 +29,7 @@ export class Fields {
     this.#fields = new Map(Object.entries(value));
   }
 
-  /** Takes a field; null if it is missing. */
+  /** Reads a field and marks it as consumed; null if it is missing. */
   #take<T>(name: string, kind: string, fits: (value: unknown) => value is T): T | null {
     const value = this.#fields.get(name);
     this.#fields.delete(name);
@@ -56,8 +56,8 @@ export class Fields {
   }
 
   /**
-   * Takes a 64-bit number as a string, the form in which this program prints such numbers. A JSON number is accepted if
-   * it is exact.
+   * Reads a 64-bit number from a string, the form in which this program prints it. A JSON number is accepted if it is
+   * exact.
    */
   int64(name: string): bigint | null {
     const isExact = (given: unknown): given is string | number =>
@@ -104,7 +104,7 @@ export class Fields {
     );
   }
 
-  /** X1: takes the time at which a value expires, if there is one. */
+  /** X1: reads `ttlMs` or `expiresAtMs`, if one is present. */
   expiry(): Expiry {
     const ttlMs = this.#milliseconds('ttlMs', 1);
     const expiresAtMs = this.#milliseconds('expiresAtMs', 0);
@@ -115,7 +115,7 @@ export class Fields {
     return { ...(ttlMs && { ttlMs }), ...(expiresAtMs !== undefined && { expiresAtMs }) };
   }
 
-  /** Takes a value: bytes, or a counter in the field `counter`. */
+  /** Reads a value: bytes, or a counter in the field `counter`. */
   value(): Value | null {
     const bytes = this.bytes('value', limits.valueBytesMax);
     const counter = this.int64('counter');

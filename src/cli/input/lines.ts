@@ -6,7 +6,7 @@ export interface Line {
   readonly number: number;
   /** The line without surrounding white space, so that a blank line is empty; null if it is not UTF-8. */
   readonly text: string | null;
-  /** Whether a line end follows. It is missing in the last line of a truncated file. */
+  /** Whether the line has a terminator. The last line of a truncated file has none. */
   readonly isEnded: boolean;
   /** The offset in the input after this line, from which the progress is computed. */
   readonly endOffset: number;
@@ -40,7 +40,7 @@ export async function* readLines(
   chunks: AsyncIterable<Uint8Array>,
   { name, bytesMax, advice }: LineOptions,
 ): AsyncGenerator<Line> {
-  /** The pieces of the present line, which are joined once. */
+  /** The pieces of the current line. They are concatenated only once, at its end. */
   let pieces: Uint8Array[] = [];
   let pending = 0;
   let number = 1;
@@ -74,8 +74,8 @@ export async function* readLines(
         if (!isSecondOfPair) yield take(true);
       }
       if (start < chunk.length) isAfterReturn = false;
-      // The bytes are copied, because the stream may reuse the chunk's memory, and a short rest would keep the whole
-      // chunk alive.
+      // The bytes are copied, because the stream may reuse the chunk's memory, and a short remainder would keep the
+      // whole chunk alive.
       add(chunk.slice(start));
       offset = chunkOffset + chunk.length;
     }

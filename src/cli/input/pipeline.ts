@@ -1,5 +1,5 @@
 /**
- * Imports the records of a stream, many at a time and with bounded memory. It knows up to which line all records were
+ * Imports the records of a stream concurrently, with bounded memory. It tracks the line up to which all records were
  * acknowledged. Records with the same key are never in flight together, so the last one in the file wins.
  */
 import { TangaroaError } from '../../client/errors.ts';
@@ -12,7 +12,7 @@ import type { Source } from './source.ts';
 
 export interface PipelineOptions {
   readonly fromLine: number;
-  /** The most records in flight, and the most bytes. A larger record is sent alone. */
+  /** The limits on records and bytes in flight. A record above the byte limit is sent alone. */
   readonly inFlightMax: number;
   readonly inFlightBytesMax: number;
 }
@@ -68,7 +68,7 @@ class Window implements PipelineResult {
     const name = Buffer.from(key).toString('latin1');
     const size = key.length + (typeof value === 'bigint' ? 8 : value.length);
     await this.#inFlight.get(name);
-    // Requests are answered in their order, so the oldest record makes room first.
+    // Requests are answered in order, so the oldest write is the first to free capacity.
     while (this.#isFull(size)) await this.#inFlight.values().next().value;
     this.#bytesInFlight += size;
     const written = this.#write(record, line, size).then(() => {

@@ -16,7 +16,7 @@ expires also has "expiresAtMs", in milliseconds since 1970; to import one, "ttlM
 export const RECORD_LINE_BYTES_MAX: number =
   6 * (limits.valueBytesMax + limits.keyBytesMax) + 1_024;
 
-/** Parses the record in a line. Returns a text if the line is invalid. */
+/** Returns an error message if the line is invalid. */
 export function parseRecord(line: string): KeyValue | string {
   if (line === '{')
     return 'begins a record of several lines: write each record on one line, as jq -c . does';
@@ -29,7 +29,6 @@ export function parseRecord(line: string): KeyValue | string {
   }));
 }
 
-/** A record as a line that `import` can read. */
 export function formatRecord({ key, value, expiresAtMs }: KeyValue): string {
   return `${JSON.stringify({ ...jsonField('key', key), ...jsonValue(value), expiresAtMs })}\n`;
 }

@@ -38,7 +38,9 @@ export async function openSource(name: string, world: World): Promise<Source> {
   }
 }
 
-/** Reads the input. If a signal ends it, the incomplete line is dropped. */
+/**
+ * Converts read errors to CliErrors. After a signal it throws instead of ending, so that an incomplete line is dropped.
+ */
 async function* read(
   name: string,
   chunks: AsyncIterable<Uint8Array>,
@@ -51,7 +53,7 @@ async function* read(
   }
 }
 
-/** Reads a whole source, which may have at most `bytesMax`. */
+/** @throws CliError `input` if the input has more than `bytesMax` */
 export async function readAll(source: Source, bytesMax: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;

@@ -1,6 +1,6 @@
 /**
- * Prints the progress of a configuration change: on standard output what is in force, and on standard error how far the
- * nodes are.
+ * Prints the progress of a configuration change. New epochs go to standard output, and the progress of joining nodes to
+ * standard error.
  */
 import type { ChangeStep } from '../../client/admin/changes.ts';
 import type { Joining } from '../../client/admin/joining.ts';
@@ -15,7 +15,10 @@ export function joiningText({ node, caughtUp, lacks }: Joining): string {
   return caughtUp === null ? `${node}: ${lacks}` : `${node} caught up ${caughtUp} %: ${lacks}`;
 }
 
-/** In a log, a new line appears only when a node lacks something else, or has made another tenth of progress. */
+/**
+ * A key that changes only when a node waits for something else, or has advanced by another tenth. Without a terminal,
+ * progress is printed only when this key changes.
+ */
 function milestone(nodes: readonly Joining[]): string {
   const marks = nodes.map(({ node, caughtUp, lacks }) => {
     if (lacks === null) return node;
@@ -29,10 +32,10 @@ export class ChangeSteps extends TerminalLine {
   readonly #cli: Cli<Partial<Flags>>;
   readonly #history: () => History;
   #milestone = '';
-  /** The epoch that a change of voters began. */
+  /** The joint epoch of a change of voters that is in progress. */
   #joint: number | null = null;
 
-  /** `history`: the configurations known when a step is printed. */
+  /** `history`: returns the configurations that are known when a step is printed. */
   constructor(cli: Cli<Partial<Flags>>, history: () => History) {
     super(cli.err);
     this.#cli = cli;
@@ -47,7 +50,7 @@ export class ChangeSteps extends TerminalLine {
     const before = history[type === 'epoch' ? epoch - 1 : (this.#joint ?? epoch)];
     const after = history[epoch];
     const changes = before && after ? differences(before, after) : [];
-    // A change that was complete at once has already been reported.
+    // A change without a joint epoch was already reported in its `epoch` step.
     const isNews = type === 'epoch' || this.#joint !== null;
     if (type === 'epoch') this.#joint = step.target === null ? null : epoch;
     const fields = { step: type, epoch, ...(isNews ? { changes } : {}) };

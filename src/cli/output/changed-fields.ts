@@ -1,6 +1,7 @@
 /**
- * G3: the whole difference between two configurations, for an administrator who is asked to sign the second one. Its
- * author may hide something in it. So this knows no field by name: it walks both values, and lists whatever differs.
+ * G3: the complete difference between two configurations, for an administrator who is asked to sign the second. Its
+ * author may try to hide a change. So this code has no list of fields: it walks both values, and reports whatever
+ * differs.
  */
 import { toHex } from '../../base/bytes.ts';
 import { fieldsOf } from '../../base/json.ts';
@@ -20,7 +21,7 @@ export interface ChangedField {
 
 type Field = readonly [path: string, value: string];
 
-/** 128 bits: nobody can make another key that begins alike. */
+/** Shows 128 bits of a key, so that nobody can generate another key with the same prefix. */
 const KEY_CHARACTERS = 32;
 
 export function changedFields(

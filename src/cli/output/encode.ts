@@ -1,13 +1,12 @@
-/** Converts bytes and other values for people and programs. */
+/** Formats keys, values and results as text and as JSON. */
 import { fromUtf8, toHex } from '../../base/bytes.ts';
 import type { Item, Provenance, Value } from '../../client/api.ts';
 import { jsonField, jsonValue, showRevision } from '../../client/readable.ts';
 
-/** An object that is printed as JSON. */
 export type Json = Readonly<Record<string, unknown>>;
 export type Notation = 'text' | 'hex' | 'base64';
 
-/** Bytes in a notation. Text that is not UTF-8, or has control characters, is escaped (`\u0000`, `\xff`). */
+/** Formats bytes in an encoding. As text, control characters and invalid UTF-8 are escaped (`\u0000`, `\xff`). */
 export function showBytes(bytes: Uint8Array, notation: Notation): string {
   if (notation === 'hex') return toHex(bytes);
   if (notation === 'base64') return Buffer.from(bytes).toString('base64');

@@ -1,6 +1,6 @@
 /**
- * The output of `show --explain`: two statements side by side, how each leads to the index, and the rules that forbid
- * signing both.
+ * The output of `evidence show --explain`: the two statements side by side, the hash chain from each to the conflicting
+ * index, and the rules that forbid signing both.
  */
 import { toHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
@@ -44,7 +44,7 @@ const ADVICE =
 const WIDTH = 96;
 const LABEL = 14;
 const CELL = 40;
-/** How many headers are shown from each end. Those in between are counted. */
+/** How many headers are shown at each end of a chain. Only the number of the others is shown. */
 const SHOWN_HEADERS = 4;
 const YEAR_10000: number = Date.UTC(10_000, 0);
 
@@ -96,7 +96,10 @@ function sideBySide(evidence: ProvenEvidence, style: Style): string {
 
 const CHAIN = [right('index'), left('kind'), left('leader’s clock'), left('hash'), left('parent')];
 
-/** The table of a chain of headers. `top`: the hash of the last header. Each other hash is in the next header. */
+/**
+ * Formats a chain of headers as a table. `top`: the hash of the last header. The hash of each other header is the
+ * `parent` of the next.
+ */
 function chainTable(headers: readonly Header[], top: string, style: Style): string {
   const rows = headers.map(({ index, kind, timestamp, parent }, at) => {
     // A faulty leader may sign any number as its clock, even one that is not a valid date.
@@ -112,7 +115,7 @@ function chainTable(headers: readonly Header[], top: string, style: Style): stri
   return formatTable(CHAIN, shown, style);
 }
 
-/** The first field of the statement that names the position, in the order in which evidence is checked. */
+/** The name of the statement's first field that holds this position, in the order in which evidence is verified. */
 function fieldOf(testimony: Testimony, index: number, hash: string): string {
   const names =
     testimony.signed.statement.kind === 'append-entries'
@@ -124,7 +127,10 @@ function fieldOf(testimony: Testimony, index: number, hash: string): string {
   return names[at] ?? 'position';
 }
 
-/** How a statement leads to the index: it names the index itself, or a later entry whose hashes lead to it. */
+/**
+ * Explains how a statement commits to the entry at the index: it names that entry, or a later one whose hash chain
+ * includes it.
+ */
 function linkText(
   which: string,
   testimony: Testimony,

@@ -1,4 +1,4 @@
-/** The output of `evidence watch`: the new evidence in each answer. */
+/** The output of `evidence watch`, which prints only what has changed since the previous poll. */
 import { limits } from '../../base/limits.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import { contradictionSentence } from '../../monitoring/health/evidence.ts';
@@ -9,9 +9,9 @@ import { heldJson } from './evidence.ts';
 import { lines } from './text.ts';
 
 /**
- * Remembers what was reported. Memory is bounded, because a faulty node may contradict itself for ever, and claim
- * anything. For each culprit, this reports no more evidence than honest nodes keep. For each node with false claims, it
- * reports only the first one.
+ * Remembers what was already printed. Memory is bounded, because a faulty node can equivocate and make false claims
+ * without end. For each culprit, this prints no more evidence than honest nodes store. For each node, it prints only
+ * the first false claim.
  */
 export class EvidenceWatch {
   readonly #told = new Map<string, Set<string>>();

@@ -1,4 +1,4 @@
-/** Shows evidence: for people in tables that separate proofs from mere claims, and for programs as JSON. */
+/** Formats evidence as JSON, and as tables that separate proofs from unproven claims. */
 import { toHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { UnprovenEvidence } from '../../client/admin/evidence-fetch.ts';
@@ -37,7 +37,6 @@ const UNPROVEN: readonly ColumnOf<UnprovenEvidence>[] = [
   [left('why it proves nothing'), ({ reason }) => reason],
 ];
 
-/** Shows proven evidence in a table, and unproven claims below it. */
 export function evidenceTables(
   { signs, proven, unproven, cluster }: EvidenceView,
   style: Style,

@@ -1,4 +1,4 @@
-/** The nodes and clients that a configuration lists. */
+/** Formats the output of `member list` and `client list`. */
 import { list } from '../../base/text.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import { whyNotSuspended } from '../../consensus/model/exchange.ts';
@@ -36,8 +36,8 @@ export function membersTable(
 }
 
 /**
- * Sentences about problems of nodes, about nodes that cannot be removed (each reason once), and about the replacement
- * of silent and convicted nodes.
+ * The notes below the table of members: faulty nodes, nodes that cannot be removed (each reason once), and standbys
+ * that can replace a voter.
  */
 export function memberSentences(cluster: ClusterStatus): readonly string[] {
   const { nodes, configuration } = cluster;

@@ -21,7 +21,7 @@ export class TerminalLine implements AsyncDisposable {
     const nowMs = this.nowMs();
     if (!this.#sink.isTerminal || nowMs - this.#drawnMs < REDRAW_MS) return;
     this.#drawnMs = nowMs;
-    // A wrapped line could not be cleared.
+    // The text is truncated to the terminal's width, because a wrapped line could not be cleared.
     await this.#sink.write(
       concatBytes(CLEAR_LINE, utf8(textOf().slice(0, this.#sink.columns - 1))),
     );

@@ -1,4 +1,4 @@
-/** The target of `--receipt`. */
+/** Writes receipts to the file that `--receipt` names. */
 import { constants } from 'node:fs';
 import { access, lstat, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -25,7 +25,6 @@ async function isReplaceable(file: string): Promise<boolean> {
   }
 }
 
-/** Writes the receipt of an answer. */
 type WriteReceipt = (answer: Provenance) => Promise<void>;
 
 /**
@@ -50,8 +49,8 @@ export async function receiptTarget(cli: Cli<Partial<Flags>>): Promise<WriteRece
   } catch (error) {
     throw systemError(`write ${name}`, error);
   }
-  // A file is replaced as a whole, so that a web server never shows half a receipt. Other targets are written like with
-  // a shell's `>`.
+  // A regular file is replaced atomically, so that a web server never serves half a receipt. Other targets are written
+  // in place, as by a shell's `>`.
   return async ({ receipt = '' }) => {
     const line = `${receipt}\n`;
     try {

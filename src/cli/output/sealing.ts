@@ -1,4 +1,4 @@
-/** Which prefixes of keys have sealed values, and which sealing keys are in the folder of the cluster. */
+/** Reports which key prefixes have sealed values, and which sealing keys are in the cluster's directory. */
 import { parseSealed } from '../../base/sealed-value.ts';
 import { forShell, list } from '../../base/text.ts';
 import type { Item } from '../../client/api.ts';
@@ -11,7 +11,7 @@ import type { ClusterFiles } from '../cluster/files.ts';
 
 export interface SealedPrefix {
   readonly prefix: string;
-  /** The id of the sealing key that is used here now; null if there is none. */
+  /** The id of the local sealing key that is currently in effect; null if there is none. */
   readonly key: string | null;
   /** Q4: whether nodes refuse plain values. */
   readonly isRequired: boolean;
@@ -19,7 +19,7 @@ export interface SealedPrefix {
 
 interface Sealing {
   readonly prefixes: readonly SealedPrefix[];
-  /** Why the keys here cannot be read; null if they can. */
+  /** Why the local sealing keys cannot be read; null if they can. */
   readonly problem: string | null;
 }
 
@@ -70,7 +70,7 @@ export function sealingTexts({ prefixes, problem }: Sealing): readonly string[] 
   ];
 }
 
-/** A note for each sealing key that these values need, because they are still sealed. */
+/** A note for each missing sealing key that left one of these values sealed. */
 export function unopenedNotes(items: readonly Pick<Item, 'value'>[]): readonly string[] {
   const ids = items.flatMap(({ value }) =>
     typeof value === 'bigint' ? [] : (parseSealed(value)?.keyId ?? []),

@@ -1,4 +1,4 @@
-/** Colours, only for people: on a terminal, without NO_COLOR (no-color.org), and not with TERM=dumb. */
+/** Terminal colours. They are used only on a terminal, and not with NO_COLOR (no-color.org) or TERM=dumb. */
 import { stripVTControlCharacters, styleText } from 'node:util';
 
 export type Style = (format: 'green' | 'red' | 'yellow' | 'bold', text: string) => string;

@@ -1,4 +1,4 @@
-/** Claims of nodes about each other without proof. They may be wrong, or lies. */
+/** Collects unproven claims that nodes make about each other. A claim may be mistaken or deliberately false. */
 import { hears, isSaid } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterStatus, NodeLine } from '../cluster/status.ts';
 import type { Json } from './encode.ts';
@@ -9,11 +9,11 @@ export interface Suspicion {
   /** The nodes that report it; empty if this command itself found it. */
   readonly by: readonly string[];
   readonly text: string;
-  /** Further fields for programs. */
+  /** Additional fields for the JSON output. */
   readonly detail: Json;
 }
 
-/** S1: texts for a voter's reasons. */
+/** S1: describes each reason for which a voter asks for a new term. */
 const REASONS: ReadonlyMap<string, string> = new Map([
   ['silent', 'the leader was silent'],
   ['stalled', 'a request was not executed in time, or the leader was slow'],
@@ -31,7 +31,7 @@ export function suspicionsIn({ nodes }: ClusterStatus): readonly Suspicion[] {
   ];
 }
 
-/** S1: the highest term that each voter wants, and the nodes that report it. */
+/** S1: the highest term that each voter asks for, and the nodes that report this. */
 function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
   const told = lines.flatMap(({ id, report }) =>
     (report?.core.suspicions ?? []).map((suspicion) => ({ ...suspicion, teller: id })),
@@ -51,7 +51,7 @@ function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
   });
 }
 
-/** The same, as far as the voter itself or f+1 nodes report it. */
+/** Like `termRequestsIn`, but only the requests that the voter itself or f+1 nodes report. */
 export function confirmedWishes(cluster: ClusterStatus): readonly Suspicion[] {
   const confirmed = cluster.nodes.map((line): NodeLine => {
     const { id, report } = line;
@@ -68,7 +68,7 @@ export function confirmedWishes(cluster: ClusterStatus): readonly Suspicion[] {
   return wishesIn(confirmed);
 }
 
-/** Other nodes have no link to this node, or receive nothing over it. */
+/** Reports a node if other nodes have no link to it, or receive nothing from it. */
 function silence({ id }: NodeLine, lines: readonly NodeLine[]): readonly Suspicion[] {
   const deaf = lines.flatMap(({ id: by, report }) => {
     const link = report?.links.find(({ peer }) => peer === id);
@@ -87,14 +87,13 @@ export function lagText(entries: number): string {
   return `lags ${grouped(entries)} log ${entries === 1 ? 'entry' : 'entries'} behind`;
 }
 
-/** The node has not applied all entries that f+1 nodes report as committed. */
+/** Reports a node that has not applied all entries that f+1 nodes report as committed. */
 function lagging({ id, lag }: NodeLine): readonly Suspicion[] {
   if (lag === 0) return [];
   const detail = { type: 'lags', entries: lag };
   return [{ about: id, by: [id], text: lagText(lag), detail }];
 }
 
-/** The node does not answer this client. */
 function unreachable({ id, reason }: NodeLine): readonly Suspicion[] {
   if (reason === null) return [];
   const text = `cannot be reached: ${reason}`;

@@ -1,4 +1,4 @@
-/** Tables for people, with a header, columns as wide as their widest cell, and numbers aligned to the right. */
+/** Formats text tables with a header row. Each column is as wide as its widest cell. */
 import { lines } from './text.ts';
 import { visibleLength } from './style.ts';
 import type { Style } from './style.ts';
@@ -6,10 +6,7 @@ import type { Style } from './style.ts';
 export interface Column {
   readonly title: string;
   readonly align: 'left' | 'right';
-  /**
-   * If the table is too wide, columns are omitted in the order of these numbers. A column without a number always
-   * stays.
-   */
+  /** If the table is too wide, the columns with the lowest numbers are dropped first. Infinity means never. */
   readonly leftOut: number;
 }
 
@@ -24,7 +21,6 @@ export function right(title: string, leftOut: number = Infinity): Column {
 /** A column, and the function that returns its text for an item. */
 export type ColumnOf<T> = readonly [Column, (thing: T, style: Style) => string];
 
-/** Creates a table with a row for each item. */
 export function tableOf<T>(
   columns: readonly ColumnOf<T>[],
   things: readonly T[],

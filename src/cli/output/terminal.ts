@@ -1,6 +1,6 @@
 /**
- * Commands print text of other parties: values, reports, files. None of it may control the terminal, so every text that
- * a command writes is escaped here. Only bytes pass unchanged.
+ * Escapes everything that a command writes as text. Values, reports and files come from other parties, and must not
+ * control the terminal. Only byte arrays pass unchanged.
  */
 import { utf8 } from '../../base/bytes.ts';
 import { withoutControls } from '../../base/text.ts';
@@ -9,7 +9,7 @@ import type { Sink } from '../world.ts';
 export const CLEAR_LINE: Uint8Array = utf8('\r\u001b[2K');
 export const CLEAR_SCREEN: Uint8Array = utf8('\u001b[H\u001b[2J');
 
-/** The codes of `style.ts`. They neither hide text nor move the cursor. */
+/** The colour codes of `style.ts` are allowed, because they neither hide text nor move the cursor. */
 // oxlint-disable-next-line no-control-regex
 const COLOUR = /(\u001b\[(?:1|22|3[1239])m)/u;
 
@@ -30,7 +30,7 @@ export function escaping(sink: Sink): Sink {
   };
 }
 
-/** Writes stored data: unchanged for files and programs, as text for a terminal. */
+/** Writes stored data: escaped on a terminal, and unchanged to a file or pipe. */
 export function writeData(sink: Sink, data: string | Uint8Array): Promise<void> {
   const bytes = Buffer.from(data);
   return sink.write(sink.isTerminal ? bytes.toString() : bytes);

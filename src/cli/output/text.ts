@@ -1,4 +1,4 @@
-/** Texts for people: lines, numbers, times, and the answer of a command. */
+/** Formats lines, numbers and times, and prints the result of a command. */
 import { grouped } from '../../base/text.ts';
 import type { Cli, Flags } from '../command.ts';
 import { toPaste } from '../printed-commands.ts';
@@ -7,7 +7,7 @@ import type { Json } from './encode.ts';
 
 export { age, grouped, inBytes } from '../../base/text.ts';
 
-/** Joins lines, each with its newline. */
+/** Ends every line with a newline, including the last. */
 export function lines(texts: readonly string[]): string {
   return texts.map((text) => `${text}\n`).join('');
 }
@@ -50,7 +50,7 @@ export function perSecond(count: number, ms: number): number {
   return ms <= 0 ? 0 : Math.round((count * 1000) / ms);
 }
 
-/** Counts things: `1 record`, `2 records`. */
+/** Formats a count with its noun: `1 record`, `2 records`. */
 export function counted(count: number, noun: string): string {
   return `${grouped(count)} ${noun}${count === 1 ? '' : 's'}`;
 }

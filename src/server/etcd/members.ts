@@ -1,4 +1,4 @@
-/** Knows where programs reach the etcd API of each node. Each node names its own addresses in its report. */
+/** Builds etcd's member list. Each node names the addresses of its own etcd API in its status report. */
 import { isIPv6 } from 'node:net';
 import type { TangaroaClient } from '../../client/client.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
@@ -7,24 +7,22 @@ import { formatAddress, parseAddress } from '../../network/address.ts';
 import { isLoopback } from '../../network/typed-address.ts';
 import { readReport } from '../../wire/report.ts';
 
-/** Nodes answer this question at once, so a short timeout suffices. */
+/** Nodes answer status queries immediately, so a short timeout suffices. */
 const TIMEOUT_MS = 1_000;
-/** The addresses that stand for all addresses of a machine. */
 const ANYWHERE: readonly string[] = ['0.0.0.0', '::'];
 
-/** The addresses of a node. */
 export interface Served {
   /** The address for other nodes, which administrators have signed. */
   readonly address: string;
-  /** The addresses for programs, as the node itself reports them. */
+  /** The addresses of the etcd API, as the node itself reports them. */
   readonly etcd: readonly string[];
-  /** Whether the node runs on the same machine as the node that answers the program. */
+  /** Whether the node runs on the same machine as the node that answers the etcd client. */
   readonly isHere: boolean;
 }
 
 /**
- * The URLs of a node's etcd API that a program can dial. `reached`: the address at which the program has reached the
- * present node. W14: plain URLs are only for programs on the node's machine.
+ * The URLs of a node's etcd API that an etcd client can dial. `reached`: the address at which that client has reached
+ * this node. W14: URLs without TLS are only for clients on the node's machine.
  */
 export function clientUrlsOf({ address, etcd, isHere }: Served, reached: Place): readonly string[] {
   const listed = parseAddress(address)?.host ?? '';

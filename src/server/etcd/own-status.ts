@@ -1,4 +1,4 @@
-/** The status of the node that the etcd API shows, besides the state: the leader, and how much is stored. */
+/** Collects the node status that the etcd API reports: the leader, and the space in use. */
 import { isPrefixFull } from '../../base/space-limit.ts';
 import type { NodeStatus } from '../../etcd/api/ports.ts';
 import { isUp, leadershipIn, ownView, reserveOf } from '../../monitoring/health/cluster-view.ts';

@@ -1,7 +1,7 @@
 /**
- * TLS for the etcd API on addresses other than loopback (W14). The API uses the node's certificate. Each program shows
- * the certificate of a client of the cluster, and has the rights of this client's role. In an encrypted cluster no
- * authority decides whose a certificate is, but the client's listed key.
+ * TLS for the etcd API on addresses other than loopback (W14). The API uses the node's certificate. Each etcd client
+ * presents the certificate of one of the cluster's clients, and gets that client's role. In an encrypted cluster, the
+ * client's listed key proves who owns a certificate, instead of an authority.
  */
 import { constants } from 'node:crypto';
 import type { X509Certificate } from 'node:crypto';
@@ -21,18 +21,18 @@ import { clientIn, isOfPresentKey } from '../../network/tls/owner.ts';
 import type { Owner } from '../../network/tls/owner.ts';
 import type { ApiOptions } from './messages.ts';
 
-/** The same interval as for the node's own files. */
+/** How often certificates are reloaded. The node uses the same interval. */
 const CHECK_MS = 10_000;
 
 /**
- * The same versions as etcd, which uses Go's defaults, because some programs do not support TLS 1.3. Links between
+ * Allows the same versions as etcd (Go's defaults), because some etcd clients do not support TLS 1.3. Links between
  * nodes require TLS 1.3.
  */
 const FOR_PROGRAMS: SecureContextOptions = {
   minVersion: 'TLSv1.2',
   // These are for TLS 1.2. TLS 1.3 has its own list.
   ciphers: ['ECDHE+AESGCM', 'ECDHE+CHACHA20', 'ECDHE+AES128+SHA1', 'ECDHE+AES256+SHA1'].join(':'),
-  // The same options as for links. They also keep a program from showing another certificate later.
+  // The same options as for links. Without renegotiation, a client cannot present another certificate later.
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
 };
 
@@ -43,7 +43,7 @@ interface Listing {
 }
 
 function byListedKeys(listing: Listing): Omit<ServerTls, 'secure'> {
-  // Each call asks for the role of its connection, and finding the signer verifies a signature.
+  // A cache, because each call needs the role of its connection, and finding the signer verifies a signature.
   const signers = new WeakMap<X509Certificate, string | undefined>();
   return {
     hasAuthority: false,
@@ -80,7 +80,7 @@ export async function openApiTls(
   );
   const timer = setInterval(() => void credentials.check(), CHECK_MS);
   timer.unref();
-  // Each call asks for the role of its connection, and finding the owner verifies signatures.
+  // A cache, because each call needs the role of its connection, and finding the owner verifies signatures.
   const owners = new WeakMap<X509Certificate, string | null>();
   return {
     secure: (server) => {
