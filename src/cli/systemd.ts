@@ -28,7 +28,7 @@ export function serviceManager(
         await run(PROGRAM, [state], { env, timeout: TIMEOUT_MS });
       } catch (error) {
         const reason = messageOf(error).trim();
-        log('warn', 'systemd-not-told', `systemd was not told ${state}: ${reason}`);
+        log('warn', 'systemd-not-told', `cannot send ${state} to systemd: ${reason}`);
       }
     });
   };

@@ -24,7 +24,7 @@ function refuse(call: string, instead: string): void {
 }
 
 const TIME = 'use context.now';
-const CHANCE = 'let the client draw it, and put it into the command';
+const CHANCE = 'generate it in the client, and put it into the command';
 
 /**
  * Patches the clock and random functions for the lifetime of the process. They behave as before outside of commands.

@@ -93,7 +93,7 @@ export class MissingEntries {
     const peers = [...links.peers()].filter(([, { connected }]) => connected);
     const { to: head } = gap;
     if (++this.#attempts >= WARN_AFTER && Number.isInteger(Math.log2(this.#attempts)))
-      log('warn', 'entries-missing', `no peer has given back entry ${head.index} yet`, {
+      log('warn', 'entries-missing', `no peer has returned entry ${head.index} yet`, {
         linked: peers.length,
         hash: head.hash,
       });
@@ -132,7 +132,7 @@ export class MissingEntries {
     this.#nextAtMs = clock.now().monotonicMs + (first === undefined ? PAUSE_MS : 0);
     if (first === undefined || gap === undefined) return;
     const peer = this.#asked?.peer;
-    const text = `${peer} gave back ${entries.length} lost entries`;
+    const text = `${peer} returned ${entries.length} lost entries`;
     log('info', 'entries-repaired', text, { peer, from: first.header.index });
     this.#asked = null;
     this.#gaps.pop();

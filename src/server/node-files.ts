@@ -70,7 +70,7 @@ export async function openFiles(
     )
     .catch(failedAs('machine-failed'));
   if (damage.state !== null)
-    log('warn', 'state-damaged', `the state is made anew, since it was damaged: ${damage.state}`);
+    log('warn', 'state-damaged', `the state is rebuilt, because it was damaged: ${damage.state}`);
   const loaded = await openLog(data, { machine, context }).catch(failedAs('store-failed'));
   const { epochs } = loaded;
   // A node that has just joined may have proofs of later epochs than its log.

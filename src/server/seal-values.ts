@@ -107,7 +107,7 @@ async function pageOfEtcd(
   });
   const decoded = decodeAnswer((await client.read(query, call)).result);
   if (!decoded.ok || decoded.value.type !== 'range')
-    throw new Error('the nodes answered another question');
+    throw new Error('the nodes did not answer the range query with a range');
   const items = decoded.value.writes.map((write): StoredValue => ({
     key: write.key,
     value: write.value,

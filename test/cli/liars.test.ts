@@ -17,7 +17,7 @@ it.each(['constructor', '__proto__', 'toString', 'hasOwnProperty'])(
     const report = { core: { suspicions: [{ voter: 'n2', wanted: 3, reason }] }, links: [] };
     const nodes = [{ id: 'n1', report, reason: null, lag: 0 }];
     const [suspicion] = suspicionsIn({ nodes } as unknown as ClusterStatus);
-    expect(suspicion?.text).toBe(`wants term 3: ${reason}`);
+    expect(suspicion?.text).toBe(`asks for term 3: ${reason}`);
   },
 );
 

@@ -56,7 +56,7 @@ test('W1: a client remains if its node is removed, or replaced by one that has a
 });
 
 test('W1: a new node needs a client, unless it replaces a node that had none', () => {
-  const needs = 'to serve programs that speak etcd, delta needs the key of a client, too';
+  const needs = 'to serve etcd clients, delta needs the key of a client, too';
   expect(said({ type: 'add-member', ...NEW })).toContain(needs);
   expect(said({ type: 'add-member', ...NEW }, BARE)).toMatch(/client add delta-client.json$/u);
   expect(said({ type: 'add-member', ...NEW }, SHARED, false)).toBe('');

@@ -190,7 +190,7 @@ describe('status', () => {
     const two = view([report(a), report(b), silent(c), silent(d)]);
     expect(two.hasQuorum).toBe(false);
     expect(statusSentences(two)[0]).toBe(
-      'no quorum: 2 of 4 nodes answer; others hear n3, so writes may succeed',
+      'no quorum: 2 of 4 nodes answer; other nodes reach n3, so writes may succeed',
     );
     const one = view([silent(a), silent(b), silent(c), report(d, { deafTo: IDS })]);
     expect(statusSentences(one)[0]).toBe(
@@ -292,7 +292,7 @@ describe('status', () => {
       report(c),
     ]);
     const sentences = statusSentences(cluster);
-    expect(sentences.filter((text) => text === 'n3 wants term 4: silent')).toHaveLength(1);
+    expect(sentences.filter((text) => text === 'n3 asks for term 4: silent')).toHaveLength(1);
     expect(sentences.filter((text) => text.includes('evidence'))).toEqual([
       'n2 (1) says it holds evidence that n3 signed contradictions: tangaroa evidence list',
       'n1 (2), n2 (1) say they hold evidence that n4 signed contradictions: tangaroa evidence list',

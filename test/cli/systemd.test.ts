@@ -59,7 +59,7 @@ test('a node continues if systemd-notify is missing, and logs this', async () =>
   expect(log).toHaveBeenCalledWith(
     'warn',
     'systemd-not-told',
-    'systemd was not told READY=1: spawn systemd-notify ENOENT',
+    'cannot send READY=1 to systemd: spawn systemd-notify ENOENT',
   );
 });
 

@@ -70,7 +70,7 @@ export async function makeCluster(
     const isOfPlace = known instanceof CliError && known.exit === 'environment';
     if (!isOfPlace || known.hint !== undefined) throw known;
     throw known.extended({
-      hint: 'name another directory, or see who may write there and whether there is room',
+      hint: 'name another directory, or check its permissions and free space',
     });
   }
   await err.write(lines(prefixWarnings(null, cluster.genesis.configuration)));

@@ -121,7 +121,9 @@ export function addCommands(program: CliCommand): void {
 
   keys
     .command('check')
-    .description('Checks a key file: owner, mode, checksum, key; with --cluster also its place.')
+    .description(
+      'Checks a key file: owner, mode, checksum, key; with --cluster, also that the key is listed.',
+    )
     .argument('<file>', 'a key file')
     .option('-c, --cluster <path>', 'directory of a cluster, or its genesis.json')
     .flags(JSON_FLAG)

@@ -161,7 +161,7 @@ export function addCommands(program: CliCommand): void {
     .argument('<file>', 'what --receipt wrote; - is standard input')
     .flags(
       new Option('--of <key>', 'it must be about this key'),
-      new Option('--min-index <index>', 'it must be of this log entry or a later one').argParser(
+      new Option('--min-index <index>', 'it must be from this log entry or a later one').argParser(
         parseInt64,
       ),
       new Option('--max-age <duration>', 'it must not be older').argParser(parseDuration),

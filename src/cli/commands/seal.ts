@@ -315,7 +315,7 @@ export function addCommands(program: CliCommand): void {
 
   seal
     .command('rotate')
-    .description('Adds a new sealing key, which is used from an hour later on.')
+    .description('Adds a new sealing key, which takes effect after an hour.')
     .argument('[prefix]', 'the prefix of its first key')
     .option('--now', 'use it at once: no other machine has the file, or its programs may fail')
     .flags(all, CLUSTER_FLAG, JSON_FLAG)

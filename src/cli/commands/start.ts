@@ -79,7 +79,7 @@ export function addCommands(program: CliCommand): void {
   program
     .command('start')
     .summary('run one node')
-    .description('Runs one node from its data directory until it is told to stop.')
+    .description('Runs one node from its data directory until a signal stops it.')
     .argument('<dir>', 'the data directory of the node, as init makes it')
     .flags(
       ...START_FLAGS,

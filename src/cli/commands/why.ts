@@ -130,7 +130,7 @@ export function addCommands(program: CliCommand): void {
     .summary('explain in a sentence what is wrong')
     .description('Explains why nothing is written, why requests are slow, or why they are refused.')
     .addArgument(new Argument('[question]', 'what is wrong').choices(QUESTIONS))
-    .flags(durationFlag('--look', 'how long to look', LOOK_MS), ...STATUS_FLAGS)
+    .flags(durationFlag('--look', 'how long to observe the nodes', LOOK_MS), ...STATUS_FLAGS)
     .addHelpText('after', EXAMPLES)
     .run(inSession('local', why));
 }

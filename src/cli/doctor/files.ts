@@ -60,7 +60,11 @@ async function judgeFiles(
     case 'refuses':
       return fault('files', opening.reason, REFUSED);
     case 'mends':
-      return warning('files', opening.reason, 'start the node: it mends that with its peers');
+      return warning(
+        'files',
+        opening.reason,
+        'start the node: it repairs this with the help of its peers',
+      );
     case 'needs-machine': {
       const text = `they are of the machine ${opening.name}`;
       return warning('files', text, 'only a program that has this machine can start the node');
@@ -143,7 +147,8 @@ function judge(
   const problem = faultOf(times, now);
   if (problem === null) return ok(check, `valid until ${dayOf(times.endMs)}`);
   const make = isValidAt(now, times) ? warning : fault;
-  const advice = 'renew it, unless the clock is wrong: others refuse one out of its time';
+  const advice =
+    'renew it, unless the clock is wrong: others refuse it outside its validity period';
   return make(check, `${subject} ${problem}`, advice);
 }
 

@@ -36,7 +36,7 @@ export async function checkDisk(directory: string, heartbeatMs: number): Promise
   const gibibytes = (room / 1_073_741_824).toFixed(1);
   const text = `a synced write takes ${shownMs(medianMs)}, at worst ${shownMs(worstMs)}; ${gibibytes} GiB are free`;
   if (room < ROOM_BYTES_MIN)
-    return fault('disk', text, 'make room: a node stops when its disk is full');
+    return fault('disk', text, 'free some space: a node stops when its disk is full');
   if (medianMs >= heartbeatMs)
     return fault('disk', text, `use another disk: heartbeats come every ${heartbeatMs} ms`);
   const advice = 'every write waits for that: use a faster disk, or one without other work';

@@ -42,7 +42,7 @@ interface Dialed extends Probe {
   readonly isWelcome: boolean;
 }
 
-const LOOKING = reject('stopping', 'tangaroa doctor looks at this node, which does not run yet');
+const LOOKING = reject('stopping', 'tangaroa doctor is checking this node, which does not run yet');
 
 /**
  * Checks all peers. `listen`: the address on which the node listens, or will listen. `runs`: whether it is running now.
@@ -214,5 +214,5 @@ function judgeClock({ self, known }: CheckedNode, peers: readonly Dialed[]): Fin
     return (own === undefined ? warning : fault)('clock', describeDifference(first), advice);
   return readings.length > 0 || peers.length === 0
     ? ok('clock', "in step with the peers' clocks")
-    : warning('clock', 'not compared, since no peer tells its time', LATER);
+    : warning('clock', 'not compared, since no peer reports its time', LATER);
 }

@@ -16,7 +16,7 @@ export function checkSealing({ directory, self, known }: CheckedNode): readonly 
     files = readSealingFiles(directory);
   } catch (error) {
     if (!(error instanceof KeyFileError)) throw error;
-    return [fault(CHECK, error.message, 'the node does not serve programs that speak etcd')];
+    return [fault(CHECK, error.message, 'the node does not serve etcd clients')];
   }
   const prefixes = files.map(({ prefix }) => prefix);
   const missing = missingSealingKeys(known.configuration, self, prefixes);

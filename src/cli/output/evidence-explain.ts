@@ -153,11 +153,13 @@ export function explainEvidence(evidence: HeldEvidence, style: Style): string {
   const rules = Object.entries(RULES[kind]).map(([rule, text]) => wrap(text, WIDTH, `  ${rule}  `));
   return [
     `${wrap(`${contradictionSentence(evidence)}.`, WIDTH)}id ${evidence.id}\n`,
-    `${sideBySide(evidence, style)}${wrap('≠ is the contradiction. ~ differs, which by itself would be allowed.', WIDTH)}`,
+    `${sideBySide(evidence, style)}${wrap('≠ is the contradiction. ~ differs, which alone would be allowed.', WIDTH)}`,
     linkText('first statement', body.first, { index, hash: hashes[0] }, style),
     linkText('second statement', body.second, { index, hash: hashes[1] }, style),
     `${style('bold', 'Why no honest node signs both (docs/protocol.md)')}\n${rules.join('')}`,
     `${style('bold', 'What it means')}\n${wrap(MEANING, WIDTH)}${wrap(ADVICE, WIDTH)}`,
-    ...(heldBy.length === 0 ? [] : [`Held by ${heldBy.join(', ')}, by their own word.\n`]),
+    ...(heldBy.length === 0
+      ? []
+      : [`Held by ${heldBy.join(', ')}, according to their own reports.\n`]),
   ].join('\n');
 }

@@ -59,7 +59,7 @@ export function evidenceTables(
     ],
     suspicions.length === 0 && ['SUSPICION: none', 'No node is called slow or silent.\n'],
     suspicions.length > 0 && [
-      'SUSPICION: by one word alone, never proof; a slow network looks the same',
+      'SUSPICION: unverified claims, never proof; a slow network looks the same',
       tableOf(SUSPICION, suspicions, style),
     ],
     diverged.length > 0 && [

@@ -19,7 +19,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ['stalled', 'a request was not executed in time, or the leader was slow'],
   ['rogue', 'the leader broke the protocol under its own signature'],
   ['resigned', 'the leader gave up its term'],
-  ['joined', 'f+1 other voters want it'],
+  ['joined', 'f+1 other voters ask for it'],
 ]);
 
 export function suspicionsIn({ nodes }: ClusterStatus): readonly Suspicion[] {
@@ -45,7 +45,7 @@ function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
     return {
       about,
       by: newest.map(({ teller }) => teller),
-      text: `wants term ${grouped(wanted)}: ${REASONS.get(reason) ?? reason}`,
+      text: `asks for term ${grouped(wanted)}: ${REASONS.get(reason) ?? reason}`,
       detail: { type: 'wants-term', wanted, reason },
     };
   });
@@ -78,9 +78,9 @@ function silence({ id }: NodeLine, lines: readonly NodeLine[]): readonly Suspici
   if (deaf.length === 0) return [];
   const agoMs = Math.min(...deaf.map(({ lastHeardAgoMs }) => lastHeardAgoMs));
   const isNever = agoMs === Infinity;
-  const when = isNever ? 'never since they started' : `${age(agoMs)} ago for the last time`;
+  const when = isNever ? 'no message since they started' : `last message ${age(agoMs)} ago`;
   const detail = { type: 'silent', lastHeardAgoMs: isNever ? null : agoMs };
-  return [{ about: id, by: deaf.map(({ by }) => by), text: `is not heard: ${when}`, detail }];
+  return [{ about: id, by: deaf.map(({ by }) => by), text: `is silent: ${when}`, detail }];
 }
 
 export function lagText(entries: number): string {
