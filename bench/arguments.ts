@@ -1,9 +1,9 @@
 /** The command line of the benchmark. */
 import { parseDuration } from '../src/cli/input/values.ts';
-import { parseFlags, positive, UsageError, wholeNumber } from './flags.ts';
+import { parseFlags, parseIntegerFlag, parsePositiveFlag, UsageError } from './flags.ts';
 
-/** null: a report's own */
-export type Options = ReturnType<typeof readArguments>;
+/** An option is null if its flag was not given. The report's default then applies. */
+export type BenchOptions = ReturnType<typeof parseBenchArguments>;
 
 const DEFAULT_REPORT = 'workloads';
 /** The longest delay to simulate. No link on Earth takes longer, not even one by satellite. */
@@ -35,20 +35,19 @@ const FLAGS = {
   help: { type: 'boolean', short: 'h', default: false },
 } as const;
 
-function wholeNumbers(
+function parseIntegerList(
   flag: string,
   text: string | undefined,
   max: number,
 ): readonly number[] | null {
   if (text === undefined) return null;
-  const numbers = text.split(',').map((one) => wholeNumber(flag, one.trim(), max) ?? 0);
+  const numbers = text.split(',').map((one) => parseIntegerFlag(flag, one.trim(), max) ?? 0);
   if (new Set(numbers).size !== numbers.length)
     throw new UsageError(`${flag} names one number twice: '${text}'`);
   return numbers;
 }
 
-/** @returns milliseconds */
-function delay(text: string | undefined): number | null {
+function parseDelayMs(text: string | undefined): number | null {
   if (text === undefined) return null;
   try {
     const delayMs = parseDuration(text);
@@ -59,7 +58,7 @@ function delay(text: string | undefined): number | null {
   throw new UsageError(`--delay takes a time from 1ms to ${DELAY_MS_MAX}ms, not '${text}'`);
 }
 
-function subjects(text: string | undefined): readonly string[] | null {
+function parseSubjectNames(text: string | undefined): readonly string[] | null {
   if (text === undefined) return null;
   const names = text.split(',').map((name) => name.trim());
   if (new Set(names).size !== names.length)
@@ -67,12 +66,8 @@ function subjects(text: string | undefined): readonly string[] | null {
   return names;
 }
 
-/**
- * @param args without the program's own name
- * @param reports that there are
- * @throws UsageError that says what is wrong
- */
-export function readArguments(args: readonly string[], reports: readonly string[]) {
+/** Parses the arguments that follow the program's name. Throws a `UsageError` if one is invalid. */
+export function parseBenchArguments(args: readonly string[], reports: readonly string[]) {
   const { values, positionals } = parseFlags(args, FLAGS);
   const [report = DEFAULT_REPORT, ...rest] = positionals;
   if (rest.length > 0) throw new UsageError(`one report at a time, not also '${rest.join(' ')}'`);
@@ -83,19 +78,19 @@ export function readArguments(args: readonly string[], reports: readonly string[
     help: values.help,
     quick: values.quick,
     processes: values.processes,
-    seconds: positive('--seconds', values.seconds, 3_600),
-    warmUpSeconds: positive('--warm-up', values['warm-up'], 600),
-    rounds: wholeNumber('--rounds', values.rounds, 1_000),
-    minutes: positive('--minutes', values.minutes, 24 * 60),
-    kills: wholeNumber('--kills', values.kills, 10_000),
-    puts: wholeNumber('--puts', values.puts, 1_000_000_000),
-    keys: wholeNumber('--keys', values.keys, 100_000_000),
-    valueBytes: wholeNumber('--value-bytes', values['value-bytes'], 1_048_576),
-    clients: wholeNumber('--clients', values.clients, 512),
-    delayMs: delay(values.delay),
-    inFlight: wholeNumbers('--in-flight', values['in-flight'], 16_384),
-    rates: wholeNumbers('--rates', values.rates, 1_000_000),
-    subjects: subjects(values.subjects),
+    seconds: parsePositiveFlag('--seconds', values.seconds, 3_600),
+    warmUpSeconds: parsePositiveFlag('--warm-up', values['warm-up'], 600),
+    rounds: parseIntegerFlag('--rounds', values.rounds, 1_000),
+    minutes: parsePositiveFlag('--minutes', values.minutes, 24 * 60),
+    kills: parseIntegerFlag('--kills', values.kills, 10_000),
+    puts: parseIntegerFlag('--puts', values.puts, 1_000_000_000),
+    keys: parseIntegerFlag('--keys', values.keys, 100_000_000),
+    valueBytes: parseIntegerFlag('--value-bytes', values['value-bytes'], 1_048_576),
+    clients: parseIntegerFlag('--clients', values.clients, 512),
+    delayMs: parseDelayMs(values.delay),
+    inFlight: parseIntegerList('--in-flight', values['in-flight'], 16_384),
+    rates: parseIntegerList('--rates', values.rates, 1_000_000),
+    subjects: parseSubjectNames(values.subjects),
     data: values.data ?? null,
     directory: values.directory ?? null,
     json: values.json ?? null,

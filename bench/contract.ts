@@ -3,94 +3,91 @@
  * texts about them. To add rows, as `ablation/index.ts` does, write subjects: each says what to start, and which
  * driver talks to it.
  */
-import type { Children } from './cluster/children.ts';
+import type { ProcessSupervisor } from './cluster/supervisor.ts';
 
-/** a process that belongs to a cluster */
-export interface Proc {
+export interface ClusterProcess {
   name: string;
   pid: number;
 }
 
 /**
- * A running cluster. `driver` is the URL of a module that exports `connect` (see `Driver`). The load's own process
- * loads it, and passes it `target` as JSON.
+ * A running cluster. `driver` is the URL of a module that exports `connect` (see `LoadDriver`). The load generator
+ * imports it, and passes it `target` as JSON.
  */
-export interface Cluster {
+export interface RunningCluster {
   driver: string;
   target: unknown;
-  /** those that run now */
-  processes: () => readonly Proc[];
-  /** worst event-loop delay in ms of each process since this was last asked; empty if a process does not report it */
+  /** Lists the processes that are running now. */
+  processes: () => readonly ClusterProcess[];
+  /** Returns the worst event-loop delay in ms since the previous call, for each process that reports one. */
   loopDelays: () => Promise<Readonly<Record<string, number>>>;
-  /** rejects when a process ends unexpectedly */
+  /** Rejects when a process ends unexpectedly. */
   failure: Promise<never>;
-  /** accepts that the next process ends by SIGKILL */
+  /** Announces a SIGKILL, so that it does not count as a failure. */
   expectKill: () => void;
-  /** starts a process again once it has ended */
+  /** Waits until the process has ended, and starts it again. */
   restart: (name: string) => Promise<void>;
-  /** ends all processes; may be called twice */
+  /** Ends all processes. It is safe to call this twice. */
   stop: () => Promise<void>;
 }
 
 /** A subject of a measurement: a system with a number of nodes. */
-export interface Subject {
-  /** for files: `tangaroa:4` */
+export interface BenchSubject {
+  /** Such as `tangaroa:4`. */
   id: string;
-  /** for people: `Tangaroa, 4 nodes` */
+  /** Such as `Tangaroa, 4 nodes`. */
   label: string;
   nodes: number;
-  /** in an empty directory, so that every round finds the same state */
-  start: (directory: string, nodes: number, context: StartContext) => Promise<Cluster>;
+  /** Starts a cluster in an empty directory, so that every round begins with the same state. */
+  start: (
+    directory: string,
+    nodes: number,
+    context: ClusterStartContext,
+  ) => Promise<RunningCluster>;
 }
 
-export interface StartContext {
+export interface ClusterStartContext {
   stop: AbortSignal;
-  /** every process is started through it */
-  children: Children;
-  /** how many writers the load will be */
+  children: ProcessSupervisor;
+  /** The number of client keys that the load generator needs. */
   clientKeys: number;
-  /**
-   * where nodes and clients are far from each other: the ports that they have to use instead of those that a process
-   * listens at
-   */
-  reach?: (targets: readonly number[]) => Promise<readonly number[]>;
+  /** Present if links have a delay. Maps the ports that nodes listen on to the relay's ports that others must dial. */
+  relayPorts?: (targets: readonly number[]) => Promise<readonly number[]>;
 }
 
-export type Operation =
+export type WorkloadOperation =
   'put' | 'put-receipt' | 'get' | 'get-ordered' | 'get-local' | 'mixed' | 'import' | 'none';
 
 /** A load: a number of operations in flight (closed loop), a number due each second (open loop), or none. */
 export interface Workload {
-  /** for files: `put-256` */
+  /** Such as `put-200-256`. */
   id: string;
-  /** for people */
   label: string;
-  /** rows of one group make one line of a plot */
+  /** The rows of one group form one line of a plot. */
   group: string;
-  operation: Operation;
+  operation: WorkloadOperation;
   loop:
     { type: 'closed'; inFlight: number } | { type: 'open'; perSecond: number } | { type: 'rest' };
-  /** keys (for etcd: connections) that take turns in sending the operations */
+  /** The number of client keys (for etcd: connections) that send the operations in turn. */
   clients: number;
   valueBytes: number;
-  /** that are written, and exist before */
+  /** The number of keys that the workload writes to. All of them exist before it starts. */
   keys?: number;
-  /** of `import`: JSON lines with `key` and `value`; the row ends when all are written */
+  /** The file for `import`: JSON lines with `key` and `value`. The measurement ends when all are written. */
   dataFile?: string;
 }
 
-export interface Row {
+export interface BenchRow {
   id: string;
-  subject: Subject;
+  subject: BenchSubject;
   workload: Workload;
 }
 
 /** The result of `connect(target, count)`, which each driver module exports. */
-export interface Driver {
-  /** as many as requested */
+export interface LoadDriver {
   clients: readonly DriverClient[];
-  /** what each node that answers in time counted */
-  counts: (timeoutMs?: number) => Promise<Readonly<Record<string, NodeCounts>>>;
+  /** Returns the counters of each node that answers in time. */
+  counts: (timeoutMs?: number) => Promise<Readonly<Record<string, NodeCounters>>>;
 }
 
 /**
@@ -99,28 +96,28 @@ export interface Driver {
  */
 export interface DriverClient {
   put: (key: string, value: Uint8Array) => Promise<unknown>;
-  /** rejects if the system has no receipts */
+  /** Rejects if the system has no receipts. */
   putWithReceipt: (key: string, value: Uint8Array) => Promise<unknown>;
-  /** linearizable */
+  /** A linearizable read. */
   get: (key: string) => Promise<number | null>;
-  /** the same, but through the log if the system also has a way around it */
+  /** A linearizable read through the log. It equals `get` if the system has only one kind. */
   getOrdered: (key: string) => Promise<number | null>;
-  /** the answer of a single node */
+  /** A read from a single node. */
   getLocal: (key: string) => Promise<number | null>;
 }
 
-/** Growing counters and the state of a node. The node defines the names of its counters. */
-export interface NodeCounts {
+/** The state and the cumulative counters of a node. The node defines the names of its counters. */
+export interface NodeCounters {
   leader: string | null;
   term: number;
-  /** how often its timeouts were doubled (S3); 0 if the system never does this */
+  /** How often the node has doubled its timeouts (S3). It is 0 for systems without backoff. */
   backoff: number;
-  /** index */
+  /** The index of the last applied entry. */
   applied: number;
   counters: Readonly<Record<string, number>>;
 }
 
-export interface Pace {
+export interface RoundTiming {
   rounds: number;
   seconds: number;
   warmUpSeconds: number;

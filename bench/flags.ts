@@ -4,14 +4,13 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import type { ParseArgsConfig } from 'node:util';
 
-/** Reports wrong arguments. */
 export class UsageError extends Error {}
 
-/** Stands for a file's name. */
+/** The file name that selects standard output. */
 export const STANDARD_OUTPUT = '-';
 
 /** `--json` alone means standard output. */
-function completed(args: readonly string[]): string[] {
+function withDefaultJsonTarget(args: readonly string[]): string[] {
   return args.flatMap((arg, at) => {
     const next = args[at + 1];
     const isAlone = arg === '--json' && (next === undefined || next.startsWith('--'));
@@ -19,16 +18,13 @@ function completed(args: readonly string[]): string[] {
   });
 }
 
-/**
- * @param args without the program's own name
- * @throws UsageError for flags that there are not
- */
+/** Parses the arguments that follow the program's name. Throws a `UsageError` for an unknown flag. */
 export function parseFlags<Flags extends NonNullable<ParseArgsConfig['options']>>(
   args: readonly string[],
   options: Flags,
 ): ReturnType<typeof parseArgs<{ options: Flags; allowPositionals: true }>> {
   try {
-    return parseArgs({ args: completed(args), options, allowPositionals: true });
+    return parseArgs({ args: withDefaultJsonTarget(args), options, allowPositionals: true });
   } catch (error) {
     // Keeps only the first sentence, because Node's advice has three lines.
     const [first = ''] = messageOf(error).split('. ');
@@ -36,8 +32,8 @@ export function parseFlags<Flags extends NonNullable<ParseArgsConfig['options']>
   }
 }
 
-/** @returns null: not given */
-export function wholeNumber(
+/** Returns null if the flag was not given. */
+export function parseIntegerFlag(
   flag: string,
   text: string | undefined,
   max: number,
@@ -50,8 +46,12 @@ export function wholeNumber(
   return number;
 }
 
-/** @returns null: not given */
-export function positive(flag: string, text: string | undefined, max: number): number | null {
+/** Returns null if the flag was not given. */
+export function parsePositiveFlag(
+  flag: string,
+  text: string | undefined,
+  max: number,
+): number | null {
   if (text === undefined) return null;
   const number = Number(text);
   if (!/^\d+(\.\d+)?$/u.test(text) || !(number > 0) || number > max)
@@ -59,8 +59,8 @@ export function positive(flag: string, text: string | undefined, max: number): n
   return number;
 }
 
-/** Reports a RangeError of `use` as a wrong argument, such as a name that does not exist. */
-export async function asUsage<T>(use: () => T | Promise<T>): Promise<T> {
+/** Converts a `RangeError` that `use` throws, for example for an unknown name, into a `UsageError`. */
+export async function withUsageErrors<T>(use: () => T | Promise<T>): Promise<T> {
   try {
     return await use();
   } catch (error) {
@@ -68,12 +68,8 @@ export async function asUsage<T>(use: () => T | Promise<T>): Promise<T> {
   }
 }
 
-/**
- * Reads a file that `--json` wrote, which has one line.
- *
- * @throws RangeError if the file has another format
- */
-export function readWritten(file: string, format: string): unknown {
+/** Reads a file that `--json` wrote. Throws a `RangeError` if the file is unreadable or has another format. */
+export function readResultJson(file: string, format: string): unknown {
   let read: { readonly format?: unknown } | null;
   try {
     read = JSON.parse(readFileSync(file, 'utf8')) as typeof read;
@@ -85,8 +81,8 @@ export function readWritten(file: string, format: string): unknown {
   return read;
 }
 
-/** Says why a command ended, and returns whether its arguments were wrong. */
-export function tellFailure(command: string, error: unknown): boolean {
+/** Prints why a command failed. Returns true if the cause was a wrong argument. */
+export function printFailure(command: string, error: unknown): boolean {
   const isUsage = error instanceof UsageError;
   const hint = isUsage ? ` (npm run ${command} -- --help)` : '';
   process.stderr.write(`${command}: ${messageOf(error)}${hint}\n`);

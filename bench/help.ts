@@ -1,4 +1,4 @@
-export function helpText(reports: readonly { name: string; summary: string }[]): string {
+export function benchHelpText(reports: readonly { name: string; summary: string }[]): string {
   const lines = reports.map(({ name, summary }) => `  ${name.padEnd(12)}${summary}`);
   return `npm run bench -- [report] [options]
 

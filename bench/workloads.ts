@@ -1,15 +1,15 @@
 /** The workloads: the operations that clients send to a cluster, and how many at once. */
-import type { Operation, Workload } from './contract.ts';
+import type { Workload, WorkloadOperation } from './contract.ts';
 import { formatTick } from './text/format.ts';
 
-/** C2: how many numbers of one client key may be open at once. More operations in flight need more keys. */
-const WINDOW_OF_A_KEY = 256;
+/** C2: how many operations one client key may have in flight. More operations need more keys. */
+const SESSION_WINDOW = 256;
 /** The clients of an open loop. It needs enough of them to fall behind without reaching the sessions' windows. */
 const OPEN_CLIENTS = 4;
 
-const clientsFor = (inFlight: number) => Math.ceil(inFlight / WINDOW_OF_A_KEY);
+const clientsFor = (inFlight: number) => Math.ceil(inFlight / SESSION_WINDOW);
 
-const OPERATIONS: Readonly<Record<Operation, string>> = {
+const OPERATIONS: Readonly<Record<WorkloadOperation, string>> = {
   put: 'put',
   'put-receipt': 'put with a receipt',
   get: 'get, linearizable',
@@ -22,13 +22,17 @@ const OPERATIONS: Readonly<Record<Operation, string>> = {
 
 const sizeOf = (bytes: number) => (bytes % 1024 === 0 ? `${bytes / 1024} KiB` : `${bytes} B`);
 
-function nameOf(operation: Operation, valueBytes: number): string {
+function nameOf(operation: WorkloadOperation, valueBytes: number): string {
   if (operation === 'put') return `put ${sizeOf(valueBytes)}`;
   const name = OPERATIONS[operation];
   return operation === 'put-receipt' ? `${name}, ${sizeOf(valueBytes)}` : name;
 }
 
-export function closed(operation: Operation, inFlight: number, valueBytes: number): Workload {
+export function closedLoopWorkload(
+  operation: WorkloadOperation,
+  inFlight: number,
+  valueBytes: number,
+): Workload {
   const name = nameOf(operation, valueBytes);
   return {
     id: `${operation}-${valueBytes}-${inFlight}`,
@@ -42,7 +46,7 @@ export function closed(operation: Operation, inFlight: number, valueBytes: numbe
 }
 
 /** The same load, spread over a number of client keys. */
-export function fromClients(workload: Workload, clients: number): Workload {
+export function withClientKeys(workload: Workload, clients: number): Workload {
   const keys = `${clients} client keys`;
   return {
     ...workload,
@@ -53,8 +57,7 @@ export function fromClients(workload: Workload, clients: number): Workload {
   };
 }
 
-/** @param perSecond puts */
-export function open(perSecond: number, valueBytes: number): Workload {
+export function openLoopWorkload(perSecond: number, valueBytes: number): Workload {
   return {
     id: `put-${valueBytes}-open-${perSecond}`,
     label: `put ${sizeOf(valueBytes)}, ${formatTick(perSecond)} due each second`,
@@ -66,17 +69,16 @@ export function open(perSecond: number, valueBytes: number): Workload {
   };
 }
 
-export function importOf(dataFile: string): Workload {
-  const inFlight = WINDOW_OF_A_KEY;
+export function importWorkload(dataFile: string): Workload {
+  const inFlight = SESSION_WINDOW;
   return {
-    ...closed('import', inFlight, 0),
+    ...closedLoopWorkload('import', inFlight, 0),
     id: `import-${inFlight}`,
     dataFile,
   };
 }
 
-/** An idle cluster, to which no client sends anything. */
-export const AT_REST: Workload = {
+export const IDLE_WORKLOAD: Workload = {
   id: 'rest',
   label: OPERATIONS.none,
   group: OPERATIONS.none,
@@ -86,7 +88,6 @@ export const AT_REST: Workload = {
   valueBytes: 0,
 };
 
-/** @returns how many clients the largest needs */
-export function clientsOf(workloads: readonly Workload[]): number {
+export function maxClientCount(workloads: readonly Workload[]): number {
   return Math.max(...workloads.map(({ clients }) => clients));
 }

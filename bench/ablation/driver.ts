@@ -1,13 +1,12 @@
 /** The client library, with the trust that the configured step of the ablation gives to nodes. */
 import { nodeClientDeps } from '../../src/server/index.ts';
-import { connectWith } from '../load/drivers/tangaroa.ts';
-import type { Target } from '../load/drivers/tangaroa.ts';
-import { rungOf } from './rungs.ts';
+import { connectWithDeps } from '../load/drivers/tangaroa.ts';
+import type { TangaroaTarget } from '../load/drivers/tangaroa.ts';
+import { findAblationStep } from './steps.ts';
 
-type AblationTarget = Target & { rung: string };
+type AblationTarget = TangaroaTarget & { step: string };
 
-/** @param count of clients */
-export function connect(target: AblationTarget, count: number) {
-  const { makeTrust } = rungOf(target.rung);
-  return connectWith(target, count, { ...nodeClientDeps(), makeTrust });
+export function connect(target: AblationTarget, clientCount: number) {
+  const { makeTrust } = findAblationStep(target.step);
+  return connectWithDeps(target, clientCount, { ...nodeClientDeps(), makeTrust });
 }

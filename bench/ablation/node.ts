@@ -1,12 +1,12 @@
-/** A node's process, assembled for a step (rung) of the ablation: `node.js DIRECTORY RUNG`. */
+/** The program of a node that is assembled for one step of the ablation: `node.js DIRECTORY STEP`. */
 import process from 'node:process';
-import { makeLog } from '../../src/platform/log.ts';
 import { collectSeldom } from '../../src/platform/heap.ts';
+import { makeLog } from '../../src/platform/log.ts';
 import { startNode } from '../../src/server/node.ts';
-import { rungOf } from './rungs.ts';
+import { findAblationStep } from './steps.ts';
 
-const [directory = '', rung = ''] = process.argv.slice(2);
-const { compose } = rungOf(rung);
+const [directory = '', stepId = ''] = process.argv.slice(2);
+const { compose } = findAblationStep(stepId);
 collectSeldom();
 const node = await startNode({ directory }, { log: makeLog({ level: 'info' }), compose });
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void node.stop());

@@ -1,6 +1,6 @@
 /**
- * Adds signatures to plain Raft: an envelope with the sender's signature around each frame, and, if the rung demands
- * it, a check of the clients' signatures on the requests inside. `raftWire` knows nothing of this.
+ * Adds signatures to plain Raft: an envelope with the sender's signature around each frame, and, in later steps of the
+ * ablation, a check of the clients' signatures on the requests inside. Both wrap `raftWire`, which stays unchanged.
  */
 import { decode } from '../../src/base/binary.ts';
 import { Writer } from '../../src/base/writer.ts';
@@ -17,11 +17,10 @@ type Wire = PeerWire<RaftMessage>;
 const SIGNATURE_BYTES = UNSIGNED.length;
 
 /**
- * Turns each frame into signer ‖ signature ‖ frame. The signature covers the frame's digest, as Tangaroa's statements
- * contain digests of what travels beside them. The sender signs a frame once for all receivers, and each receiver
- * verifies it.
+ * Turns each frame into signer ‖ signature ‖ frame. The signature covers the frame's digest, because Tangaroa also
+ * signs digests instead of payloads. The sender signs a frame once for all receivers, and each receiver verifies it.
  */
-export function signedWire(
+export function withPeerSignatures(
   inner: Wire,
   { self, keys: own, genesis }: NodeData,
   { ed25519, digest }: { ed25519: Ed25519; digest: Digest },
@@ -65,8 +64,8 @@ export function signedWire(
   };
 }
 
-/** A follower accepts only requests that their clients signed, whoever passes them on (N2). */
-export function requestsChecked(inner: Wire, verifier: Verifier): Wire {
+/** A follower accepts only requests that their clients signed, no matter which node forwards them (N2). */
+export function withRequestVerification(inner: Wire, verifier: Verifier): Wire {
   return {
     ...inner,
     verify: (message, proven) => {

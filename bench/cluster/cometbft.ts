@@ -5,19 +5,19 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { makeCluster } from './process-cluster.ts';
 import { freePorts } from '../../src/network/free-ports.ts';
-import type { StartContext } from '../contract.ts';
+import type { ClusterStartContext, RunningCluster } from '../contract.ts';
 import { compiledModuleUrl, REPOSITORY_URL } from '../paths.ts';
-import type { Children } from './children.ts';
+import { startProcessCluster } from './process-cluster.ts';
+import type { ProcessSupervisor } from './supervisor.ts';
 
 const PROGRAM = 'cometbft';
 const SETTINGS = fileURLToPath(new URL('bench/cluster/cometbft.toml', REPOSITORY_URL));
 const DRIVER = compiledModuleUrl('load/drivers/cometbft');
-/** In the list of peers, each id stands before the node's address. */
+/** In the list of peers, each id precedes the node's address. */
 const NODE_ID = /[0-9a-f]{40}(?=@)/gu;
 
-/** @returns its version, or null where it is not installed */
+/** Returns null if CometBFT is not installed. */
 export function cometbftVersion(): string | null {
   const { status, stdout } = spawnSync(PROGRAM, ['version'], { encoding: 'utf8', timeout: 10_000 });
   return status === 0 ? stdout.trim() : null;
@@ -27,7 +27,7 @@ export function cometbftVersion(): string | null {
 async function makeHomes(
   directory: string,
   nodes: number,
-  children: Children,
+  children: ProcessSupervisor,
 ): Promise<readonly { name: string; home: string; id: string }[]> {
   const args = ['testnet', '--v', String(nodes), '--o', directory, '--config', SETTINGS];
   const testnet = children.spawn('testnet', PROGRAM, args, {
@@ -42,8 +42,11 @@ async function makeHomes(
   });
 }
 
-/** @param directory an empty one */
-export async function startCometbft(directory: string, nodes: number, { children }: StartContext) {
+export async function startCometbft(
+  directory: string,
+  nodes: number,
+  { children }: ClusterStartContext,
+): Promise<RunningCluster> {
   const homes = await makeHomes(directory, nodes, children);
   const ports = await freePorts('127.0.0.1', 2 * nodes);
   const members = homes.map((home, at) => ({
@@ -52,7 +55,7 @@ export async function startCometbft(directory: string, nodes: number, { children
     peer: `127.0.0.1:${ports[2 * at + 1]}`,
   }));
   const peers = members.map(({ id, peer }) => `${id}@${peer}`).join(',');
-  return makeCluster({
+  return startProcessCluster({
     driver: DRIVER.href,
     target: { endpoints: members.map(({ name, client }) => ({ name, address: client })) },
     starts: members.map(({ name, home, client, peer }) => ({

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { TANGAROA_PROGRAM } from '../paths.ts';
-import type { Children } from './children.ts';
+import type { ProcessSupervisor } from './supervisor.ts';
 
 const PROGRAM = fileURLToPath(TANGAROA_PROGRAM);
 
-/** @param directory for its log */
-export function run(
+/** Starts `tangaroa` with the arguments. Its log goes to `directory`. */
+export function runTangaroaCommand(
   directory: string,
   args: readonly string[],
-  { children }: { readonly children: Children },
+  { children }: { readonly children: ProcessSupervisor },
 ) {
   const [name = ''] = args;
   const fromMs = performance.now();
@@ -20,7 +20,7 @@ export function run(
   });
   const done = child.ended.then((how) => {
     if (child.process.exitCode !== 0) throw new Error(`tangaroa ${name} ${how}`);
-    return { seconds: (performance.now() - fromMs) / 1000, said: how };
+    return { seconds: (performance.now() - fromMs) / 1000, output: how };
   });
   // Callers that await the promise get the error. This handler only prevents an "unhandled rejection".
   done.catch(() => undefined);

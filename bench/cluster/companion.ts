@@ -1,15 +1,18 @@
-/** Adds a process to a cluster that the measurement needs beside the nodes. If it fails, the cluster fails. */
-import type { Cluster } from '../contract.ts';
-import type { Child } from './children.ts';
+/** Ties a helper process, such as the relay, to the lifetime of a cluster. */
+import type { RunningCluster } from '../contract.ts';
+import type { SupervisedProcess } from './supervisor.ts';
 
-/** @param companion ends with the cluster; if it ends before, the cluster has failed */
-export function withCompanion(cluster: Cluster, companion: Child): Cluster {
+/** Stopping the returned cluster kills the companion. If the companion ends earlier, the cluster fails. */
+export function withCompanionProcess(
+  cluster: RunningCluster,
+  companion: SupervisedProcess,
+): RunningCluster {
   let isOver = false;
-  const missed = companion.ended.then((how) => {
+  const companionFailure = companion.ended.then((how) => {
     if (!isOver) throw new Error(`the ${companion.name} ${how}`);
     return new Promise(() => undefined);
   });
-  const failure = Promise.race([cluster.failure, missed]) as Promise<never>;
+  const failure = Promise.race([cluster.failure, companionFailure]) as Promise<never>;
   // Callers that await the promise get the error. This handler only prevents an "unhandled rejection".
   failure.catch(() => undefined);
   return {

@@ -1,15 +1,15 @@
 /** etcd as its package installs it, with synced writes, default settings, and one process for each node. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { makeCluster } from './process-cluster.ts';
 import { freePorts } from '../../src/network/free-ports.ts';
-import type { StartContext } from '../contract.ts';
+import type { ClusterStartContext, RunningCluster } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
+import { startProcessCluster } from './process-cluster.ts';
 
 const PROGRAM = 'etcd';
 const DRIVER = compiledModuleUrl('load/drivers/etcd');
 
-/** @returns its version, or null where it is not installed */
+/** Returns null if etcd is not installed. */
 export function etcdVersion(): string | null {
   const { status, stdout } = spawnSync(PROGRAM, ['--version'], {
     encoding: 'utf8',
@@ -19,23 +19,22 @@ export function etcdVersion(): string | null {
   return /etcd Version: (\S+)/u.exec(stdout)?.[1] ?? 'unknown';
 }
 
-/** @param directory an empty one */
 export async function startEtcd(
   directory: string,
   nodes: number,
-  { children, reach }: StartContext,
-) {
+  { children, relayPorts }: ClusterStartContext,
+): Promise<RunningCluster> {
   const own = await freePorts('127.0.0.1', 2 * nodes);
-  const reached = (await reach?.(own)) ?? own;
+  const advertised = (await relayPorts?.(own)) ?? own;
   const urlOf = (ports: readonly number[], at: number) => `http://127.0.0.1:${ports[at]}`;
   const members = Array.from({ length: nodes }, (_, at) => ({
     name: `etcd${at + 1}`,
-    client: urlOf(reached, 2 * at),
-    peer: urlOf(reached, 2 * at + 1),
+    client: urlOf(advertised, 2 * at),
+    peer: urlOf(advertised, 2 * at + 1),
     listen: { client: urlOf(own, 2 * at), peer: urlOf(own, 2 * at + 1) },
   }));
   const initial = members.map(({ name, peer }) => `${name}=${peer}`).join(',');
-  return makeCluster({
+  return startProcessCluster({
     driver: DRIVER.href,
     target: { endpoints: members.map(({ name, client }) => ({ name, url: client })) },
     starts: members.map(({ name, client, peer, listen }) => ({

@@ -3,10 +3,10 @@ import { on } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import type { Cluster } from '../contract.ts';
+import type { RunningCluster } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
-import type { Child, Children } from './children.ts';
-import { makeCluster } from './process-cluster.ts';
+import { startProcessCluster } from './process-cluster.ts';
+import type { ProcessSupervisor, SupervisedProcess } from './supervisor.ts';
 
 const PRELOAD = compiledModuleUrl('cluster/preload').href;
 const LOOP_DELAY_MS = 2_000;
@@ -22,8 +22,8 @@ interface NodeProgram {
   args: readonly string[];
 }
 
-/** @returns milliseconds, or null where it does not tell in time */
-async function askLoopDelay({ process: node }: Child): Promise<number | null> {
+/** Returns the delay in milliseconds, or null if the process does not answer in time. */
+async function queryLoopDelay({ process: node }: SupervisedProcess): Promise<number | null> {
   const answers = on(node, 'message', { signal: AbortSignal.timeout(LOOP_DELAY_MS) });
   try {
     node.send('loop-delay', () => undefined);
@@ -35,18 +35,14 @@ async function askLoopDelay({ process: node }: Child): Promise<number | null> {
   return null;
 }
 
-/**
- * Starts one process for each program. Each is preloaded with the monitor of its event loop.
- *
- * @param directory for the logs
- */
+/** Starts one process for each program, with the event-loop monitor preloaded. The logs go to `directory`. */
 export function startNodeCluster(
   directory: string,
   programs: readonly NodeProgram[],
   { driver, target }: { driver: URL; target: unknown },
-  children: Children,
-): Cluster {
-  return makeCluster({
+  children: ProcessSupervisor,
+): RunningCluster {
+  return startProcessCluster({
     driver: driver.href,
     target,
     starts: programs.map(({ name, program, args }) => ({
@@ -59,6 +55,6 @@ export function startNodeCluster(
           { logFile: join(directory, `${name}.log`), ipc: true },
         ),
     })),
-    loopDelay: askLoopDelay,
+    loopDelay: queryLoopDelay,
   });
 }

@@ -19,6 +19,6 @@ if (process.send !== undefined) {
     process.send?.({ type: 'loop-delay', worstMs });
   });
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
-  // The channel must not keep a node running that wants to end.
+  // The IPC channel must not keep a stopped node's process alive.
   process.channel?.unref();
 }

@@ -1,24 +1,26 @@
 /** Manages the processes of a cluster: which of them run, which ended unexpectedly, and which to restart. */
-import type { Cluster } from '../contract.ts';
-import type { Child } from './children.ts';
+import type { RunningCluster } from '../contract.ts';
+import type { SupervisedProcess } from './supervisor.ts';
 
-interface Start {
+interface ProcessStarter {
   name: string;
-  start: () => Child;
+  start: () => SupervisedProcess;
 }
 
-export function makeCluster({
+interface ProcessClusterOptions {
+  driver: string;
+  target: unknown;
+  starts: readonly ProcessStarter[];
+  loopDelay: (child: SupervisedProcess) => Promise<number | null>;
+}
+
+export function startProcessCluster({
   driver,
   target,
   starts,
   loopDelay,
-}: {
-  driver: string;
-  target: unknown;
-  starts: readonly Start[];
-  loopDelay: (child: Child) => Promise<number | null>;
-}): Cluster {
-  const children = new Map<string, Child>();
+}: ProcessClusterOptions): RunningCluster {
+  const children = new Map<string, SupervisedProcess>();
   let killsExpected = 0;
   let fail: (error: Error) => void = () => undefined;
   const failure = new Promise<never>((_, reject) => (fail = reject));
@@ -26,7 +28,7 @@ export function makeCluster({
   failure.catch(() => undefined);
   let stopping = false;
 
-  const launch = ({ name, start }: Start) => {
+  const launch = ({ name, start }: ProcessStarter) => {
     const child = start();
     children.set(name, child);
     void child.ended.then((how) => {
@@ -44,10 +46,10 @@ export function makeCluster({
     failure,
     processes: () => live().map(({ name, pid }) => ({ name, pid })),
     async loopDelays() {
-      const told = await Promise.all(
+      const delays = await Promise.all(
         live().map(async (child) => [child.name, await loopDelay(child)] as const),
       );
-      return Object.fromEntries(told.flatMap(([name, ms]) => (ms === null ? [] : [[name, ms]])));
+      return Object.fromEntries(delays.flatMap(([name, ms]) => (ms === null ? [] : [[name, ms]])));
     },
     expectKill: () => void killsExpected++,
     async restart(name) {

@@ -1,12 +1,15 @@
-/** The process that runs all lines of a cluster: `relay.js DELAY_MS PORT:TARGET …`. It reports when they are open. */
+/**
+ * The process that delays all links of a cluster: `relay.js DELAY_MS PORT:TARGET …`. It notifies its parent when it
+ * listens.
+ */
 import process from 'node:process';
-import { openLine } from './line.ts';
+import { openDelayProxy } from './delay-proxy.ts';
 
-const [delay, ...lines] = process.argv.slice(2);
+const [delay, ...routes] = process.argv.slice(2);
 await Promise.all(
-  lines.map((line) => {
-    const [port = 0, target = 0] = line.split(':').map(Number);
-    return openLine({ port, target, delayMs: Number(delay) });
+  routes.map((route) => {
+    const [port = 0, target = 0] = route.split(':').map(Number);
+    return openDelayProxy({ port, target, delayMs: Number(delay) });
   }),
 );
 process.once('disconnect', () => process.exit(0));

@@ -1,23 +1,23 @@
 /** The subjects that can be measured, by name: `tangaroa:4`, `raft:3`, `etcd:3`. */
-import type { Subject } from '../contract.ts';
+import type { BenchSubject } from '../contract.ts';
 import { startCometbft } from './cometbft.ts';
 import { startEtcd } from './etcd.ts';
-import { startEtcdApi, startTangaroa } from './tangaroa.ts';
+import { startEtcdApi, tangaroaStarter } from './tangaroa.ts';
 
-const SYSTEMS: Readonly<Record<string, { label: string; start: Subject['start'] }>> = {
-  tangaroa: { label: 'Tangaroa', start: startTangaroa({}) },
-  tls: { label: 'Tangaroa over TLS', start: startTangaroa({ tls: true }) },
-  // The load uses the same driver as for etcd.
+const SYSTEMS: Readonly<Record<string, { label: string; start: BenchSubject['start'] }>> = {
+  tangaroa: { label: 'Tangaroa', start: tangaroaStarter({}) },
+  tls: { label: 'Tangaroa over TLS', start: tangaroaStarter({ tls: true }) },
+  // The load generator uses the same driver as for etcd.
   'etcd-api': { label: 'Tangaroa’s etcd API', start: startEtcdApi },
-  raft: { label: 'plain Raft', start: startTangaroa({ protocol: 'raft' }) },
+  raft: { label: 'plain Raft', start: tangaroaStarter({ protocol: 'raft' }) },
   etcd: { label: 'etcd', start: startEtcd },
   cometbft: { label: 'CometBFT', start: startCometbft },
 };
 
 const NODES_MAX = 64;
 
-/** @throws RangeError that says what is wrong */
-export function parseSubject(text: string): Subject {
+/** Throws a `RangeError` if the text names no subject. */
+export function parseSubject(text: string): BenchSubject {
   const [name = '', count = '', ...rest] = text.split(':');
   const system = Object.hasOwn(SYSTEMS, name) ? SYSTEMS[name] : undefined;
   const nodes = Number(count);

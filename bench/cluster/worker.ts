@@ -1,17 +1,17 @@
-/** A child process that answers its parent's questions, one at a time, and ends with its parent. */
+/** A child process that serves its parent's requests, one at a time, and ends with its parent. */
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import type { Child, Children } from './children.ts';
+import type { ProcessSupervisor, SupervisedProcess } from './supervisor.ts';
 
-type Answer = { ok: true; value: unknown } | { ok: false; message: string };
+type WorkerResponse = { ok: true; value: unknown } | { ok: false; message: string };
 
 const NEVER = new Promise(() => undefined);
 
-/** @typeParam Question what it can be asked; the type of each answer is known to who asks */
-export class Worker<Question extends { readonly type: string }> {
-  #child: Child;
+/** The parent's side. Responses are untyped: the caller knows the type for each request. */
+export class WorkerProcess<Request extends { readonly type: string }> {
+  #child: SupervisedProcess;
 
-  constructor(children: Children, name: string, program: URL, logFile: string) {
+  constructor(children: ProcessSupervisor, name: string, program: URL, logFile: string) {
     const args = [fileURLToPath(program)];
     this.#child = children.spawn(name, process.execPath, args, { logFile, ipc: true });
   }
@@ -21,20 +21,20 @@ export class Worker<Question extends { readonly type: string }> {
   }
 
   /**
-   * @param failure of something that it needs
-   * @throws Error if it does not answer in time, says why it cannot, or ends
+   * Sends a request, and returns the response. Rejects if the worker fails, ends or exceeds `timeoutMs`. Also rejects
+   * as soon as `failure` does.
    */
-  async ask(
-    question: Question,
-    boundMs: number,
+  async call(
+    request: Request,
+    timeoutMs: number,
     failure: Promise<unknown> = NEVER,
   ): Promise<unknown> {
     const { process: child, ended, name } = this.#child;
     const undo: (() => void)[] = [];
-    const answer = new Promise<Answer>((resolve, reject) => {
+    const response = new Promise<WorkerResponse>((resolve, reject) => {
       child.once('message', resolve);
-      const late = `the ${name} did not finish '${question.type}' within ${boundMs / 1000} s`;
-      const timer = setTimeout(() => reject(new Error(late)), boundMs);
+      const late = `the ${name} did not finish '${request.type}' within ${timeoutMs / 1000} s`;
+      const timer = setTimeout(() => reject(new Error(late)), timeoutMs);
       undo.push(
         () => child.off('message', resolve),
         () => clearTimeout(timer),
@@ -42,8 +42,8 @@ export class Worker<Question extends { readonly type: string }> {
       void ended.then((how) => reject(new Error(`the ${name}'s process ${how}`)));
     });
     try {
-      child.send(question);
-      const got = (await Promise.race([answer, failure])) as Answer;
+      child.send(request);
+      const got = (await Promise.race([response, failure])) as WorkerResponse;
       if (got.ok) return got.value;
       throw new Error(got.message);
     } finally {
@@ -58,14 +58,14 @@ export class Worker<Question extends { readonly type: string }> {
   }
 }
 
-/** The child's side. `perform` answers the parent's questions. */
-export function serveParent<Question>(perform: (question: Question) => Promise<unknown>): void {
-  const tell = (answer: Answer) => process.send?.(answer);
-  process.on('message', (question: Question) => {
-    perform(question).then(
-      (value) => tell({ ok: true, value: value ?? null }),
+/** The child's side. `perform` handles each request of the parent. */
+export function serveParent<Request>(perform: (request: Request) => Promise<unknown>): void {
+  const respond = (response: WorkerResponse) => process.send?.(response);
+  process.on('message', (request: Request) => {
+    perform(request).then(
+      (value) => respond({ ok: true, value: value ?? null }),
       (error) =>
-        tell({ ok: false, message: error instanceof Error ? error.message : String(error) }),
+        respond({ ok: false, message: error instanceof Error ? error.message : String(error) }),
     );
   });
   process.once('disconnect', () => process.exit(0));

@@ -1,47 +1,47 @@
 /** Compares a run with an earlier one: computes ratios, and says whether the rounds of both overlap. */
-import { FIGURES } from './figures.ts';
-import type { Figure } from './statistics.ts';
+import { FIGURE_KINDS } from './figures.ts';
+import type { MedianAndRange } from './statistics.ts';
 
 interface Measured {
   id: string;
-  figures: Readonly<Record<string, Figure>>;
+  figures: Readonly<Record<string, MedianAndRange>>;
 }
 
-/** `other` moved, where neither way is better */
-export type Mark = 'better' | 'worse' | 'other' | 'within';
+/** `other`: the figure changed, but no direction counts as better. `within`: the rounds of both runs overlap. */
+export type ChangeVerdict = 'better' | 'worse' | 'other' | 'within';
 
 interface Comparison {
-  /** of the row */
+  /** The id of the row. */
   id: string;
-  /** of the figure */
+  /** The key of the figure. */
   key: string;
-  before: Figure;
-  now: Figure;
-  /** of the medians, now to before; null where there was nothing before */
+  before: MedianAndRange;
+  now: MedianAndRange;
+  /** The new median divided by the earlier one, or null if that was 0. */
   ratio: number | null;
-  mark: Mark;
+  mark: ChangeVerdict;
 }
 
-/** Whether the ranges of both figures do not overlap. */
-export function areApart(a: Figure, b: Figure): boolean {
+export function areRangesDisjoint(a: MedianAndRange, b: MedianAndRange): boolean {
   return a.min > b.max || a.max < b.min;
 }
 
 /**
- * How rarely two equal systems look different: one in this many comparisons has all rounds of one run below all rounds
- * of the other. Only two of the possible orders of all rounds are like this.
- *
- * @param a rounds of one
- * @param b rounds of the other
+ * For two equal systems with `a` and `b` rounds: in one of this many comparisons, all rounds of one lie below all
+ * rounds of the other. Only two of the possible orders of all rounds are like this.
  */
-export function oddsApart(a: number, b: number): number {
+export function falsePositiveOdds(a: number, b: number): number {
   let orders = 1;
   for (let at = 1; at <= a; at++) orders = (orders * (b + at)) / at;
   return orders / 2;
 }
 
-export function markOf(before: Figure, now: Figure, better: 'higher' | 'lower' | null): Mark {
-  if (!areApart(before, now)) return 'within';
+export function classifyChange(
+  before: MedianAndRange,
+  now: MedianAndRange,
+  better: 'higher' | 'lower' | null,
+): ChangeVerdict {
+  if (!areRangesDisjoint(before, now)) return 'within';
   if (better === null) return 'other';
   return now.median > before.median === (better === 'higher') ? 'better' : 'worse';
 }
@@ -50,11 +50,11 @@ export function markOf(before: Figure, now: Figure, better: 'higher' | 'lower' |
 export function compareRuns(earlier: readonly Measured[], rows: readonly Measured[]): Comparison[] {
   return rows.flatMap(({ id, figures }) => {
     const old = earlier.find((row) => row.id === id);
-    return FIGURES.flatMap(({ key, better }) => {
+    return FIGURE_KINDS.flatMap(({ key, better }) => {
       const [before, now] = [old?.figures[key], figures[key]];
       if (before === undefined || now === undefined) return [];
       const ratio = before.median === 0 ? null : now.median / before.median;
-      return [{ id, key, before, now, ratio, mark: markOf(before, now, better) }];
+      return [{ id, key, before, now, ratio, mark: classifyChange(before, now, better) }];
     });
   });
 }

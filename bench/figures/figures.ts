@@ -1,27 +1,27 @@
 /** The figures of each row, and how they follow from the measurements. */
-import type { Measurement } from '../load/window.ts';
-import { spread } from './statistics.ts';
-import type { Figure } from './statistics.ts';
+import type { RoundMeasurement } from '../load/window.ts';
+import { medianAndRange } from './statistics.ts';
+import type { MedianAndRange } from './statistics.ts';
 
 interface FigureKind {
   key: string;
-  /** heading of a column */
+  /** The heading of the figure's column. */
   title: string;
-  /** one line for a person */
+  /** A one-line explanation for the reader. */
   meaning: string;
-  /** null where it is neither */
+  /** Null if neither direction is better. */
   better: 'higher' | 'lower' | null;
-  of: Telling;
+  of: FigureExtractor;
 }
 
-type ProcessUse = Measurement['processes'][number];
+type ProcessUse = RoundMeasurement['processes'][number];
 
-/** null where this machine or system does not tell */
-type Telling = (measurement: Measurement) => number | null;
+/** Returns null if the machine or the measured system does not report the value. */
+type FigureExtractor = (measurement: RoundMeasurement) => number | null;
 
-/** @param role all nodes together, or the load */
+/** The sum over all processes with the role. It is null if one of them reports no value. */
 const sum =
-  (of: (process: ProcessUse) => number | null, role: 'node' | 'load' = 'node'): Telling =>
+  (of: (process: ProcessUse) => number | null, role: 'node' | 'load' = 'node'): FigureExtractor =>
   ({ processes }) => {
     const values = processes.filter((one) => one.role === role).map(of);
     if (values.length === 0 || values.includes(null)) return null;
@@ -30,25 +30,25 @@ const sum =
 
 /** The figure of the node with the highest value. */
 const worst =
-  (of: (process: ProcessUse) => number | null): Telling =>
+  (of: (process: ProcessUse) => number | null): FigureExtractor =>
   ({ processes }) => {
     const values = processes.map((one) => (one.role === 'node' ? of(one) : null));
     const known = values.filter((value) => value !== null);
     return known.length === 0 ? null : Math.max(...known);
   };
 
-/** @param name of a counter of the node's own */
+/** The sum of one of the nodes' own counters. */
 const counter = (name: string) => sum(({ counters }) => counters?.[name] ?? null);
 
 const eachOperation =
-  (total: Telling, unit = 1): Telling =>
+  (total: FigureExtractor, unit = 1): FigureExtractor =>
   (measurement) => {
     const value = measurement.operations === 0 ? null : total(measurement);
     return value === null ? null : value / unit / measurement.operations;
   };
 
 const eachSecond =
-  (total: Telling, unit = 1): Telling =>
+  (total: FigureExtractor, unit = 1): FigureExtractor =>
   (measurement) => {
     const value = total(measurement);
     return value === null ? null : value / unit / measurement.seconds;
@@ -58,7 +58,7 @@ const nodesCpu = sum(({ cpuUs }) => cpuUs);
 const loadCpu = sum(({ cpuUs }) => cpuUs, 'load');
 const MIB = 1024 * 1024;
 
-export const FIGURES: readonly FigureKind[] = [
+export const FIGURE_KINDS: readonly FigureKind[] = [
   {
     key: 'perSecond',
     title: 'ops/s',
@@ -71,7 +71,7 @@ export const FIGURES: readonly FigureKind[] = [
     title: `${key.replace('p999', 'p99.9')} ms`,
     meaning: 'latency; in an open loop, since the moment the operation was due',
     better: 'lower' as const,
-    of: ({ latency }: Measurement) =>
+    of: ({ latency }: RoundMeasurement) =>
       latency?.[key as 'p50' | 'p90' | 'p99' | 'p999' | 'max'] ?? null,
   })),
   {
@@ -148,7 +148,7 @@ export const FIGURES: readonly FigureKind[] = [
   },
   ...[
     { key: 'requests', title: 'requests/op', what: 'requests that clients sent to all nodes' },
-    { key: 'reads', title: 'reads/op', what: 'questions of clients, such as who leads' },
+    { key: 'reads', title: 'reads/op', what: 'queries of clients, such as for the leader' },
     { key: 'replies', title: 'replies/op', what: 'answers of all nodes to clients' },
     { key: 'signatures', title: 'signed/op', what: 'signatures that all nodes made' },
   ].map(({ key, title, what }) => ({
@@ -240,22 +240,20 @@ export const FIGURES: readonly FigureKind[] = [
   },
 ];
 
-export function figureKind(key: string): FigureKind {
-  const kind = FIGURES.find((figure) => figure.key === key);
+export function findFigureKind(key: string): FigureKind {
+  const kind = FIGURE_KINDS.find((figure) => figure.key === key);
   if (kind === undefined) throw new Error(`there is no figure ${key}`);
   return kind;
 }
 
-/**
- * The figures that every round has.
- *
- * @param rounds at least one
- */
-export function figuresOf(rounds: readonly Measurement[]): Record<string, Figure> {
-  const figures: Record<string, Figure> = {};
-  for (const { key, of } of FIGURES) {
+/** Returns the figures that every round has. `rounds` must not be empty. */
+export function computeFigures(
+  rounds: readonly RoundMeasurement[],
+): Record<string, MedianAndRange> {
+  const figures: Record<string, MedianAndRange> = {};
+  for (const { key, of } of FIGURE_KINDS) {
     const values = rounds.map(of).filter((value) => value !== null);
-    if (values.length === rounds.length) figures[key] = spread(values);
+    if (values.length === rounds.length) figures[key] = medianAndRange(values);
   }
   return figures;
 }

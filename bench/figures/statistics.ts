@@ -2,20 +2,13 @@
  * Medians of rounds, and percentiles of operations by the nearest-rank method, which always returns a measured value.
  */
 
-/**
- * @param ascending at least one
- * @param percent 0 < percent ≤ 100
- */
+/** `ascending` must not be empty, and 0 < `percent` ≤ 100. */
 export function percentile(ascending: ArrayLike<number>, percent: number): number {
   const rank = Math.max(1, Math.ceil((percent / 100) * ascending.length));
   return ascending[rank - 1] as number;
 }
 
-/**
- * The median; for an even number of values, the mean of the two in the middle.
- *
- * @param values at least one
- */
+/** For an even number of values, returns the mean of the two in the middle. `values` must not be empty. */
 export function median(values: readonly number[]): number {
   const ascending = [...values].sort((a, b) => a - b);
   const middle = ascending.length / 2;
@@ -30,46 +23,45 @@ export function median(values: readonly number[]): number {
  * A confidence interval of at least 95 % for the median, by the sign test, which assumes no distribution. Null for
  * fewer than six values.
  */
-export function medianBounds(values: readonly number[]): [number, number] | null {
+export function medianConfidenceInterval(values: readonly number[]): [number, number] | null {
   const ascending = [...values].sort((a, b) => a - b);
   const { length } = ascending;
-  // `chance`: that exactly `rank` values lie below the true median. `tail`: that at most so many do.
-  let [rank, chance, tail] = [0, 0.5 ** length, 0.5 ** length];
-  for (; tail <= 0.025; tail += chance) chance *= (length - rank) / ++rank;
+  // `probability`: that exactly `rank` values lie below the true median. `tail`: that at most so many do.
+  let [rank, probability, tail] = [0, 0.5 ** length, 0.5 ** length];
+  for (; tail <= 0.025; tail += probability) probability *= (length - rank) / ++rank;
   const [low, high] = [ascending[rank - 1], ascending[length - rank]];
   return low === undefined || high === undefined ? null : [low, high];
 }
 
-/** a figure over the rounds */
-export interface Figure {
+export interface MedianAndRange {
   median: number;
   min: number;
   max: number;
 }
 
-/** @param values one of each round; at least one */
-export function spread(values: readonly number[]): Figure {
+/** `values` has one value for each round, and must not be empty. */
+export function medianAndRange(values: readonly number[]): MedianAndRange {
   return { median: median(values), min: Math.min(...values), max: Math.max(...values) };
 }
 
 /** The percentiles that a latency curve shows: dense at the end, where the slow operations are. */
-export const CURVE_PERCENTS = Object.freeze([
+export const LATENCY_CURVE_PERCENTILES = Object.freeze([
   1, 5, 10, 20, 30, 40, 50, 60, 70, 80, 85, 90, 92.5, 95, 97, 98, 99, 99.5, 99.9, 99.99, 100,
 ]);
 
-/** milliseconds */
-export interface Latency {
+/** All values are milliseconds. */
+export interface LatencySummary {
   p50: number;
   p90: number;
   p99: number;
   p999: number;
   max: number;
-  /** at `CURVE_PERCENTS` */
+  /** The latency at each of `LATENCY_CURVE_PERCENTILES`. */
   curve: readonly number[];
 }
 
-/** @param latenciesMs at least one; sorted in place */
-export function summarizeLatency(latenciesMs: Float64Array | number[]): Latency {
+/** Sorts `latenciesMs` in place. It must not be empty. */
+export function summarizeLatency(latenciesMs: Float64Array | number[]): LatencySummary {
   latenciesMs.sort((a, b) => a - b);
   const at = (percent: number) => percentile(latenciesMs, percent);
   return {
@@ -78,6 +70,6 @@ export function summarizeLatency(latenciesMs: Float64Array | number[]): Latency 
     p99: at(99),
     p999: at(99.9),
     max: at(100),
-    curve: CURVE_PERCENTS.map(at),
+    curve: LATENCY_CURVE_PERCENTILES.map(at),
   };
 }

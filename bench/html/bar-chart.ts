@@ -3,7 +3,7 @@
  * out.
  */
 import { formatNumber } from '../text/format.ts';
-import { element, legendOf } from './svg.ts';
+import { element, htmlLegend } from './svg.ts';
 
 interface Segment {
   color: number;
@@ -27,7 +27,7 @@ interface BarChart {
   unit: string;
   groups: readonly Group[];
   legend?: readonly { name: string; color: number }[];
-  /** each group to a scale of its own, where they lie too far apart to share one */
+  /** Gives each group its own scale, for groups whose values differ too much to share one. */
   ownScales?: boolean;
 }
 
@@ -53,10 +53,7 @@ function rowOf(bar: Bar, longest: number) {
   ];
 }
 
-/**
- * @param chart at least one bar
- * @returns HTML
- */
+/** Returns HTML. The chart needs at least one bar. */
 export function barChart({ unit, groups, legend = [], ownScales = false }: BarChart): string {
   const longest = longestOf(groups.flatMap(({ bars }) => bars));
   const rows = groups.flatMap(({ name, bars }) => [
@@ -64,5 +61,5 @@ export function barChart({ unit, groups, legend = [], ownScales = false }: BarCh
     ...bars.flatMap((bar) => rowOf(bar, ownScales ? longestOf(bars) : longest)),
   ]);
   const chart = element('div', { class: 'bars' }, [element('p', {}, unit), ...rows]);
-  return legendOf(legend) + chart.markup;
+  return htmlLegend(legend) + chart.markup;
 }

@@ -1,8 +1,8 @@
-/** Stacked bars as an SVG file that needs no page: where the cost of an operation goes. */
+/** A standalone SVG file with stacked bars, which show what each step adds to the cost of an operation. */
 import { formatNumber } from '../text/format.ts';
-import { element, label } from './svg.ts';
+import { element, svgText } from './svg.ts';
 
-/** each step adds to the last */
+/** The value of each step includes that of the previous one. */
 interface CostGroup {
   name: string;
   steps: readonly { name: string; value: number }[];
@@ -28,13 +28,13 @@ function groupOf({ name, steps }: CostGroup, top: number) {
     const change = step.value - previous;
     const added = at === 0 ? '' : ` (${change < 0 ? '−' : '+'}${formatNumber(Math.abs(change))})`;
     return [
-      label(NAMES - 10, y, step.name, { 'text-anchor': 'end' }),
+      svgText(NAMES - 10, y, step.name, { 'text-anchor': 'end' }),
       bar(0, kept, COLORS.before),
       bar(kept, step.value, COLORS.added),
-      label(NAMES + step.value * scale + 8, y, `${formatNumber(step.value)}${added}`),
+      svgText(NAMES + step.value * scale + 8, y, `${formatNumber(step.value)}${added}`),
     ];
   });
-  return [label(MARGIN, top, name, { 'font-weight': 'bold' }), ...rows];
+  return [svgText(MARGIN, top, name, { 'font-weight': 'bold' }), ...rows];
 }
 
 /** Each group has its own scale. */
@@ -57,7 +57,7 @@ export function costChart(title: string, groups: readonly CostGroup[]): string {
   const content = [
     element('title', {}, title),
     element('rect', { width: WIDTH, height, fill: COLORS.paper }),
-    label(MARGIN, MARGIN + 10, title, { 'font-size': 15, 'font-weight': 'bold' }),
+    svgText(MARGIN, MARGIN + 10, title, { 'font-size': 15, 'font-weight': 'bold' }),
     ...drawn,
   ];
   return `${element('svg', attributes, content).markup}\n`;

@@ -1,14 +1,14 @@
 /** A self-contained page, without scripts or external resources. */
-import type { Table } from '../text/table.ts';
-import { STYLE } from './style.ts';
+import type { TextTable } from '../text/table.ts';
+import { PAGE_CSS } from './style.ts';
 import { element } from './svg.ts';
-import type { Content, Markup } from './svg.ts';
+import type { Markup, MarkupContent } from './svg.ts';
 
 /** A table as in `text/table.ts`, whose cells may also contain elements. */
 interface RichTable {
-  columns: Table['columns'];
-  /** a row of one cell is a gap if it is empty, and otherwise a heading */
-  rows: readonly (readonly Content[])[];
+  columns: TextTable['columns'];
+  /** A row with a single cell is a heading, or a gap if that cell is empty. */
+  rows: readonly (readonly MarkupContent[])[];
 }
 
 export function htmlTable({ columns, rows }: RichTable): Markup {
@@ -32,16 +32,13 @@ export function htmlTable({ columns, rows }: RichTable): Markup {
   return element('div', { class: 'scroll' }, table);
 }
 
-/**
- * @param style CSS beside that of every page
- * @returns HTML
- */
+/** `style` is added to the CSS that all pages share. */
 export function htmlDocument(title: string, content: readonly Markup[], style = ''): string {
   const head = [
     { markup: '<meta charset="utf-8">' },
     { markup: '<meta name="viewport" content="width=device-width,initial-scale=1">' },
     element('title', {}, title),
-    element('style', {}, { markup: STYLE + style }),
+    element('style', {}, { markup: PAGE_CSS + style }),
   ];
   const page = element('html', { lang: 'en' }, [
     element('head', {}, head),

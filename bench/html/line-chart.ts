@@ -1,21 +1,21 @@
 /** Lines over an axis, each with the band between its lowest and highest round. */
 import { formatNumber, formatTick } from '../text/format.ts';
-import { linearTicks, logTicks, makeScale } from './scale.ts';
-import { element, label, legendOf, pathThrough } from './svg.ts';
+import { linearTicks, logTicks, makeAxisScale } from './scale.ts';
+import { element, htmlLegend, svgPathData, svgText } from './svg.ts';
 
-export interface Point {
+export interface ChartPoint {
   x: number;
   y: number;
   min?: number;
   max?: number;
 }
 
-/** points from left to right */
-export interface Series {
+/** The points are ordered from left to right. */
+export interface ChartSeries {
   name: string;
   color: number;
   dashed?: boolean;
-  points: readonly Point[];
+  points: readonly ChartPoint[];
 }
 
 interface Span {
@@ -26,16 +26,16 @@ interface Span {
 }
 
 interface LineChart {
-  /** what it shows, for who cannot see it */
+  /** Describes the chart for screen readers. */
   title: string;
   x: { title: string; log?: boolean; ticks?: readonly number[] };
   y: { title: string; log?: boolean; max?: number };
-  series: readonly Series[];
-  /** default true */
+  series: readonly ChartSeries[];
+  /** Whether to draw a dot at each point. The default is true. */
   dots?: boolean;
-  /** stretches of the x axis that have a name */
+  /** Labelled ranges of the x axis. */
   spans?: readonly Span[];
-  /** of the plot */
+  /** The height of the plot area, without the axes' labels. */
   height?: number;
 }
 
@@ -69,8 +69,8 @@ function axes({ x, y, series }: LineChart, { top, bottom }: Plot) {
   return {
     xTicks,
     yTicks,
-    toX: makeScale(xRange, LEFT, RIGHT),
-    toY: makeScale({ type: y.log ? 'log' : 'linear', from: yFrom, to: yTo }, bottom, top),
+    toX: makeAxisScale(xRange, LEFT, RIGHT),
+    toY: makeAxisScale({ type: y.log ? 'log' : 'linear', from: yFrom, to: yTo }, bottom, top),
   };
 }
 
@@ -88,10 +88,10 @@ function frame(
         y1: toY(tick),
         y2: toY(tick),
       }),
-      label(LEFT - 10, toY(tick) + 4, formatTick(tick), { class: 'tick end' }),
+      svgText(LEFT - 10, toY(tick) + 4, formatTick(tick), { class: 'tick end' }),
     ]),
     ...xTicks.map((tick) =>
-      label(toX(tick), bottom + 20, formatTick(tick), { class: 'tick middle' }),
+      svgText(toX(tick), bottom + 20, formatTick(tick), { class: 'tick middle' }),
     ),
     element('line', {
       class: 'axis',
@@ -100,26 +100,26 @@ function frame(
       y1: bottom,
       y2: bottom,
     }),
-    label(LEFT - 10, top - 22, y.title, { class: 'axis-title' }),
-    label(RIGHT, bottom + 42, x.title, { class: 'axis-title end' }),
+    svgText(LEFT - 10, top - 22, y.title, { class: 'axis-title' }),
+    svgText(RIGHT, bottom + 42, x.title, { class: 'axis-title end' }),
   ];
 }
 
 function line(
-  { name, color, dashed, points }: Series,
+  { name, color, dashed, points }: ChartSeries,
   { toX, toY }: ReturnType<typeof axes>,
   dots: boolean,
   xTitle: string,
 ) {
   const upper = points.map(({ x, y, max = y }) => [toX(x), toY(max)] as const);
   const lower = points.map(({ x, y, min = y }) => [toX(x), toY(min)] as const);
-  const band = `${pathThrough([...upper, ...lower.reverse()])}Z`;
+  const band = `${svgPathData([...upper, ...lower.reverse()])}Z`;
   const kind = `series-${color}${dashed === true ? ' dashed' : ''}`;
   return [
     element('path', { class: `band series-${color}`, d: band }),
     element('path', {
       class: `line ${kind}`,
-      d: pathThrough(points.map(({ x, y }) => [toX(x), toY(y)])),
+      d: svgPathData(points.map(({ x, y }) => [toX(x), toY(y)])),
     }),
     ...(dots ? points : []).map(({ x, y }) =>
       element(
@@ -141,15 +141,12 @@ function background(
     const size = { x, y: top, width: end - x, height: bottom - top };
     return [
       ...(shaded ? [element('rect', { class: 'span', ...size })] : []),
-      label((x + end) / 2, top - 7, name, { class: 'span-name middle' }),
+      svgText((x + end) / 2, top - 7, name, { class: 'span-name middle' }),
     ];
   });
 }
 
-/**
- * @param chart at least one point
- * @returns HTML
- */
+/** Returns HTML. The chart needs at least one point. */
 export function lineChart(chart: LineChart): string {
   const { title, series, dots = true, x, spans = [], height = PLOT_HEIGHT } = chart;
   const plot = { top: TOP, bottom: TOP + height };
@@ -161,5 +158,5 @@ export function lineChart(chart: LineChart): string {
     ...frame(chart, placed, plot),
     ...series.flatMap((one) => line(one, placed, dots, x.title)),
   ]);
-  return legendOf(series) + drawing.markup;
+  return htmlLegend(series) + drawing.markup;
 }

@@ -1,14 +1,14 @@
 /** A report of the benchmark as a page. */
-import { FIGURES } from '../figures/figures.ts';
-import { machineLine } from '../machine/machine.ts';
-import type { Section } from '../reports/sections.ts';
-import type { Result } from '../run/result.ts';
-import { paceText } from '../text/format.ts';
+import { FIGURE_KINDS } from '../figures/figures.ts';
+import { formatHostInfo } from '../machine/machine.ts';
+import type { ReportSection } from '../reports/sections.ts';
+import type { BenchResult } from '../run/result.ts';
+import { describeTiming } from '../text/format.ts';
 import { splitTable } from '../text/table.ts';
 import { htmlDocument, htmlTable } from './document.ts';
 import { element } from './svg.ts';
 
-function htmlSection({ title, text, plot, table, folded = false }: Section) {
+function htmlSection({ title, text, plot, table, folded = false }: ReportSection) {
   const parts = [
     ...(text === undefined ? [] : [element('p', {}, text)]),
     ...(plot === undefined ? [] : [{ markup: plot() }]),
@@ -22,7 +22,7 @@ function htmlSection({ title, text, plot, table, folded = false }: Section) {
 }
 
 function glossary() {
-  const terms = FIGURES.flatMap(({ title, meaning }) => [
+  const terms = FIGURE_KINDS.flatMap(({ title, meaning }) => [
     element('dt', {}, title),
     element('dd', {}, meaning),
   ]);
@@ -32,17 +32,16 @@ function glossary() {
   ]);
 }
 
-/** @returns HTML */
-export function htmlPage(
-  { title, lead, sections }: { title: string; lead: string; sections: readonly Section[] },
-  result: Result,
+export function renderReportPage(
+  { title, lead, sections }: { title: string; lead: string; sections: readonly ReportSection[] },
+  result: BenchResult,
 ): string {
   const { pace, notes, machine, loadAtEnd } = result;
-  const how = `Figures are ${paceText(pace)}; bands and whiskers show the lowest and the highest round. All processes share one machine; only ratios travel to other machines.`;
+  const how = `Figures are ${describeTiming(pace)}; bands and whiskers show the lowest and the highest round. All processes share one machine; only ratios carry over to other machines.`;
   return htmlDocument(title, [
     element('h1', {}, title),
     element('p', { class: 'lead' }, lead),
-    element('p', { class: 'machine' }, machineLine(machine, loadAtEnd)),
+    element('p', { class: 'machine' }, formatHostInfo(machine, loadAtEnd)),
     element('p', { class: 'machine' }, how),
     ...notes.map((note) => element('p', { class: 'note' }, note)),
     ...sections.map(htmlSection),

@@ -1,4 +1,4 @@
-/** Maps values to places on an axis, and chooses the numbers on it. */
+/** Maps values to positions on an axis, and chooses its ticks. */
 
 interface Range {
   type: 'linear' | 'log';
@@ -7,11 +7,10 @@ interface Range {
 }
 
 /**
- * @param range a logarithmic one begins above 0
- * @param start place of `from`
- * @param end place of `to`; may lie before `start`
+ * Maps `from` to the position `start`, and `to` to `end`, which may be less than `start`. A logarithmic range must
+ * begin above 0.
  */
-export function makeScale(
+export function makeAxisScale(
   { type, from, to }: Range,
   start: number,
   end: number,
@@ -26,32 +25,24 @@ export function makeScale(
 const STEPS = [1, 2, 2.5, 5, 10];
 
 /**
- * The smallest number of the form 1, 2, 2.5 or 5 times a power of ten that is at least `least`.
- *
- * @param least above 0
+ * The smallest number of the form 1, 2, 2.5 or 5 times a power of ten that is at least `least`, which must be positive.
  */
-export function niceStep(least: number): number {
+export function roundTickStep(least: number): number {
   const power = 10 ** Math.floor(Math.log10(least));
   const step = STEPS.find((one) => one * power >= least * (1 - 1e-9));
   return (step ?? 10) * power;
 }
 
-/**
- * Numbers from 0 to at least `max` in about `count` equal steps.
- *
- * @param max not negative
- */
+/** Ticks from 0 to at least `max`, in about `count` equal steps. `max` must not be negative. */
 export function linearTicks(max: number, count = 5): number[] {
-  const step = niceStep(Math.max(max, 1e-9) / count);
+  const step = roundTickStep(Math.max(max, 1e-9) / count);
   const steps = Math.max(1, Math.ceil(max / step - 1e-9));
   return Array.from({ length: steps + 1 }, (_, at) => Number((at * step).toPrecision(12)));
 }
 
 /**
- * Numbers of the form 1, 2 and 5 times a power of ten, or only the powers on a long axis. They begin with the last one
- * that is not above `min`, and end with the first one that is not below `max`.
- *
- * @param min above 0
+ * Ticks of the form 1, 2 and 5 times a power of ten, or only the powers on a long axis. They begin with the last one
+ * that is not above `min`, and end with the first one that is not below `max`. `min` must be positive.
  */
 export function logTicks(min: number, max: number): number[] {
   const [first, last] = [Math.floor(Math.log10(min)), Math.ceil(Math.log10(max))];

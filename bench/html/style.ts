@@ -1,4 +1,4 @@
-/** Colours and type of the page: light and dark, screen and paper. */
+/** The colours and fonts of the page, for light and dark screens and for print. */
 
 const LIGHT = {
   paper: '#fbfaf8',
@@ -22,8 +22,8 @@ const DARK = {
   series: ['#4db6e6', '#f08a55', '#5cc58e', '#b88be6', '#e3bb57', '#ea7a9f'],
 };
 
-/** The number of colours. Further series begin again with the first one. */
-export const COLORS = LIGHT.series.length;
+/** Further series reuse the colours from the start. */
+export const SERIES_COLOR_COUNT = LIGHT.series.length;
 
 function variables({ series, ...rest }: typeof LIGHT): string {
   const named = Object.entries(rest).map(([name, value]) => `--${name}:${value};`);
@@ -32,7 +32,7 @@ function variables({ series, ...rest }: typeof LIGHT): string {
 
 const SERIES = LIGHT.series.map((_, at) => `.series-${at}{--color:var(--series-${at})}`).join('\n');
 
-export const STYLE = `:root{color-scheme:light dark;${variables(LIGHT)}}
+export const PAGE_CSS = `:root{color-scheme:light dark;${variables(LIGHT)}}
 @media (prefers-color-scheme:dark){:root{${variables(DARK)}}}
 @media print{:root{${variables(LIGHT)}}}
 *{box-sizing:border-box}

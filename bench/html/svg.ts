@@ -1,4 +1,4 @@
-/** Creates elements as text. Only this file escapes text from outside. */
+/** Builds HTML and SVG elements as strings. All escaping of text happens in this file. */
 
 const ENTITIES: Readonly<Record<string, string>> = {
   '&': '&amp;',
@@ -13,15 +13,15 @@ export interface Markup {
   readonly markup: string;
 }
 
-/** plain text is escaped */
-export type Content = string | number | Markup | readonly (string | number | Markup)[];
+/** Strings are escaped, and `Markup` is inserted as it is. */
+export type MarkupContent = string | number | Markup | readonly (string | number | Markup)[];
 
-export function escapeText(text: string): string {
+export function escapeHtml(text: string): string {
   return text.replaceAll(/[&<>"']/gu, (character) => ENTITIES[character] ?? '');
 }
 
-function contentOf(content: Content): string {
-  if (typeof content === 'string') return escapeText(content);
+function contentOf(content: MarkupContent): string {
+  if (typeof content === 'string') return escapeHtml(content);
   if (typeof content === 'number') return rounded(content);
   if ('markup' in content) return content.markup;
   return content.map(contentOf).join('');
@@ -32,20 +32,20 @@ function rounded(value: number): string {
   return String(Math.round(value * 100) / 100);
 }
 
-/** @param attributes those that are undefined are left out */
+/** Omits attributes whose value is undefined. */
 export function element(
   name: string,
   attributes: Readonly<Record<string, string | number | undefined>>,
-  content: Content = [],
+  content: MarkupContent = [],
 ): Markup {
   const written = Object.entries(attributes).flatMap(([key, value]) => {
     if (value === undefined) return [];
-    return [` ${key}="${typeof value === 'number' ? rounded(value) : escapeText(value)}"`];
+    return [` ${key}="${typeof value === 'number' ? rounded(value) : escapeHtml(value)}"`];
   });
   return { markup: `<${name}${written.join('')}>${contentOf(content)}</${name}>` };
 }
 
-export function label(
+export function svgText(
   x: number,
   y: number,
   text: string,
@@ -54,21 +54,17 @@ export function label(
   return element('text', { x, y, ...attributes }, text);
 }
 
-/**
- * A legend of names and colours, if there are several.
- *
- * @returns HTML
- */
-export function legendOf(
+/** Returns the HTML of a legend, or an empty string for fewer than two series. */
+export function htmlLegend(
   names: readonly { name: string; color: number; dashed?: boolean }[],
 ): string {
-  const told = names.map(({ name, color, dashed = false }) =>
+  const entries = names.map(({ name, color, dashed = false }) =>
     element('span', { class: `series-${color}${dashed ? ' dashed' : ''}` }, name),
   );
-  return told.length < 2 ? '' : element('div', { class: 'legend' }, told).markup;
+  return entries.length < 2 ? '' : element('div', { class: 'legend' }, entries).markup;
 }
 
-/** @returns of a path, straight from one to the next */
-export function pathThrough(points: readonly (readonly [number, number])[]): string {
+/** Returns the `d` attribute of a path with straight lines between the points. */
+export function svgPathData(points: readonly (readonly [number, number])[]): string {
   return points.map(([x, y], at) => `${at === 0 ? 'M' : 'L'}${rounded(x)} ${rounded(y)}`).join('');
 }

@@ -1,18 +1,18 @@
 /** A closed loop keeps a number of operations in flight, and starts the next one as soon as one is answered. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DriverClient } from '../contract.ts';
-import type { Call, Source } from './sources.ts';
-import type { Window } from './window.ts';
+import type { ClientOperation, OperationSource } from './sources.ts';
+import type { MeasurementWindow } from './window.ts';
 
 /** The pause after a failed operation, so that a cluster that is down is not flooded. */
-const REST_MS = 50;
+const RETRY_PAUSE_MS = 50;
 
 /** Runs until the window is over, or the source has no more operations. */
-export async function closedLoop(
+export async function runClosedLoop(
   clients: readonly DriverClient[],
-  source: Source,
+  source: OperationSource,
   inFlight: number,
-  window: Window,
+  window: MeasurementWindow,
 ): Promise<void> {
   await Promise.all(
     Array.from({ length: inFlight }, async (_, at) => {
@@ -27,13 +27,17 @@ export async function closedLoop(
   );
 }
 
-async function once(client: DriverClient, call: Call, window: Window): Promise<void> {
+async function once(
+  client: DriverClient,
+  call: ClientOperation,
+  window: MeasurementWindow,
+): Promise<void> {
   const sentMs = performance.now();
   try {
     await call(client);
   } catch (error) {
     window.failed(error);
-    await sleep(REST_MS);
+    await sleep(RETRY_PAUSE_MS);
     return;
   }
   // Counts an operation when it ends, so that rate and latency describe the same operations.

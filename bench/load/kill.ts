@@ -1,25 +1,25 @@
-/** Measures how writes suffer while nodes stop and return. Runs in the load's process, where the writes are. */
+/** Measures write outages while nodes stop and restart. It runs in the load generator, which sends the writes. */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Driver, Proc, Workload } from '../contract.ts';
-import { closedLoop } from './closed.ts';
-import { sourceOf } from './sources.ts';
-import { Window } from './window.ts';
+import type { ClusterProcess, LoadDriver, Workload } from '../contract.ts';
+import { runClosedLoop } from './closed.ts';
+import { makeOperationSource } from './sources.ts';
+import { MeasurementWindow } from './window.ts';
 
-export interface KillTask {
-  processes: readonly Proc[];
+export interface KillLeaderTask {
+  processes: readonly ClusterProcess[];
   inFlight: number;
   valueBytes: number;
   afterMs: number;
 }
 
-interface Killed {
+interface LeaderOutage {
   node: string;
   outageMs: number;
 }
 
-/** what was acknowledged until the node was back */
-interface Return {
+/** How long a restarted node took to catch up, and the throughput in that time. */
+interface CatchUpUnderLoad {
   backMs: number;
   perSecond: number;
 }
@@ -27,31 +27,31 @@ interface Return {
 const LEADER_MS = 20_000;
 const OUTAGE_MS = 60_000;
 /** A node that was away may have to fetch a state of some gigabytes. */
-export const CATCH_UP_MS = 600_000;
-/** The longest wait for calm. Timeouts that one change of leader has doubled fall again after some ten seconds. */
-export const CALM_MS = 120_000;
+export const CATCH_UP_TIMEOUT_MS = 600_000;
+/** After a change of leader has doubled the timeouts, they return to their base within tens of seconds. */
+export const BACKOFF_RESET_TIMEOUT_MS = 120_000;
 const POLL_MS = 50;
-/** The longest wait for the answer of a node, which may be starting. */
-export const ASK_MS = 250;
+/** A node may be starting, and then does not answer. */
+export const STATUS_TIMEOUT_MS = 250;
 /**
- * After a kill, another put begins this often. etcd loses the puts that it forwards to a dead leader, and fails them
- * only after seven seconds, which is no part of its outage.
+ * After a kill, a further put starts at this interval. etcd loses the puts that it forwards to a dead leader, and fails
+ * them only after seven seconds. That time is not part of its outage.
  */
 const PROBE_MS = 20;
 
 /**
- * Kills the leader of a calm cluster `afterMs` into a closed loop of writes. Waits for the acknowledgement of the first
- * write that was requested after the kill, because an earlier one proves nothing.
+ * Waits until no node is in backoff, and kills the leader `afterMs` into a closed loop of writes. Then waits for the
+ * acknowledgement of the first write that was sent after the kill, because an earlier one proves nothing.
  */
 export async function killLeader(
-  driver: Driver,
-  { processes, afterMs, ...load }: KillTask,
-): Promise<Killed> {
-  await calm(driver);
+  driver: LoadDriver,
+  { processes, afterMs, ...load }: KillLeaderTask,
+): Promise<LeaderOutage> {
+  await waitForBackoffReset(driver);
   let killedMs = Infinity;
   let acknowledged: (outageMs: number) => void = () => undefined;
   const firstAfter = new Promise<number>((resolve) => (acknowledged = resolve));
-  const writes = keepWriting(driver, load, (sentMs) => {
+  const writes = startContinuousPuts(driver, load, (sentMs) => {
     if (sentMs >= killedMs) acknowledged(performance.now() - killedMs);
   });
   let probes: NodeJS.Timeout | undefined;
@@ -71,12 +71,12 @@ export async function killLeader(
 }
 
 /** Keeps puts in flight until `stop`. A put may be lost with its leader. Then the next one is tried. */
-export function keepWriting(
-  { clients }: Driver,
-  { inFlight, valueBytes }: Pick<KillTask, 'inFlight' | 'valueBytes'>,
+export function startContinuousPuts(
+  { clients }: LoadDriver,
+  { inFlight, valueBytes }: Pick<KillLeaderTask, 'inFlight' | 'valueBytes'>,
   onAcknowledged: (sentMs: number) => void,
 ) {
-  const source = sourceOf({ operation: 'put', valueBytes });
+  const source = makeOperationSource({ operation: 'put', valueBytes });
   const state = { isOver: false };
   const once = async (at: number) => {
     const [call, client] = [source.next(), clients[at % clients.length]];
@@ -94,7 +94,10 @@ export function keepWriting(
   return { once, stop: () => void (state.isOver = true) };
 }
 
-export async function findLeader(driver: Driver, processes: readonly Proc[]): Promise<Proc> {
+export async function findLeader(
+  driver: LoadDriver,
+  processes: readonly ClusterProcess[],
+): Promise<ClusterProcess> {
   const untilMs = performance.now() + LEADER_MS;
   while (performance.now() < untilMs) {
     const named = Object.values(await driver.counts()).map(({ leader }) => leader);
@@ -108,49 +111,50 @@ export async function findLeader(driver: Driver, processes: readonly Proc[]): Pr
 }
 
 /**
- * Waits until every node has its base timeouts again (S3). So each measured change of leader starts from the same
- * state.
+ * Waits until every node has its base timeouts again (S3), so that each measured failover starts from the same state.
  */
-async function calm(driver: Driver): Promise<void> {
-  const untilMs = performance.now() + CALM_MS;
+async function waitForBackoffReset(driver: LoadDriver): Promise<void> {
+  const untilMs = performance.now() + BACKOFF_RESET_TIMEOUT_MS;
   for (;;) {
-    const nodes = Object.values(await driver.counts(ASK_MS));
+    const nodes = Object.values(await driver.counts(STATUS_TIMEOUT_MS));
     if (nodes.length > 0 && nodes.every(({ backoff }) => backoff === 0)) return;
     if (performance.now() > untilMs)
-      throw new Error(`timeouts were not back at their base within ${CALM_MS / 1000} s`);
+      throw new Error(
+        `timeouts were not back at their base within ${BACKOFF_RESET_TIMEOUT_MS / 1000} s`,
+      );
     await sleep(POLL_MS);
   }
 }
 
 /** Waits until the node has applied what any other node had applied at the time of the call. */
-export async function caughtUp(driver: Driver, node: string): Promise<number> {
+export async function waitForCatchUp(driver: LoadDriver, node: string): Promise<number> {
   const startedMs = performance.now();
   let goal = 0;
   for (;;) {
-    const { [node]: mine, ...others } = await driver.counts(ASK_MS);
+    const { [node]: mine, ...others } = await driver.counts(STATUS_TIMEOUT_MS);
     if (goal === 0) goal = Math.max(0, ...Object.values(others).map(({ applied }) => applied));
     const elapsedMs = performance.now() - startedMs;
     if (goal > 0 && mine !== undefined && mine.applied >= goal && mine.leader !== null)
       return elapsedMs;
-    if (elapsedMs > CATCH_UP_MS)
-      throw new Error(`${node} did not catch up within ${CATCH_UP_MS / 1000} s`);
+    if (elapsedMs > CATCH_UP_TIMEOUT_MS)
+      throw new Error(`${node} did not catch up within ${CATCH_UP_TIMEOUT_MS / 1000} s`);
     await sleep(POLL_MS);
   }
 }
 
 /** Continues a load until a node that has just been started has caught up. */
-export async function untilBack(
-  driver: Driver,
+export async function measureCatchUpUnderLoad(
+  driver: LoadDriver,
   { node, workload }: { node: string; workload: Workload },
-): Promise<Return> {
+): Promise<CatchUpUnderLoad> {
   const { loop, clients } = workload;
-  if (loop.type !== 'closed') throw new Error('the load is a closed loop');
-  const window = new Window(driver, []);
+  if (loop.type !== 'closed') throw new Error('a catch-up is measured only under a closed loop');
+  const window = new MeasurementWindow(driver, []);
   window.begin();
-  const source = sourceOf(workload);
-  const done = closedLoop(driver.clients.slice(0, clients), source, loop.inFlight, window);
+  const source = makeOperationSource(workload);
+  const done = runClosedLoop(driver.clients.slice(0, clients), source, loop.inFlight, window);
   try {
-    const backMs = await caughtUp(driver, node);
+    const backMs = await waitForCatchUp(driver, node);
     window.end();
     const { perSecond } = await window.result();
     return { backMs, perSecond };

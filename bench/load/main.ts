@@ -1,14 +1,23 @@
-/** The load's own process. It connects through a driver, and then performs one task after another for its parent. */
+/**
+ * The program of the load generator. It connects through a driver, and then performs its parent's tasks one at a time.
+ */
 import { serveParent } from '../cluster/worker.ts';
-import type { Driver } from '../contract.ts';
-import { caughtUp, killLeader, untilBack } from './kill.ts';
-import { measure, prepare } from './run.ts';
+import type { LoadDriver } from '../contract.ts';
+import { killLeader, measureCatchUpUnderLoad, waitForCatchUp } from './kill.ts';
+import { measureWorkload, prepareCluster } from './run.ts';
 import { throttleLeader } from './throttle.ts';
 
-/** The tasks of the load's process once it is connected. Each gets its arguments from the parent. */
-const TASKS = { prepare, measure, killLeader, throttleLeader, caughtUp, untilBack };
+/** The tasks that the parent may request once the load generator is connected. */
+const TASKS = {
+  prepareCluster,
+  measureWorkload,
+  killLeader,
+  throttleLeader,
+  waitForCatchUp,
+  measureCatchUpUnderLoad,
+};
 
-export type Tasks = typeof TASKS;
+export type LoadTasks = typeof TASKS;
 
 interface Connect {
   type: 'connect';
@@ -17,16 +26,16 @@ interface Connect {
   clients: number;
 }
 
-export type Request = Connect | { type: keyof Tasks; task: unknown };
+export type LoadRequest = Connect | { type: keyof LoadTasks; task: unknown };
 
-let connected: Driver | null = null;
+let connected: LoadDriver | null = null;
 
 async function connect({ driver, target, clients }: Connect): Promise<void> {
   const module = (await import(driver)) as {
-    connect: (target: unknown, count: number) => Promise<Driver>;
+    connect: (target: unknown, count: number) => Promise<LoadDriver>;
   };
   connected = await module.connect(target, clients);
-  // The cluster has a leader once it has acknowledged a put. The first ones of hundreds of clients may take long.
+  // The cluster has a leader once it has acknowledged a put. With hundreds of clients, the first attempts may time out.
   await Promise.all(
     connected.clients.map((client) => {
       const put = () => client.put('bench/ready', new Uint8Array(1));
@@ -35,10 +44,10 @@ async function connect({ driver, target, clients }: Connect): Promise<void> {
   );
 }
 
-async function perform(request: Request): Promise<unknown> {
+async function perform(request: LoadRequest): Promise<unknown> {
   if (request.type === 'connect') return await connect(request);
   if (connected === null) throw new Error('not connected');
-  const run = TASKS[request.type] as (driver: Driver, task: unknown) => Promise<unknown>;
+  const run = TASKS[request.type] as (driver: LoadDriver, task: unknown) => Promise<unknown>;
   return await run(connected, request.task);
 }
 

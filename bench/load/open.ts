@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DriverClient } from '../contract.ts';
 import { percentile } from '../figures/statistics.ts';
-import { dueAtMs, dueUntil } from './schedule.ts';
-import type { Source } from './sources.ts';
-import type { Measurement, Window } from './window.ts';
+import { countOperationsDue, operationDueMs } from './schedule.ts';
+import type { OperationSource } from './sources.ts';
+import type { MeasurementWindow, RoundMeasurement } from './window.ts';
 
 /** The most operations in memory. Further ones are sent later, but their latency counts from when they were due. */
 const OUTSTANDING_MAX = 16_384;
@@ -16,16 +16,16 @@ const DRAIN_MS = 10_000;
 interface OpenLoad {
   perSecond: number;
   clients: readonly DriverClient[];
-  source: Source;
+  source: OperationSource;
 }
 
 /** Runs until the window is over and its operations are answered, or `DRAIN_MS` after. */
-export async function openLoop(
+export async function runOpenLoop(
   { perSecond, clients, source }: OpenLoad,
-  window: Window,
-): Promise<Measurement['open']> {
+  window: MeasurementWindow,
+): Promise<RoundMeasurement['open']> {
   const startMs = performance.now();
-  /** when each that has no answer was due */
+  /** The due times of the operations that have no response yet. */
   const outstanding = new Set<number>();
   const latenessMs: number[] = [];
   let issued = 0;
@@ -41,7 +41,7 @@ export async function openLoop(
     if (isWithin(dueMs, window)) window.record(performance.now() - dueMs);
   };
   const issue = () => {
-    const dueMs = startMs + dueAtMs(perSecond, issued);
+    const dueMs = startMs + operationDueMs(perSecond, issued);
     const client = clients[issued++ % clients.length];
     const call = source.next();
     if (client === undefined || call === null) throw new Error('nothing to do');
@@ -56,7 +56,7 @@ export async function openLoop(
   };
 
   while (!window.isOver) {
-    const due = dueUntil(perSecond, performance.now() - startMs);
+    const due = countOperationsDue(perSecond, performance.now() - startMs);
     while (issued < due && outstanding.size < OUTSTANDING_MAX) issue();
     await sleep(WAKE_MS);
   }
@@ -75,12 +75,15 @@ export async function openLoop(
   };
 }
 
-function isWithin(dueMs: number, window: Window): boolean {
+function isWithin(dueMs: number, window: MeasurementWindow): boolean {
   return dueMs >= window.fromMs && dueMs < window.toMs;
 }
 
-function dueIn(perSecond: number, startMs: number, window: Window): number {
-  return dueUntil(perSecond, window.toMs - startMs) - dueUntil(perSecond, window.fromMs - startMs);
+function dueIn(perSecond: number, startMs: number, window: MeasurementWindow): number {
+  return (
+    countOperationsDue(perSecond, window.toMs - startMs) -
+    countOperationsDue(perSecond, window.fromMs - startMs)
+  );
 }
 
 function neverIssued(
@@ -89,8 +92,8 @@ function neverIssued(
   issued: number,
   untilMs: number,
 ): number[] {
-  const count = Math.max(0, dueUntil(perSecond, untilMs - startMs) - issued);
-  return Array.from({ length: count }, (_, at) => startMs + dueAtMs(perSecond, issued + at));
+  const count = Math.max(0, countOperationsDue(perSecond, untilMs - startMs) - issued);
+  return Array.from({ length: count }, (_, at) => startMs + operationDueMs(perSecond, issued + at));
 }
 
 async function drain(outstanding: ReadonlySet<number>): Promise<void> {

@@ -1,10 +1,10 @@
-/** The benchmark's side of the load's process. */
-import type { Children } from '../cluster/children.ts';
-import { Worker } from '../cluster/worker.ts';
-import type { Cluster } from '../contract.ts';
+/** Starts the load generator in its own process, and sends it tasks. */
+import type { ProcessSupervisor } from '../cluster/supervisor.ts';
+import { WorkerProcess } from '../cluster/worker.ts';
+import type { RunningCluster } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
-import type { Request, Tasks } from './main.ts';
-import type { Preparation, Task } from './run.ts';
+import type { LoadRequest, LoadTasks } from './main.ts';
+import type { ClusterPreparation, MeasurementTask } from './run.ts';
 
 const PROGRAM = compiledModuleUrl('load/main');
 /** How long a new cluster may take until it has acknowledged a first write of each of hundreds of clients. */
@@ -15,42 +15,38 @@ const SLACK_MS = 90_000;
 const KEY_MS = 2;
 const BYTES_PER_MS = 2_000;
 
-export class Load extends Worker<Request> {
-  constructor(children: Children, logFile: string) {
+export class LoadGenerator extends WorkerProcess<LoadRequest> {
+  constructor(children: ProcessSupervisor, logFile: string) {
     super(children, 'load', PROGRAM, logFile);
   }
 
   /** Connects the clients. Resolves when each has written something. */
-  async connect({ driver, target, failure }: Cluster, clients: number): Promise<void> {
-    await this.ask({ type: 'connect', driver, target, clients }, CONNECT_MS, failure);
+  async connect({ driver, target, failure }: RunningCluster, clients: number): Promise<void> {
+    await this.call({ type: 'connect', driver, target, clients }, CONNECT_MS, failure);
   }
 
-  /**
-   * Performs one of the tasks of the load's process.
-   *
-   * @param ownMs the expected or longest time of the task
-   */
-  async do<Type extends keyof Tasks>(
-    { failure }: Cluster,
+  /** Runs a task in the load generator. `expectedMs` is the task's expected or longest duration. */
+  async do<Type extends keyof LoadTasks>(
+    { failure }: RunningCluster,
     type: Type,
-    task: Parameters<Tasks[Type]>[1],
-    ownMs = 0,
-  ): Promise<Awaited<ReturnType<Tasks[Type]>>> {
-    const value = await this.ask({ type, task }, ownMs + SLACK_MS, failure);
-    return value as Awaited<ReturnType<Tasks[Type]>>;
+    task: Parameters<LoadTasks[Type]>[1],
+    expectedMs = 0,
+  ): Promise<Awaited<ReturnType<LoadTasks[Type]>>> {
+    const value = await this.call({ type, task }, expectedMs + SLACK_MS, failure);
+    return value as Awaited<ReturnType<LoadTasks[Type]>>;
   }
 
-  async prepare(cluster: Cluster, preparation: Preparation): Promise<void> {
+  async prepare(cluster: RunningCluster, preparation: ClusterPreparation): Promise<void> {
     const { keys, valueBytes } = preparation;
     const writingMs = (keys ?? 0) * (KEY_MS + valueBytes / BYTES_PER_MS);
-    await this.do(cluster, 'prepare', preparation, writingMs);
+    await this.do(cluster, 'prepareCluster', preparation, writingMs);
   }
 
-  async measure(cluster: Cluster, task: Omit<Task, 'processes'>) {
+  async measure(cluster: RunningCluster, task: Omit<MeasurementTask, 'processes'>) {
     await cluster.loopDelays();
-    const ownMs = (task.warmUpSeconds + task.seconds) * 1000;
+    const expectedMs = (task.warmUpSeconds + task.seconds) * 1000;
     const whole = { ...task, processes: cluster.processes() };
-    const measured = await this.do(cluster, 'measure', whole, ownMs);
+    const measured = await this.do(cluster, 'measureWorkload', whole, expectedMs);
     const delays = await cluster.loopDelays();
     const processes = measured.processes.map((one) => ({
       ...one,

@@ -1,43 +1,43 @@
-/** One measurement in the load's process. */
+/** Prepares a cluster and takes one measurement, inside the load generator. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Driver, DriverClient, Proc, Workload } from '../contract.ts';
-import { closedLoop } from './closed.ts';
-import { openLoop } from './open.ts';
-import { everyKey, sourceOf } from './sources.ts';
-import type { Source } from './sources.ts';
-import { Window } from './window.ts';
-import type { Measurement } from './window.ts';
+import type { ClusterProcess, DriverClient, LoadDriver, Workload } from '../contract.ts';
+import { runClosedLoop } from './closed.ts';
+import { runOpenLoop } from './open.ts';
+import { makeOperationSource, writeEveryKey } from './sources.ts';
+import type { OperationSource } from './sources.ts';
+import { MeasurementWindow } from './window.ts';
+import type { RoundMeasurement } from './window.ts';
 
-export interface Task {
+export interface MeasurementTask {
   workload: Workload;
   warmUpSeconds: number;
   seconds: number;
-  processes: readonly Proc[];
+  processes: readonly ClusterProcess[];
 }
 
-/** `keys`: so many that are there first */
-export interface Preparation {
+/** If `keys` is set, that many keys are written. Otherwise the cluster is warmed up for `seconds`. */
+export interface ClusterPreparation {
   valueBytes: number;
   keys: number | null;
   seconds: number;
 }
 
 const PREPARE_IN_FLIGHT = 128;
-/** A row in which nothing was acknowledged in time goes on for this much longer at most. */
-const PATIENCE_MS = 30_000;
+/** If no operation was acknowledged in time, the measurement is extended by at most this long. */
+const EXTENSION_MS_MAX = 30_000;
 
-/**
- * Sends puts for a while, so that nodes have compiled their programs before the first row, or until every key exists.
- */
-export async function prepare(
-  driver: Driver,
-  { valueBytes, keys, seconds }: Preparation,
+/** Sends puts until every key exists, or for a while, so that V8 has optimized the nodes' code before the first row. */
+export async function prepareCluster(
+  driver: LoadDriver,
+  { valueBytes, keys, seconds }: ClusterPreparation,
 ): Promise<void> {
-  const window = new Window(driver, []);
+  const window = new MeasurementWindow(driver, []);
   const source =
-    keys === null ? sourceOf({ operation: 'put', valueBytes }) : everyKey(valueBytes, keys);
+    keys === null
+      ? makeOperationSource({ operation: 'put', valueBytes })
+      : writeEveryKey(valueBytes, keys);
   window.begin();
-  const loop = closedLoop(driver.clients, source, PREPARE_IN_FLIGHT, window);
+  const loop = runClosedLoop(driver.clients, source, PREPARE_IN_FLIGHT, window);
   if (keys === null) await sleep(seconds * 1000);
   else await loop;
   window.end();
@@ -48,36 +48,37 @@ export async function prepare(
     throw new Error(`only ${operations} of ${keys} keys were written: ${failure}`);
 }
 
-export async function measure(
-  driver: Driver,
-  { workload, warmUpSeconds, seconds, processes }: Task,
-): Promise<Measurement> {
+export async function measureWorkload(
+  driver: LoadDriver,
+  { workload, warmUpSeconds, seconds, processes }: MeasurementTask,
+): Promise<RoundMeasurement> {
   const clients = driver.clients.slice(0, workload.clients);
-  const source = sourceOf(workload);
-  const window = new Window(driver, processes);
-  if (workload.operation === 'import') return await measureAll(clients, source, workload, window);
+  const source = makeOperationSource(workload);
+  const window = new MeasurementWindow(driver, processes);
+  if (workload.operation === 'import')
+    return await measureImport(clients, source, workload, window);
   const timed = async () => {
     await sleep(warmUpSeconds * 1000);
     window.begin();
     await sleep(seconds * 1000);
-    await window.something(PATIENCE_MS);
+    await window.waitForFirstOperation(EXTENSION_MS_MAX);
     window.end();
   };
-  const [, open] = await Promise.all([timed(), loopOf(workload, clients, source, window)]);
+  const [, open] = await Promise.all([timed(), runLoop(workload, clients, source, window)]);
   return await window.result(open);
 }
 
-async function loopOf(
+async function runLoop(
   { loop }: Workload,
   clients: readonly DriverClient[],
-  source: Source,
-  window: Window,
-): Promise<Measurement['open']> {
+  source: OperationSource,
+  window: MeasurementWindow,
+): Promise<RoundMeasurement['open']> {
   switch (loop.type) {
     case 'open':
-      return await openLoop({ perSecond: loop.perSecond, clients, source }, window);
+      return await runOpenLoop({ perSecond: loop.perSecond, clients, source }, window);
     case 'closed':
-      await closedLoop(clients, source, loop.inFlight, window);
+      await runClosedLoop(clients, source, loop.inFlight, window);
       return null;
     case 'rest':
       window.expectNothing();
@@ -86,15 +87,15 @@ async function loopOf(
 }
 
 /** Measures from the first record to the acknowledgement of the last. */
-async function measureAll(
+async function measureImport(
   clients: readonly DriverClient[],
-  source: Source,
+  source: OperationSource,
   { loop }: Workload,
-  window: Window,
-): Promise<Measurement> {
-  if (loop.type !== 'closed') throw new Error('an import is a closed loop');
+  window: MeasurementWindow,
+): Promise<RoundMeasurement> {
+  if (loop.type !== 'closed') throw new Error('an import needs a closed loop');
   window.begin();
-  await closedLoop(clients, source, loop.inFlight, window);
+  await runClosedLoop(clients, source, loop.inFlight, window);
   window.end();
   return await window.result();
 }

@@ -4,19 +4,16 @@
  * coordinated omission).
  */
 
-/**
- * @param at number of the operation, from 0
- * @returns ms since the start
- */
-export function dueAtMs(perSecond: number, at: number): number {
+/** When operation number `at` is due, in ms since the start. The first operation has number 0. */
+export function operationDueMs(perSecond: number, at: number): number {
   return (at * 1000) / perSecond;
 }
 
-/** How many operations were due until then, including the one at 0. */
-export function dueUntil(perSecond: number, elapsedMs: number): number {
+/** The number of operations that are due within `elapsedMs`, including the one at time 0. */
+export function countOperationsDue(perSecond: number, elapsedMs: number): number {
   if (elapsedMs < 0) return 0;
-  // The quotient may be slightly below the whole number that it stands for.
+  // Rounding errors can put the quotient slightly below an integer.
   const exact = (elapsedMs * perSecond) / 1000;
   const near = Math.round(exact);
-  return (dueAtMs(perSecond, near) <= elapsedMs ? near : Math.floor(exact)) + 1;
+  return (operationDueMs(perSecond, near) <= elapsedMs ? near : Math.floor(exact)) + 1;
 }

@@ -2,27 +2,23 @@
 import { readFileSync } from 'node:fs';
 import type { DriverClient, Workload } from '../contract.ts';
 
-/** rejects also where the answer is not what it must be */
-export type Call = (client: DriverClient) => Promise<unknown>;
+/** Also rejects if the response is not the expected one. */
+export type ClientOperation = (client: DriverClient) => Promise<unknown>;
 
-export interface Source {
-  next: () => Call | null;
+export interface OperationSource {
+  next: () => ClientOperation | null;
 }
 
-/** The number of keys. `everyKey` writes all of them before they are read. */
-export const KEYS = 4_096;
+/** `writeEveryKey` writes all of these keys before they are read. */
+export const DEFAULT_KEY_COUNT = 4_096;
 const READ_SHARE = 0.95;
 const POOL_BYTES = 1 << 20;
 
 /** Each size of values has its own keys, so a read knows the length of its answer. */
 const keyOf = (valueBytes: number, at: number) => `bench/${valueBytes}/${at}`;
 
-/**
- * xorshift32: quick, and good enough to choose keys.
- *
- * @param seed not 0
- */
-function numbers(seed: number): () => number {
+/** xorshift32, which is fast and good enough to choose keys. The seed must not be 0. */
+function xorshift32(seed: number): () => number {
   let state = seed;
   return () => {
     state ^= state << 13;
@@ -32,10 +28,10 @@ function numbers(seed: number): () => number {
   };
 }
 
-/** Returns incompressible values, each one another view of a pool. */
+/** Returns incompressible values, each a different view of one random buffer. */
 function values(valueBytes: number): () => Uint8Array {
   const pool = new Uint8Array(POOL_BYTES + valueBytes);
-  const random = numbers(0x9e3779b9);
+  const random = xorshift32(0x9e3779b9);
   for (let at = 0; at < pool.length; at++) pool[at] = random();
   return () => {
     const from = random() % POOL_BYTES;
@@ -43,21 +39,24 @@ function values(valueBytes: number): () => Uint8Array {
   };
 }
 
-function read(key: string, valueBytes: number, how: 'get' | 'getOrdered' | 'getLocal'): Call {
+function read(
+  key: string,
+  valueBytes: number,
+  how: 'get' | 'getOrdered' | 'getLocal',
+): ClientOperation {
   return async (client) => {
     const length = await client[how](key);
     if (length !== valueBytes) throw new Error(`${key} has ${length} bytes, not ${valueBytes}`);
   };
 }
 
-/** @param file JSON lines */
 function readRecords(file: string): { key: string; value: string }[] {
   const lines = readFileSync(file, 'utf8').trim().split('\n');
   return lines.map((line) => JSON.parse(line) as { key: string; value: string });
 }
 
-/** @returns each record once */
-function importSource(file: string): Source {
+/** Yields a put for each record of a file of JSON lines. */
+function importSource(file: string): OperationSource {
   const text = new TextEncoder();
   const records = readRecords(file).map(({ key, value }) => ({ key, value: text.encode(value) }));
   let at = 0;
@@ -69,25 +68,29 @@ function importSource(file: string): Source {
   };
 }
 
-/** Writes every key once, so that reads find them. */
-export function everyKey(valueBytes: number, keys = KEYS): Source {
+/** Yields one put for each key, so that reads find them all. */
+export function writeEveryKey(valueBytes: number, keys = DEFAULT_KEY_COUNT): OperationSource {
   const value = values(valueBytes);
   let at = 0;
   return { next: () => (at < keys ? write(keyOf(valueBytes, at++), value()) : null) };
 }
 
-function write(key: string, value: Uint8Array, how: 'put' | 'putWithReceipt' = 'put'): Call {
+function write(
+  key: string,
+  value: Uint8Array,
+  how: 'put' | 'putWithReceipt' = 'put',
+): ClientOperation {
   return (client) => client[how](key, value);
 }
 
-export function sourceOf({
+export function makeOperationSource({
   operation,
   valueBytes,
   dataFile = '',
-  keys = KEYS,
-}: Pick<Workload, 'operation' | 'valueBytes' | 'dataFile' | 'keys'>): Source {
+  keys = DEFAULT_KEY_COUNT,
+}: Pick<Workload, 'operation' | 'valueBytes' | 'dataFile' | 'keys'>): OperationSource {
   const value = values(valueBytes);
-  const random = numbers(0x2545f491);
+  const random = xorshift32(0x2545f491);
   let at = 0;
   const nextKey = () => keyOf(valueBytes, at++ % keys);
   const anyKey = () => keyOf(valueBytes, random() % keys);

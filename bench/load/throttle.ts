@@ -1,32 +1,32 @@
-/** Measures what a throttled leader costs. Runs in the load's process, where the writes are. */
+/** Measures what a throttled leader costs. It runs in the load generator, which sends the writes. */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Driver } from '../contract.ts';
-import { ASK_MS, findLeader, keepWriting } from './kill.ts';
-import type { KillTask } from './kill.ts';
+import type { LoadDriver } from '../contract.ts';
+import { findLeader, startContinuousPuts, STATUS_TIMEOUT_MS } from './kill.ts';
+import type { KillLeaderTask } from './kill.ts';
 
-export interface Throttle {
+export interface ThrottleResult {
   node: string;
   replacedMs: number | null;
   beforePerSecond: number;
   afterPerSecond: number;
 }
 
-type ThrottleTask = Omit<KillTask, 'afterMs'> & { warmUpMs: number; windowMs: number };
+type ThrottleTask = Omit<KillLeaderTask, 'afterMs'> & { warmUpMs: number; windowMs: number };
 
 /** The leader is stopped for less than any election timeout, and runs for a tenth of the time. */
-export const STOPPED_MS = 270;
-export const RUNNING_MS = 30;
+export const THROTTLE_STOPPED_MS = 270;
+export const THROTTLE_RUNNING_MS = 30;
 /** How long the cluster has to replace the leader before its throughput is measured. */
-export const REPLACE_MS = 10_000;
+export const LEADER_CHANGE_TIMEOUT_MS = 10_000;
 
 /** Measures a closed loop of writes, throttles the leader, and measures again. */
 export async function throttleLeader(
-  driver: Driver,
+  driver: LoadDriver,
   { processes, warmUpMs, windowMs, ...load }: ThrottleTask,
-): Promise<Throttle> {
+): Promise<ThrottleResult> {
   let puts = 0;
-  const writes = keepWriting(driver, load, () => void puts++);
+  const writes = startContinuousPuts(driver, load, () => void puts++);
   const perSecond = async () => {
     const [before, sinceMs] = [puts, performance.now()];
     await sleep(windowMs);
@@ -55,18 +55,22 @@ export async function throttleLeader(
 async function throttle(pid: number, over: AbortSignal): Promise<void> {
   while (!over.aborted) {
     process.kill(pid, 'SIGSTOP');
-    await sleep(STOPPED_MS);
+    await sleep(THROTTLE_STOPPED_MS);
     process.kill(pid, 'SIGCONT');
-    await sleep(RUNNING_MS);
+    await sleep(THROTTLE_RUNNING_MS);
   }
 }
 
 /** Returns after how many milliseconds a majority named another leader; null if it did not in time. */
-async function untilReplaced(driver: Driver, old: string, nodes: number): Promise<number | null> {
+async function untilReplaced(
+  driver: LoadDriver,
+  old: string,
+  nodes: number,
+): Promise<number | null> {
   const sinceMs = performance.now();
-  while (performance.now() - sinceMs < REPLACE_MS) {
-    await sleep(ASK_MS / 2);
-    const named = Object.values(await driver.counts(ASK_MS)).map(({ leader }) => leader);
+  while (performance.now() - sinceMs < LEADER_CHANGE_TIMEOUT_MS) {
+    await sleep(STATUS_TIMEOUT_MS / 2);
+    const named = Object.values(await driver.counts(STATUS_TIMEOUT_MS)).map(({ leader }) => leader);
     if (named.filter((leader) => leader !== null && leader !== old).length > nodes / 2)
       return performance.now() - sinceMs;
   }

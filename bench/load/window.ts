@@ -1,19 +1,19 @@
-/** The measured stretch of time: counts the acknowledged operations, and the resources that all processes used. */
+/** The measured interval: counts the acknowledged operations, and the resources that all processes used. */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Driver, NodeCounts, Proc } from '../contract.ts';
+import type { ClusterProcess, LoadDriver, NodeCounters } from '../contract.ts';
 import { summarizeLatency } from '../figures/statistics.ts';
-import type { Latency } from '../figures/statistics.ts';
-import { resetPeak, sampleMachine, sampleProcess } from '../machine/proc.ts';
-import type { ProcSample } from '../machine/proc.ts';
+import type { LatencySummary } from '../figures/statistics.ts';
+import { resetPeakMemory, sampleMachineCpu, sampleProcess } from '../machine/proc.ts';
+import type { ProcessSample } from '../machine/proc.ts';
 
-type Counts = Readonly<Record<string, NodeCounts>>;
+type Counts = Readonly<Record<string, NodeCounters>>;
 
-/** what one process used; null where nobody tells */
+/** The resources that one process used. A value is null if the system does not report it. */
 interface ProcessUse {
   name: string;
   role: 'node' | 'load';
-  /** at the end */
+  /** Whether the process was the leader at the end of the window. */
   leads: boolean;
   cpuUs: number | null;
   writtenBytes: number | null;
@@ -24,33 +24,33 @@ interface ProcessUse {
   counters: Readonly<Record<string, number>> | null;
 }
 
-/** one row in one round */
-export interface Measurement {
+/** The result of one row in one round. */
+export interface RoundMeasurement {
   seconds: number;
-  /** acknowledged in them */
+  /** The operations that were acknowledged within the window. */
   operations: number;
   perSecond: number;
   failed: number;
-  /** what the first that failed said */
+  /** The error message of the first failed operation. */
   failure: string | null;
-  /** null where nothing was asked for */
-  latency: Latency | null;
+  /** Null if no operation was sent. */
+  latency: LatencySummary | null;
   open: { unanswered: number; due: number; latenessP99Ms: number } | null;
   processes: readonly ProcessUse[];
-  /** how often the term changed */
+  /** How often the term changed. */
   terms: number;
   othersCores: number | null;
   stealCores: number | null;
 }
 
-interface Mark {
+interface WindowBoundary {
   atMs: number;
-  machine: ReturnType<typeof sampleMachine>;
+  machine: ReturnType<typeof sampleMachineCpu>;
   counts: Promise<Counts>;
   samples: Map<string, Sample>;
 }
 
-type Sample = Partial<ProcSample> | null;
+type Sample = Partial<ProcessSample> | null;
 
 /** Node reports the CPU time of its own process on every system, not only on Linux. */
 function sampleLoad(): Sample {
@@ -61,18 +61,18 @@ function sampleLoad(): Sample {
 /** The name of the load generator in the list of processes. */
 const LOAD = 'load';
 
-export class Window {
-  #driver: Driver;
-  #processes: readonly Proc[];
-  #from: Mark | null = null;
-  #to: Mark | null = null;
+export class MeasurementWindow {
+  #driver: LoadDriver;
+  #processes: readonly ClusterProcess[];
+  #from: WindowBoundary | null = null;
+  #to: WindowBoundary | null = null;
   #latencies: number[] = [];
   #operations = 0;
   #failed = 0;
   #failure: string | null = null;
-  #isRest = false;
+  #isIdle = false;
 
-  constructor(driver: Driver, processes: readonly Proc[]) {
+  constructor(driver: LoadDriver, processes: readonly ClusterProcess[]) {
     this.#driver = driver;
     this.#processes = processes;
   }
@@ -85,7 +85,7 @@ export class Window {
     return this.#to !== null;
   }
 
-  /** When the window began, by `performance.now()`; Infinity before. */
+  /** When the window began, by `performance.now()`. It is Infinity until then. */
   get fromMs(): number {
     return this.#from?.atMs ?? Infinity;
   }
@@ -95,7 +95,7 @@ export class Window {
   }
 
   begin(): void {
-    for (const { pid } of this.#processes) resetPeak(pid);
+    for (const { pid } of this.#processes) resetPeakMemory(pid);
     this.#from = this.#mark();
   }
 
@@ -103,15 +103,15 @@ export class Window {
     this.#to = this.#mark();
   }
 
-  /** Accepts a window without operations. */
+  /** Allows the window to end without any operation. */
   expectNothing(): void {
-    this.#isRest = true;
+    this.#isIdle = true;
   }
 
   /** Resolves when at least one operation was acknowledged, or after `ms`. */
-  async something(ms: number): Promise<void> {
+  async waitForFirstOperation(ms: number): Promise<void> {
     const untilMs = performance.now() + ms;
-    while (this.#operations === 0 && !this.#isRest && performance.now() < untilMs) await sleep(10);
+    while (this.#operations === 0 && !this.#isIdle && performance.now() < untilMs) await sleep(10);
   }
 
   /** Counts an operation that was acknowledged within the window. */
@@ -128,21 +128,21 @@ export class Window {
     this.#failure ??= error instanceof Error ? error.message : String(error);
   }
 
-  #mark(): Mark {
+  #mark(): WindowBoundary {
     const samples = new Map<string, Sample>(
       this.#processes.map(({ name, pid }) => [name, sampleProcess(pid)]),
     );
     samples.set(LOAD, sampleLoad());
     const counts = this.#driver.counts();
-    return { samples, counts, machine: sampleMachine(), atMs: performance.now() };
+    return { samples, counts, machine: sampleMachineCpu(), atMs: performance.now() };
   }
 
-  /** @throws where nothing was acknowledged */
-  async result(open: Measurement['open'] = null): Promise<Measurement> {
+  /** Throws if no operation was acknowledged, unless `expectNothing` was called. */
+  async result(open: RoundMeasurement['open'] = null): Promise<RoundMeasurement> {
     const [from, to] = [this.#from, this.#to];
     if (from === null || to === null) throw new Error('the window was not opened and closed');
     const seconds = (to.atMs - from.atMs) / 1000;
-    if (this.#operations === 0 && !this.#isRest) {
+    if (this.#operations === 0 && !this.#isIdle) {
       const why = this.#failure === null ? '' : `: ${this.#failure}`;
       throw new Error(`nothing was acknowledged within ${seconds.toFixed(1)} s${why}`);
     }
@@ -151,7 +151,7 @@ export class Window {
       name,
       role: name === LOAD ? LOAD : 'node',
       leads: after[name]?.leader === name,
-      ...used(from.samples.get(name), to.samples.get(name)),
+      ...usageBetween(from.samples.get(name), to.samples.get(name)),
       loopDelayMs: null,
       counters: countersBetween(before[name], after[name]),
     }));
@@ -171,7 +171,7 @@ export class Window {
   }
 }
 
-function used(from: Sample | undefined, to: Sample | undefined) {
+function usageBetween(from: Sample | undefined, to: Sample | undefined) {
   const between = (key: 'cpuUs' | 'writtenBytes' | 'diskBytes') => {
     const [first, last] = [from?.[key], to?.[key]];
     return first === undefined || last === undefined ? null : last - first;
@@ -186,8 +186,8 @@ function used(from: Sample | undefined, to: Sample | undefined) {
 }
 
 function countersBetween(
-  before: NodeCounts | undefined,
-  after: NodeCounts | undefined,
+  before: NodeCounters | undefined,
+  after: NodeCounters | undefined,
 ): Record<string, number> | null {
   if (before === undefined || after === undefined) return null;
   const counters: Record<string, number> = { entries: after.applied - before.applied };
@@ -201,7 +201,12 @@ function termChanges(before: Counts, after: Counts): number {
   return Math.max(0, highest(after) - highest(before));
 }
 
-function machineCores(from: Mark, to: Mark, processes: readonly ProcessUse[], seconds: number) {
+function machineCores(
+  from: WindowBoundary,
+  to: WindowBoundary,
+  processes: readonly ProcessUse[],
+  seconds: number,
+) {
   if (from.machine === null || to.machine === null) return { othersCores: null, stealCores: null };
   const ours = processes.reduce((sum, { cpuUs }) => sum + (cpuUs ?? 0), 0);
   const busy = to.machine.busyUs - from.machine.busyUs;

@@ -4,17 +4,17 @@ import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import process from 'node:process';
 import { REPOSITORY_URL } from '../paths.ts';
 
-export interface Machine {
+export interface HostInfo {
   cpu: string;
   cores: number;
   memoryGib: number;
   system: string;
   node: string;
-  /** of the working tree; `+` where it was changed since */
+  /** The commit of the working tree, followed by `+` if it has uncommitted changes. */
   commit: string;
-  /** ISO 8601 */
+  /** The start of the run, in ISO 8601. */
   date: string;
-  /** the load average of one minute */
+  /** The one-minute load average. */
   loadAtStart: number;
 }
 
@@ -34,7 +34,7 @@ function commit(): string {
   }
 }
 
-export function describeMachine(): Machine {
+export function readHostInfo(): HostInfo {
   return {
     cpu: cpus()[0]?.model.trim() ?? 'unknown processor',
     cores: availableParallelism(),
@@ -43,20 +43,20 @@ export function describeMachine(): Machine {
     node: process.versions.node,
     commit: commit(),
     date: new Date().toISOString(),
-    loadAtStart: loadNow(),
+    loadAtStart: readLoadAverage(),
   };
 }
 
-export function loadNow(): number {
+export function readLoadAverage(): number {
   return loadavg()[0] ?? 0;
 }
 
-export function busyWarning({ loadAtStart, cores }: Machine): string | null {
+export function busyHostWarning({ loadAtStart, cores }: HostInfo): string | null {
   if (loadAtStart <= BUSY_PER_CORE * cores) return null;
-  return `the machine was busy before the run (load average ${loadAtStart.toFixed(2)} on ${cores} cores): figures are worse than it can do`;
+  return `the machine was busy before the run (load average ${loadAtStart.toFixed(2)} on ${cores} cores): figures are worse than on an idle machine`;
 }
 
-export function machineLine(machine: Machine, loadAtEnd: number): string {
+export function formatHostInfo(machine: HostInfo, loadAtEnd: number): string {
   const { cpu, cores, memoryGib, system, node, date } = machine;
   const load = `load average ${machine.loadAtStart.toFixed(2)} at the start, ${loadAtEnd.toFixed(2)} at the end`;
   return `${cpu}, ${cores} cores, ${memoryGib} GiB, ${system}, Node ${node}, commit ${machine.commit}, ${date.slice(0, 16).replace('T', ' ')} UTC, ${load}`;

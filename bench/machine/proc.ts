@@ -8,13 +8,8 @@ import { constants, setPriority } from 'node:os';
 /** USER_HZ, which is 100 on every architecture that Node supports. */
 const TICK_US = 10_000;
 
-/**
- * User and system time of all threads.
- *
- * @param text of /proc/PID/stat
- * @returns microseconds, in steps of a hundredth of a second
- */
-export function parseCpuUs(text: string): number {
+/** Parses /proc/PID/stat: the user and system time of all threads. Its resolution is a hundredth of a second. */
+export function parseProcessCpuUs(text: string): number {
   // The second field is the program's name in parentheses, and may hold spaces and parentheses itself.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [user, system] = [Number(fields[11]), Number(fields[12])];
@@ -22,42 +17,33 @@ export function parseCpuUs(text: string): number {
   return (user + system) * TICK_US;
 }
 
-/**
- * The CPU time of ended child processes and their children, in microseconds.
- *
- * @param text of /proc/PID/stat
- */
-export function parseEndedUs(text: string): number {
+/** Parses /proc/PID/stat: the CPU time of child processes that have ended, and of their children. */
+export function parseEndedChildrenCpuUs(text: string): number {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [user, system] = [Number(fields[13]), Number(fields[14])];
   if (!Number.isInteger(user) || !Number.isInteger(system)) throw new Error('not a stat of /proc');
   return (user + system) * TICK_US;
 }
 
-/** @param text of /proc/PID/io */
-export function parseIo(text: string): { writtenBytes: number; diskBytes: number } {
-  return { writtenBytes: lineOf(text, 'wchar'), diskBytes: lineOf(text, 'write_bytes') };
+/** Parses /proc/PID/io. */
+export function parseProcessIo(text: string): { writtenBytes: number; diskBytes: number } {
+  return { writtenBytes: readField(text, 'wchar'), diskBytes: readField(text, 'write_bytes') };
 }
 
-/** @param text of /proc/PID/status, in KiB there */
-export function parseMemory(text: string): { rssBytes: number; peakBytes: number } {
-  return { rssBytes: lineOf(text, 'VmRSS') * 1024, peakBytes: lineOf(text, 'VmHWM') * 1024 };
+/** Parses /proc/PID/status, whose sizes are in KiB. */
+export function parseProcessMemory(text: string): { rssBytes: number; peakBytes: number } {
+  return { rssBytes: readField(text, 'VmRSS') * 1024, peakBytes: readField(text, 'VmHWM') * 1024 };
 }
 
-/**
- * The two kinds of resident memory. The kernel takes back mapped files when other programs need the memory.
- *
- * @param text of /proc/PID/status
- */
-export function parseResident(text: string): Resident {
-  return { ownBytes: lineOf(text, 'RssAnon') * 1024, mappedBytes: lineOf(text, 'RssFile') * 1024 };
+/** Parses /proc/PID/status. Mapped files count separately, because the kernel reclaims them under memory pressure. */
+export function parseResidentMemory(text: string): ResidentMemory {
+  return {
+    ownBytes: readField(text, 'RssAnon') * 1024,
+    mappedBytes: readField(text, 'RssFile') * 1024,
+  };
 }
 
-/**
- * The CPU time of all cores: what programs used, and what the hypervisor withheld.
- *
- * @param text of /proc/stat
- */
+/** Parses /proc/stat: the CPU time that programs used on all cores, and the time that the hypervisor withheld. */
 export function parseMachineCpuUs(text: string): { busyUs: number; stealUs: number } {
   const [, user, nice, system, , , , , steal] = (text.split('\n', 1)[0] ?? '')
     .split(/\s+/u)
@@ -68,27 +54,27 @@ export function parseMachineCpuUs(text: string): { busyUs: number; stealUs: numb
   return { busyUs: ticks * TICK_US, stealUs: (steal ?? 0) * TICK_US };
 }
 
-function lineOf(text: string, name: string): number {
+function readField(text: string, name: string): number {
   const found = new RegExp(`^${name}:\\s+(\\d+)`, 'mu').exec(text);
-  if (found === null) throw new Error(`/proc does not tell ${name}`);
+  if (found === null) throw new Error(`/proc has no field ${name}`);
   return Number(found[1]);
 }
 
-export interface Resident {
+export interface ResidentMemory {
   ownBytes: number;
   mappedBytes: number;
 }
 
-/** @returns null where the process has ended, or this is not Linux */
-export function sampleResident(pid: number): Resident | null {
+/** Returns null if the process has ended, or if the system is not Linux. */
+export function sampleResidentMemory(pid: number): ResidentMemory | null {
   try {
-    return parseResident(readFileSync(`/proc/${pid}/status`, 'utf8'));
+    return parseResidentMemory(readFileSync(`/proc/${pid}/status`, 'utf8'));
   } catch {
     return null;
   }
 }
 
-export interface ProcSample {
+export interface ProcessSample {
   cpuUs: number;
   writtenBytes: number;
   diskBytes: number;
@@ -96,30 +82,29 @@ export interface ProcSample {
   peakBytes: number;
 }
 
-/** @returns null where the process has ended, or this is not Linux */
-export function sampleProcess(pid: number): ProcSample | null {
+/** Returns null if the process has ended, or if the system is not Linux. */
+export function sampleProcess(pid: number): ProcessSample | null {
   try {
     const read = (name: string) => readFileSync(`/proc/${pid}/${name}`, 'utf8');
     return {
-      cpuUs: parseCpuUs(read('stat')),
-      ...parseIo(read('io')),
-      ...parseMemory(read('status')),
+      cpuUs: parseProcessCpuUs(read('stat')),
+      ...parseProcessIo(read('io')),
+      ...parseProcessMemory(read('status')),
     };
   } catch {
     return null;
   }
 }
 
-/** The CPU time that ended children of this process used, in microseconds. */
-export function sampleEnded(): number | null {
+export function sampleEndedChildrenCpuUs(): number | null {
   try {
-    return parseEndedUs(readFileSync('/proc/self/stat', 'utf8'));
+    return parseEndedChildrenCpuUs(readFileSync('/proc/self/stat', 'utf8'));
   } catch {
     return null;
   }
 }
 
-export function sampleMachine(): { busyUs: number; stealUs: number } | null {
+export function sampleMachineCpu(): { busyUs: number; stealUs: number } | null {
   try {
     return parseMachineCpuUs(readFileSync('/proc/stat', 'utf8'));
   } catch {
@@ -128,7 +113,7 @@ export function sampleMachine(): { busyUs: number; stealUs: number } | null {
 }
 
 /** Resets VmHWM, the highest memory use (proc(5), clear_refs). */
-export function resetPeak(pid: number): void {
+export function resetPeakMemory(pid: number): void {
   try {
     writeFileSync(`/proc/${pid}/clear_refs`, '5');
   } catch {
@@ -136,8 +121,8 @@ export function resetPeak(pid: number): void {
   }
 }
 
-/** Gives a process the lowest priority, so that it uses only cores that others do not need. */
-export function giveWay(pid: number): void {
+/** With the lowest priority, a process uses only cores that other processes do not need. */
+export function setLowestPriority(pid: number): void {
   try {
     // In Linux, each thread has its own priority, and a new one inherits that of its creator.
     for (const thread of readdirSync(`/proc/${pid}/task`))

@@ -2,35 +2,43 @@
  * The cost of each mechanism between plain Raft and the whole protocol. `ablation/` assembles the programs of nodes and
  * clients from the project's own parts.
  */
-import { subjects as rungs } from '../ablation/index.ts';
+import { ABLATION_SUBJECTS } from '../ablation/index.ts';
 import { parseSubject } from '../cluster/subjects.ts';
-import { areApart } from '../figures/compare.ts';
+import { areRangesDisjoint } from '../figures/compare.ts';
+import { findFigureKind } from '../figures/figures.ts';
+import type { MedianAndRange } from '../figures/statistics.ts';
 import { barChart } from '../html/bar-chart.ts';
 import { costChart } from '../html/cost-chart.ts';
-import { figureKind } from '../figures/figures.ts';
-import type { Figure } from '../figures/statistics.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { formatFigure, formatNumber, formatRatio, formatTick } from '../text/format.ts';
-import type { Table } from '../text/table.ts';
-import { loadsFor, planRows, rowsOf } from './plan.ts';
-import type { Report } from './plan.ts';
-import { inFlightOf, ticksOf } from './plots.ts';
-import { bundleText, chanceOf, comparisonText, pairsWithLast, ratioOf } from './ratios.ts';
+import type { TextTable } from '../text/table.ts';
+import { makeRows, planRows, selectWorkloads } from './plan.ts';
+import type { BenchReport } from './plan.ts';
+import { closedLoopInFlight, distinctXValues } from './plots.ts';
+import {
+  describeBatching,
+  describeNoise,
+  medianRatio,
+  pairWithLastSubject,
+  summarizeComparison,
+} from './ratios.ts';
 import { figureSections } from './sections.ts';
 
 const IN_FLIGHT = [1, 64, 256];
 const PRICED = ['cpuUs', 'nodesCpuUs', 'loadCpuUs', 'writtenKib', 'syncs', 'p50Ms'];
 
-/** A step of the ablation, or any other subject. */
-const chosen = (id: string) => rungs.find((rung) => rung.id === id) ?? parseSubject(id);
+/** Accepts a step of the ablation, or any other subject. */
+const findSubject = (id: string) =>
+  ABLATION_SUBJECTS.find((step) => step.id === id) ?? parseSubject(id);
 
 /** Pairs of each row and the one before it, at one load. */
 function steps(rows: readonly MeasuredRow[], inFlight: number) {
-  const same = rows.filter((row) => inFlightOf(row) === inFlight);
+  const same = rows.filter((row) => closedLoopInFlight(row) === inFlight);
   return same.map((row, at) => ({ row, before: same[at - 1] }));
 }
 
-const noise = (before: Figure, now: Figure) => (areApart(before, now) ? ' ' : '~');
+const noise = (before: MedianAndRange, now: MedianAndRange) =>
+  areRangesDisjoint(before, now) ? ' ' : '~';
 
 function priceOf(row: MeasuredRow, before: MeasuredRow | undefined, key: string): string {
   const [a, b] = [before?.figures[key], row.figures[key]];
@@ -40,16 +48,19 @@ function priceOf(row: MeasuredRow, before: MeasuredRow | undefined, key: string)
   return `${delta < 0 ? '−' : '+'}${formatNumber(Math.abs(delta))} ${noise(a, b)}`;
 }
 
-function priceTable(rows: readonly MeasuredRow[], inFlight: number): Table {
+function priceTable(rows: readonly MeasuredRow[], inFlight: number): TextTable {
   return {
     columns: [
       { title: '', left: true },
       { title: 'ops/s' },
       { title: 'to the row above' },
-      ...PRICED.map((key) => ({ title: figureKind(key).title, meaning: figureKind(key).meaning })),
+      ...PRICED.map((key) => ({
+        title: findFigureKind(key).title,
+        meaning: findFigureKind(key).meaning,
+      })),
     ],
     rows: steps(rows, inFlight).map(({ row, before }) => {
-      const ratio = ratioOf(before, row, 'perSecond');
+      const ratio = medianRatio(before, row, 'perSecond');
       return [
         row.subject.label,
         formatFigure(row.figures['perSecond']),
@@ -93,33 +104,33 @@ function pricePlot(rows: readonly MeasuredRow[], inFlight: number): string {
 }
 
 /** Names the step that adds most processor time at the lowest load. */
-function dearestText(rows: readonly MeasuredRow[]): string {
-  const [inFlight = 1] = ticksOf(rows, inFlightOf);
+function describeCostliestStep(rows: readonly MeasuredRow[]): string {
+  const [inFlight = 1] = distinctXValues(rows, closedLoopInFlight);
   const cpuUs = ({ figures }: MeasuredRow) => figures['cpuUs']?.median ?? 0;
-  const [dearest] = steps(rows, inFlight)
+  const [costliest] = steps(rows, inFlight)
     .flatMap(({ row, before }) =>
       before === undefined ? [] : [{ row, addedUs: cpuUs(row) - cpuUs(before) }],
     )
     .toSorted((a, b) => b.addedUs - a.addedUs);
-  if (dearest === undefined || dearest.addedUs <= 0) return '';
-  return `With ${formatTick(inFlight)} in flight, '${dearest.row.subject.label}' adds most: ${formatNumber(dearest.addedUs)} µs for a put. `;
+  if (costliest === undefined || costliest.addedUs <= 0) return '';
+  return `With ${formatTick(inFlight)} in flight, '${costliest.row.subject.label}' adds most: ${formatNumber(costliest.addedUs)} µs for a put. `;
 }
 
-export const ablation: Report = {
+export const ablationReport: BenchReport = {
   name: 'ablation',
   summary:
     'from plain Raft to the whole protocol, one mechanism after the other, each with its price',
   title: 'What each mechanism costs',
   lead: ({ rows }) => {
-    const pairs = pairsWithLast(rows).slice(0, 1);
-    const total = comparisonText(rows, pairs, 'cpuUs', 'processor time');
+    const pairs = pairWithLastSubject(rows).slice(0, 1);
+    const total = summarizeComparison(rows, pairs, 'cpuUs', 'processor time');
     // The label of the last step ends with the name of the whole program.
-    return `${total.replace(/^\+ [^:]*: (?=Tangaroa)/u, '')} ${dearestText(rows)}Each program has one mechanism more than the one before. Only the second phase comes with a different core.`;
+    return `${total.replace(/^\+ [^:]*: (?=Tangaroa)/u, '')} ${describeCostliestStep(rows)}Each program has one mechanism more than the one before. Only the second phase comes with a different core.`;
   },
   chart: ({ rows }) =>
     costChart(
       'Processor time of one put on all nodes and the client, in µs',
-      ticksOf(rows, inFlightOf).map((inFlight) => ({
+      distinctXValues(rows, closedLoopInFlight).map((inFlight) => ({
         name: `${formatTick(inFlight)} in flight`,
         steps: steps(rows, inFlight).map(({ row }) => ({
           name: row.subject.label,
@@ -128,13 +139,13 @@ export const ablation: Report = {
       })),
     ),
   plan: (options) => {
-    const subjects = options.subjects?.map(chosen) ?? rungs;
-    return planRows(rowsOf(subjects, loadsFor(options, IN_FLIGHT)), options);
+    const selected = options.subjects?.map(findSubject) ?? ABLATION_SUBJECTS;
+    return planRows(makeRows(selected, selectWorkloads(options, IN_FLIGHT)), options);
   },
   sections: ({ rows }) => [
-    ...ticksOf(rows, inFlightOf).map((inFlight) => ({
+    ...distinctXValues(rows, closedLoopInFlight).map((inFlight) => ({
       title: `Price of each mechanism, ${formatTick(inFlight)} in flight`,
-      text: `The figures of the first row, then what each row adds to the one above it; ~ where the rounds of the two overlap, so that it may be noise. ${chanceOf(rows)} ${bundleText(rows.filter((row) => inFlightOf(row) === inFlight))}`,
+      text: `The figures of the first row, then what each row adds to the one above it; ~ where the rounds of the two overlap, so that it may be noise. ${describeNoise(rows)} ${describeBatching(rows.filter((row) => closedLoopInFlight(row) === inFlight))}`,
       ...(rows.some(({ figures }) => figures['cpuUs'] !== undefined)
         ? { plot: () => pricePlot(rows, inFlight) }
         : {}),

@@ -2,14 +2,14 @@
 import { parseSubject } from '../cluster/subjects.ts';
 import { median } from '../figures/statistics.ts';
 import { lineChart } from '../html/line-chart.ts';
-import { runCopies } from '../run/copies.ts';
-import type { Copies } from '../run/copies.ts';
-import { NOTHING } from '../run/result.ts';
+import { runBackupAndRestore } from '../run/backups.ts';
+import type { BackupRestoreResult } from '../run/backups.ts';
+import { EMPTY_REPORT_DATA } from '../run/result.ts';
 import { formatNumber, formatRatio } from '../text/format.ts';
-import type { Table } from '../text/table.ts';
-import { closed } from '../workloads.ts';
-import { paceOf, refuseSubjects, VALUE_BYTES } from './plan.ts';
-import type { Report } from './plan.ts';
+import type { TextTable } from '../text/table.ts';
+import { closedLoopWorkload } from '../workloads.ts';
+import { DEFAULT_VALUE_BYTES, refuseSubjectsFlag, selectTiming } from './plan.ts';
+import type { BenchReport } from './plan.ts';
 
 const BASE = 'tangaroa:4';
 const IN_FLIGHT = 256;
@@ -21,10 +21,10 @@ const STATE_VALUE_BYTES = 65_536;
 const megabytes = (bytes: number) => formatNumber(bytes / 1e6);
 
 /** The ratio of puts per second during a backup to those without one. */
-const shareOf = ({ before, between, ...backups }: Copies, which: 'first' | 'next') =>
+const shareOf = ({ before, between, ...backups }: BackupRestoreResult, which: 'first' | 'next') =>
   median(backups[which].puts) / median([...before, ...between]);
 
-const tableOf = (copies: readonly Copies[]): Table => ({
+const tableOf = (copies: readonly BackupRestoreResult[]): TextTable => ({
   columns: [
     { title: '', left: true },
     { title: 'state MB' },
@@ -53,12 +53,12 @@ const tableOf = (copies: readonly Copies[]): Table => ({
   ]),
 });
 
-function ratePlot({ before, first, between, next }: Copies): string {
+function ratePlot({ before, first, between, next }: BackupRestoreResult): string {
   const parts = Object.entries({ before, first: first.puts, between, next: next.puts });
   let from = 0;
   return lineChart({
     title: 'puts per second before, during and between two backups',
-    x: { title: 'stretch of 2 s' },
+    x: { title: 'interval of 2 s' },
     y: { title: 'puts per second' },
     series: parts.map(([name, rates], color) => {
       const points = rates.map((y, at) => ({ x: from + at + 1, y }));
@@ -68,7 +68,7 @@ function ratePlot({ before, first, between, next }: Copies): string {
   });
 }
 
-export const backups: Report = {
+export const backupsReport: BenchReport = {
   name: 'backups',
   summary: 'a backup under load, the next one, and a new cluster of it',
   title: 'Backups',
@@ -80,18 +80,21 @@ export const backups: Report = {
       )
       .join(' '),
   plan: (options) => {
-    refuseSubjects(options, 'backups');
+    refuseSubjectsFlag(options, 'backups');
     const [inFlight = IN_FLIGHT] = options.inFlight ?? [];
-    const workload = closed('put', inFlight, VALUE_BYTES);
+    const workload = closedLoopWorkload('put', inFlight, DEFAULT_VALUE_BYTES);
     const state = {
       valueBytes: options.valueBytes ?? STATE_VALUE_BYTES,
       keys: options.keys ?? (options.quick ? QUICK_KEYS : KEYS),
     };
     return {
-      pace: { ...paceOf(options), rounds: 1 },
+      pace: { ...selectTiming(options), rounds: 1 },
       measure: async (context) => {
         const plan = { workload, state };
-        return { ...NOTHING, ...(await runCopies(parseSubject(BASE), plan, context)) };
+        return {
+          ...EMPTY_REPORT_DATA,
+          ...(await runBackupAndRestore(parseSubject(BASE), plan, context)),
+        };
       },
     };
   },

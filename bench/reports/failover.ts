@@ -1,16 +1,20 @@
 /** Measures how long writes stop when the leader is killed, and how many remain when it is throttled. */
 import { etcdVersion } from '../cluster/etcd.ts';
-import { lineChart } from '../html/line-chart.ts';
 import { percentile } from '../figures/statistics.ts';
-import { REPLACE_MS, RUNNING_MS, STOPPED_MS } from '../load/throttle.ts';
-import { runKills } from '../run/kills.ts';
-import type { Outages } from '../run/result.ts';
+import { lineChart } from '../html/line-chart.ts';
+import {
+  LEADER_CHANGE_TIMEOUT_MS,
+  THROTTLE_RUNNING_MS,
+  THROTTLE_STOPPED_MS,
+} from '../load/throttle.ts';
+import { runFailovers } from '../run/failovers.ts';
+import type { FailoverResult } from '../run/result.ts';
 import { formatNumber } from '../text/format.ts';
-import type { Table } from '../text/table.ts';
-import { NEEDS_ETCD } from './peers.ts';
-import { paceOf, subjectsFor, VALUE_BYTES } from './plan.ts';
-import type { Report } from './plan.ts';
-import type { Section } from './sections.ts';
+import type { TextTable } from '../text/table.ts';
+import { ETCD_MISSING_MESSAGE } from './peers.ts';
+import { DEFAULT_VALUE_BYTES, selectSubjects, selectTiming } from './plan.ts';
+import type { BenchReport } from './plan.ts';
+import type { ReportSection } from './sections.ts';
 
 const SUBJECTS = ['raft:3', 'tangaroa:4'];
 const QUICK_SUBJECTS = ['tangaroa:4'];
@@ -18,12 +22,11 @@ const KILLS = 30;
 const QUICK_KILLS = 6;
 const PERCENTS = [50, 90, 100];
 
-/** @returns ascending */
-function sorted({ kills }: Outages): number[] {
+function sortedOutagesMs({ kills }: FailoverResult): number[] {
   return kills.map(({ outageMs }) => outageMs).sort((a, b) => a - b);
 }
 
-function table(measured: readonly Outages[]): Table {
+function table(measured: readonly FailoverResult[]): TextTable {
   return {
     columns: [
       { title: '', left: true },
@@ -33,7 +36,7 @@ function table(measured: readonly Outages[]): Table {
       { title: 'catch-up p50 ms' },
     ],
     rows: measured.map((one) => {
-      const outages = sorted(one);
+      const outages = sortedOutagesMs(one);
       const catchUps = one.kills.map(({ catchUpMs }) => catchUpMs).sort((a, b) => a - b);
       return [
         one.subject.label,
@@ -54,7 +57,7 @@ function median(values: readonly number[]): number {
 }
 
 /** The medians over the rounds with a throttled leader; null if there were none. */
-function throttledOf({ throttles = [] }: Outages) {
+function summarizeThrottles({ throttles = [] }: FailoverResult) {
   if (throttles.length === 0) return null;
   const replaced = throttles.flatMap(({ replacedMs }) => replacedMs ?? []);
   return {
@@ -68,10 +71,10 @@ function throttledOf({ throttles = [] }: Outages) {
   };
 }
 
-function throttleSections(measured: readonly Outages[]): Section[] {
+function throttleSections(measured: readonly FailoverResult[]): ReportSection[] {
   const titles = ['puts/s before', 'puts/s after', 'kept', 'replaced', 'after ms'];
   const rows = measured.flatMap((one) => {
-    const throttled = throttledOf(one);
+    const throttled = summarizeThrottles(one);
     if (throttled === null) return [];
     const { before, after, percent, replaced, replacedMs } = throttled;
     const when = replacedMs === null ? '' : formatNumber(replacedMs);
@@ -90,19 +93,19 @@ function throttleSections(measured: readonly Outages[]): Section[] {
   return [
     {
       title: 'A throttled leader',
-      text: `The leader is stopped for ${STOPPED_MS} ms of every ${STOPPED_MS + RUNNING_MS}. The second measurement begins when a majority names another leader, or after ${REPLACE_MS / 1_000} s. The throttled node leaves its processor time to the others, so more than 100 % may remain. Medians of the rounds.`,
+      text: `The leader is stopped for ${THROTTLE_STOPPED_MS} ms of every ${THROTTLE_STOPPED_MS + THROTTLE_RUNNING_MS}. The second measurement begins when a majority names another leader, or after ${LEADER_CHANGE_TIMEOUT_MS / 1_000} s. The throttled node leaves its processor time to the others, so more than 100 % may remain. Medians of the rounds.`,
       table: { columns: [{ title: '', left: true }, ...titles.map((title) => ({ title }))], rows },
     },
   ];
 }
 
-function conclusionOf(measured: readonly Outages[]): string {
+function conclusionOf(measured: readonly FailoverResult[]): string {
   if (measured.length === 0) return 'No outage was measured.';
   const pauses = measured.map(
-    (one) => `${formatNumber(percentile(sorted(one), 50))} ms (${one.subject.label})`,
+    (one) => `${formatNumber(percentile(sortedOutagesMs(one), 50))} ms (${one.subject.label})`,
   );
   const shares = measured.flatMap((one) => {
-    const throttled = throttledOf(one);
+    const throttled = summarizeThrottles(one);
     return throttled === null ? [] : [`${throttled.percent} % (${one.subject.label})`];
   });
   const kept =
@@ -111,14 +114,14 @@ function conclusionOf(measured: readonly Outages[]): string {
 }
 
 /** A curve that rises by one step at the length of each outage. */
-function distributionPlot(measured: readonly Outages[]): string {
+function distributionPlot(measured: readonly FailoverResult[]): string {
   return lineChart({
     title: 'share of outages that were over within a time',
     x: { title: 'ms from the kill to the next acknowledged put' },
     y: { title: '% over', max: 100 },
     dots: false,
     series: measured.map((one, color) => {
-      const outages = sorted(one);
+      const outages = sortedOutagesMs(one);
       const share = (count: number) => (100 * count) / outages.length;
       return {
         name: one.subject.label,
@@ -132,21 +135,21 @@ function distributionPlot(measured: readonly Outages[]): string {
   });
 }
 
-export const failover: Report = {
+export const failoverReport: BenchReport = {
   name: 'failover',
   summary: 'the outage when the leader is killed, and the throughput when it is throttled',
   title: 'When the leader is killed or throttled',
   lead: ({ outages }) => conclusionOf(outages),
   plan: (options) => {
-    const pace = paceOf(options);
+    const pace = selectTiming(options);
     const kills = options.kills ?? (options.quick ? QUICK_KILLS : KILLS);
-    const subjects = subjectsFor(options, options.quick ? QUICK_SUBJECTS : SUBJECTS);
-    const valueBytes = options.valueBytes ?? VALUE_BYTES;
+    const subjects = selectSubjects(options, options.quick ? QUICK_SUBJECTS : SUBJECTS);
+    const valueBytes = options.valueBytes ?? DEFAULT_VALUE_BYTES;
     if (subjects.some(({ id }) => id.startsWith('etcd:')) && etcdVersion() === null)
-      return { unavailable: NEEDS_ETCD };
+      return { unavailable: ETCD_MISSING_MESSAGE };
     return {
       pace,
-      measure: (context) => runKills(subjects, { ...pace, kills, valueBytes }, context),
+      measure: (context) => runFailovers(subjects, { ...pace, kills, valueBytes }, context),
     };
   },
   sections: ({ outages }) => [

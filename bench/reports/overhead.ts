@@ -1,12 +1,12 @@
 /** The cost of tolerating traitors: compares Tangaroa with plain Raft, with everything else equal. */
 import type { MeasuredRow } from '../run/result.ts';
-import { planLoads } from './plan.ts';
-import type { Report } from './plan.ts';
-import { latencyPlot, subjectsOf, tellCpu, throughputPlot } from './plots.ts';
-import { besideSections, bundleText, comparisonText, groupedBars } from './ratios.ts';
-import type { Pair } from './ratios.ts';
-import { figureSections, present } from './sections.ts';
-import type { Section } from './sections.ts';
+import { planWorkloads } from './plan.ts';
+import type { BenchReport } from './plan.ts';
+import { distinctSubjects, hasCpuFigures, latencyPlot, throughputPlot } from './plots.ts';
+import { describeBatching, groupedBarChart, ratioSections, summarizeComparison } from './ratios.ts';
+import type { SubjectPair } from './ratios.ts';
+import { figureSections, omitAbsentSections } from './sections.ts';
+import type { ReportSection } from './sections.ts';
 
 const SUBJECTS = ['raft:3', 'raft:4', 'tangaroa:4', 'raft:5', 'raft:7', 'tangaroa:7'];
 const QUICK_SUBJECTS = ['raft:3', 'tangaroa:4'];
@@ -15,7 +15,7 @@ const QUICK_SUBJECTS = ['raft:3', 'tangaroa:4'];
  * Pairs that tolerate the same number of faults, and pairs with the same number of nodes: Byzantine with n = 3f+1,
  * beside crash faults with 2f+1 and 3f+1.
  */
-const PAIRS: readonly Pair[] = [
+const PAIRS: readonly SubjectPair[] = [
   { base: 'raft:3', other: 'tangaroa:4' },
   { base: 'raft:4', other: 'tangaroa:4' },
   { base: 'raft:5', other: 'tangaroa:7' },
@@ -23,8 +23,8 @@ const PAIRS: readonly Pair[] = [
 ];
 
 /** The pairs that were measured. Other subjects are compared with the first one. */
-export function pairsOf(rows: readonly MeasuredRow[]): readonly Pair[] {
-  const ids = subjectsOf(rows).map(({ id }) => id);
+export function overheadPairs(rows: readonly MeasuredRow[]): readonly SubjectPair[] {
+  const ids = distinctSubjects(rows).map(({ id }) => id);
   const known = PAIRS.filter(({ base, other }) => ids.includes(base) && ids.includes(other));
   if (known.length > 0) return known;
   const [base = '', ...others] = ids;
@@ -38,9 +38,9 @@ export function pairsOf(rows: readonly MeasuredRow[]): readonly Pair[] {
 function comparisons(
   rows: readonly MeasuredRow[],
 ): { name: string; rows: readonly MeasuredRow[] }[] {
-  const pairs = pairsOf(rows);
+  const pairs = overheadPairs(rows);
   const others = [...new Set(pairs.map(({ other }) => other))];
-  if (pairs.length === 0 || !PAIRS.includes(pairs[0] as Pair)) return [{ name: '', rows }];
+  if (pairs.length === 0 || !PAIRS.includes(pairs[0] as SubjectPair)) return [{ name: '', rows }];
   return others.map((other) => {
     const bases = pairs.filter((pair) => pair.other === other).map(({ base }) => base);
     const of = rows.filter(({ subject }) => subject.id === other || bases.includes(subject.id));
@@ -56,8 +56,8 @@ function comparisons(
 const titled = (name: string, title: string) =>
   `${name}${title}`.replace(/^./u, (first) => first.toUpperCase());
 
-function plotsOf({ name, rows }: { name: string; rows: readonly MeasuredRow[] }): Section[] {
-  return present([
+function plotsOf({ name, rows }: { name: string; rows: readonly MeasuredRow[] }): ReportSection[] {
+  return omitAbsentSections([
     {
       title: titled(name, 'puts per second, by how many are in flight'),
       plot: () => throughputPlot(rows),
@@ -67,24 +67,25 @@ function plotsOf({ name, rows }: { name: string; rows: readonly MeasuredRow[] })
       text: 'The median; of two subjects also, dotted, the 99th percentile.',
       plot: () => latencyPlot(rows),
     },
-    tellCpu(rows) && {
+    hasCpuFigures(rows) && {
       title: titled(name, 'CPU time of one put, by how many are in flight'),
       text: 'User and system time of all nodes and the client together. Each group has its own scale.',
-      plot: () => groupedBars(rows, 'cpuUs', 'CPU, µs per put'),
+      plot: () => groupedBarChart(rows, 'cpuUs', 'CPU, µs per put'),
     },
   ]);
 }
 
-export const overhead: Report = {
+export const overheadReport: BenchReport = {
   name: 'overhead',
   summary:
     'plain Raft (3, 4, 5, 7 nodes) beside Tangaroa (4, 7 nodes): what tolerating traitors costs',
   title: 'What tolerating traitors costs',
-  lead: ({ rows }) => comparisonText(rows, pairsOf(rows)),
-  plan: (options) => planLoads(options, options.quick ? QUICK_SUBJECTS : SUBJECTS, [1, 64, 256]),
+  lead: ({ rows }) => summarizeComparison(rows, overheadPairs(rows)),
+  plan: (options) =>
+    planWorkloads(options, options.quick ? QUICK_SUBJECTS : SUBJECTS, [1, 64, 256]),
   sections: ({ rows }) => [
     ...comparisons(rows).flatMap(plotsOf),
-    ...besideSections(rows, pairsOf(rows), bundleText(rows)),
+    ...ratioSections(rows, overheadPairs(rows), describeBatching(rows)),
     ...figureSections(rows),
   ],
 };

@@ -1,30 +1,30 @@
-/** Compares Tangaroa with etcd, and with CometBFT, which also tolerates nodes that lie. */
+/** Compares Tangaroa with etcd, and with CometBFT, which also tolerates Byzantine faults. */
 import { cometbftVersion } from '../cluster/cometbft.ts';
 import { etcdVersion } from '../cluster/etcd.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { formatFigure } from '../text/format.ts';
-import { tableOf } from '../text/table.ts';
-import type { Table } from '../text/table.ts';
-import { fromClients } from '../workloads.ts';
-import { loadsFor, planRows, rowsOf, subjectsFor } from './plan.ts';
-import type { Report } from './plan.ts';
-import { latencyPlot, subjectsOf, throughputPlot } from './plots.ts';
+import { makeTable } from '../text/table.ts';
+import type { TextTable } from '../text/table.ts';
+import { withClientKeys } from '../workloads.ts';
+import { makeRows, planRows, selectSubjects, selectWorkloads } from './plan.ts';
+import type { BenchReport } from './plan.ts';
+import { distinctSubjects, latencyPlot, throughputPlot } from './plots.ts';
 import {
-  besideSections,
-  bundleText,
-  comparisonText,
-  groupedBars,
-  pairsWithLast,
+  describeBatching,
+  groupedBarChart,
+  pairWithLastSubject,
+  ratioSections,
+  summarizeComparison,
 } from './ratios.ts';
-import { figureSections, present } from './sections.ts';
+import { figureSections, omitAbsentSections } from './sections.ts';
 
-export const INSTALL_ETCD = 'On Debian and Ubuntu: apt-get install etcd-server';
-export const NEEDS_ETCD = `etcd is not on this machine, so nothing was measured. ${INSTALL_ETCD}`;
+export const ETCD_INSTALL_HINT = 'On Debian and Ubuntu: apt-get install etcd-server';
+export const ETCD_MISSING_MESSAGE = `etcd is not on this machine, so nothing was measured. ${ETCD_INSTALL_HINT}`;
 const INSTALL_COMETBFT = 'With Go: go install github.com/cometbft/cometbft/cmd/cometbft@v0.40.1';
 
 /** These systems are measured if they are installed. */
 const PEERS = [
-  { id: 'etcd:3', name: 'etcd', version: etcdVersion, install: INSTALL_ETCD },
+  { id: 'etcd:3', name: 'etcd', version: etcdVersion, install: ETCD_INSTALL_HINT },
   { id: 'cometbft:4', name: 'CometBFT', version: cometbftVersion, install: INSTALL_COMETBFT },
 ];
 
@@ -34,7 +34,7 @@ const SPREAD = 64;
 
 interface Guarantee {
   faults: (nodes: number) => string;
-  believes: string;
+  trusts: string;
   checks: string;
   syncs: string;
 }
@@ -46,25 +46,25 @@ const ofAnyKind = (nodes: number) => `${Math.floor((nodes - 1) / 3)} of any kind
 const GUARANTEES: Readonly<Record<string, Guarantee>> = {
   etcd: {
     faults: crashed,
-    believes: 'the node that it asks',
+    trusts: 'the node that it asks',
     checks: 'none',
     syncs: 'the log entry, on a majority',
   },
   raft: {
     faults: crashed,
-    believes: 'the node that it asks',
+    trusts: 'the node that it asks',
     checks: 'none',
     syncs: 'the log entry, on a majority',
   },
   cometbft: {
     faults: ofAnyKind,
-    believes: 'f+1 nodes that announce the same block',
+    trusts: 'f+1 nodes that announce the same block',
     checks: "the nodes' proposals and votes; kvstore has no signatures of clients",
     syncs: 'the block and the votes for it, on a quorum',
   },
   tangaroa: {
     faults: ofAnyKind,
-    believes: 'equal signed replies of a quorum, or of f+1 after the commit',
+    trusts: 'equal signed replies of a quorum, or of f+1 after the commit',
     checks: "the client's request, and the nodes' messages",
     syncs: 'the log entry and the proof that a quorum has it, on a quorum',
   },
@@ -72,7 +72,7 @@ const GUARANTEES: Readonly<Record<string, Guarantee>> = {
 
 const guaranteeOf = ({ id }: { id: string }) => GUARANTEES[id.split(':')[0] ?? ''];
 
-/** @returns `64 in flight, 64 client keys` */
+/** Returns a name such as `64 in flight, 64 client keys`. */
 const loadName = ({ label }: MeasuredRow['workload']): string =>
   label.slice(label.indexOf(', ') + 2);
 
@@ -80,12 +80,12 @@ const rowOf = (rows: readonly MeasuredRow[], subject: string, workload: string) 
   rows.find((row) => row.subject.id === subject && row.workload.id === workload);
 
 /** A table with one line for each subject, and one column for each load. */
-function rateTable(rows: readonly MeasuredRow[]): Table {
+function rateTable(rows: readonly MeasuredRow[]): TextTable {
   const loads = new Map(rows.map(({ workload }) => [workload.id, loadName(workload)]));
 
   type Subject = MeasuredRow['subject'];
 
-  return tableOf(
+  return makeTable(
     [
       { title: '', left: true, of: ({ label }) => label },
       {
@@ -100,19 +100,19 @@ function rateTable(rows: readonly MeasuredRow[]): Table {
         },
       })),
     ],
-    subjectsOf(rows),
+    distinctSubjects(rows),
   );
 }
 
-function guaranteeTable(rows: readonly MeasuredRow[]): Table {
-  const known = subjectsOf(rows).flatMap((subject) => {
+function guaranteeTable(rows: readonly MeasuredRow[]): TextTable {
+  const known = distinctSubjects(rows).flatMap((subject) => {
     const guarantee = guaranteeOf(subject);
     return guarantee === undefined ? [] : [{ label: subject.label, ...guarantee }];
   });
-  return tableOf(
+  return makeTable(
     [
       { title: '', left: true, of: ({ label }) => label },
-      { title: 'the client believes', left: true, of: ({ believes }) => believes },
+      { title: 'the client trusts', left: true, of: ({ trusts }) => trusts },
       { title: 'signatures checked', left: true, of: ({ checks }) => checks },
       { title: 'synced to disk', left: true, of: ({ syncs }) => syncs },
     ],
@@ -120,24 +120,24 @@ function guaranteeTable(rows: readonly MeasuredRow[]): Table {
   );
 }
 
-export const peers: Report = {
+export const peersReport: BenchReport = {
   name: 'peers',
   summary: 'Tangaroa beside plain Raft, and beside etcd and CometBFT if they are installed',
   title: 'Beside plain Raft, etcd and CometBFT',
-  lead: ({ rows }) => comparisonText(rows, pairsWithLast(rows)),
+  lead: ({ rows }) => summarizeComparison(rows, pairWithLastSubject(rows)),
   plan: (options) => {
     const missing =
       options.subjects === null ? PEERS.filter(({ version }) => version() === null) : [];
     const notes = missing.map(({ name, install }) => `${name} is not on this machine. ${install}`);
     if (missing.length === PEERS.length)
       return { unavailable: `nothing to compare with. ${notes.join('. ')}` };
-    const there = PEERS.filter((peer) => !missing.includes(peer)).map(({ id }) => id);
-    const loads = loadsFor(options, IN_FLIGHT).flatMap((load) =>
+    const installed = PEERS.filter((peer) => !missing.includes(peer)).map(({ id }) => id);
+    const loads = selectWorkloads(options, IN_FLIGHT).flatMap((load) =>
       options.clients === null && load.loop.type === 'closed' && load.loop.inFlight === SPREAD
-        ? [load, fromClients(load, SPREAD)]
+        ? [load, withClientKeys(load, SPREAD)]
         : [load],
     );
-    const rows = rowsOf(subjectsFor(options, ['raft:3', ...there, 'tangaroa:4']), loads);
+    const rows = makeRows(selectSubjects(options, ['raft:3', ...installed, 'tangaroa:4']), loads);
     const { pace, measure } = planRows(rows, options);
     return {
       pace,
@@ -149,10 +149,10 @@ export const peers: Report = {
   },
   sections: ({ rows }) => {
     const plotted = rows.filter(({ workload }) => workload.group === rows[0]?.workload.group);
-    return present([
+    return omitAbsentSections([
       {
         title: 'Puts per second, by how many are in flight',
-        text: bundleText(rows),
+        text: describeBatching(rows),
         plot: () => throughputPlot(plotted),
         table: rateTable(rows),
       },
@@ -168,9 +168,9 @@ export const peers: Report = {
       plotted.some(({ figures }) => figures['nodesCpuUs'] !== undefined) && {
         title: 'CPU time of one put on all nodes, by how many are in flight',
         text: 'Without the load generator, which is a different program for each system. Each group has its own scale.',
-        plot: () => groupedBars(plotted, 'nodesCpuUs', 'CPU of all nodes, µs per put'),
+        plot: () => groupedBarChart(plotted, 'nodesCpuUs', 'CPU of all nodes, µs per put'),
       },
-      ...besideSections(rows, pairsWithLast(rows)),
+      ...ratioSections(rows, pairWithLastSubject(rows)),
       ...figureSections(rows),
     ]);
   },

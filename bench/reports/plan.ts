@@ -1,44 +1,53 @@
 /** Plans the measurements of a report from the arguments and the report's defaults. */
-import type { Options } from '../arguments.ts';
+import type { BenchOptions } from '../arguments.ts';
 import { parseSubject } from '../cluster/subjects.ts';
-import type { Operation, Pace, Row, Subject, Workload } from '../contract.ts';
-import { findingsOf } from '../run/result.ts';
-import type { Findings, Result } from '../run/result.ts';
+import type {
+  BenchRow,
+  BenchSubject,
+  RoundTiming,
+  Workload,
+  WorkloadOperation,
+} from '../contract.ts';
+import { summarizeRounds } from '../run/result.ts';
+import type { BenchResult, ReportData } from '../run/result.ts';
 import { runRounds } from '../run/rounds.ts';
-import type { RunContext } from '../run/rounds.ts';
-import { closed } from '../workloads.ts';
-import type { Section } from './sections.ts';
+import type { BenchRunContext } from '../run/rounds.ts';
+import { closedLoopWorkload } from '../workloads.ts';
+import type { ReportSection } from './sections.ts';
 
-export interface Report {
+export interface BenchReport {
   name: string;
-  /** one line of the help */
+  /** The report's line in the help. */
   summary: string;
-  /** of the page */
   title: string;
-  /** the finding, in one sentence */
-  lead: (result: Result) => string;
-  /** an SVG file, for `--chart` */
-  chart?: (result: Result) => string;
-  /** a RangeError for arguments that do not fit; `unavailable` says what this machine lacks and how to get it */
-  plan: (options: Options) => Plan | Unavailable | Promise<Plan | Unavailable>;
-  /** of a result in which something is */
-  sections: (result: Result) => Section[];
+  /** Summarizes the result for the top of the report. */
+  lead: (result: BenchResult) => string;
+  /** Returns the SVG file for `--chart`. */
+  chart?: (result: BenchResult) => string;
+  /**
+   * Throws a `RangeError` for unsuitable arguments. `unavailable` names a missing program, and says how to install it.
+   */
+  plan: (
+    options: BenchOptions,
+  ) => MeasurementPlan | Unavailable | Promise<MeasurementPlan | Unavailable>;
+  /** Is called only for a result that has measurements. */
+  sections: (result: BenchResult) => ReportSection[];
 }
 
 interface Unavailable {
   unavailable: string;
 }
 
-export interface Plan {
-  pace: Pace;
-  measure: (context: RunContext) => Promise<Findings>;
+export interface MeasurementPlan {
+  pace: RoundTiming;
+  measure: (context: BenchRunContext) => Promise<ReportData>;
 }
 
-export const VALUE_BYTES = 200;
+export const DEFAULT_VALUE_BYTES = 200;
 const PACE = { rounds: 3, seconds: 5, warmUpSeconds: 1 };
 const QUICK = { rounds: 2, seconds: 3, warmUpSeconds: 0.2 };
 
-export function paceOf(options: Options): Pace {
+export function selectTiming(options: BenchOptions): RoundTiming {
   const base = options.quick ? QUICK : PACE;
   return {
     rounds: options.rounds ?? base.rounds,
@@ -47,63 +56,61 @@ export function paceOf(options: Options): Pace {
   };
 }
 
-/** @param names the report's own */
-export function subjectsFor(options: Options, names: readonly string[]): Subject[] {
+/** `names` are the report's default subjects. */
+export function selectSubjects(options: BenchOptions, names: readonly string[]): BenchSubject[] {
   return (options.subjects ?? names).map(parseSubject);
 }
 
-/**
- * The workloads for each operation and each number in flight.
- *
- * @param inFlight the report's own
- */
-export function loadsFor(
-  options: Options,
+/** Returns a workload for each operation and each number in flight. `inFlight` is the report's default. */
+export function selectWorkloads(
+  options: BenchOptions,
   inFlight: readonly number[],
-  operations: readonly Operation[] = ['put'],
+  operations: readonly WorkloadOperation[] = ['put'],
 ): Workload[] {
-  const bytes = options.valueBytes ?? VALUE_BYTES;
+  const bytes = options.valueBytes ?? DEFAULT_VALUE_BYTES;
   return (options.inFlight ?? inFlight).flatMap((many) =>
-    operations.map((operation) => closed(operation, many, bytes)),
+    operations.map((operation) => closedLoopWorkload(operation, many, bytes)),
   );
 }
 
-/** @throws RangeError */
-export function refuseSubjects({ subjects }: Options, report: string): void {
+export function refuseSubjectsFlag({ subjects }: BenchOptions, report: string): void {
   if (subjects !== null)
     throw new RangeError(`${report} has subjects of its own: leave --subjects out`);
 }
 
 /** A row for every workload on every subject. */
-export function rowsOf(subjects: readonly Subject[], workloads: readonly Workload[]): Row[] {
+export function makeRows(
+  subjects: readonly BenchSubject[],
+  workloads: readonly Workload[],
+): BenchRow[] {
   return subjects.flatMap((subject) =>
     workloads.map((workload) => ({ id: `${subject.id} ${workload.id}`, subject, workload })),
   );
 }
 
 /** Rows for each operation on each subject, with each number in flight. */
-export function planLoads(
-  options: Options,
+export function planWorkloads(
+  options: BenchOptions,
   names: readonly string[],
   inFlight: readonly number[],
-  operations?: readonly Operation[],
-): Plan {
-  const loads = loadsFor(options, inFlight, operations);
-  return planRows(rowsOf(subjectsFor(options, names), loads), options);
+  operations?: readonly WorkloadOperation[],
+): MeasurementPlan {
+  const loads = selectWorkloads(options, inFlight, operations);
+  return planRows(makeRows(selectSubjects(options, names), loads), options);
 }
 
 export function planRows(
-  rows: readonly Row[],
-  options: Options,
+  rows: readonly BenchRow[],
+  options: BenchOptions,
   run: typeof runRounds = runRounds,
-): Plan {
+): MeasurementPlan {
   const { clients } = options;
   const chosen = rows.map((row) =>
     clients === null ? row : { ...row, workload: { ...row.workload, clients } },
   );
-  const pace = paceOf(options);
+  const pace = selectTiming(options);
   return {
     pace,
-    measure: async (context) => findingsOf(chosen, await run(chosen, pace, context)),
+    measure: async (context) => summarizeRounds(chosen, await run(chosen, pace, context)),
   };
 }

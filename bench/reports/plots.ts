@@ -1,29 +1,29 @@
-/** Plots of measured rows. */
+/** Plots of measured rows. Plots by operations in flight take only rows with a closed loop. */
+import { LATENCY_CURVE_PERCENTILES, median } from '../figures/statistics.ts';
 import { barChart } from '../html/bar-chart.ts';
 import { lineChart } from '../html/line-chart.ts';
-import type { Point, Series } from '../html/line-chart.ts';
-import { COLORS } from '../html/style.ts';
-import { CURVE_PERCENTS, median } from '../figures/statistics.ts';
+import type { ChartPoint, ChartSeries } from '../html/line-chart.ts';
+import { SERIES_COLOR_COUNT } from '../html/style.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { formatTick } from '../text/format.ts';
 
 /** Subjects in the order of the rows, each with its colour. */
-export function subjectsOf(rows: readonly MeasuredRow[]) {
+export function distinctSubjects(rows: readonly MeasuredRow[]) {
   const byId = new Map(rows.map(({ subject }) => [subject.id, subject]));
-  return [...byId.values()].map((subject, at) => ({ ...subject, color: at % COLORS }));
+  return [...byId.values()].map((subject, at) => ({ ...subject, color: at % SERIES_COLOR_COUNT }));
 }
 
-export const inFlightOf = ({ workload: { loop } }: MeasuredRow) =>
+export const closedLoopInFlight = ({ workload: { loop } }: MeasuredRow) =>
   loop.type === 'closed' ? loop.inFlight : null;
 
-export const rateOf = ({ workload: { loop } }: MeasuredRow) =>
+export const openLoopRate = ({ workload: { loop } }: MeasuredRow) =>
   loop.type === 'open' ? loop.perSecond : null;
 
-export function pointsOf(
+export function chartPoints(
   rows: readonly MeasuredRow[],
   xOf: (row: MeasuredRow) => number | null,
   key: string,
-): Point[] {
+): ChartPoint[] {
   return rows
     .flatMap((row) => {
       const [x, figure] = [xOf(row), row.figures[key]];
@@ -33,19 +33,19 @@ export function pointsOf(
     .sort((a, b) => a.x - b.x);
 }
 
-function seriesBySubject(rows: readonly MeasuredRow[], key: string): Series[] {
-  return subjectsOf(rows).map(({ id, label, color }) => ({
+function seriesBySubject(rows: readonly MeasuredRow[], key: string): ChartSeries[] {
+  return distinctSubjects(rows).map(({ id, label, color }) => ({
     name: label,
     color,
-    points: pointsOf(
+    points: chartPoints(
       rows.filter(({ subject }) => subject.id === id),
-      inFlightOf,
+      closedLoopInFlight,
       key,
     ),
   }));
 }
 
-export function ticksOf(
+export function distinctXValues(
   rows: readonly MeasuredRow[],
   xOf: (row: MeasuredRow) => number | null,
 ): number[] {
@@ -53,63 +53,52 @@ export function ticksOf(
   return [...new Set(values)].sort((a, b) => a - b);
 }
 
-/** @param rows closed loops */
 function byLoad(
   rows: readonly MeasuredRow[],
   y: { title: string; log?: boolean },
-  series: readonly Series[],
+  series: readonly ChartSeries[],
 ): string {
-  const x = { title: 'in flight', log: true, ticks: ticksOf(rows, inFlightOf) };
+  const x = { title: 'in flight', log: true, ticks: distinctXValues(rows, closedLoopInFlight) };
   return lineChart({ title: `${y.title}, by operations in flight`, x, y, series });
 }
 
-/** @param rows closed loops */
 export function throughputPlot(rows: readonly MeasuredRow[]): string {
   return byLoad(rows, { title: 'operations per second' }, seriesBySubject(rows, 'perSecond'));
 }
 
-/**
- * Plots the median and the 99th percentile of the latency.
- *
- * @param rows closed loops
- */
+/** Plots the median and the 99th percentile of the latency. */
 export function latencyPlot(rows: readonly MeasuredRow[]): string {
   const p50 = seriesBySubject(rows, 'p50Ms');
   const p99 = seriesBySubject(rows, 'p99Ms').map((one) => ({ ...one, dashed: true }));
-  const named = (series: readonly Series[], name: string) =>
+  const named = (series: readonly ChartSeries[], name: string) =>
     series.map((one) => ({ ...one, name: p50.length === 1 ? name : `${one.name}, ${name}` }));
   const series = p50.length > 2 ? p50 : [...named(p50, 'p50'), ...named(p99, 'p99')];
   return byLoad(rows, { title: 'latency, ms', log: true }, series);
 }
 
-/** @param rows open loops */
-export function openPlot(rows: readonly MeasuredRow[]): string {
+export function openLoopLatencyPlot(rows: readonly MeasuredRow[]): string {
   return lineChart({
     title: 'latency by operations due each second',
-    x: { title: 'operations due each second', ticks: [0, ...ticksOf(rows, rateOf)] },
+    x: { title: 'operations due each second', ticks: [0, ...distinctXValues(rows, openLoopRate)] },
     y: { title: 'latency since due, ms', log: true },
     series: [
-      { name: 'p50', color: 0, points: pointsOf(rows, rateOf, 'p50Ms') },
-      { name: 'p99', color: 0, dashed: true, points: pointsOf(rows, rateOf, 'p99Ms') },
+      { name: 'p50', color: 0, points: chartPoints(rows, openLoopRate, 'p50Ms') },
+      { name: 'p99', color: 0, dashed: true, points: chartPoints(rows, openLoopRate, 'p99Ms') },
     ],
   });
 }
 
-/**
- * Plots the share of operations that were answered within a time, as the median over the rounds.
- *
- * @param rows closed loops
- */
-export function latencyCurvePlot(rows: readonly MeasuredRow[]): string {
+/** Plots the share of operations that were answered within a time, as the median over the rounds. */
+export function latencyDistributionPlot(rows: readonly MeasuredRow[]): string {
   return lineChart({
     title: 'share of operations answered within a time',
     x: { title: 'latency, ms' },
     y: { title: '% answered', max: 100 },
     dots: false,
     series: rows.map((row, color) => ({
-      name: `${formatTick(inFlightOf(row) ?? 0)} in flight`,
-      color: color % COLORS,
-      points: CURVE_PERCENTS.filter((percent) => percent <= 99.9).map((percent, at) => ({
+      name: `${formatTick(closedLoopInFlight(row) ?? 0)} in flight`,
+      color: color % SERIES_COLOR_COUNT,
+      points: LATENCY_CURVE_PERCENTILES.filter((percent) => percent <= 99.9).map((percent, at) => ({
         x: median(row.rounds.map(({ latency }) => latency?.curve[at] ?? 0)),
         y: percent,
       })),
@@ -119,13 +108,13 @@ export function latencyCurvePlot(rows: readonly MeasuredRow[]): string {
 
 const fullName = ({ subject, workload }: MeasuredRow) => `${subject.label}: ${workload.label}`;
 
-export function rateBars(rows: readonly MeasuredRow[], nameOf = fullName): string {
-  const bars = rows.map((row) => barOf(nameOf(row), row, 'perSecond', 0));
+export function throughputBarChart(rows: readonly MeasuredRow[], nameOf = fullName): string {
+  const bars = rows.map((row) => makeChartBar(nameOf(row), row, 'perSecond', 0));
   const unit = 'operations per second';
   return barChart({ unit, groups: [{ name: null, bars }] });
 }
 
-export function barOf(name: string, row: MeasuredRow, key: string, color: number) {
+export function makeChartBar(name: string, row: MeasuredRow, key: string, color: number) {
   const figure = row.figures[key] ?? { median: 0, min: 0, max: 0 };
   return {
     name,
@@ -141,14 +130,17 @@ const PARTS = [
   { key: 'loadCpuUs', name: 'load generator', color: 1 },
 ];
 
-/** @param rows closed loops on one subject */
+/** All rows must belong to one subject. */
 export function cpuPlot(rows: readonly MeasuredRow[]): string {
-  const series = PARTS.map((part) => ({ ...part, points: pointsOf(rows, inFlightOf, part.key) }));
+  const series = PARTS.map((part) => ({
+    ...part,
+    points: chartPoints(rows, closedLoopInFlight, part.key),
+  }));
   return byLoad(rows, { title: 'CPU, µs per operation', log: true }, series);
 }
 
 /** Bars of CPU time, with separate parts for the nodes and the load. */
-export function cpuBars(rows: readonly MeasuredRow[]): string {
+export function cpuBarChart(rows: readonly MeasuredRow[]): string {
   const bars = rows.flatMap(({ workload, figures }) => {
     const total = figures['cpuUs'];
     if (total === undefined) return [];
@@ -162,6 +154,6 @@ export function cpuBars(rows: readonly MeasuredRow[]): string {
   });
 }
 
-export function tellCpu(rows: readonly MeasuredRow[]): boolean {
+export function hasCpuFigures(rows: readonly MeasuredRow[]): boolean {
   return rows.some(({ figures }) => figures['cpuUs'] !== undefined);
 }

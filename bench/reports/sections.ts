@@ -1,18 +1,18 @@
 /** The parts of reports: tables and plots of measured rows. */
-import { figureKind } from '../figures/figures.ts';
+import { findFigureKind } from '../figures/figures.ts';
 import type { MeasuredRow } from '../run/result.ts';
-import { formatFigure, formatNumber, formatSpread } from '../text/format.ts';
-import { tableOf } from '../text/table.ts';
-import type { ColumnOf, Table } from '../text/table.ts';
+import { formatFigure, formatNumber, formatRange } from '../text/format.ts';
+import { makeTable } from '../text/table.ts';
+import type { TableColumn, TextTable } from '../text/table.ts';
 
-/** A part of a report. The terminal prints title, text and table; the page everything. */
-export interface Section {
+/** The terminal prints a section's title, text and table. The page also shows its plot. */
+export interface ReportSection {
   title: string;
   text?: string;
-  /** SVG */
+  /** Returns the plot as HTML. */
   plot?: () => string;
-  table?: Table;
-  /** whether the page hides the table until the reader opens it */
+  table?: TextTable;
+  /** Whether the page hides the table until the reader opens it. */
   folded?: boolean;
 }
 
@@ -27,23 +27,22 @@ const REST = [
   ...['rssMib', 'loopDelayMs', 'othersCores'],
 ];
 
-type Column = ColumnOf<MeasuredRow>;
+type Column = TableColumn<MeasuredRow>;
 
-/** Leaves out missing sections. */
-export const present = (sections: readonly (Section | false)[]): Section[] =>
+export const omitAbsentSections = (sections: readonly (ReportSection | false)[]): ReportSection[] =>
   sections.filter((section) => section !== false);
 
 export function figureColumn(key: string): Column {
-  const { title, meaning } = figureKind(key);
+  const { title, meaning } = findFigureKind(key);
   return { title, meaning, of: ({ figures }) => formatFigure(figures[key]) };
 }
 
 /** The columns for figures that at least one row has. */
-const told = (keys: readonly string[], rows: readonly MeasuredRow[]) =>
+const availableColumns = (keys: readonly string[], rows: readonly MeasuredRow[]) =>
   keys.filter((key) => rows.some(({ figures }) => figures[key] !== undefined)).map(figureColumn);
 
 /** A table of rows. If several subjects have several rows each, the subjects are headings. */
-function rowTable(rows: readonly MeasuredRow[], columns: readonly Column[]): Table {
+function rowTable(rows: readonly MeasuredRow[], columns: readonly Column[]): TextTable {
   const loads = new Set(rows.map(({ workload }) => workload.label));
   const subjects = new Set(rows.map(({ subject }) => subject.id));
   const isBySubject = subjects.size > 1 && loads.size === 1;
@@ -52,7 +51,7 @@ function rowTable(rows: readonly MeasuredRow[], columns: readonly Column[]): Tab
     left: true,
     of: ({ subject, workload }) => (isBySubject ? subject : workload).label,
   };
-  const table = tableOf([names, ...columns], rows);
+  const table = makeTable([names, ...columns], rows);
   if (isBySubject || subjects.size === 1) return table;
   const headed = table.rows.flatMap((cells, at) => {
     const { id, label } = (rows[at] as MeasuredRow).subject;
@@ -62,15 +61,15 @@ function rowTable(rows: readonly MeasuredRow[], columns: readonly Column[]): Tab
 }
 
 /** The resources that each process used in the last round. */
-export function processSection(all: readonly MeasuredRow[]): Section {
+export function processUsageSection(all: readonly MeasuredRow[]): ReportSection {
   const nameOf = ({ subject, workload }: MeasuredRow) => `${subject.label} · ${workload.label}`;
   const processes = all
-    .filter((row) => !isAtRest(row))
+    .filter((row) => !isIdle(row))
     .flatMap((row) => {
       const { processes: used = [], operations = 0 } = row.rounds.at(-1) ?? {};
       return used.map((one, at) => ({ one, operations, name: at === 0 ? nameOf(row) : '' }));
     });
-  /** @param of value and unit */
+  /** `of` returns a value and its divisor. */
   const column = (
     title: string,
     of: (used: (typeof processes)[number]) => readonly [number | null | undefined, number],
@@ -81,7 +80,7 @@ export function processSection(all: readonly MeasuredRow[]): Section {
       return value === null || value === undefined ? '–' : formatNumber(value / unit);
     },
   });
-  const table = tableOf(
+  const table = makeTable(
     [
       {
         title: 'process',
@@ -103,45 +102,48 @@ export function processSection(all: readonly MeasuredRow[]): Section {
     return name === '' ? [cells] : [[name], cells];
   });
   return {
-    title: 'Every process by itself',
+    title: 'Each process',
     text: 'Figures of the last round, per operation of the row.',
     folded: true,
     table: { ...table, rows },
   };
 }
 
-const isAtRest = ({ workload }: MeasuredRow) => workload.loop.type === 'rest';
+const isIdle = ({ workload }: MeasuredRow) => workload.loop.type === 'rest';
 
 /** The sections at the end of every report of rows. */
-export function figureSections(all: readonly MeasuredRow[]): Section[] {
-  const [rows, resting] = [all.filter((row) => !isAtRest(row)), all.filter(isAtRest)];
+export function figureSections(all: readonly MeasuredRow[]): ReportSection[] {
+  const [rows, idle] = [all.filter((row) => !isIdle(row)), all.filter(isIdle)];
   const spread = {
     title: 'min–max',
     meaning: 'the lowest and the highest round',
-    of: ({ figures }: MeasuredRow) => formatSpread(figures['perSecond']),
+    of: ({ figures }: MeasuredRow) => formatRange(figures['perSecond']),
   };
-  return present([
+  return omitAbsentSections([
     rows.length > 0 && {
       title: 'Speed',
       text: 'Operations acknowledged per second, and how long one took.',
-      table: rowTable(rows, [figureColumn('perSecond'), spread, ...told(SPEED, rows)]),
+      table: rowTable(rows, [figureColumn('perSecond'), spread, ...availableColumns(SPEED, rows)]),
     },
     rows.length > 0 && {
       title: 'Cost',
       text: 'The cost of one operation, for all nodes together unless the column says otherwise.',
-      table: rowTable(rows, told(COST, rows)),
+      table: rowTable(rows, availableColumns(COST, rows)),
     },
-    told(COUNTS, rows).length > 0 && {
+    availableColumns(COUNTS, rows).length > 0 && {
       title: 'Messages',
       text: 'What nodes and clients exchange for one operation. These counts hardly depend on the machine.',
-      table: rowTable(rows, told(COUNTS, rows)),
+      table: rowTable(rows, availableColumns(COUNTS, rows)),
     },
-    resting.length > 0 && {
+    idle.length > 0 && {
       title: 'At rest',
       text: 'The cost of heartbeats and their proofs, while no client sends anything.',
-      table: tableOf(
-        [{ title: '', left: true, of: ({ subject }) => subject.label }, ...told(REST, resting)],
-        resting,
+      table: makeTable(
+        [
+          { title: '', left: true, of: ({ subject }) => subject.label },
+          ...availableColumns(REST, idle),
+        ],
+        idle,
       ),
     },
   ]);

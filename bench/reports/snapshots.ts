@@ -1,19 +1,19 @@
 /** The cost and the benefits of snapshots: logs stay small, and nodes can return after a long absence. */
+import { noSnapshotsSubject } from '../cluster/no-snapshots.ts';
 import { parseSubject } from '../cluster/subjects.ts';
-import { uncut } from '../cluster/uncut.ts';
 import type { Workload } from '../contract.ts';
 import { lineChart } from '../html/line-chart.ts';
-import { runAbsence } from '../run/absence.ts';
-import type { Absence } from '../run/absence.ts';
-import { findingsOf } from '../run/result.ts';
+import { runNodeDowntime } from '../run/downtime.ts';
+import type { NodeDowntimeResult } from '../run/downtime.ts';
+import { summarizeRounds } from '../run/result.ts';
 import { runRounds } from '../run/rounds.ts';
 import { formatNumber, formatRatio } from '../text/format.ts';
-import type { Table } from '../text/table.ts';
-import { closed } from '../workloads.ts';
-import { paceOf, refuseSubjects, rowsOf, VALUE_BYTES } from './plan.ts';
-import type { Report } from './plan.ts';
-import { groupedBars, ratioOf, ratiosText, ratioTable } from './ratios.ts';
-import { figureSections, present } from './sections.ts';
+import type { TextTable } from '../text/table.ts';
+import { closedLoopWorkload } from '../workloads.ts';
+import { DEFAULT_VALUE_BYTES, makeRows, refuseSubjectsFlag, selectTiming } from './plan.ts';
+import type { BenchReport } from './plan.ts';
+import { describeRatioTable, groupedBarChart, medianRatio, ratioTable } from './ratios.ts';
+import { figureSections, omitAbsentSections } from './sections.ts';
 
 const BASE = 'tangaroa:4';
 const IN_FLIGHT = 256;
@@ -23,18 +23,18 @@ const QUICK_PUTS = 50_000;
 /** Long enough for several snapshots in a row. */
 const SECONDS = 30;
 
-const shareOf = ({ perSecondBack, perSecondAfter }: Absence) => perSecondBack / perSecondAfter;
+const shareOf = ({ perSecondBack, perSecondAfter }: NodeDowntimeResult) =>
+  perSecondBack / perSecondAfter;
 
 const keysOf = ([first]: readonly { workload: Workload }[]) =>
   formatNumber(first?.workload.keys ?? KEYS);
 
 const mib = (bytes: number) => formatNumber(bytes / 2 ** 20);
 
-/** @returns a dash for none */
-const known = (value: number | undefined, format: (value: number) => string): string =>
+const formatOrDash = (value: number | undefined, format: (value: number) => string): string =>
   value === undefined ? '–' : format(value);
 
-function absenceTable(absences: readonly Absence[]): Table {
+function absenceTable(absences: readonly NodeDowntimeResult[]): TextTable {
   return {
     columns: [
       { title: '', left: true },
@@ -49,7 +49,7 @@ function absenceTable(absences: readonly Absence[]): Table {
       { title: 'own MiB', meaning: "highest memory of a node's program" },
       {
         title: 'mapped MiB',
-        meaning: 'mapped files, whose memory the kernel takes back when it needs room',
+        meaning: 'mapped files, whose memory the kernel reclaims under memory pressure',
       },
       { title: 'log MiB', meaning: 'highest value of any other node' },
       { title: 'state MiB' },
@@ -64,15 +64,15 @@ function absenceTable(absences: readonly Absence[]): Table {
         formatNumber(one.awaySeconds),
         formatNumber(one.backMs / 1000),
         formatRatio(shareOf(one)),
-        known(one.longestMs, (ms) => formatNumber(ms / 1000)),
-        ...[known(one.memory?.ownBytes, mib), known(one.memory?.mappedBytes, mib)],
+        formatOrDash(one.longestMs, (ms) => formatNumber(ms / 1000)),
+        ...[formatOrDash(one.memory?.ownBytes, mib), formatOrDash(one.memory?.mappedBytes, mib)],
         ...[most('log'), most('state'), most('snapshots')],
       ];
     }),
   };
 }
 
-function diskPlot({ disk, awaySeconds }: Absence): string {
+function diskPlot({ disk, awaySeconds }: NodeDowntimeResult): string {
   const parts = ['log', 'state', 'snapshots'] as const;
   return lineChart({
     title: 'disk of the largest of the other nodes',
@@ -90,15 +90,15 @@ function diskPlot({ disk, awaySeconds }: Absence): string {
   });
 }
 
-export const snapshots: Report = {
+export const snapshotsReport: BenchReport = {
   name: 'snapshots',
   summary: 'their cost, the disk that they save, and the return of a node that was away for long',
   title: 'Snapshots',
   lead: ({ rows, absences = [] }) => {
-    const [without, base] = [uncut.id, BASE].map((id) =>
+    const [without, base] = [noSnapshotsSubject.id, BASE].map((id) =>
       rows.find(({ subject }) => subject.id === id),
     );
-    const ratio = ratioOf(without, base, 'perSecond');
+    const ratio = medianRatio(without, base, 'perSecond');
     const cost =
       ratio === null
         ? []
@@ -112,28 +112,31 @@ export const snapshots: Report = {
     return [...cost, ...returns].map((text) => `${text}.`).join(' ');
   },
   plan: (options) => {
-    refuseSubjects(options, 'snapshots');
-    const pace = { ...paceOf(options), ...(options.seconds === null ? { seconds: SECONDS } : {}) };
+    refuseSubjectsFlag(options, 'snapshots');
+    const pace = {
+      ...selectTiming(options),
+      ...(options.seconds === null ? { seconds: SECONDS } : {}),
+    };
     const puts = options.puts ?? (options.quick ? QUICK_PUTS : PUTS);
     const base = parseSubject(BASE);
     const loads = (options.inFlight ?? [IN_FLIGHT]).map((inFlight) => ({
-      ...closed('put', inFlight, options.valueBytes ?? VALUE_BYTES),
+      ...closedLoopWorkload('put', inFlight, options.valueBytes ?? DEFAULT_VALUE_BYTES),
       keys: options.keys ?? KEYS,
     }));
-    const rows = rowsOf([uncut, base], loads);
+    const rows = makeRows([noSnapshotsSubject, base], loads);
     const [workload] = loads;
     return {
       pace,
       measure: async (context) => {
-        const findings = findingsOf(rows, await runRounds(rows, pace, context));
+        const findings = summarizeRounds(rows, await runRounds(rows, pace, context));
         if (workload === undefined || context.isLate()) return findings;
-        const { absences, failures } = await runAbsence(base, { puts, workload }, context);
+        const { absences, failures } = await runNodeDowntime(base, { puts, workload }, context);
         return { ...findings, absences, failures: [...findings.failures, ...failures] };
       },
     };
   },
   sections: ({ rows, absences = [] }) =>
-    present([
+    omitAbsentSections([
       ...absences.map((absence) => ({ title: 'Disk', plot: () => diskPlot(absence) })),
       absences.length > 0 && {
         title: 'A node that was away',
@@ -142,9 +145,9 @@ export const snapshots: Report = {
       },
       rows.length > 0 && {
         title: 'What snapshots cost',
-        text: `Puts to ${keysOf(rows)} keys that all exist before. ${ratiosText(rows)}`,
-        plot: () => groupedBars(rows, 'perSecond', 'puts per second'),
-        table: ratioTable(rows, [{ base: uncut.id, other: BASE }]),
+        text: `Puts to ${keysOf(rows)} keys that all exist before. ${describeRatioTable(rows)}`,
+        plot: () => groupedBarChart(rows, 'perSecond', 'puts per second'),
+        table: ratioTable(rows, [{ base: noSnapshotsSubject.id, other: BASE }]),
       },
       ...figureSections(rows),
     ]),

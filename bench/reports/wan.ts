@@ -1,17 +1,17 @@
 /** Measures writes when nodes and clients are in several places. */
-import { distant } from '../cluster/distant.ts';
 import { etcdVersion } from '../cluster/etcd.ts';
-import { measureLinks } from '../run/links.ts';
-import type { Links, MeasuredRow } from '../run/result.ts';
-import { formatFigure, formatNumber, formatSpread } from '../text/format.ts';
-import type { Table } from '../text/table.ts';
-import { INSTALL_ETCD } from './peers.ts';
-import { loadsFor, planRows, rowsOf, subjectsFor } from './plan.ts';
-import type { Report } from './plan.ts';
-import { inFlightOf, rateBars } from './plots.ts';
-import { besideSections, comparisonText, groupedBars } from './ratios.ts';
-import { figureSections, present } from './sections.ts';
-import type { Section } from './sections.ts';
+import { withLinkDelay } from '../cluster/link-delay.ts';
+import { measureLinkLatency } from '../run/links.ts';
+import type { LinkLatency, MeasuredRow } from '../run/result.ts';
+import { formatFigure, formatNumber, formatRange } from '../text/format.ts';
+import type { TextTable } from '../text/table.ts';
+import { ETCD_INSTALL_HINT } from './peers.ts';
+import { makeRows, planRows, selectSubjects, selectWorkloads } from './plan.ts';
+import type { BenchReport } from './plan.ts';
+import { closedLoopInFlight, throughputBarChart } from './plots.ts';
+import { groupedBarChart, ratioSections, summarizeComparison } from './ratios.ts';
+import { figureSections, omitAbsentSections } from './sections.ts';
+import type { ReportSection } from './sections.ts';
 
 const ETCD = 'etcd:3';
 const SUBJECTS = [ETCD, 'raft:3', 'tangaroa:4'];
@@ -20,16 +20,16 @@ const IN_FLIGHT = [1, 1_000];
 /** Long enough for a hundred puts in a row, which a 99th percentile needs. */
 const SECONDS = 30;
 
-/** The path of a put, with one delay from each station to the next. */
-const RAFT_WAY = ['client', 'leader', 'followers', 'leader', 'client'];
+/** The path of a put, with one link delay for each hop. */
+const RAFT_PATH = ['client', 'leader', 'followers', 'leader', 'client'];
 /** Rules N1 to N4 and C7 of docs/protocol.md. */
-const TANGAROA_WAY = ['client', 'leader', 'voters', 'all voters (accepted)', 'client'];
+const TANGAROA_PATH = ['client', 'leader', 'voters', 'all voters (accepted)', 'client'];
 
-const wayOf = ({ subject }: MeasuredRow) =>
-  /^(etcd|raft):/u.test(subject.id) ? RAFT_WAY : TANGAROA_WAY;
+const putPath = ({ subject }: MeasuredRow) =>
+  /^(etcd|raft):/u.test(subject.id) ? RAFT_PATH : TANGAROA_PATH;
 
-/** @param rows one put at a time */
-function putTable(rows: readonly MeasuredRow[], { delayMs }: Links): Table {
+/** All rows must have one put in flight. */
+function putTable(rows: readonly MeasuredRow[], { delayMs }: LinkLatency): TextTable {
   return {
     columns: [
       { title: '', left: true },
@@ -39,28 +39,28 @@ function putTable(rows: readonly MeasuredRow[], { delayMs }: Links): Table {
       { title: 'p50/delay', meaning: 'the median as a multiple of the one-way delay' },
       { title: 'needed', meaning: 'one-way delays that the protocol takes' },
       { title: 'other ms', meaning: 'the rest of the median: processors, disks and the relay' },
-      { title: 'its way', left: true },
+      { title: 'path', left: true },
     ],
     rows: rows.map((row) => {
       const { p50Ms, p99Ms } = row.figures;
-      const way = wayOf(row);
-      const needed = way.length - 1;
+      const path = putPath(row);
+      const needed = path.length - 1;
       const medianMs = p50Ms?.median ?? 0;
       return [
         row.subject.label,
         formatFigure(p50Ms),
-        formatSpread(p50Ms),
+        formatRange(p50Ms),
         formatFigure(p99Ms),
         (medianMs / delayMs).toFixed(1),
         String(needed),
         formatNumber(medianMs - needed * delayMs),
-        way.join(' → '),
+        path.join(' → '),
       ];
     }),
   };
 }
 
-function linksSection({ delayMs, directMs, relayMs, distantMs }: Links): Section {
+function linksSection({ delayMs, directMs, relayMs, distantMs }: LinkLatency): ReportSection {
   return {
     title: 'The links themselves',
     text: 'The round trip of one byte, measured before the first round. All links lead through one process, which delays what passes and limits no bandwidth. The column "others" below includes it.',
@@ -75,22 +75,22 @@ function linksSection({ delayMs, directMs, relayMs, distantMs }: Links): Section
   };
 }
 
-function sections(rows: readonly MeasuredRow[], links: Links): Section[] {
+function sections(rows: readonly MeasuredRow[], links: LinkLatency): ReportSection[] {
   const [single, many] = [
-    rows.filter((row) => inFlightOf(row) === 1),
-    rows.filter((row) => inFlightOf(row) !== 1),
+    rows.filter((row) => closedLoopInFlight(row) === 1),
+    rows.filter((row) => closedLoopInFlight(row) !== 1),
   ];
-  return present([
+  return omitAbsentSections([
     single.length > 0 && {
       title: 'One put at a time, and where its time goes',
-      plot: () => groupedBars(single, 'p50Ms', 'median, ms'),
+      plot: () => groupedBarChart(single, 'p50Ms', 'median, ms'),
       table: putTable(single, links),
     },
     many.length > 0 && {
       title: 'Puts per second of one client, many in flight',
-      plot: () => rateBars(many),
+      plot: () => throughputBarChart(many),
     },
-    ...besideSections(rows, pairsOf(rows)),
+    ...ratioSections(rows, pairsOf(rows)),
     linksSection(links),
     ...figureSections(rows),
   ]);
@@ -103,28 +103,28 @@ function pairsOf(rows: readonly MeasuredRow[]): { base: string; other: string }[
   return other === undefined ? [] : [...bases].map((base) => ({ base, other }));
 }
 
-export const wan: Report = {
+export const wanReport: BenchReport = {
   name: 'wan',
   summary: 'puts over links with a delay: Tangaroa beside plain Raft, and etcd if it is installed',
   title: 'Nodes and clients in several places',
   lead: ({ rows, links }) =>
-    `${comparisonText(rows, pairsOf(rows))} ${links === undefined ? 'Every link has a delay' : `Every link takes ${links.delayMs} ms in each direction`}, between any two nodes and between clients and nodes. All settings are defaults. One client writes; etcd’s is connected to the leader.`,
+    `${summarizeComparison(rows, pairsOf(rows))} ${links === undefined ? 'Every link has a delay' : `Every link takes ${links.delayMs} ms in each direction`}, between any two nodes and between clients and nodes. All settings are defaults. One client writes; etcd’s is connected to the leader.`,
   plan: (options) => {
     const delayMs = options.delayMs ?? DELAY_MS;
     const lacksEtcd = options.subjects === null && etcdVersion() === null;
-    const subjects = subjectsFor(
+    const subjects = selectSubjects(
       options,
       SUBJECTS.filter((id) => id !== ETCD || !lacksEtcd),
-    ).map((subject) => distant(subject, delayMs));
-    const loads = loadsFor(options, IN_FLIGHT).map((load) => ({ ...load, clients: 1 }));
+    ).map((subject) => withLinkDelay(subject, delayMs));
+    const loads = selectWorkloads(options, IN_FLIGHT).map((load) => ({ ...load, clients: 1 }));
     const seconds = options.seconds ?? (options.quick ? null : SECONDS);
-    const { pace, measure } = planRows(rowsOf(subjects, loads), { ...options, seconds });
+    const { pace, measure } = planRows(makeRows(subjects, loads), { ...options, seconds });
     return {
       pace,
       measure: async (context) => {
-        const links = await measureLinks(delayMs, context);
+        const links = await measureLinkLatency(delayMs, context);
         const findings = await measure(context);
-        const notes = lacksEtcd ? [`etcd is not on this machine. ${INSTALL_ETCD}`] : [];
+        const notes = lacksEtcd ? [`etcd is not on this machine. ${ETCD_INSTALL_HINT}`] : [];
         return { ...findings, links, notes: [...notes, ...findings.notes] };
       },
     };

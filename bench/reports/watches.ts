@@ -1,25 +1,25 @@
-/** The cost of watches: the same cluster without any, and with a thousand of quiet keys. */
+/** The cost of watches: the same cluster without any, and with a thousand watches on keys that never change. */
 import { parseSubject } from '../cluster/subjects.ts';
-import { median, medianBounds } from '../figures/statistics.ts';
+import { median, medianConfidenceInterval } from '../figures/statistics.ts';
 import type { MeasuredRow } from '../run/result.ts';
-import { quietWatches, runWatches } from '../run/watches.ts';
+import { idleWatchesSubject, runWatchRounds } from '../run/watches.ts';
 import { formatRatio } from '../text/format.ts';
-import type { Table } from '../text/table.ts';
-import { loadsFor, planRows, refuseSubjects, rowsOf } from './plan.ts';
-import type { Report } from './plan.ts';
+import type { TextTable } from '../text/table.ts';
+import { makeRows, planRows, refuseSubjectsFlag, selectWorkloads } from './plan.ts';
+import type { BenchReport } from './plan.ts';
 import { throughputPlot } from './plots.ts';
 import { figureSections } from './sections.ts';
 
 const BASE = 'tangaroa:4';
 const IN_FLIGHT = [256];
-/** Clients renew their questions every eight seconds (C9), so each measurement contains one renewal. */
+/** Clients renew their subscriptions every eight seconds (C9), so each measurement contains one renewal. */
 const SECONDS = 8;
 const ROUNDS = 30;
 
 /** For each load, the puts per second with watches divided by those without, in each round. */
 function pairsOf(rows: readonly MeasuredRow[]): { label: string; ratios: number[] }[] {
   return rows
-    .filter(({ subject }) => subject.id === quietWatches.id)
+    .filter(({ subject }) => subject.id === idleWatchesSubject.id)
     .flatMap(({ workload, rounds }) => {
       const base = rows.find((row) => row.subject.id === BASE && row.workload.id === workload.id);
       const ratios = rounds.flatMap(({ perSecond }, at) => {
@@ -30,7 +30,7 @@ function pairsOf(rows: readonly MeasuredRow[]): { label: string; ratios: number[
     });
 }
 
-const pairsTable = (rows: readonly MeasuredRow[]): Table => ({
+const pairsTable = (rows: readonly MeasuredRow[]): TextTable => ({
   columns: [
     { title: '', left: true },
     { title: 'rounds' },
@@ -41,26 +41,27 @@ const pairsTable = (rows: readonly MeasuredRow[]): Table => ({
     label,
     String(ratios.length),
     formatRatio(median(ratios)),
-    medianBounds(ratios)?.map(formatRatio).join(' to ') ?? 'too few rounds',
+    medianConfidenceInterval(ratios)?.map(formatRatio).join(' to ') ?? 'too few rounds',
   ]),
 });
 
-export const watches: Report = {
+export const watchesReport: BenchReport = {
   name: 'watches',
   summary:
     'one cluster, in turn with a thousand watches of quiet keys and without: 30 rounds of 8 s',
   title: 'What quiet watches cost',
   lead: ({ rows }) => {
     const last = pairsOf(rows).at(-1);
-    const told = last === undefined ? '' : `: puts per second ${formatRatio(median(last.ratios))}`;
-    return `A cluster with a thousand watches of quiet keys in ten processes, compared with the same one without${told}.`;
+    const rateText =
+      last === undefined ? '' : `: puts per second ${formatRatio(median(last.ratios))}`;
+    return `A cluster with a thousand watches of quiet keys in ten processes, compared with the same one without${rateText}.`;
   },
   plan: (options) => {
-    refuseSubjects(options, 'watches');
-    const subjects = [parseSubject(BASE), quietWatches];
-    const rows = loadsFor(options, IN_FLIGHT).flatMap((load) => rowsOf(subjects, [load]));
+    refuseSubjectsFlag(options, 'watches');
+    const subjects = [parseSubject(BASE), idleWatchesSubject];
+    const rows = selectWorkloads(options, IN_FLIGHT).flatMap((load) => makeRows(subjects, [load]));
     const pace = { seconds: options.seconds ?? SECONDS, rounds: options.rounds ?? ROUNDS };
-    return planRows(rows, options.quick ? options : { ...options, ...pace }, runWatches);
+    return planRows(rows, options.quick ? options : { ...options, ...pace }, runWatchRounds);
   },
   sections: ({ rows }) => [
     { title: 'Puts per second, by how many are in flight', plot: () => throughputPlot(rows) },

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
-import { startRelay } from '../cluster/distant.ts';
+import { startRelay } from '../cluster/link-delay.ts';
 import { median } from '../figures/statistics.ts';
-import type { Links } from './result.ts';
-import type { RunContext } from './rounds.ts';
+import type { LinkLatency } from './result.ts';
+import type { BenchRunContext } from './rounds.ts';
 
 const ROUND_TRIPS = 25;
 
@@ -18,10 +18,7 @@ async function openEcho(): Promise<{ port: number; close: () => void }> {
   return { port, close: () => void server.close() };
 }
 
-/**
- * @param port of an echo
- * @returns the median in ms
- */
+/** Returns the median round-trip time to an echo server. */
 async function roundTripMs(port: number): Promise<number> {
   const socket = connect({ host: '127.0.0.1', port, noDelay: true });
   const times = [];
@@ -36,11 +33,11 @@ async function roundTripMs(port: number): Promise<number> {
   return median(times.slice(1));
 }
 
-/** @param delayMs in each direction */
-export async function measureLinks(
+/** The delay applies in each direction. */
+export async function measureLinkLatency(
   delayMs: number,
-  { directory, children }: RunContext,
-): Promise<Links> {
+  { directory, children }: BenchRunContext,
+): Promise<LinkLatency> {
   const echo = await openEcho();
   const throughRelay = async (ms: number) => {
     const options = { delayMs: ms, directory, children };

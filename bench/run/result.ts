@@ -1,77 +1,77 @@
 /** The result of a run, which the table, the page and later comparisons are made from. */
-import type { Pace, Row, Workload } from '../contract.ts';
-import { figuresOf } from '../figures/figures.ts';
-import { readWritten } from '../flags.ts';
-import { spread } from '../figures/statistics.ts';
-import type { Figure } from '../figures/statistics.ts';
-import type { Throttle } from '../load/throttle.ts';
-import type { Measurement } from '../load/window.ts';
-import { busyWarning } from '../machine/machine.ts';
-import type { Machine } from '../machine/machine.ts';
-import type { Absence } from './absence.ts';
-import type { Copies } from './copies.ts';
-import type { Failure, Rounds } from './rounds.ts';
+import type { BenchRow, RoundTiming, Workload } from '../contract.ts';
+import { computeFigures } from '../figures/figures.ts';
+import { medianAndRange } from '../figures/statistics.ts';
+import type { MedianAndRange } from '../figures/statistics.ts';
+import { readResultJson } from '../flags.ts';
+import type { ThrottleResult } from '../load/throttle.ts';
+import type { RoundMeasurement } from '../load/window.ts';
+import { busyHostWarning } from '../machine/machine.ts';
+import type { HostInfo } from '../machine/machine.ts';
+import type { BackupRestoreResult } from './backups.ts';
+import type { NodeDowntimeResult } from './downtime.ts';
+import type { MeasurementFailure, RoundResults } from './rounds.ts';
 
-export const FORMAT = 'tangaroa-bench 1';
+export const BENCH_RESULT_FORMAT = 'tangaroa-bench 1';
 
 export interface MeasuredRow {
   id: string;
   subject: { id: string; label: string; nodes: number };
   workload: Omit<Workload, 'dataFile'>;
-  figures: Record<string, Figure>;
-  rounds: readonly Measurement[];
+  figures: Record<string, MedianAndRange>;
+  rounds: readonly RoundMeasurement[];
 }
 
-export interface Kill {
+export interface LeaderKillResult {
   node: string;
   outageMs: number;
   catchUpMs: number;
 }
 
-export interface Outages {
+export interface FailoverResult {
   subject: { id: string; label: string; nodes: number };
-  kills: readonly Kill[];
-  throttles?: readonly Throttle[];
+  kills: readonly LeaderKillResult[];
+  throttles?: readonly ThrottleResult[];
 }
 
-/** The delay of links, and the round trip of a byte. */
-export interface Links {
-  /** in each direction */
+/** The configured delay of links, and the measured round-trip times of one byte. */
+export interface LinkLatency {
+  /** The delay in each direction. */
   delayMs: number;
-  /** without a relay */
+  /** The round trip without a relay. */
   directMs: number;
-  /** through a relay that delays nothing */
+  /** The round trip through a relay that adds no delay. */
   relayMs: number;
-  /** through one with the delay */
+  /** The round trip through a relay that adds the delay. */
   distantMs: number;
 }
 
-export interface Result {
-  format: typeof FORMAT;
+export interface BenchResult {
+  format: typeof BENCH_RESULT_FORMAT;
   report: string;
-  machine: Machine;
+  machine: HostInfo;
   loadAtEnd: number;
-  /** ISO 8601 */
+  /** The end of the run, in ISO 8601. */
   ended: string;
-  pace: Pace;
-  /** what a reader has to know before the figures */
+  pace: RoundTiming;
+  /** Warnings that are printed before the figures. */
   notes: readonly string[];
-  yardsticks: { syncsPerSecond: Figure; hashMibPerSecond: Figure } | null;
+  yardsticks: { syncsPerSecond: MedianAndRange; hashMibPerSecond: MedianAndRange } | null;
   rows: readonly MeasuredRow[];
-  outages: readonly Outages[];
-  absences?: readonly Absence[];
-  copies?: readonly Copies[];
-  links?: Links;
-  failures: readonly Failure[];
+  outages: readonly FailoverResult[];
+  absences?: readonly NodeDowntimeResult[];
+  copies?: readonly BackupRestoreResult[];
+  links?: LinkLatency;
+  failures: readonly MeasurementFailure[];
 }
 
-/** what a report found */
-export type Findings = Pick<
-  Result,
+/** The part of a result that a report's plan measures. */
+export type ReportData = Pick<
+  BenchResult,
   'rows' | 'outages' | 'absences' | 'copies' | 'links' | 'failures' | 'yardsticks' | 'notes'
 >;
 
-export const NOTHING: Findings = {
+export const EMPTY_REPORT_DATA: ReportData = {
   rows: [],
   outages: [],
   failures: [],
@@ -86,7 +86,7 @@ const OTHERS_CORES_MAX = 0.25;
 
 const nameOf = ({ subject, workload }: MeasuredRow) => `${subject.label}, ${workload.label}`;
 
-function measuredRows(rows: readonly Row[], { measured }: Rounds): MeasuredRow[] {
+function measuredRows(rows: readonly BenchRow[], { measured }: RoundResults): MeasuredRow[] {
   return rows.flatMap(({ id, subject, workload }) => {
     const of = measured.get(id);
     if (of === undefined) return [];
@@ -97,7 +97,7 @@ function measuredRows(rows: readonly Row[], { measured }: Rounds): MeasuredRow[]
         id,
         subject: { id: subjectId, label, nodes },
         workload: shown,
-        figures: figuresOf(of),
+        figures: computeFigures(of),
         rounds: of,
       },
     ];
@@ -107,7 +107,7 @@ function measuredRows(rows: readonly Row[], { measured }: Rounds): MeasuredRow[]
 function rowNotes(rows: readonly MeasuredRow[]): string[] {
   const exceeding = (key: string, above: number) =>
     rows.filter(({ figures }) => (figures[key]?.median ?? 0) > above).map(nameOf);
-  const counting = (of: (measurement: Measurement) => number) =>
+  const counting = (of: (measurement: RoundMeasurement) => number) =>
     rows.flatMap((row) => {
       const count = row.rounds.reduce((sum, measurement) => sum + of(measurement), 0);
       return count === 0 ? [] : [`${nameOf(row)}: ${count}`];
@@ -132,7 +132,7 @@ function rowNotes(rows: readonly MeasuredRow[]): string[] {
   ];
 }
 
-export function findingsOf(rows: readonly Row[], rounds: Rounds): Findings {
+export function summarizeRounds(rows: readonly BenchRow[], rounds: RoundResults): ReportData {
   const measured = measuredRows(rows, rounds);
   const { yardsticks, failures } = rounds;
   return {
@@ -144,26 +144,26 @@ export function findingsOf(rows: readonly Row[], rounds: Rounds): Findings {
       yardsticks.length === 0
         ? null
         : {
-            syncsPerSecond: spread(yardsticks.map((one) => one.syncsPerSecond)),
-            hashMibPerSecond: spread(yardsticks.map((one) => one.hashMibPerSecond)),
+            syncsPerSecond: medianAndRange(yardsticks.map((one) => one.syncsPerSecond)),
+            hashMibPerSecond: medianAndRange(yardsticks.map((one) => one.hashMibPerSecond)),
           },
   };
 }
 
-export function makeResult(
-  findings: Findings,
+export function makeBenchResult(
+  findings: ReportData,
   {
     isLate,
     ...run
-  }: Pick<Result, 'report' | 'machine' | 'loadAtEnd' | 'ended' | 'pace'> & { isLate: boolean },
-): Result {
-  const busy = busyWarning(run.machine);
+  }: Pick<BenchResult, 'report' | 'machine' | 'loadAtEnd' | 'ended' | 'pace'> & { isLate: boolean },
+): BenchResult {
+  const busy = busyHostWarning(run.machine);
   const late = isLate ? ['the time limit (--minutes) ended the run before the last round'] : [];
   const notes = [...(busy === null ? [] : [busy]), ...late, ...findings.notes];
-  return { format: FORMAT, ...run, ...findings, notes };
+  return { format: BENCH_RESULT_FORMAT, ...run, ...findings, notes };
 }
 
-/** @throws RangeError where it is none */
-export function readResult(file: string): Result {
-  return readWritten(file, FORMAT) as Result;
+/** Throws a `RangeError` if the file holds no result of the benchmark. */
+export function readBenchResult(file: string): BenchResult {
+  return readResultJson(file, BENCH_RESULT_FORMAT) as BenchResult;
 }

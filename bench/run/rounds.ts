@@ -5,52 +5,54 @@
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Children } from '../cluster/children.ts';
-import type { Cluster, Pace, Row, Subject, Workload } from '../contract.ts';
-import { Load } from '../load/process.ts';
-import type { Preparation } from '../load/run.ts';
-import { KEYS } from '../load/sources.ts';
-import type { Measurement } from '../load/window.ts';
-import { measureYardsticks } from '../machine/yardsticks.ts';
-import type { Yardsticks } from '../machine/yardsticks.ts';
-import { clientsOf } from '../workloads.ts';
+import type { ProcessSupervisor } from '../cluster/supervisor.ts';
+import type { BenchRow, BenchSubject, RoundTiming, RunningCluster, Workload } from '../contract.ts';
+import { LoadGenerator } from '../load/process.ts';
+import type { ClusterPreparation } from '../load/run.ts';
+import { DEFAULT_KEY_COUNT } from '../load/sources.ts';
+import type { RoundMeasurement } from '../load/window.ts';
+import { measureHostBaseline } from '../machine/baseline.ts';
+import type { HostBaseline } from '../machine/baseline.ts';
+import { maxClientCount } from '../workloads.ts';
 
-export interface RunContext {
+export interface BenchRunContext {
   stop: AbortSignal;
-  children: Children;
-  /** on the disk that is measured */
+  children: ProcessSupervisor;
+  /** A directory on the disk under test. */
   directory: string;
-  /** whether the time that was given is over */
+  /** Whether the time limit (`--minutes`) has passed. */
   isLate: () => boolean;
-  /** progress, for a person */
-  say: (text: string) => void;
+  /** Prints a line of progress. */
+  log: (text: string) => void;
 }
 
-type Wish = { clients: number; name: string } & Preparation;
+type ClusterSetup = { clients: number; name: string } & ClusterPreparation;
 
-export interface Failure {
+export interface MeasurementFailure {
   where: string;
   round: number;
   message: string;
 }
 
-export interface Rounds {
-  /** by row */
-  measured: Map<string, Measurement[]>;
-  /** one of each round */
-  yardsticks: Yardsticks[];
-  failures: Failure[];
+export interface RoundResults {
+  /** The measurements, by the id of their row. */
+  measured: Map<string, RoundMeasurement[]>;
+  /** One baseline for each round. */
+  yardsticks: HostBaseline[];
+  failures: MeasurementFailure[];
 }
 
 /**
- * How much longer a new cluster is warmed up than a row. V8 compiles a program as it runs: of the first thousand writes, the
- * first ones take three times the processor time of the last ones.
+ * A new cluster warms up this many times as long as a row. V8 optimizes a program as it runs: among the first thousand
+ * writes, the early ones take three times the processor time of the late ones.
  */
 const PREPARE_FACTOR = 20;
 
 /** Groups the rows by subject, in the order in which the subjects first appear. */
-export function bySubject(rows: readonly Row[]): { subject: Subject; rows: Row[] }[] {
-  const groups: Map<string, { subject: Subject; rows: Row[] }> = new Map();
+export function groupBySubject(
+  rows: readonly BenchRow[],
+): { subject: BenchSubject; rows: BenchRow[] }[] {
+  const groups: Map<string, { subject: BenchSubject; rows: BenchRow[] }> = new Map();
   for (const row of rows) {
     const group = groups.get(row.subject.id) ?? { subject: row.subject, rows: [] };
     group.rows.push(row);
@@ -59,25 +61,25 @@ export function bySubject(rows: readonly Row[]): { subject: Subject; rows: Row[]
   return [...groups.values()];
 }
 
-/** Runs a cluster with a connected and prepared load until `use` has finished. */
-export async function withCluster<T>(
-  subject: Subject,
-  { clients, name, ...preparation }: Wish,
-  context: RunContext,
-  use: (cluster: Cluster, load: Load) => Promise<T>,
+/** Runs a cluster with a connected load generator, prepares it, and stops both when `use` has finished. */
+export async function withLoadedCluster<T>(
+  subject: BenchSubject,
+  { clients, name, ...preparation }: ClusterSetup,
+  context: BenchRunContext,
+  use: (cluster: RunningCluster, load: LoadGenerator) => Promise<T>,
 ): Promise<T> {
   const { children, stop } = context;
   const directory = join(context.directory, name);
   mkdirSync(directory);
-  let cluster: Cluster | null = null;
-  let load: Load | null = null;
+  let cluster: RunningCluster | null = null;
+  let load: LoadGenerator | null = null;
   try {
     cluster = await subject.start(directory, subject.nodes, {
       stop,
       children,
       clientKeys: clients,
     });
-    load = new Load(children, join(directory, 'load.log'));
+    load = new LoadGenerator(children, join(directory, 'load.log'));
     await load.connect(cluster, clients);
     await load.prepare(cluster, preparation);
     return await use(cluster, load);
@@ -89,12 +91,13 @@ export async function withCluster<T>(
 }
 
 /**
- * Runs `act`. A failure is reported beside the figures, and the other measurements go on. Only a stop ends the run.
+ * Runs `act`, and records its error in `failures`, so that the other measurements continue. Only a stop signal ends the
+ * run.
  */
-export async function attempt(
-  failures: Failure[],
+export async function runRecordingFailure(
+  failures: MeasurementFailure[],
   { round, where }: { round: number; where: () => string },
-  context: RunContext,
+  context: BenchRunContext,
   act: () => Promise<unknown>,
 ): Promise<void> {
   try {
@@ -102,26 +105,26 @@ export async function attempt(
   } catch (error) {
     context.stop.throwIfAborted();
     const message = error instanceof Error ? error.message : String(error);
-    context.say(`${where()}: ${message}`);
+    context.log(`${where()}: ${message}`);
     failures.push({ where: where(), round, message });
   }
 }
 
-/** @param round from 1 */
-export function inOrder<T>(items: readonly T[], round: number): readonly T[] {
+/** Reverses the items in every other round. The first round has number 1. */
+export function orderForRound<T>(items: readonly T[], round: number): readonly T[] {
   return round % 2 === 1 ? items : items.toReversed();
 }
 
 export async function runRounds(
-  rows: readonly Row[],
-  pace: Pace,
-  context: RunContext,
-): Promise<Rounds> {
-  const result: Rounds = { measured: new Map(), yardsticks: [], failures: [] };
-  const groups = bySubject(rows);
+  rows: readonly BenchRow[],
+  pace: RoundTiming,
+  context: BenchRunContext,
+): Promise<RoundResults> {
+  const result: RoundResults = { measured: new Map(), yardsticks: [], failures: [] };
+  const groups = groupBySubject(rows);
   for (let round = 1; round <= pace.rounds && !context.isLate(); round++) {
-    result.yardsticks.push(measureYardsticks(context.directory));
-    for (const group of inOrder(groups, round)) {
+    result.yardsticks.push(measureHostBaseline(context.directory));
+    for (const group of orderForRound(groups, round)) {
       if (context.isLate()) break;
       await runSubject(group, { ...pace, round }, context, result);
     }
@@ -129,42 +132,44 @@ export async function runRounds(
   return result;
 }
 
-const reads = ({ operation }: Workload) => ['get', 'get-local', 'mixed'].includes(operation);
+const isReading = ({ operation }: Workload) => ['get', 'get-local', 'mixed'].includes(operation);
 
-/** @param workloads at least one */
-export function wishFor(
+/** `workloads` must not be empty. */
+export function clusterSetupFor(
   workloads: readonly Workload[],
   name: string,
-  { warmUpSeconds }: Pace,
-): Wish {
-  const reading = workloads.find(reads);
+  { warmUpSeconds }: RoundTiming,
+): ClusterSetup {
+  const reading = workloads.find(isReading);
   return {
     name,
-    clients: clientsOf(workloads),
+    clients: maxClientCount(workloads),
     valueBytes: (reading ?? workloads[0])?.valueBytes ?? 0,
-    keys: workloads.find(({ keys }) => keys)?.keys ?? (reading === undefined ? null : KEYS),
+    keys:
+      workloads.find(({ keys }) => keys)?.keys ??
+      (reading === undefined ? null : DEFAULT_KEY_COUNT),
     seconds: PREPARE_FACTOR * warmUpSeconds,
   };
 }
 
 /** Measures the rows of one subject in one round. */
 async function runSubject(
-  { subject, rows }: ReturnType<typeof bySubject>[number],
-  pace: Pace & { round: number },
-  context: RunContext,
-  result: Rounds,
+  { subject, rows }: ReturnType<typeof groupBySubject>[number],
+  pace: RoundTiming & { round: number },
+  context: BenchRunContext,
+  result: RoundResults,
 ): Promise<void> {
   const { round, seconds, warmUpSeconds } = pace;
   const workloads = rows.map(({ workload }) => workload);
   const name = `round${round}-${subject.id.replaceAll(/[^a-z0-9]+/gu, '-')}`;
-  const wish = wishFor(workloads, name, pace);
+  const setup = clusterSetupFor(workloads, name, pace);
   let where = subject.label;
-  await attempt(result.failures, { round, where: () => where }, context, () =>
-    withCluster(subject, wish, context, async (cluster, load) => {
-      for (const { id, workload } of inOrder(rows, round)) {
+  await runRecordingFailure(result.failures, { round, where: () => where }, context, () =>
+    withLoadedCluster(subject, setup, context, async (cluster, load) => {
+      for (const { id, workload } of orderForRound(rows, round)) {
         if (context.isLate()) return;
         where = `${subject.label}: ${workload.label}`;
-        context.say(`round ${round} of ${pace.rounds}: ${where} …`);
+        context.log(`round ${round} of ${pace.rounds}: ${where} …`);
         const measurement = await load.measure(cluster, { workload, warmUpSeconds, seconds });
         result.measured.set(id, [...(result.measured.get(id) ?? []), measurement]);
       }

@@ -3,42 +3,42 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { Children } from '../cluster/children.ts';
-import { describeMachine, loadNow } from '../machine/machine.ts';
-import type { Plan } from '../reports/plan.ts';
-import { makeResult } from './result.ts';
-import type { Result } from './result.ts';
+import { ProcessSupervisor } from '../cluster/supervisor.ts';
+import { readHostInfo, readLoadAverage } from '../machine/machine.ts';
+import type { MeasurementPlan } from '../reports/plan.ts';
+import { makeBenchResult } from './result.ts';
+import type { BenchResult } from './result.ts';
 
 const MINUTES = 60;
-/** `--quick` promises to end in time on a slow machine, too. */
+/** `--quick` must end within two minutes on a slow machine, too. */
 const QUICK_MINUTES = 1.5;
 
-export class Stopped extends Error {}
+export class InterruptedError extends Error {}
 
-/** Aborts at the first signal. */
+/** The returned signal aborts when the process is first asked to end. */
 function stopOnSignals(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-    process.on(signal, () => controller.abort(new Stopped(`stopped by ${signal}`)));
+    process.on(signal, () => controller.abort(new InterruptedError(`stopped by ${signal}`)));
   return controller.signal;
 }
 
 /**
- * @param report its name
- * @throws Stopped after a signal, when all processes and the directory are gone
+ * Runs the plan of a report. After a signal, it ends all processes, deletes its directory, and throws
+ * `InterruptedError`.
  */
-export async function runSession(
+export async function runBenchmark(
   report: string,
-  { pace, measure }: Plan,
+  { pace, measure }: MeasurementPlan,
   {
     directory,
     minutes,
     quick,
   }: { directory: string | null; minutes: number | null; quick: boolean },
-): Promise<Result> {
+): Promise<BenchResult> {
   const stop = stopOnSignals();
-  const machine = describeMachine();
-  const children = new Children(stop);
+  const machine = readHostInfo();
+  const children = new ProcessSupervisor(stop);
   const own = mkdtempSync(join(directory ?? tmpdir(), 'tangaroa-bench-'));
   const endMs = performance.now() + (minutes ?? (quick ? QUICK_MINUTES : MINUTES)) * 60_000;
   const isLate = () => performance.now() > endMs;
@@ -48,11 +48,11 @@ export async function runSession(
       children,
       directory: own,
       isLate,
-      say: (text) => void process.stderr.write(`${text}\n`),
+      log: (text) => void process.stderr.write(`${text}\n`),
     });
     const ended = new Date().toISOString();
-    const run = { report, machine, loadAtEnd: loadNow(), ended, pace, isLate: isLate() };
-    return makeResult(findings, run);
+    const run = { report, machine, loadAtEnd: readLoadAverage(), ended, pace, isLate: isLate() };
+    return makeBenchResult(findings, run);
   } catch (error) {
     stop.throwIfAborted();
     throw error;

@@ -1,84 +1,91 @@
 /**
- * Measures one cluster under load, in turn with and without watches of quiet keys. Two new clusters differ by more than
- * these watches cost, so all rounds use the same one.
+ * Measures one cluster under load, alternately with and without watches on keys that never change. Two new clusters
+ * differ by more than these watches cost, so all rounds use the same one.
  */
 import { dirname, join } from 'node:path';
-import type { Request } from '../cluster/follower.ts';
-import { homeOf, startTangaroa } from '../cluster/tangaroa.ts';
-import { Worker } from '../cluster/worker.ts';
-import type { Cluster, Pace, Row, Subject } from '../contract.ts';
-import { measureYardsticks } from '../machine/yardsticks.ts';
+import { clusterDirectoryOf, tangaroaStarter } from '../cluster/tangaroa.ts';
+import type { WatchClientRequest } from '../cluster/watch-client.ts';
+import { WorkerProcess } from '../cluster/worker.ts';
+import type { BenchRow, BenchSubject, RoundTiming, RunningCluster } from '../contract.ts';
+import { measureHostBaseline } from '../machine/baseline.ts';
 import { compiledModuleUrl } from '../paths.ts';
-import { attempt, inOrder, wishFor, withCluster } from './rounds.ts';
-import type { Rounds, RunContext } from './rounds.ts';
+import {
+  clusterSetupFor,
+  orderForRound,
+  runRecordingFailure,
+  withLoadedCluster,
+} from './rounds.ts';
+import type { BenchRunContext, RoundResults } from './rounds.ts';
 
-const FOLLOWER = compiledModuleUrl('cluster/follower');
+const WATCH_CLIENT = compiledModuleUrl('cluster/watch-client');
 const PROCESSES = 10;
 const WATCHES = 100;
-const ASK_MS = 150_000;
+const REQUEST_TIMEOUT_MS = 150_000;
 
-export const quietWatches: Subject = {
+export const idleWatchesSubject: BenchSubject = {
   id: 'quiet-watches:4',
   label: `the same, with ${(PROCESSES * WATCHES).toLocaleString('en')} quiet watches`,
   nodes: 4,
-  start: startTangaroa({}),
+  start: tangaroaStarter({}),
 };
 
-/** Starts the processes that watch. The returned function asks the same of all. */
-function startFollowers(
-  cluster: Cluster,
-  { children }: RunContext,
-): (type: Request['type']) => Promise<unknown[]> {
-  const home = homeOf(cluster);
-  const followers = Array.from({ length: PROCESSES }, (_, at) => {
-    const name = `follower-${at + 1}`;
-    const worker = new Worker<Request>(
+/** Starts the watch clients. The returned function sends the same request to all of them. */
+function startWatchClients(
+  cluster: RunningCluster,
+  { children }: BenchRunContext,
+): (type: WatchClientRequest['type']) => Promise<unknown[]> {
+  const home = clusterDirectoryOf(cluster);
+  const clients = Array.from({ length: PROCESSES }, (_, at) => {
+    const name = `watch-client-${at + 1}`;
+    const worker = new WorkerProcess<WatchClientRequest>(
       children,
       name,
-      FOLLOWER,
+      WATCH_CLIENT,
       join(dirname(home), `${name}.log`),
     );
     return { worker, keys: Array.from({ length: WATCHES }, (__, key) => `${name}/${key}`) };
   });
-  return (type: Request['type']) =>
+  return (type: WatchClientRequest['type']) =>
     Promise.all(
-      followers.map(({ worker, keys }) =>
-        worker.ask({ type, home, keys }, ASK_MS, cluster.failure),
+      clients.map(({ worker, keys }) =>
+        worker.call({ type, home, keys }, REQUEST_TIMEOUT_MS, cluster.failure),
       ),
     );
 }
 
-/** @param rows those of `quietWatches` are measured with watches */
-export async function runWatches(
-  rows: readonly Row[],
-  pace: Pace,
-  context: RunContext,
-): Promise<Rounds> {
+/** Measures the rows of `idleWatchesSubject` with watches, and all other rows without. */
+export async function runWatchRounds(
+  rows: readonly BenchRow[],
+  pace: RoundTiming,
+  context: BenchRunContext,
+): Promise<RoundResults> {
   const { rounds, ...times } = pace;
-  const result: Rounds = {
+  const result: RoundResults = {
     measured: new Map(),
-    yardsticks: [measureYardsticks(context.directory)],
+    yardsticks: [measureHostBaseline(context.directory)],
     failures: [],
   };
   const workloads = rows.map(({ workload }) => workload);
-  const place = { round: 1, where: () => quietWatches.label };
-  await attempt(result.failures, place, context, () =>
-    withCluster(
-      quietWatches,
-      wishFor(workloads, 'watches', pace),
+  const location = { round: 1, where: () => idleWatchesSubject.label };
+  await runRecordingFailure(result.failures, location, context, () =>
+    withLoadedCluster(
+      idleWatchesSubject,
+      clusterSetupFor(workloads, 'watches', pace),
       context,
       async (cluster, load) => {
-        const ask = startFollowers(cluster, context);
-        await ask('write');
-        for (; place.round <= rounds && !context.isLate(); place.round++)
-          for (const { id, subject, workload } of inOrder(rows, place.round)) {
-            context.say(`round ${place.round} of ${rounds}: ${subject.label}: ${workload.label} …`);
-            await ask(subject === quietWatches ? 'watch' : 'leave');
+        const sendToAll = startWatchClients(cluster, context);
+        await sendToAll('write');
+        for (; location.round <= rounds && !context.isLate(); location.round++)
+          for (const { id, subject, workload } of orderForRound(rows, location.round)) {
+            context.log(
+              `round ${location.round} of ${rounds}: ${subject.label}: ${workload.label} …`,
+            );
+            await sendToAll(subject === idleWatchesSubject ? 'watch' : 'leave');
             const measurement = await load.measure(cluster, { workload, ...times });
             result.measured.set(id, [...(result.measured.get(id) ?? []), measurement]);
           }
         // Fails if a watch has ended during the last measurement.
-        await ask('leave');
+        await sendToAll('leave');
       },
     ),
   );

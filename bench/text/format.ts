@@ -1,6 +1,6 @@
 /** Formats figures with as many digits as are reliable and useful. */
-import type { Pace } from '../contract.ts';
-import type { Figure } from '../figures/statistics.ts';
+import type { RoundTiming } from '../contract.ts';
+import type { MedianAndRange } from '../figures/statistics.ts';
 
 const DIGITS = [
   { from: 100, decimals: 0 },
@@ -8,7 +8,7 @@ const DIGITS = [
   { from: 0.1, decimals: 2 },
 ];
 
-/** @returns `12,345`, `123`, `12.3`, `1.23`, `0.012` */
+/** Returns, for example, `12,345`, `123`, `12.3`, `1.23` or `0.012`. */
 export function formatNumber(value: number): string {
   if (value === 0) return '0';
   const decimals = DIGITS.find(({ from }) => Math.abs(value) >= from)?.decimals ?? 3;
@@ -17,28 +17,24 @@ export function formatNumber(value: number): string {
   return fraction === undefined ? grouped : `${grouped}.${fraction}`;
 }
 
-/** @param figure its median; a dash for none */
-export function formatFigure(figure: Figure | undefined): string {
+/** Formats the median, or returns a dash for a missing figure. */
+export function formatFigure(figure: MedianAndRange | undefined): string {
   return figure === undefined ? '–' : formatNumber(figure.median);
 }
 
-/** @param figure `11,900–12,400`; empty for none, or one round */
-export function formatSpread(figure: Figure | undefined): string {
+/** Returns a range such as `11,900–12,400`. It is empty if the figure is missing or all its rounds are equal. */
+export function formatRange(figure: MedianAndRange | undefined): string {
   if (figure === undefined || figure.min === figure.max) return '';
   return `${formatNumber(figure.min)}–${formatNumber(figure.max)}`;
 }
 
-/** @returns `× 0.85` */
+/** Returns, for example, `× 0.85`. */
 export function formatRatio(value: number): string {
   return `× ${value.toFixed(2)}`;
 }
 
-/**
- * Says how often figures differ by chance.
- *
- * @param odds `oddsApart` of their rounds
- */
-export function chanceText(odds: number): string {
+/** Says how often figures differ by chance. `odds` is the result of `falsePositiveOdds`. */
+export function describeFalsePositiveOdds(odds: number): string {
   return odds === 1
     ? 'With one round each, a difference may be noise.'
     : `Even if nothing has changed, about one figure in ${formatTick(odds)} differs this clearly by chance.`;
@@ -51,6 +47,6 @@ export function formatTick(value: number): string {
   return fraction === undefined ? grouped : `${grouped}.${fraction}`;
 }
 
-export function paceText({ rounds, seconds }: Pace): string {
+export function describeTiming({ rounds, seconds }: RoundTiming): string {
   return rounds === 1 ? `one round of ${seconds} s` : `medians of ${rounds} rounds of ${seconds} s`;
 }

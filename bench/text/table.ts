@@ -1,25 +1,25 @@
 /** Tables as data: the terminal and the page print the same ones. */
 
-export interface Table {
-  /** numbers stand right */
+export interface TextTable {
+  /** Cells are right-aligned unless `left` is set. */
   columns: readonly { title: string; meaning?: string; left?: boolean }[];
-  /** a row of one cell is a gap if it is empty, and otherwise a heading */
+  /** A row with a single cell is a heading, or a gap if that cell is empty. */
   rows: readonly (readonly string[])[];
 }
 
-/** what it tells of an item */
-export type ColumnOf<T> = Table['columns'][number] & { of: (item: T) => string };
+/** A column with the function that computes its cell for an item. */
+export type TableColumn<T> = TextTable['columns'][number] & { of: (item: T) => string };
 
 /** A table with a line for each item. */
-export function tableOf<T>(columns: readonly ColumnOf<T>[], items: readonly T[]): Table {
+export function makeTable<T>(columns: readonly TableColumn<T>[], items: readonly T[]): TextTable {
   return { columns, rows: items.map((item) => columns.map(({ of }) => of(item))) };
 }
 
-/** The columns of a terminal that a report uses. The tables of a page fit in the same way. */
-export const WIDTH = 100;
+/** The width of a report, in characters. The page splits its tables at the same width. */
+export const TERMINAL_WIDTH = 100;
 const GAP = 2;
 
-function widthsOf({ columns, rows }: Table): number[] {
+function widthsOf({ columns, rows }: TextTable): number[] {
   const full = rows.filter((row) => row.length > 1);
   return columns.map(({ title }, at) =>
     Math.max(title.length, ...full.map((row) => row[at]?.length ?? 0)),
@@ -27,7 +27,7 @@ function widthsOf({ columns, rows }: Table): number[] {
 }
 
 /** Splits a table that is too wide into several. Each repeats the first column, which names the rows. */
-export function splitTable(table: Table, width = WIDTH): Table[] {
+export function splitTable(table: TextTable, width = TERMINAL_WIDTH): TextTable[] {
   const [names = 0, ...others] = widthsOf(table);
   const parts: number[][] = [];
   let used = Infinity;
@@ -46,7 +46,7 @@ export function splitTable(table: Table, width = WIDTH): Table[] {
 }
 
 /** Lines of at most `width` characters, broken between words. */
-export function wrapped(text: string, width: number): string[] {
+export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
   let line = '';
   // A ratio stays on one line with its sign.
@@ -59,8 +59,8 @@ export function wrapped(text: string, width: number): string[] {
   return line === '' ? lines : [...lines, line];
 }
 
-/** @returns with a line's end */
-export function formatTable(table: Table): string {
+/** The result ends with a newline. */
+export function formatTable(table: TextTable): string {
   const { columns, rows } = table;
   const widths = widthsOf(table);
   const line = (cells: readonly string[]) =>

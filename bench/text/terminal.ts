@@ -1,22 +1,22 @@
 /** The output for a terminal: every table of the report, and a comparison on request. */
-import { compareRuns, oddsApart } from '../figures/compare.ts';
-import type { Mark } from '../figures/compare.ts';
-import { figureKind } from '../figures/figures.ts';
-import type { Figure } from '../figures/statistics.ts';
-import { machineLine } from '../machine/machine.ts';
-import type { Section } from '../reports/sections.ts';
-import type { Result } from '../run/result.ts';
+import { compareRuns, falsePositiveOdds } from '../figures/compare.ts';
+import type { ChangeVerdict } from '../figures/compare.ts';
+import { findFigureKind } from '../figures/figures.ts';
+import type { MedianAndRange } from '../figures/statistics.ts';
+import { formatHostInfo } from '../machine/machine.ts';
+import type { ReportSection } from '../reports/sections.ts';
+import type { BenchResult } from '../run/result.ts';
 import {
-  chanceText,
+  describeFalsePositiveOdds,
+  describeTiming,
   formatFigure,
   formatNumber,
+  formatRange,
   formatRatio,
-  formatSpread,
-  paceText,
 } from './format.ts';
-import { formatTable, splitTable, WIDTH, wrapped } from './table.ts';
+import { formatTable, splitTable, TERMINAL_WIDTH, wrapText } from './table.ts';
 
-const MARKS: Readonly<Record<Mark, string>> = {
+const MARKS: Readonly<Record<ChangeVerdict, string>> = {
   better: 'better',
   worse: 'WORSE',
   other: 'moved',
@@ -25,7 +25,7 @@ const MARKS: Readonly<Record<Mark, string>> = {
 /** The figures to compare for every row. The JSON has all others. */
 const COMPARED = ['perSecond', 'p50Ms', 'p99Ms', 'cpuUs', 'writtenKib', 'syncs', 'rssMib'];
 
-export function comparisonSection(earlier: Result, result: Result): Section {
+export function earlierRunSection(earlier: BenchResult, result: BenchResult): ReportSection {
   const all = compareRuns(earlier.rows, result.rows).filter(({ key }) => COMPARED.includes(key));
   const names = new Map(
     result.rows.map(({ id, subject, workload }) => [id, `${subject.label} · ${workload.label}`]),
@@ -33,7 +33,7 @@ export function comparisonSection(earlier: Result, result: Result): Section {
   const { machine } = earlier;
   return {
     title: 'Beside the earlier run',
-    text: `Commit ${machine.commit} of ${machine.date.slice(0, 16).replace('T', ' ')} on ${machine.cpu}. Ratios are marked if the rounds of the two runs do not overlap. ${chanceText(oddsApart(earlier.pace.rounds, result.pace.rounds))}`,
+    text: `Commit ${machine.commit} of ${machine.date.slice(0, 16).replace('T', ' ')} on ${machine.cpu}. Ratios are marked if the rounds of the two runs do not overlap. ${describeFalsePositiveOdds(falsePositiveOdds(earlier.pace.rounds, result.pace.rounds))}`,
     table: {
       columns: [
         { title: 'figure', left: true },
@@ -47,11 +47,11 @@ export function comparisonSection(earlier: Result, result: Result): Section {
       rows: all.flatMap(({ id, key, before, now, ratio, mark }, at) => [
         ...(all[at - 1]?.id === id ? [] : [[names.get(id) ?? id]]),
         [
-          figureKind(key).title,
+          findFigureKind(key).title,
           formatFigure(before),
-          formatSpread(before),
+          formatRange(before),
           formatFigure(now),
-          formatSpread(now),
+          formatRange(now),
           ratio === null ? '–' : formatRatio(ratio),
           MARKS[mark],
         ],
@@ -61,35 +61,35 @@ export function comparisonSection(earlier: Result, result: Result): Section {
 }
 
 function paragraph(text: string): string {
-  return wrapped(text, WIDTH)
+  return wrapText(text, TERMINAL_WIDTH)
     .map((line) => `${line}\n`)
     .join('');
 }
 
-function shown({ title, text, table }: Section): string {
+function formatSection({ title, text, table }: ReportSection): string {
   if (table === undefined) return '';
   return `\n${paragraph(title)}${paragraph(text ?? '')}\n${splitTable(table).map(formatTable).join('\n')}`;
 }
 
-const within = (figure: Figure) =>
-  formatSpread(figure) === '' ? '' : ` (${formatSpread(figure)})`;
+const rangeSuffix = (figure: MedianAndRange) =>
+  formatRange(figure) === '' ? '' : ` (${formatRange(figure)})`;
 
-function yardstickLine({ yardsticks }: Result): string {
+function formatBaseline({ yardsticks }: BenchResult): string {
   if (yardsticks === null) return '';
   const { syncsPerSecond, hashMibPerSecond } = yardsticks;
-  return `the machine alone: ${formatNumber(syncsPerSecond.median)} fdatasync/s of 4 KiB appends${within(syncsPerSecond)}, SHA-256 ${formatNumber(hashMibPerSecond.median)} MiB/s${within(hashMibPerSecond)}`;
+  return `the machine alone: ${formatNumber(syncsPerSecond.median)} fdatasync/s of 4 KiB appends${rangeSuffix(syncsPerSecond)}, SHA-256 ${formatNumber(hashMibPerSecond.median)} MiB/s${rangeSuffix(hashMibPerSecond)}`;
 }
 
-export function terminalText(
-  { title, lead, sections }: { title: string; lead: string; sections: readonly Section[] },
-  result: Result,
+export function formatTerminalReport(
+  { title, lead, sections }: { title: string; lead: string; sections: readonly ReportSection[] },
+  result: BenchResult,
 ): string {
   const { machine, loadAtEnd, notes, failures, pace } = result;
-  const how = `${paceText(pace)}, after ${pace.warmUpSeconds} s to warm up`;
+  const how = `${describeTiming(pace)}, after ${pace.warmUpSeconds} s to warm up`;
   const circumstances = [
-    machineLine(machine, loadAtEnd),
+    formatHostInfo(machine, loadAtEnd),
     result.rows.length === 0 ? '' : how,
-    yardstickLine(result),
+    formatBaseline(result),
     ...notes.map((note) => `note: ${note}`),
     ...failures.map(
       ({ where, round, message }) => `FAILED in round ${round}: ${where}: ${message}`,
@@ -100,6 +100,6 @@ export function terminalText(
     paragraph(lead),
     '\n',
     ...circumstances.map(paragraph),
-    ...sections.map(shown),
+    ...sections.map(formatSection),
   ].join('');
 }

@@ -1,8 +1,8 @@
 /** `npm run attack`: attacks a live cluster, and reports which promises it kept. `--help` explains the options. */
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { Children } from '../../bench/cluster/children.ts';
-import { asUsage, STANDARD_OUTPUT, tellFailure, UsageError } from '../../bench/flags.ts';
+import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
+import { printFailure, STANDARD_OUTPUT, UsageError, withUsageErrors } from '../../bench/flags.ts';
 import type { PlayRequest, Request, Telling } from './arguments.ts';
 import { readArguments } from './arguments.ts';
 import type { LabAttack } from './attack.ts';
@@ -20,7 +20,7 @@ import { compileScript, ScriptError } from './script-file.ts';
 import { runSession } from './session.ts';
 
 async function chosen({ name, scripts, protocol }: PlayRequest): Promise<readonly LabAttack[]> {
-  const named = [...(await asUsage(() => attacksFor(name)))];
+  const named = [...(await withUsageErrors(() => attacksFor(name)))];
   for (const path of new Set(scripts)) named.push(attackOfScript(await compileScript(path)));
   const twice = named.find((attack, at) => named.findIndex((one) => one.name === attack.name) < at);
   if (twice !== undefined)
@@ -70,7 +70,7 @@ async function play(request: PlayRequest): Promise<number> {
   const attacks = await chosen(request);
   checkWritable(request);
   const stop = stopOnSignals();
-  const children = new Children(stop);
+  const children = new ProcessSupervisor(stop);
   const say = (text: string): void => void process.stderr.write(text);
   const { evidence } = request;
   if (evidence !== null) mkdirSync(evidence, { recursive: true });
@@ -90,7 +90,7 @@ async function perform(request: Request): Promise<number> {
       process.stdout.write((request.isJson ? listJson : listText)(ATTACKS));
       return EXIT.held;
     case 'from': {
-      const reports = await asUsage(() => request.files.map(readReport));
+      const reports = await withUsageErrors(() => request.files.map(readReport));
       tell(reports, request);
       return exitCodeOf(reports);
     }
@@ -103,5 +103,5 @@ try {
   process.exitCode = await perform(readArguments(process.argv.slice(2)));
 } catch (error) {
   process.exitCode =
-    tellFailure('attack', error) || error instanceof ScriptError ? EXIT.usage : EXIT.failed;
+    printFailure('attack', error) || error instanceof ScriptError ? EXIT.usage : EXIT.failed;
 }

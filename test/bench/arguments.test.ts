@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { readArguments } from '../../bench/arguments.ts';
+import { parseBenchArguments } from '../../bench/arguments.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
 import { UsageError } from '../../bench/flags.ts';
 
 const REPORTS = ['workloads', 'overhead'];
-const read = (...args: string[]) => readArguments(args, REPORTS);
+const read = (...args: string[]) => parseBenchArguments(args, REPORTS);
 
 test('without arguments, the command runs the first report with its defaults', () => {
   expect(read()).toMatchObject({ report: 'workloads', seconds: null, inFlight: null, json: null });

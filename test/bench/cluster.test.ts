@@ -1,22 +1,22 @@
-/** Tests with real idle processes which ends count as failures, and that none is left. */
+/** Uses real idle processes to test which exits count as failures, and that no process is left behind. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Children } from '../../bench/cluster/children.ts';
-import { makeCluster } from '../../bench/cluster/process-cluster.ts';
+import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
+import { startProcessCluster } from '../../bench/cluster/process-cluster.ts';
 
 const IDLE = fileURLToPath(new URL('../fixtures/bench/idle.mjs', import.meta.url));
 let directory = '';
 let stop = new AbortController();
-let children = new Children(stop.signal);
+let children = new ProcessSupervisor(stop.signal);
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'tangaroa-bench-test-'));
   stop = new AbortController();
-  children = new Children(stop.signal);
+  children = new ProcessSupervisor(stop.signal);
 });
 
 afterEach(async () => {
@@ -27,7 +27,7 @@ afterEach(async () => {
 function start(...args: string[]) {
   const logFile = join(directory, 'one.log');
   const spawn = () => children.spawn('one', process.execPath, [IDLE, ...args], { logFile });
-  return makeCluster({
+  return startProcessCluster({
     driver: '',
     target: null,
     starts: [{ name: 'one', start: spawn }],

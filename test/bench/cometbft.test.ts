@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
-import { connect, dataHash } from '../../bench/load/drivers/cometbft.ts';
+import { blockDataHash, connect } from '../../bench/load/drivers/cometbft.ts';
 
 interface Question {
   id: number;
@@ -12,7 +12,7 @@ interface Question {
   params: { tx?: string; height?: string };
 }
 
-/** A node that commits nothing by itself. */
+/** A fake node that commits only the blocks that the test gives it. */
 class FakeNode {
   readonly received: string[] = [];
   readonly blocks = new Map<string, readonly string[]>();
@@ -54,7 +54,11 @@ class FakeNode {
     return { code: this.code, log: 'no' };
   }
 
-  announce(height: string, transactions: readonly string[], hash = dataHash(transactions)): void {
+  announce(
+    height: string,
+    transactions: readonly string[],
+    hash = blockDataHash(transactions),
+  ): void {
     this.blocks.set(height, transactions);
     this.#announce({ height, data_hash: hash });
   }
@@ -129,7 +133,7 @@ test('the hash of a block of CometBFT 0.40.1', () => {
   const transactions = ['a=0', 'b=0', 'c=0', 'd=0', 'e=0'].map((one) =>
     Buffer.from(one).toString('base64'),
   );
-  expect(dataHash(transactions)).toBe(
+  expect(blockDataHash(transactions)).toBe(
     '89D8C71C5E0E2282F012FA67E52B2DD5026217D2DF16FF8B1504F695CB707447',
   );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { syncsIn } from '../../bench/load/drivers/etcd.ts';
+import { parseEtcdSyncCount } from '../../bench/load/drivers/etcd.ts';
 
 test('a write of the log of etcd is one sync, a commit of its database two', () => {
   const metrics = [
@@ -9,6 +9,6 @@ test('a write of the log of etcd is one sync, a commit of its database two', () 
     'etcd_disk_wal_fsync_duration_seconds_sum 0.5',
     'etcd_disk_wal_fsync_duration_seconds_count 300',
   ].join('\n');
-  expect(syncsIn(metrics)).toBe(320);
-  expect(syncsIn('etcd_disk_wal_fsync_duration_seconds_count 300')).toBeNaN();
+  expect(parseEtcdSyncCount(metrics)).toBe(320);
+  expect(parseEtcdSyncCount('etcd_disk_wal_fsync_duration_seconds_count 300')).toBeNaN();
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { figuresOf } from '../../bench/figures/figures.ts';
+import { computeFigures } from '../../bench/figures/figures.ts';
 import { summarizeLatency } from '../../bench/figures/statistics.ts';
-import type { Measurement } from '../../bench/load/window.ts';
+import type { RoundMeasurement } from '../../bench/load/window.ts';
 
 const node = {
   name: 'node1',
@@ -27,7 +27,7 @@ const load = {
   loopDelayMs: null,
   counters: null,
 };
-const busy: Measurement = {
+const busy: RoundMeasurement = {
   seconds: 2,
   operations: 1_000,
   perSecond: 500,
@@ -40,7 +40,8 @@ const busy: Measurement = {
   stealCores: 0,
   processes: [node, { ...node, name: 'node2', rssBytes: 2 ** 22 }, load],
 };
-const medianOf = (measurement: Measurement, key: string) => figuresOf([measurement])[key]?.median;
+const medianOf = (measurement: RoundMeasurement, key: string) =>
+  computeFigures([measurement])[key]?.median;
 
 test('costs are summed over all nodes and divided by the operations', () => {
   expect(medianOf(busy, 'nodesCpuUs')).toBe(4_000);
@@ -63,7 +64,7 @@ test('a figure is missing if one process does not report it', () => {
   expect(medianOf(silent, 'syncs')).toBeUndefined();
   expect(medianOf(silent, 'perSecond')).toBe(500);
   // A figure that only some of the rounds have is missing, too.
-  expect(figuresOf([busy, silent])['cpuUs']).toBeUndefined();
+  expect(computeFigures([busy, silent])['cpuUs']).toBeUndefined();
 });
 
 test('an idle cluster has rates, but no figures per operation', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatNumber, formatSpread, formatTick } from '../../bench/text/format.ts';
+import { formatNumber, formatRange, formatTick } from '../../bench/text/format.ts';
 import { formatTable } from '../../bench/text/table.ts';
 
 test('figures have as many digits as a reader needs', () => {
@@ -20,8 +20,8 @@ test('a number on an axis has no needless digits', () => {
 });
 
 test('one round has no spread', () => {
-  expect(formatSpread({ median: 5, min: 5, max: 5 })).toBe('');
-  expect(formatSpread({ median: 5, min: 1, max: 1_000 })).toBe('1.00–1,000');
+  expect(formatRange({ median: 5, min: 5, max: 5 })).toBe('');
+  expect(formatRange({ median: 5, min: 1, max: 1_000 })).toBe('1.00–1,000');
 });
 
 test('numbers are aligned right, names left, and a gap is an empty line', () => {

@@ -1,14 +1,14 @@
-/** Tests the handwritten connection with Node's own HTTP/2 server. */
+/** Tests the benchmark's gRPC client against Node's own HTTP/2 server. */
 import { once } from 'node:events';
 import { createServer } from 'node:http2';
 import type { Http2Server, ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
-import { openChannel } from '../../bench/load/drivers/grpc.ts';
-import type { Channel } from '../../bench/load/drivers/grpc.ts';
+import { openGrpcChannel } from '../../bench/load/drivers/grpc.ts';
+import type { GrpcChannel } from '../../bench/load/drivers/grpc.ts';
 import { FrameReader, FrameWriter, TYPE } from '../../src/etcd/http2/frames.ts';
 
 let server: Http2Server | null = null;
-let channel: Channel | null = null;
+let channel: GrpcChannel | null = null;
 
 afterEach(async () => {
   channel?.close();
@@ -28,7 +28,7 @@ function succeed(stream: ServerHttp2Stream, body: Buffer): void {
   stream.end(frame.subarray(7));
 }
 
-async function serve(answer: Answer, settings = {}): Promise<Channel> {
+async function serve(answer: Answer, settings = {}): Promise<GrpcChannel> {
   server = createServer({ settings });
   server.on('stream', (stream, headers) => {
     const chunks: Buffer[] = [];
@@ -46,7 +46,7 @@ async function serve(answer: Answer, settings = {}): Promise<Channel> {
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('no port');
-  channel = await openChannel(`http://127.0.0.1:${address.port}`);
+  channel = await openGrpcChannel(`http://127.0.0.1:${address.port}`);
   return channel;
 }
 
@@ -77,7 +77,7 @@ test('a failed call is reported, and the connection goes on', async () => {
   expect(text(await broken.call('/kv/Put', [Buffer.from('good')]))).toBe('good');
 });
 
-test('a connection that ends ends its calls', async () => {
+test('pending calls fail when their connection ends', async () => {
   const dying = await serve((stream) => stream.session?.destroy());
   await expect(dying.call('/kv/Put', [Buffer.from('a')])).rejects.toThrow();
   await expect(dying.call('/kv/Put', [Buffer.from('b')])).rejects.toThrow();

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { linearTicks, logTicks, makeScale, niceStep } from '../../bench/html/scale.ts';
-import { element, escapeText } from '../../bench/html/svg.ts';
+import { linearTicks, logTicks, makeAxisScale, roundTickStep } from '../../bench/html/scale.ts';
+import { element, escapeHtml } from '../../bench/html/svg.ts';
 
 describe('text', () => {
   test('is escaped in contents and attributes', () => {
-    expect(escapeText(`<a href="x">'&`)).toBe('&lt;a href=&quot;x&quot;&gt;&#39;&amp;');
+    expect(escapeHtml(`<a href="x">'&`)).toBe('&lt;a href=&quot;x&quot;&gt;&#39;&amp;');
     const { markup } = element('p', { title: '"><script>' }, ['<b>', element('i', {}, '&')]);
     expect(markup).toBe('<p title="&quot;&gt;&lt;script&gt;">&lt;b&gt;<i>&amp;</i></p>');
   });
@@ -13,15 +13,15 @@ describe('text', () => {
 
 describe('scales', () => {
   test('a scale maps both ends, and the middle of a logarithmic one is the geometric mean', () => {
-    const linear = makeScale({ type: 'linear', from: 0, to: 10 }, 100, 0);
+    const linear = makeAxisScale({ type: 'linear', from: 0, to: 10 }, 100, 0);
     expect([0, 5, 10].map(linear)).toEqual([100, 50, 0]);
-    const log = makeScale({ type: 'log', from: 1, to: 100 }, 0, 200);
+    const log = makeAxisScale({ type: 'log', from: 1, to: 100 }, 0, 200);
     expect(log(10)).toBeCloseTo(100);
   });
 
   test('an axis without length, or a logarithmic one from zero, is refused', () => {
-    expect(() => makeScale({ type: 'linear', from: 1, to: 1 }, 0, 1)).toThrow(RangeError);
-    expect(() => makeScale({ type: 'log', from: 0, to: 1 }, 0, 1)).toThrow(RangeError);
+    expect(() => makeAxisScale({ type: 'linear', from: 1, to: 1 }, 0, 1)).toThrow(RangeError);
+    expect(() => makeAxisScale({ type: 'log', from: 0, to: 1 }, 0, 1)).toThrow(RangeError);
   });
 
   test('ticks are round numbers', () => {
@@ -32,7 +32,7 @@ describe('scales', () => {
     expect(logTicks(3, 70)).toEqual([2, 5, 10, 20, 50, 100]);
     expect(logTicks(1, 50_000)).toEqual([1, 10, 100, 1_000, 10_000, 100_000]);
     expect(logTicks(1, 1)).toEqual([1, 10]);
-    expect(niceStep(0.03)).toBeCloseTo(0.05);
+    expect(roundTickStep(0.03)).toBeCloseTo(0.05);
   });
 
   test('the ticks cover all values', () => {

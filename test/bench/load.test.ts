@@ -1,10 +1,10 @@
 /** Tests the loops with clients that answer on command. It checks counts, never times. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { closedLoop } from '../../bench/load/closed.ts';
-import { openLoop } from '../../bench/load/open.ts';
-import { KEYS, everyKey, sourceOf } from '../../bench/load/sources.ts';
-import { Window } from '../../bench/load/window.ts';
+import { runClosedLoop } from '../../bench/load/closed.ts';
+import { runOpenLoop } from '../../bench/load/open.ts';
+import { DEFAULT_KEY_COUNT, makeOperationSource, writeEveryKey } from '../../bench/load/sources.ts';
+import { MeasurementWindow } from '../../bench/load/window.ts';
 
 const driver = {
   clients: [],
@@ -16,7 +16,7 @@ function clientOf(put: () => Promise<unknown>) {
   return { put, putWithReceipt: put, get: none, getOrdered: none, getLocal: none };
 }
 
-async function openFor(ms: number, window: Window): Promise<void> {
+async function openFor(ms: number, window: MeasurementWindow): Promise<void> {
   window.begin();
   await sleep(ms);
   window.end();
@@ -25,10 +25,10 @@ async function openFor(ms: number, window: Window): Promise<void> {
 test('an open loop goes on without answers, and counts the latency of all operations that were due', async () => {
   const held: (() => void)[] = [];
   const client = clientOf(() => new Promise<void>((resolve) => held.push(resolve)));
-  const window = new Window(driver, []);
+  const window = new MeasurementWindow(driver, []);
   window.begin();
-  const source = sourceOf({ operation: 'put', valueBytes: 8 });
-  const looping = openLoop({ perSecond: 2_000, clients: [client], source }, window);
+  const source = makeOperationSource({ operation: 'put', valueBytes: 8 });
+  const looping = runOpenLoop({ perSecond: 2_000, clients: [client], source }, window);
   while (held.length < 100) await sleep(1);
   held[0]?.();
   await nextTurn();
@@ -48,11 +48,11 @@ test('an open loop goes on without answers, and counts the latency of all operat
 
 test('the latency of failed operations counts, too', async () => {
   const client = clientOf(() => Promise.reject(new Error('no answer in time')));
-  const window = new Window(driver, []);
+  const window = new MeasurementWindow(driver, []);
   const record = vi.spyOn(window, 'record');
-  const source = sourceOf({ operation: 'put', valueBytes: 8 });
+  const source = makeOperationSource({ operation: 'put', valueBytes: 8 });
   const load = { perSecond: 2_000, clients: [client], source };
-  const [open] = await Promise.all([openLoop(load, window), openFor(20, window)]);
+  const [open] = await Promise.all([runOpenLoop(load, window), openFor(20, window)]);
   expect(open?.due).toBeGreaterThan(0);
   expect(record).toHaveBeenCalledTimes(open?.due ?? 0);
 });
@@ -64,10 +64,15 @@ test('a closed loop never has more operations in flight than configured', async 
     await sleep(1);
     under--;
   });
-  const window = new Window(driver, []);
+  const window = new MeasurementWindow(driver, []);
   await Promise.all([
     openFor(50, window),
-    closedLoop([client, client], sourceOf({ operation: 'put', valueBytes: 8 }), 7, window),
+    runClosedLoop(
+      [client, client],
+      makeOperationSource({ operation: 'put', valueBytes: 8 }),
+      7,
+      window,
+    ),
   ]);
   expect(most).toBe(7);
   expect(under).toBe(0);
@@ -75,10 +80,10 @@ test('a closed loop never has more operations in flight than configured', async 
 
 test('a window in which every operation failed is no measurement', async () => {
   const client = clientOf(() => Promise.reject(new Error('no quorum')));
-  const window = new Window(driver, []);
+  const window = new MeasurementWindow(driver, []);
   await Promise.all([
     openFor(20, window),
-    closedLoop([client], sourceOf({ operation: 'put', valueBytes: 8 }), 1, window),
+    runClosedLoop([client], makeOperationSource({ operation: 'put', valueBytes: 8 }), 1, window),
   ]);
   await expect(window.result()).rejects.toThrow(/nothing was acknowledged.*no quorum/u);
 });
@@ -86,20 +91,20 @@ test('a window in which every operation failed is no measurement', async () => {
 test('a read fails if its answer differs from the written value', async () => {
   const client = clientOf(() => Promise.resolve());
   for (const operation of ['get', 'get-local'] as const) {
-    const call = sourceOf({ operation, valueBytes: 200 }).next();
+    const call = makeOperationSource({ operation, valueBytes: 200 }).next();
     await expect(call?.({ ...client, get: async () => 199 })).rejects.toThrow(/not 200/u);
   }
 });
 
-test('everyKey writes every key that a read may request', async () => {
+test('writeEveryKey writes every key that a read may request', async () => {
   const written = new Set<string>();
   const client = { ...clientOf(() => Promise.resolve()), get: async (key: string) => size(key) };
   const size = (key: string) => (written.has(key) ? 16 : null);
   const put = async (key: string) => void written.add(key);
-  const keys = everyKey(16);
+  const keys = writeEveryKey(16);
   for (let call = keys.next(); call !== null; call = keys.next()) await call({ ...client, put });
-  expect(written.size).toBe(KEYS);
-  const reads = sourceOf({ operation: 'get', valueBytes: 16 });
+  expect(written.size).toBe(DEFAULT_KEY_COUNT);
+  const reads = makeOperationSource({ operation: 'get', valueBytes: 16 });
   for (let count = 0; count < 10_000; count++) await reads.next()?.(client);
 });
 
@@ -115,7 +120,7 @@ test('nineteen of twenty operations of the mix are reads', async () => {
     getOrdered: () => Promise.resolve(null),
     getLocal: () => Promise.resolve(null),
   };
-  const mix = sourceOf({ operation: 'mixed', valueBytes: 16 });
+  const mix = makeOperationSource({ operation: 'mixed', valueBytes: 16 });
   for (let count = 0; count < 20_000; count++) await mix.next()?.(client);
   expect(writes / (reads + writes)).toBeCloseTo(0.05, 2);
 });

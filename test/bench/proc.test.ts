@@ -4,44 +4,44 @@ import { constants, getPriority } from 'node:os';
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import {
-  giveWay,
-  parseCpuUs,
-  parseEndedUs,
-  parseIo,
+  parseEndedChildrenCpuUs,
   parseMachineCpuUs,
-  parseMemory,
-  parseResident,
-  sampleMachine,
+  parseProcessCpuUs,
+  parseProcessIo,
+  parseProcessMemory,
+  parseResidentMemory,
+  sampleMachineCpu,
   sampleProcess,
+  setLowestPriority,
 } from '../../bench/machine/proc.ts';
 
 const STAT =
   '42 (a) b (c) S 1 42 42 0 -1 4194304 101 0 0 0 350 27 9 9 20 0 11 0 1149638 3133440 418';
 
 test('CPU time is user and system time of the process itself, whatever its name', () => {
-  expect(parseCpuUs(STAT)).toBe(3_770_000);
-  expect(() => parseCpuUs('42 (node) S 1')).toThrow();
+  expect(parseProcessCpuUs(STAT)).toBe(3_770_000);
+  expect(() => parseProcessCpuUs('42 (node) S 1')).toThrow();
 });
 
 test('the CPU time of ended children is separate', () => {
-  expect(parseEndedUs(STAT)).toBe(180_000);
-  expect(() => parseEndedUs('42 (node) S 1')).toThrow();
+  expect(parseEndedChildrenCpuUs(STAT)).toBe(180_000);
+  expect(() => parseEndedChildrenCpuUs('42 (node) S 1')).toThrow();
 });
 
 test('bytes written and bytes that reached the disk', () => {
   const io = 'rchar: 1\nwchar: 323934931\nsyscr: 2\nread_bytes: 3\nwrite_bytes: 323932160\n';
-  expect(parseIo(io)).toEqual({ writtenBytes: 323_934_931, diskBytes: 323_932_160 });
-  expect(() => parseIo('rchar: 1\n')).toThrow(/wchar/u);
+  expect(parseProcessIo(io)).toEqual({ writtenBytes: 323_934_931, diskBytes: 323_932_160 });
+  expect(() => parseProcessIo('rchar: 1\n')).toThrow(/wchar/u);
 });
 
 test('memory comes in KiB', () => {
   const status = 'Name:\tnode\nVmPeak:\t  9 kB\nVmHWM:\t   2048 kB\nVmRSS:\t   1024 kB\n';
-  expect(parseMemory(status)).toEqual({ rssBytes: 1_048_576, peakBytes: 2_097_152 });
+  expect(parseProcessMemory(status)).toEqual({ rssBytes: 1_048_576, peakBytes: 2_097_152 });
 });
 
 test("a program's own memory and its mapped files are separate", () => {
   const status = 'VmRSS:\t   3072 kB\nRssAnon:\t   2048 kB\nRssFile:\t   1024 kB\n';
-  expect(parseResident(status)).toEqual({ ownBytes: 2_097_152, mappedBytes: 1_048_576 });
+  expect(parseResidentMemory(status)).toEqual({ ownBytes: 2_097_152, mappedBytes: 1_048_576 });
 });
 
 test("the machine's CPU time includes busy and stolen time, but no idle time", () => {
@@ -56,17 +56,17 @@ test('a process that has ended has no figures', () => {
 
 test.runIf(process.platform === 'linux')('the parsers can read the files of this Linux', () => {
   expect(sampleProcess(process.pid)?.rssBytes).toBeGreaterThan(1_000_000);
-  expect(sampleMachine()?.busyUs).toBeGreaterThan(0);
+  expect(sampleMachineCpu()?.busyUs).toBeGreaterThan(0);
 });
 
-test('giveWay sets the lowest priority', async () => {
+test('setLowestPriority lowers the priority of a process', async () => {
   const child = spawn(process.execPath, ['--eval', 'setInterval(() => {}, 1_000)']);
   try {
     await once(child, 'spawn');
-    giveWay(child.pid ?? -1);
+    setLowestPriority(child.pid ?? -1);
     if (process.platform === 'linux')
       expect(getPriority(child.pid)).toBe(constants.priority.PRIORITY_LOW);
-    expect(() => giveWay(2 ** 30)).not.toThrow();
+    expect(() => setLowestPriority(2 ** 30)).not.toThrow();
   } finally {
     child.kill();
     await once(child, 'exit');

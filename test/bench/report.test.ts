@@ -1,20 +1,25 @@
 /** Tests that pages and texts show every result, and escape everything that could run. */
 import { describe, expect, test } from 'vitest';
-import { figuresOf } from '../../bench/figures/figures.ts';
+import { computeFigures } from '../../bench/figures/figures.ts';
 import { summarizeLatency } from '../../bench/figures/statistics.ts';
-import { htmlPage } from '../../bench/html/page.ts';
-import { REPORTS, reportNamed, sectionsOf } from '../../bench/reports/index.ts';
-import { bundleText } from '../../bench/reports/ratios.ts';
-import { FORMAT, makeResult } from '../../bench/run/result.ts';
-import type { MeasuredRow, Result } from '../../bench/run/result.ts';
+import { renderReportPage } from '../../bench/html/page.ts';
+import { findReport, REPORTS, reportSections } from '../../bench/reports/index.ts';
+import { describeBatching } from '../../bench/reports/ratios.ts';
+import { BENCH_RESULT_FORMAT, makeBenchResult } from '../../bench/run/result.ts';
+import type { BenchResult, MeasuredRow } from '../../bench/run/result.ts';
 import { splitTable } from '../../bench/text/table.ts';
-import { comparisonSection, terminalText } from '../../bench/text/terminal.ts';
-import { AT_REST, closed, fromClients, open } from '../../bench/workloads.ts';
+import { earlierRunSection, formatTerminalReport } from '../../bench/text/terminal.ts';
+import {
+  closedLoopWorkload,
+  IDLE_WORKLOAD,
+  openLoopWorkload,
+  withClientKeys,
+} from '../../bench/workloads.ts';
 
 const HOSTILE = '<img src=x onerror=alert(1)>';
 
 const ABSENCE = {
-  workload: closed('put', 64, 200),
+  workload: closedLoopWorkload('put', 64, 200),
   puts: 1_500,
   awaySeconds: 10,
   backMs: 7_000,
@@ -26,7 +31,7 @@ const ABSENCE = {
 };
 
 const COPIES = {
-  workload: closed('put', 64, 1_000),
+  workload: closedLoopWorkload('put', 64, 1_000),
   before: [150, 160],
   between: [155],
   restoreSeconds: 20,
@@ -73,12 +78,17 @@ function measurement(factor: number): MeasuredRow['rounds'][number] {
 function rowOf(id: string, label: string, workload: MeasuredRow['workload']): MeasuredRow {
   const rounds = [measurement(1), measurement(1.5), measurement(2)];
   const subject = { id, label, nodes: Number(id.split(':')[1]) };
-  return { id: `${id} ${workload.id}`, subject, workload, rounds, figures: figuresOf(rounds) };
+  return { id: `${id} ${workload.id}`, subject, workload, rounds, figures: computeFigures(rounds) };
 }
 
-function resultOf(report: string): Result {
-  const closedLoads = [closed('put', 1, 200), closed('put', 64, 200)];
-  const loads = [AT_REST, ...closedLoads, open(500, 200), open(900, 200)];
+function resultOf(report: string): BenchResult {
+  const closedLoads = [closedLoopWorkload('put', 1, 200), closedLoopWorkload('put', 64, 200)];
+  const loads = [
+    IDLE_WORKLOAD,
+    ...closedLoads,
+    openLoopWorkload(500, 200),
+    openLoopWorkload(900, 200),
+  ];
   const rows = ['raft:3', 'tangaroa:4'].flatMap((id) =>
     (report === 'workloads' ? loads : closedLoads).map((load) =>
       rowOf(id, `${id} ${HOSTILE}`, load),
@@ -87,7 +97,7 @@ function resultOf(report: string): Result {
   const kills = [800, 900, 1_000].map((outageMs) => ({ node: 'n', outageMs, catchUpMs: 100 }));
   const throttles = [{ node: 'n', replacedMs: 2_000, beforePerSecond: 200, afterPerSecond: 180 }];
   const subject = { id: 'tangaroa:4', label: HOSTILE, nodes: 4 };
-  return makeResult(
+  return makeBenchResult(
     {
       rows: report === 'failover' ? [] : rows,
       outages: report === 'failover' ? [{ subject, kills, throttles }] : [],
@@ -118,12 +128,12 @@ function resultOf(report: string): Result {
   );
 }
 
-const told = (result: Result) => {
-  const report = reportNamed(result.report);
+const told = (result: BenchResult) => {
+  const report = findReport(result.report);
   return {
     title: report.title,
     lead: report.lead(result),
-    sections: sectionsOf(result),
+    sections: reportSections(result),
   };
 };
 
@@ -131,7 +141,7 @@ describe.each(REPORTS.map(({ name }) => name))('%s', (name) => {
   const result = resultOf(name);
 
   test('the page has every plot', () => {
-    const page = htmlPage(told(result), result);
+    const page = renderReportPage(told(result), result);
     expect(page).not.toContain('<img');
     expect(page).not.toMatch(/<script|https?:|url\(|@import/u);
     expect(page).not.toMatch(/NaN|undefined|Infinity/u);
@@ -141,7 +151,7 @@ describe.each(REPORTS.map(({ name }) => name))('%s', (name) => {
   });
 
   test('the text names the failures', () => {
-    const text = terminalText(told(result), result);
+    const text = formatTerminalReport(told(result), result);
     expect(text).toContain('FAILED in round 2: row');
     expect(text).not.toMatch(/NaN|undefined|Infinity/u);
     const figure = name === 'failover' ? '1,000' : '1,500';
@@ -153,14 +163,14 @@ describe.each(REPORTS.map(({ name }) => name))('%s', (name) => {
       ...row,
       subject: { ...row.subject, label: name === 'ablation' ? LONGEST_STEP : 'Tangaroa, 13 nodes' },
     }));
-    const lines = terminalText(told({ ...result, rows }), result).split('\n');
+    const lines = formatTerminalReport(told({ ...result, rows }), result).split('\n');
     expect(lines.filter((line) => line.length > 100)).toEqual([]);
   });
 
   test('a result without measurements has a page and a text', () => {
     const empty = { ...result, rows: [], outages: [] };
-    expect(htmlPage(told(empty), empty)).toContain('<h1>');
-    expect(terminalText(told(empty), empty)).toContain('FAILED');
+    expect(renderReportPage(told(empty), empty)).toContain('<h1>');
+    expect(formatTerminalReport(told(empty), empty)).toContain('FAILED');
   });
 });
 
@@ -179,7 +189,7 @@ test('the conclusion of failover names each subject, also in results without a t
   const outages = [
     { ...ours, subject: { id: 'tangaroa:4', label: 'Tangaroa, 4 nodes', nodes: 4 } },
     { subject: { id: 'etcd:3', label: 'etcd, 3 nodes', nodes: 3 }, kills },
-  ] as Result['outages'];
+  ] as BenchResult['outages'];
   expect(told({ ...result, outages }).lead).toBe(
     'Median outage after the leader is killed: 900 ms (Tangaroa, 4 nodes), 1,500 ms (etcd, 3 nodes). ' +
       'Throughput with a throttled leader: 90 % (Tangaroa, 4 nodes).',
@@ -196,13 +206,13 @@ test('a wide table is split, and each part names the rows', () => {
 });
 
 test('the chart of the ablation has a bar for each step and load, and escapes their names', () => {
-  const chart = reportNamed('ablation').chart?.(resultOf('ablation')) ?? '';
+  const chart = findReport('ablation').chart?.(resultOf('ablation')) ?? '';
   expect(chart.match(/<rect /gu)).toHaveLength(1 + 2 * 4);
   expect(chart).not.toMatch(/<img|NaN/u);
 });
 
 test('the cost of watches is the median of the ratios within each round', () => {
-  const load = closed('put', 256, 200);
+  const load = closedLoopWorkload('put', 256, 200);
   const without = rowOf('tangaroa:4', 'without', load);
   const rounds = [measurement(0.9), measurement(0.75), measurement(1.9)];
   const rows = [without, { ...rowOf('quiet-watches:4', 'with', load), rounds }];
@@ -213,12 +223,12 @@ test('notes about a busy machine and a late end come before the figures', () => 
   const result = resultOf('overhead');
   const busy = { ...result.machine, loadAtStart: 3 };
   const run = { ...result, machine: busy, isLate: true };
-  expect(makeResult(result, run).notes).toEqual([
+  expect(makeBenchResult(result, run).notes).toEqual([
     expect.stringContaining('was busy before the run'),
     expect.stringContaining('--minutes'),
     HOSTILE,
   ]);
-  expect(result.format).toBe(FORMAT);
+  expect(result.format).toBe(BENCH_RESULT_FORMAT);
 });
 
 test('compared with a run of half the speed, every rate is marked as better', () => {
@@ -227,7 +237,7 @@ test('compared with a run of half the speed, every rate is marked as better', ()
     ...row,
     figures: { ...row.figures, perSecond: { median: 500, min: 400, max: 600 } },
   }));
-  const { table } = comparisonSection({ ...result, rows: slower }, result);
+  const { table } = earlierRunSection({ ...result, rows: slower }, result);
   const rates = (table?.rows ?? []).filter((row) => row[0] === 'ops/s');
   expect(rates).toHaveLength(result.rows.length);
   for (const row of rates) expect(row.slice(5)).toEqual(['× 3.00', 'better']);
@@ -237,14 +247,14 @@ test('compared with a run of half the speed, every rate is marked as better', ()
 
 test('the report says how many puts may share a signature', () => {
   const row = (inFlight: number, clients: number) =>
-    rowOf('tangaroa:4', '', { ...closed('put', inFlight, 200), clients });
-  expect(bundleText([row(1, 1), row(256, 1), row(1_000, 4)])).toMatch(/^Up to 256 puts/u);
-  expect(bundleText([row(64, 64)])).toBe('Every put in flight has its own client.');
+    rowOf('tangaroa:4', '', { ...closedLoopWorkload('put', inFlight, 200), clients });
+  expect(describeBatching([row(1, 1), row(256, 1), row(1_000, 4)])).toMatch(/^Up to 256 puts/u);
+  expect(describeBatching([row(64, 64)])).toBe('Every put in flight has its own client.');
 });
 
 test('the same load from one and from many client keys has two columns', () => {
-  const load = closed('put', 64, 200);
-  const loads = [load, fromClients(load, 64), closed('put', 256, 200)];
+  const load = closedLoopWorkload('put', 64, 200);
+  const loads = [load, withClientKeys(load, 64), closedLoopWorkload('put', 256, 200)];
   const rows = ['cometbft:4', 'tangaroa:4'].flatMap((id) => loads.map((one) => rowOf(id, id, one)));
   const { lead, sections } = told({ ...resultOf('peers'), rows });
   const [rates, guarantees] = sections.map(({ table }) => table);

@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
-import { killAfterMs, sharesOf } from '../../bench/run/kills.ts';
-import { bySubject, inOrder } from '../../bench/run/rounds.ts';
+import { delayBeforeKillMs, killsPerRound } from '../../bench/run/failovers.ts';
+import { groupBySubject, orderForRound } from '../../bench/run/rounds.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
-import { closed } from '../../bench/workloads.ts';
+import { closedLoopWorkload } from '../../bench/workloads.ts';
 
 const [a, b] = [parseSubject('raft:3'), parseSubject('tangaroa:4')];
 const row = (subject: typeof a, inFlight: number) => {
-  const workload = closed('put', inFlight, 200);
+  const workload = closedLoopWorkload('put', inFlight, 200);
   return { id: `${subject.id} ${workload.id}`, subject, workload };
 };
 
-test('bySubject groups the rows by subject, in the order of the first rows', () => {
-  const groups = bySubject([row(a, 1), row(b, 1), row(a, 64)]);
+test('groupBySubject groups the rows by subject, in the order of the first rows', () => {
+  const groups = groupBySubject([row(a, 1), row(b, 1), row(a, 64)]);
   expect(groups.map(({ subject, rows }) => [subject.id, rows.length])).toEqual([
     ['raft:3', 2],
     ['tangaroa:4', 1],
@@ -19,10 +19,10 @@ test('bySubject groups the rows by subject, in the order of the first rows', () 
 });
 
 test('every other round reverses the order of subjects and their rows', () => {
-  const groups = bySubject([row(a, 1), row(a, 64), row(b, 1)]);
+  const groups = groupBySubject([row(a, 1), row(a, 64), row(b, 1)]);
   const order = (round: number) =>
     groups
-      .flatMap((_, at) => inOrder(inOrder(groups, round)[at]?.rows ?? [], round))
+      .flatMap((_, at) => orderForRound(orderForRound(groups, round)[at]?.rows ?? [], round))
       .map(({ id }) => id);
   const forwards = ['raft:3 put-200-1', 'raft:3 put-200-64', 'tangaroa:4 put-200-1'];
   expect(order(1)).toEqual(forwards);
@@ -31,18 +31,18 @@ test('every other round reverses the order of subjects and their rows', () => {
 });
 
 test('more operations in flight than the session window of a key need more keys', () => {
-  expect([1, 256, 257, 1_000].map((inFlight) => closed('put', inFlight, 200).clients)).toEqual([
-    1, 1, 2, 4,
-  ]);
+  expect(
+    [1, 256, 257, 1_000].map((inFlight) => closedLoopWorkload('put', inFlight, 200).clients),
+  ).toEqual([1, 1, 2, 4]);
 });
 
-test('sharesOf distributes all kills over the rounds', () => {
-  expect(sharesOf(30, 3)).toEqual([10, 10, 10]);
-  expect(sharesOf(7, 3)).toEqual([2, 2, 3]);
-  expect(sharesOf(1, 3)).toEqual([0, 0, 1]);
+test('killsPerRound distributes all kills over the rounds', () => {
+  expect(killsPerRound(30, 3)).toEqual([10, 10, 10]);
+  expect(killsPerRound(7, 3)).toEqual([2, 2, 3]);
+  expect(killsPerRound(1, 3)).toEqual([0, 0, 1]);
 });
 
 test('kills fall at different moments of the time between heartbeats', () => {
-  const moments = Array.from({ length: 30 }, (_, at) => killAfterMs(at));
+  const moments = Array.from({ length: 30 }, (_, at) => delayBeforeKillMs(at));
   expect(new Set(moments.map((ms) => Math.floor(ms / 10))).size).toBeGreaterThan(15);
 });

@@ -12,10 +12,10 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { Children } from '../../bench/cluster/children.ts';
+import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
 import { startNodeCluster } from '../../bench/cluster/node-cluster.ts';
 import { compiledModuleUrl } from '../../bench/paths.ts';
-import type { Result } from '../../bench/run/result.ts';
+import type { BenchResult } from '../../bench/run/result.ts';
 
 const MAIN = fileURLToPath(new URL('../../scripts/bench.mjs', import.meta.url));
 const SMALL = ['--seconds', '0.3', '--warm-up', '0.01', '--rounds', '1', '--minutes', '5'];
@@ -37,7 +37,7 @@ test('the benchmark measures puts in a closed and an open loop, and can make the
   // Nothing of the cluster remains.
   expect(readdirSync(directory)).toEqual(['result.json']);
 
-  const result = JSON.parse(readFileSync(json, 'utf8')) as Result;
+  const result = JSON.parse(readFileSync(json, 'utf8')) as BenchResult;
   expect(result.failures).toEqual([]);
   expect(result.rows.map(({ workload }) => workload.id)).toContain('put-200-open-50');
   for (const { figures } of result.rows) {
@@ -54,9 +54,9 @@ test('the benchmark measures puts in a closed and an open loop, and can make the
 
 test('the programs of the ablation serve puts', async () => {
   const json = join(directory, 'result.json');
-  const rungs = ['--subjects=broadcast:4,phases:4', '--in-flight=1', '--directory', directory];
-  await bench(['ablation', ...SMALL, ...rungs, '--json', json]);
-  const { rows, failures } = JSON.parse(readFileSync(json, 'utf8')) as Result;
+  const steps = ['--subjects=broadcast:4,phases:4', '--in-flight=1', '--directory', directory];
+  await bench(['ablation', ...SMALL, ...steps, '--json', json]);
+  const { rows, failures } = JSON.parse(readFileSync(json, 'utf8')) as BenchResult;
   expect(failures).toEqual([]);
   expect(rows.map(({ subject }) => subject.id)).toEqual(['broadcast:4', 'phases:4']);
 });
@@ -64,7 +64,7 @@ test('the programs of the ablation serve puts', async () => {
 test('one cluster is measured with and without watches', async () => {
   const json = join(directory, 'result.json');
   await bench(['watches', ...SMALL, '--directory', directory, '--json', json]);
-  const { rows, failures } = JSON.parse(readFileSync(json, 'utf8')) as Result;
+  const { rows, failures } = JSON.parse(readFileSync(json, 'utf8')) as BenchResult;
   expect(failures).toEqual([]);
   expect(rows.map(({ subject }) => subject.id)).toEqual(['tangaroa:4', 'quiet-watches:4']);
 });
@@ -73,7 +73,7 @@ test('over links with a delay, no put is faster than the delays of its path', as
   const json = join(directory, 'result.json');
   const far = ['--delay=20ms', '--subjects=raft:3', '--in-flight=1', '--directory', directory];
   await bench(['wan', ...SMALL, ...far, '--json', json]);
-  const { rows, links, failures } = JSON.parse(readFileSync(json, 'utf8')) as Result;
+  const { rows, links, failures } = JSON.parse(readFileSync(json, 'utf8')) as BenchResult;
   expect(failures).toEqual([]);
   expect(links?.distantMs).toBeGreaterThanOrEqual(39);
   expect(rows[0]?.figures['p50Ms']?.min).toBeGreaterThanOrEqual(4 * 19);
@@ -98,7 +98,7 @@ test('wrong arguments end the command with exit code 2 before anything starts', 
 
 describe('the module that each node preloads', () => {
   const IDLE = new URL('../fixtures/bench/idle.mjs', import.meta.url);
-  const children = new Children(new AbortController().signal);
+  const children = new ProcessSupervisor(new AbortController().signal);
 
   // The launcher compiles the module.
   beforeAll(async () => void (await bench(['--help'])));

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import {
-  CURVE_PERCENTS,
+  LATENCY_CURVE_PERCENTILES,
   median,
-  medianBounds,
+  medianAndRange,
+  medianConfidenceInterval,
   percentile,
-  spread,
   summarizeLatency,
 } from '../../bench/figures/statistics.ts';
 
@@ -22,14 +22,14 @@ test('the median does not depend on the order of the rounds', () => {
   expect(median([7])).toBe(7);
 });
 
-test('a spread is the median with both ends', () => {
-  expect(spread([5, 100, 20])).toEqual({ median: 20, min: 5, max: 100 });
+test('a figure has the median, the minimum and the maximum', () => {
+  expect(medianAndRange([5, 100, 20])).toEqual({ median: 20, min: 5, max: 100 });
 });
 
 test('latencies are sorted as numbers, and the curve ends with the slowest', () => {
   const latency = summarizeLatency([100, 20, 3]);
   expect(latency).toMatchObject({ p50: 20, p90: 100, p99: 100, p999: 100, max: 100 });
-  expect(latency.curve).toHaveLength(CURVE_PERCENTS.length);
+  expect(latency.curve).toHaveLength(LATENCY_CURVE_PERCENTILES.length);
   expect(latency.curve[0]).toBe(3);
   expect(latency.curve.at(-1)).toBe(100);
 });
@@ -42,5 +42,7 @@ test.each([
   [30, [10, 21]],
   [100, [40, 61]],
 ])('the confidence interval of the median of 1 to %i is %j', (count, bounds) => {
-  expect(medianBounds(Array.from({ length: count }, (_, at) => count - at))).toEqual(bounds);
+  expect(medianConfidenceInterval(Array.from({ length: count }, (_, at) => count - at))).toEqual(
+    bounds,
+  );
 });

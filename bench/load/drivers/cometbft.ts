@@ -1,20 +1,20 @@
 /**
  * CometBFT's `kvstore` by JSON-RPC. A put is acknowledged when f+1 nodes have announced the same block, and the put is
- * in it. So one node that lies cannot acknowledge anything, as with Tangaroa's client.
+ * in it. So one faulty node cannot acknowledge anything, as with Tangaroa's client.
  */
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { DriverClient, NodeCounts } from '../../contract.ts';
-import { callBatch, openJsonRpc } from './json-rpc.ts';
-import type { JsonRpc } from './json-rpc.ts';
-import { patiently } from './patiently.ts';
+import type { DriverClient, LoadDriver, NodeCounters } from '../../contract.ts';
+import { callJsonRpcBatch, openJsonRpc } from './json-rpc.ts';
+import type { JsonRpcClient } from './json-rpc.ts';
+import { retryDuringStartup } from './startup.ts';
 
 interface Endpoint {
   name: string;
   address: string;
 }
 
-/** more fields follow */
+/** The fields of a block header that the driver reads. */
 interface Header {
   height: string;
   data_hash: string;
@@ -34,7 +34,7 @@ function sha256(...parts: readonly Uint8Array[]): Buffer {
   return hash.digest();
 }
 
-/** @param leaves hashed, at least one */
+/** `leaves` are already hashed, and must not be empty. */
 function merkleRoot(leaves: readonly Buffer[]): Buffer {
   const [first] = leaves;
   if (first !== undefined && leaves.length === 1) return first;
@@ -43,18 +43,14 @@ function merkleRoot(leaves: readonly Buffer[]): Buffer {
   return sha256(BRANCH, merkleRoot(leaves.slice(0, left)), merkleRoot(leaves.slice(left)));
 }
 
-/**
- * The hash of a block's transactions, as its header contains it.
- *
- * @param transactions in base64
- */
-export function dataHash(transactions: readonly string[]): string {
+/** The hash of a block's transactions, as its header contains it. The transactions are in base64. */
+export function blockDataHash(transactions: readonly string[]): string {
   if (transactions.length === 0) return sha256().toString('hex').toUpperCase();
   const leaves = transactions.map((one) => sha256(LEAF, sha256(Buffer.from(one, 'base64'))));
   return merkleRoot(leaves).toString('hex').toUpperCase();
 }
 
-const EMPTY = dataHash([]);
+const EMPTY = blockDataHash([]);
 
 /**
  * `key=value` in base64. A node refuses a transaction that it has seen, so the value begins with a number. The rest is
@@ -67,16 +63,16 @@ function transactionOf(key: string, value: Uint8Array, number: number): string {
 }
 
 /** Tracks puts that wait for their block. All clients share it, and the connections that follow the blocks. */
-class Commits {
-  #nodes: readonly JsonRpc[];
-  /** the nodes that have announced a header */
-  #announced = new Map<string, Set<JsonRpc>>();
-  /** by transaction */
+class CommitTracker {
+  #nodes: readonly JsonRpcClient[];
+  /** For each header, the nodes that have announced it. */
+  #announced = new Map<string, Set<JsonRpcClient>>();
+  /** The pending puts, by transaction. */
   #waiting: Map<string, { resolve: (value: void) => void; reject: (error: unknown) => void }> =
     new Map();
 
-  /** @param nodes f+1, which all have to announce a block */
-  constructor(nodes: readonly JsonRpc[]) {
+  /** A block counts as committed when all of these f+1 nodes have announced it. */
+  constructor(nodes: readonly JsonRpcClient[]) {
     this.#nodes = nodes;
   }
 
@@ -84,18 +80,18 @@ class Commits {
     const subscriptions = this.#nodes.map((node) =>
       node.subscribe(HEADERS, (event) => {
         const { data } = event as { data: { value: { header: Header } } };
-        this.#heard(node, data.value.header).catch((error) => this.#fail(error));
+        this.#onHeader(node, data.value.header).catch((error) => this.#fail(error));
       }),
     );
     await Promise.all(subscriptions);
   }
 
   /** Resolves when a block with the transaction is committed. */
-  of(transaction: string): Promise<void> {
+  waitFor(transaction: string): Promise<void> {
     return new Promise((resolve, reject) => this.#waiting.set(transaction, { resolve, reject }));
   }
 
-  async #heard(node: JsonRpc, header: Header): Promise<void> {
+  async #onHeader(node: JsonRpcClient, header: Header): Promise<void> {
     const text = JSON.stringify(header);
     const nodes = this.#announced.get(text) ?? new Set();
     this.#announced.set(text, nodes.add(node));
@@ -106,7 +102,7 @@ class Commits {
       block: { data: { txs: string[] } };
     };
     const { txs } = block.data;
-    if (dataHash(txs) !== header.data_hash)
+    if (blockDataHash(txs) !== header.data_hash)
       throw new Error(`block ${header.height} has other transactions than its header says`);
     for (const transaction of txs) {
       this.#waiting.get(transaction)?.resolve();
@@ -125,19 +121,18 @@ class Commits {
  * node. A single one takes the client's WebSocket, which costs a node less than a request.
  */
 class Sender {
-  #socket: JsonRpc;
+  #socket: JsonRpcClient;
   #urls: readonly string[];
   #turn = 0;
   #waiting: string[] = [];
   #sent = Promise.resolve();
 
-  /** @param urls of all nodes */
-  constructor(socket: JsonRpc, urls: readonly string[]) {
+  constructor(socket: JsonRpcClient, urls: readonly string[]) {
     this.#socket = socket;
     this.#urls = urls;
   }
 
-  /** Resolves when a node has taken the transaction, and those that waited with it. */
+  /** Resolves when a node has accepted the transaction and the others of its batch. */
   send(transaction: string): Promise<void> {
     if (this.#waiting.push(transaction) === 1) this.#sent = nextTurn().then(() => this.#sendAll());
     return this.#sent;
@@ -148,7 +143,7 @@ class Sender {
     this.#waiting = [];
     const [first] = calls;
     if (first !== undefined && calls.length === 1)
-      return expectTaken(await this.#socket.call(SEND, first));
+      return expectAccepted(await this.#socket.call(SEND, first));
     const batches = [];
     for (let at = 0; at < calls.length; at += BATCH_MAX)
       batches.push(this.#sendBatch(calls.slice(at, at + BATCH_MAX)));
@@ -157,21 +152,25 @@ class Sender {
 
   async #sendBatch(calls: readonly { tx: string }[]): Promise<void> {
     const url = this.#urls[this.#turn++ % this.#urls.length] ?? '';
-    for (const result of await callBatch(url, SEND, calls)) expectTaken(result);
+    for (const result of await callJsonRpcBatch(url, SEND, calls)) expectAccepted(result);
   }
 }
 
-function expectTaken(result: unknown): void {
+function expectAccepted(result: unknown): void {
   const { code, log } = result as { code: number; log: string };
   if (code !== 0) throw new Error(`refused with code ${code}: ${log}`);
 }
 
-function driverClient(sender: Sender, commits: Commits, nextNumber: () => number): DriverClient {
-  const refuse = () => Promise.reject(new Error('the driver of CometBFT only puts'));
+function driverClient(
+  sender: Sender,
+  commits: CommitTracker,
+  nextNumber: () => number,
+): DriverClient {
+  const refuse = () => Promise.reject(new Error('the CometBFT driver supports only puts'));
   return {
     put: (key, value) => {
       const transaction = transactionOf(key, value, nextNumber());
-      return Promise.all([commits.of(transaction), sender.send(transaction)]);
+      return Promise.all([commits.waitFor(transaction), sender.send(transaction)]);
     },
     putWithReceipt: refuse,
     get: refuse,
@@ -180,7 +179,7 @@ function driverClient(sender: Sender, commits: Commits, nextNumber: () => number
   };
 }
 
-async function syncOf(node: JsonRpc) {
+async function fetchSyncInfo(node: JsonRpcClient) {
   const status = (await node.call('status')) as {
     sync_info: { latest_block_height: string; catching_up: boolean };
   };
@@ -188,29 +187,32 @@ async function syncOf(node: JsonRpc) {
 }
 
 /** A new node refuses transactions until it has asked its peers for blocks. */
-async function expectReady(node: JsonRpc): Promise<void> {
-  const { catching_up: isCatchingUp } = await syncOf(node);
+async function expectReady(node: JsonRpcClient): Promise<void> {
+  const { catching_up: isCatchingUp } = await fetchSyncInfo(node);
   if (isCatchingUp) throw new Error('CometBFT is still catching up');
 }
 
-async function countsOf(node: JsonRpc): Promise<NodeCounts> {
+async function countsOf(node: JsonRpcClient): Promise<NodeCounters> {
   // A different node proposes each block, so there is no leader.
-  const applied = Number((await syncOf(node)).latest_block_height);
+  const applied = Number((await fetchSyncInfo(node)).latest_block_height);
   return { leader: null, term: 0, backoff: 0, applied, counters: {} };
 }
 
-/** @param count connections */
-export async function connect({ endpoints }: { endpoints: readonly Endpoint[] }, count: number) {
-  const open = ({ address }: Endpoint) => patiently(() => openJsonRpc(`ws://${address}/websocket`));
+export async function connect(
+  { endpoints }: { endpoints: readonly Endpoint[] },
+  clientCount: number,
+): Promise<LoadDriver> {
+  const open = ({ address }: Endpoint) =>
+    retryDuringStartup(() => openJsonRpc(`ws://${address}/websocket`));
   const nodes = await Promise.all(endpoints.map(open));
-  await Promise.all(nodes.map((node) => patiently(() => expectReady(node))));
+  await Promise.all(nodes.map((node) => retryDuringStartup(() => expectReady(node))));
   const faults = Math.floor((nodes.length - 1) / 3);
-  const commits = new Commits(nodes.slice(0, faults + 1));
+  const commits = new CommitTracker(nodes.slice(0, faults + 1));
   await commits.follow();
   const urls = endpoints.map(({ address }) => `http://${address}`);
   let number = 0;
   const clients = await Promise.all(
-    Array.from({ length: count }, async (_, at) => {
+    Array.from({ length: clientCount }, async (_, at) => {
       const endpoint = endpoints[at % endpoints.length] as Endpoint;
       return driverClient(new Sender(await open(endpoint), urls), commits, () => number++);
     }),
@@ -219,7 +221,7 @@ export async function connect({ endpoints }: { endpoints: readonly Endpoint[] },
     clients,
     counts: async () => {
       const all = await Promise.all(nodes.map(countsOf));
-      return Object.fromEntries(endpoints.map(({ name }, at) => [name, all[at]]));
+      return Object.fromEntries(endpoints.map(({ name }, at) => [name, all[at] as NodeCounters]));
     },
   };
 }

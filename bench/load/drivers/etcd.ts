@@ -4,12 +4,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { loadMethods } from '../../../src/etcd/api/messages/schema.ts';
-import type { DriverClient } from '../../contract.ts';
-import { openChannel } from './grpc.ts';
-import type { Channel } from './grpc.ts';
-import { patiently, POLL_MS, START_MS } from './patiently.ts';
+import type { DriverClient, LoadDriver } from '../../contract.ts';
+import { openGrpcChannel } from './grpc.ts';
+import type { GrpcChannel } from './grpc.ts';
+import { retryDuringStartup, STARTUP_POLL_MS, STARTUP_TIMEOUT_MS } from './startup.ts';
 
-type Caller = Pick<Channel, 'call'>;
+type Caller = Pick<GrpcChannel, 'call'>;
 
 interface Endpoint {
   name: string;
@@ -27,12 +27,8 @@ const SYNCS_COUNTED = [
 
 const METHODS = loadMethods();
 
-/**
- * A call of etcd's API. The caller decodes the answer.
- *
- * @param name such as `KV.put`
- */
-function callOf(name: string) {
+/** Finds a method of etcd's API, such as `KV.put`. The caller decodes the response only if it needs it. */
+function findMethod(name: string) {
   const method = METHODS.find(({ service, call }) => `${service}.${call}` === name);
   if (method === undefined) throw new Error(`etcd has no call ${name}`);
   const { path, request, response } = method;
@@ -43,16 +39,16 @@ function callOf(name: string) {
   };
 }
 
-const PUT = callOf('KV.put');
-const RANGE = callOf('KV.range');
-const STATUS = callOf('Maintenance.status');
+const PUT = findMethod('KV.put');
+const RANGE = findMethod('KV.range');
+const STATUS = findMethod('Maintenance.status');
 
 /**
  * Connects to the first URL. Once that connection has ended, the next call dials the next URL, as etcd's clients do.
  */
 async function openRedialing(urls: readonly string[]): Promise<Caller> {
   let attempts = 0;
-  const dial = () => openChannel(urls[attempts++ % urls.length] ?? '');
+  const dial = () => openGrpcChannel(urls[attempts++ % urls.length] ?? '');
   let channel = await dial();
   let dialing: Promise<unknown> | null = null;
   return {
@@ -81,8 +77,8 @@ function driverClient(channel: Caller): DriverClient {
   };
 }
 
-/** @param metrics what etcd answers at `/metrics` */
-export function syncsIn(metrics: string): number {
+/** `metrics` is the text of etcd's `/metrics`. */
+export function parseEtcdSyncCount(metrics: string): number {
   return SYNCS_COUNTED.reduce((sum, [name, syncs]) => {
     const found = new RegExp(`^${name} (\\S+)$`, 'mu').exec(metrics);
     return sum + syncs * Number(found?.[1] ?? NaN);
@@ -92,10 +88,10 @@ export function syncsIn(metrics: string): number {
 /** Reads how often etcd has synced. Tangaroa's etcd API has no such page. */
 async function syncsOf(url: string): Promise<number> {
   const page = await fetch(`${url}/metrics`);
-  return page.ok ? syncsIn(await page.text()) : NaN;
+  return page.ok ? parseEtcdSyncCount(await page.text()) : NaN;
 }
 
-interface Standing {
+interface MemberStatus {
   endpoint: Endpoint;
   member: string;
   leader: string;
@@ -103,7 +99,7 @@ interface Standing {
   applied: number;
 }
 
-async function statusOf(endpoint: Endpoint, channel: Caller): Promise<Standing> {
+async function statusOf(endpoint: Endpoint, channel: Caller): Promise<MemberStatus> {
   const answer = STATUS.read(await STATUS.send(channel, {}));
   const { header, leader, raftTerm, raftAppliedIndex } = answer as {
     header: { member_id: unknown };
@@ -120,41 +116,45 @@ async function statusOf(endpoint: Endpoint, channel: Caller): Promise<Standing> 
   };
 }
 
-function leaderAmong(standings: readonly Standing[]): Endpoint | null {
-  const leader = standings.find(({ member, leader: named }) => named !== '0' && named === member);
+function leaderAmong(statuses: readonly MemberStatus[]): Endpoint | null {
+  const leader = statuses.find(({ member, leader: named }) => named !== '0' && named === member);
   return leader?.endpoint ?? null;
 }
 
-/** @param count connections */
-export async function connect({ endpoints }: { endpoints: readonly Endpoint[] }, count: number) {
-  const watchers = await Promise.all(
+export async function connect(
+  { endpoints }: { endpoints: readonly Endpoint[] },
+  clientCount: number,
+): Promise<LoadDriver> {
+  const statusChannels = await Promise.all(
     endpoints.map(async (endpoint) => ({
       endpoint,
-      channel: await patiently(() => openRedialing([endpoint.url])),
+      channel: await retryDuringStartup(() => openRedialing([endpoint.url])),
     })),
   );
   // Nodes that are down are left out.
-  const standings = async () => {
-    const asked = watchers.map(({ endpoint, channel }) =>
+  const statuses = async () => {
+    const asked = statusChannels.map(({ endpoint, channel }) =>
       statusOf(endpoint, channel).catch(() => []),
     );
     return (await Promise.all(asked)).flat();
   };
-  const leaderNow = async () => leaderAmong(await standings());
+  const leaderNow = async () => leaderAmong(await statuses());
 
-  const untilMs = performance.now() + START_MS;
+  const untilMs = performance.now() + STARTUP_TIMEOUT_MS;
   let leader = await leaderNow();
   while (leader === null && performance.now() < untilMs) {
-    await sleep(POLL_MS);
+    await sleep(STARTUP_POLL_MS);
     leader = await leaderNow();
   }
   if (leader === null) throw new Error('etcd has no leader');
   const urls = [...new Set([leader, ...endpoints].map(({ url }) => url))];
-  const channels = await Promise.all(Array.from({ length: count }, () => openRedialing(urls)));
+  const channels = await Promise.all(
+    Array.from({ length: clientCount }, () => openRedialing(urls)),
+  );
   return {
     clients: channels.map(driverClient),
     counts: async () => {
-      const all = await standings();
+      const all = await statuses();
       const leads = leaderAmong(all)?.name ?? null;
       const counts = all.map(async ({ endpoint, term, applied }) => {
         const counters = { syncs: await syncsOf(endpoint.url) };

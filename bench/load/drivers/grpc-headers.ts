@@ -1,9 +1,6 @@
 /** The header blocks (HPACK, RFC 7541) that a client needs for unary gRPC calls. */
 
-/**
- * @param text shorter than 127 bytes
- * @returns not Huffman-coded
- */
+/** Encodes a string literal without Huffman coding. The text must be shorter than 127 bytes. */
 function literal(text: string): Buffer {
   const bytes = Buffer.from(text, 'latin1');
   return Buffer.concat([Buffer.of(bytes.length), bytes]);
@@ -11,9 +8,12 @@ function literal(text: string): Buffer {
 
 /**
  * The headers of one call. The first call of a connection adds the constant headers to the receiver's dynamic table.
- * All others refer to their places in the table, like every gRPC library.
+ * Later calls refer to them by index, as gRPC libraries do.
  */
-export function requestHeaders(path: string, authority: string): { first: Buffer; next: Buffer } {
+export function encodeGrpcHeaders(
+  path: string,
+  authority: string,
+): { first: Buffer; next: Buffer } {
   // Static table: 3 is `:method: POST`, 6 `:scheme: http`, 4 `:path`, 1 `:authority`, 31 `content-type`.
   const start = Buffer.concat([Buffer.of(0x83, 0x86, 0x04), literal(path)]);
   const added = [
@@ -37,7 +37,7 @@ const STATUS_OK = [
   Buffer.from('\x0bgrpc-status\x010', 'latin1'),
 ];
 
-/** Whether trailers report success. The sender was told to use no dynamic table. */
-export function isStatusOk(block: Buffer): boolean {
+/** Whether trailers report success. The client's settings forbid the server to use a dynamic table. */
+export function isGrpcStatusOk(block: Buffer): boolean {
   return STATUS_OK.some((header) => block.includes(header));
 }

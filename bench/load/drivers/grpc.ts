@@ -19,7 +19,7 @@ import {
 import type { Frame } from '../../../src/etcd/http2/frames.ts';
 import { WINDOW_BYTES } from '../../../src/etcd/http2/outgoing.ts';
 import { readSettings } from '../../../src/etcd/http2/settings.ts';
-import { isStatusOk, requestHeaders } from './grpc-headers.ts';
+import { encodeGrpcHeaders, isGrpcStatusOk } from './grpc-headers.ts';
 
 interface Call {
   resolve: (message: Uint8Array) => void;
@@ -36,8 +36,8 @@ const SETTINGS = [
 /** Refills the connection's window when this many bytes of it were used. */
 const REFILL_BYTES = 2 ** 24;
 
-/** @returns length-prefixed, not compressed */
-function messageOf(parts: readonly Uint8Array[]): Buffer {
+/** Encodes an uncompressed, length-prefixed gRPC message. */
+function encodeMessage(parts: readonly Uint8Array[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   if (PREFIX_BYTES + length > PAYLOAD_BYTES_MAX)
     throw new RangeError(`a call of ${length} bytes does not fit a frame`);
@@ -46,28 +46,28 @@ function messageOf(parts: readonly Uint8Array[]): Buffer {
   return message;
 }
 
-export class Channel {
+export class GrpcChannel {
   #socket: Socket;
   #authority: string;
   #reader = new FrameReader({ expectsPreface: false });
   #writer = new FrameWriter();
   #calls = new Map<number, Call>();
-  /** those that no window or stream is free for */
+  /** Calls that wait for flow-control credit or for a free stream. */
   #waiting: { path: string; body: Buffer; call: Call }[] = [];
-  #headers = new Map<string, ReturnType<typeof requestHeaders>>();
+  #headers = new Map<string, ReturnType<typeof encodeGrpcHeaders>>();
   #nextStream = 1;
   #streamsMax = UINT31_MAX;
   #window = WINDOW_BYTES;
   #used = 0;
   #ended: Error | null = null;
-  #isReady: () => void = () => undefined;
+  #resolveReady: () => void = () => undefined;
   /**
-   * Resolves when the other end has sent its limits, because it might refuse earlier calls, or when the connection has
-   * ended.
+   * Resolves when the server has sent its settings, or when the connection has ended. The server might refuse calls
+   * that are made earlier.
    */
-  ready = new Promise((resolve: (value: void) => void) => (this.#isReady = resolve));
+  ready = new Promise((resolve: (value: void) => void) => (this.#resolveReady = resolve));
 
-  /** @param socket connected */
+  /** The socket must be connected. */
   constructor(socket: Socket, authority: string) {
     this.#socket = socket;
     this.#authority = authority;
@@ -84,14 +84,15 @@ export class Channel {
     return this.#ended !== null;
   }
 
-  /**
-   * @param parts of the message
-   * @returns the answer
-   */
+  /** Sends the concatenated `parts` as the request, and resolves to the response. */
   call(path: string, parts: readonly Uint8Array[]): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       if (this.#ended !== null) return reject(this.#ended);
-      this.#waiting.push({ path, body: messageOf(parts), call: { resolve, reject, chunks: [] } });
+      this.#waiting.push({
+        path,
+        body: encodeMessage(parts),
+        call: { resolve, reject, chunks: [] },
+      });
       return this.#sendWaiting();
     });
   }
@@ -111,7 +112,7 @@ export class Channel {
   }
 
   #headersOf(path: string, stream: number): Buffer {
-    const known = this.#headers.get(path) ?? requestHeaders(path, this.#authority);
+    const known = this.#headers.get(path) ?? encodeGrpcHeaders(path, this.#authority);
     this.#headers.set(path, known);
     return stream === 1 ? known.first : known.next;
   }
@@ -151,11 +152,13 @@ export class Channel {
           this.#finish(stream, call, payload);
         return;
       case TYPE.reset:
-        call?.reject(new Error(`${this.#authority} gave up a call (${payload.toString('hex')})`));
+        call?.reject(
+          new Error(`${this.#authority} reset the stream of a call (${payload.toString('hex')})`),
+        );
         this.#calls.delete(stream);
         return this.#sendWaiting();
       case TYPE.settings:
-        return this.#configured(flags, payload);
+        return this.#onSettings(flags, payload);
       case TYPE.ping:
         if ((flags & FLAG.ack) === 0) this.#writeFrame(TYPE.ping, FLAG.ack, 0, payload);
         return;
@@ -171,17 +174,17 @@ export class Channel {
   #finish(stream: number, { resolve, reject, chunks }: Call, trailers: Buffer): void {
     this.#calls.delete(stream);
     const answer = chunks.length === 1 ? (chunks[0] ?? Buffer.alloc(0)) : Buffer.concat(chunks);
-    if (isStatusOk(trailers) && answer.length >= PREFIX_BYTES)
+    if (isGrpcStatusOk(trailers) && answer.length >= PREFIX_BYTES)
       resolve(answer.subarray(PREFIX_BYTES));
     else reject(new Error(`${this.#authority} refused a call (${trailers.toString('hex')})`));
     this.#sendWaiting();
   }
 
-  #configured(flags: number, payload: Buffer): void {
+  #onSettings(flags: number, payload: Buffer): void {
     if ((flags & FLAG.ack) !== 0) return;
     this.#streamsMax = readSettings(payload).get(SETTING.streamsMax) ?? this.#streamsMax;
     this.#write().begin(TYPE.settings, FLAG.ack, 0, 0);
-    this.#isReady();
+    this.#resolveReady();
   }
 
   #end(error: Error): void {
@@ -191,7 +194,7 @@ export class Channel {
     for (const { call } of this.#waiting) call.reject(this.#ended);
     this.#calls.clear();
     this.#waiting = [];
-    this.#isReady();
+    this.#resolveReady();
   }
 
   close(): void {
@@ -199,15 +202,12 @@ export class Channel {
   }
 }
 
-/**
- * @param url `http://host:port`
- * @returns connected
- */
-export async function openChannel(url: string): Promise<Channel> {
+/** `url` has the form `http://host:port`. */
+export async function openGrpcChannel(url: string): Promise<GrpcChannel> {
   const { hostname, port, host } = new URL(url);
   const socket = connect(Number(port), hostname);
   await once(socket, 'connect');
-  const channel = new Channel(socket, host);
+  const channel = new GrpcChannel(socket, host);
   await channel.ready;
   return channel;
 }

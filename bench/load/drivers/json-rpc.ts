@@ -7,22 +7,22 @@ interface Call {
   reject: (error: Error) => void;
 }
 
-interface Answer {
+interface JsonRpcResponse {
   id: number;
   result?: unknown;
   error?: { message: string; data?: string };
 }
 
-const errorOf = ({ message, data = '' }: NonNullable<Answer['error']>) =>
+const errorOf = ({ message, data = '' }: NonNullable<JsonRpcResponse['error']>) =>
   new Error(`${message}: ${data}`);
 
-export class JsonRpc {
+export class JsonRpcClient {
   #socket: WebSocket;
   #calls = new Map<number, Call>();
   #subscriptions = new Map<number, (event: unknown) => void>();
   #nextId = 0;
 
-  /** @param socket open */
+  /** The socket must be open. */
   constructor(socket: WebSocket) {
     this.#socket = socket;
     socket.on('message', (data) => this.#received(data as Buffer));
@@ -30,23 +30,26 @@ export class JsonRpc {
     socket.on('close', () => this.#closed());
   }
 
-  /** @returns its result */
   call(method: string, params: Readonly<Record<string, unknown>> = {}): Promise<unknown> {
-    return this.#ask(this.#nextId++, method, params);
+    return this.#request(this.#nextId++, method, params);
   }
 
   /** Resolves when the node has accepted the subscription. */
   async subscribe(query: string, listener: (event: unknown) => void): Promise<void> {
     const id = this.#nextId++;
     this.#subscriptions.set(id, listener);
-    await this.#ask(id, 'subscribe', { query });
+    await this.#request(id, 'subscribe', { query });
   }
 
   close(): void {
     this.#socket.close();
   }
 
-  #ask(id: number, method: string, params: Readonly<Record<string, unknown>>): Promise<unknown> {
+  #request(
+    id: number,
+    method: string,
+    params: Readonly<Record<string, unknown>>,
+  ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.#calls.set(id, { resolve, reject });
       this.#socket.send(JSON.stringify({ jsonrpc: '2.0', id, method, params }), (error) => {
@@ -56,7 +59,7 @@ export class JsonRpc {
   }
 
   #received(message: Buffer): void {
-    const { id, result, error } = JSON.parse(message.toString()) as Answer;
+    const { id, result, error } = JSON.parse(message.toString()) as JsonRpcResponse;
     const call = this.#calls.get(id);
     this.#calls.delete(id);
     if (call === undefined) this.#subscriptions.get(id)?.(result);
@@ -71,27 +74,25 @@ export class JsonRpc {
   }
 }
 
-/** @param url `ws://host:port/path` */
-export async function openJsonRpc(url: string): Promise<JsonRpc> {
+/** `url` has the form `ws://host:port/path`. */
+export async function openJsonRpc(url: string): Promise<JsonRpcClient> {
   const socket = new WebSocket(url, { perMessageDeflate: false });
   await once(socket, 'open');
-  return new JsonRpc(socket);
+  return new JsonRpcClient(socket);
 }
 
 /**
- * Calls one method several times in one HTTP request, which a WebSocket does not allow.
- *
- * @param calls the parameters of each
- * @returns the result of each
+ * Calls one method once for each set of parameters, in a single HTTP request. The WebSocket endpoint accepts no
+ * batches.
  */
-export async function callBatch(
+export async function callJsonRpcBatch(
   url: string,
   method: string,
   calls: readonly Readonly<Record<string, unknown>>[],
 ): Promise<unknown[]> {
   const body = calls.map((params, id) => ({ jsonrpc: '2.0', id, method, params }));
   const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
-  const answers = (await response.json()) as Answer[];
+  const answers = (await response.json()) as JsonRpcResponse[];
   return answers.map(({ result, error }) => {
     if (error !== undefined) throw errorOf(error);
     return result;

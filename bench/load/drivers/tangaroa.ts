@@ -1,4 +1,4 @@
-/** The project's own client library, which signs its requests and believes f+1 nodes. */
+/** The driver for the project's own client library, which signs its requests and verifies the nodes' replies. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -8,9 +8,9 @@ import {
   TangaroaClient,
 } from '../../../src/server/index.ts';
 import type { ClientDeps, Value } from '../../../src/server/index.ts';
-import type { DriverClient, NodeCounts } from '../../contract.ts';
+import type { DriverClient, LoadDriver, NodeCounters } from '../../contract.ts';
 
-export interface Target {
+export interface TangaroaTarget {
   genesisFile: string;
   keyFiles: readonly string[];
   caFile?: string;
@@ -39,8 +39,7 @@ function driverClient(client: TangaroaClient): DriverClient {
   };
 }
 
-/** @param report one node's word */
-function countsOf(report: Readonly<Record<string, unknown>>): NodeCounts {
+function countsOf(report: Readonly<Record<string, unknown>>): NodeCounters {
   const { core, applied, counters } = report as unknown as {
     core: { leader: string | null; term: number; backoff: number };
     applied: { index: number };
@@ -50,24 +49,24 @@ function countsOf(report: Readonly<Record<string, unknown>>): NodeCounts {
   return { leader, term, backoff, applied: applied.index, counters };
 }
 
-/** @param count at most as many as there are keys */
-export function connect(target: Target, count: number) {
+/** `clientCount` must not exceed the number of key files. */
+export function connect(target: TangaroaTarget, clientCount: number): Promise<LoadDriver> {
   const { caFile } = target;
   const tls = caFile === undefined ? undefined : { ca: readFileSync(caFile) };
-  return connectWith(target, count, nodeClientDeps(tls));
+  return connectWithDeps(target, clientCount, nodeClientDeps(tls));
 }
 
 /** Like `connect`, with different dependencies of the clients. */
-export async function connectWith(
-  { genesisFile, keyFiles }: Target,
-  count: number,
+export async function connectWithDeps(
+  { genesisFile, keyFiles }: TangaroaTarget,
+  clientCount: number,
   deps: ClientDeps,
-) {
+): Promise<LoadDriver> {
   const parsed = parseGenesis(readFileSync(genesisFile, 'utf8'), deps.digest);
   if (!parsed.ok) throw new Error(`${genesisFile}: ${parsed.reason}`);
   const { genesis } = parsed;
   const keys = await Promise.all(
-    keyFiles.slice(0, count).map((file) => readKeyFile(file, 'client')),
+    keyFiles.slice(0, clientCount).map((file) => readKeyFile(file, 'client')),
   );
   const clients: TangaroaClient[] = [];
   for (const { secretKey } of keys) {

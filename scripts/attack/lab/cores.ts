@@ -1,5 +1,5 @@
 /** How much CPU time attacker and honest nodes use. Only Linux provides these figures. */
-import { sampleMachine, sampleProcess } from '../../../bench/machine/proc.ts';
+import { sampleMachineCpu, sampleProcess } from '../../../bench/machine/proc.ts';
 
 /** Average numbers of busy or idle cores; null if the system does not provide them. */
 export interface Cores {
@@ -27,7 +27,7 @@ export interface Reading {
 }
 
 export function readingOf(attackerUs: number | null, honestUs: number | null): Reading {
-  const busyUs = sampleMachine()?.busyUs ?? null;
+  const busyUs = sampleMachineCpu()?.busyUs ?? null;
   return { atMs: performance.now(), busyUs, attackerUs, honestUs };
 }
 

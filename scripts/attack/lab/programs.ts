@@ -2,7 +2,7 @@
  * W19: plays the same attack against a cluster with the etcd service, where a program reads, writes and watches behind
  * a gateway.
  */
-import type { Worker } from '../../../bench/cluster/worker.ts';
+import type { WorkerProcess } from '../../../bench/cluster/worker.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { RealGateway } from '../../cluster/real-gateway.ts';
 import type { RogueReport } from '../attack.ts';
@@ -22,20 +22,20 @@ export interface ProgramsPlan extends Pick<Setting, 'attack' | 'seed'> {
 /** Plays the attack with `rogue`, a new process for the attacker. */
 export async function attackPrograms(
   { nodes, rogues, seconds, ...setting }: ProgramsPlan,
-  rogue: Worker<RogueQuestion>,
+  rogue: WorkerProcess<RogueQuestion>,
 ): Promise<RogueReport> {
   const flags = ['--service', 'etcd', `--client=${PROGRAM}:writer`, '--client=reader:reader'];
   await using cluster = await RealCluster.make(nodes, flags);
   const captured = cluster.nodes.slice(0, rogues);
   await Promise.all([
     cluster.start(...cluster.nodes.slice(rogues)),
-    rogue.ask({ type: 'prepare', ...setting, cwd: cluster.cwd, captured }, ANSWER_MS),
+    rogue.call({ type: 'prepare', ...setting, cwd: cluster.cwd, captured }, ANSWER_MS),
   ]);
   await using gateway = await RealGateway.start(cluster, PROGRAM);
   const notes = new Notes();
   await gateway.put('a', '0');
   const events = await gateway.watch('a');
-  await rogue.ask({ type: 'attack' }, ANSWER_MS);
+  await rogue.call({ type: 'attack' }, ANSWER_MS);
   const endMs = performance.now() + 1_000 * seconds;
   const slowest = { put: 0, get: 0, event: 0 };
   const timed = async <T>(what: keyof typeof slowest, answer: Promise<T>): Promise<T> => {
@@ -55,7 +55,7 @@ export async function attackPrograms(
       notes.broke(`a program behind a gateway was told of ${told} where it had written ${count}`);
     notes.did('true answers to a program behind a gateway', 2);
   }
-  const report = (await rogue.ask({ type: 'cease' }, ANSWER_MS)) as RogueReport;
+  const report = (await rogue.call({ type: 'cease' }, ANSWER_MS)) as RogueReport;
   const seen = notes.report;
   const lies = Object.entries(report.did).map(([what, times]) => `${what}: ${times}`);
   return {

@@ -1,8 +1,8 @@
 /** A chart of the throughput before, during and after an attack. */
 import { median } from '../../../bench/figures/statistics.ts';
 import { lineChart } from '../../../bench/html/line-chart.ts';
-import { niceStep } from '../../../bench/html/scale.ts';
-import type { Series } from '../../../bench/html/line-chart.ts';
+import { roundTickStep } from '../../../bench/html/scale.ts';
+import type { ChartSeries } from '../../../bench/html/line-chart.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { Result, RoundResult } from '../result.ts';
 import { labelOf } from './words.ts';
@@ -51,7 +51,7 @@ export function throughputChart(name: string, told: readonly Told[]): string | n
   });
 }
 
-function seriesOf({ protocol, result }: Told, isBeside: boolean): readonly Series[] {
+function seriesOf({ protocol, result }: Told, isBeside: boolean): readonly ChartSeries[] {
   const { rounds } = result;
   const color = COLORS[protocol];
   const label = labelOf(protocol);
@@ -121,7 +121,7 @@ function spansOf(rounds: readonly RoundResult[]) {
 
 /** Round numbers that cover `from` to `to`, including 0. */
 function ticksWithin(from: number, to: number): readonly number[] {
-  const step = niceStep(Math.max(to - from, 1e-3) / TICKS);
+  const step = roundTickStep(Math.max(to - from, 1e-3) / TICKS);
   const [first, last] = [Math.floor(from / step), Math.ceil(to / step)];
   return Array.from({ length: last - first + 1 }, (_, at) =>
     Number(((first + at) * step).toPrecision(6)),

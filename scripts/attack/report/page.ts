@@ -2,7 +2,7 @@
 import { htmlDocument, htmlTable } from '../../../bench/html/document.ts';
 import { element } from '../../../bench/html/svg.ts';
 import type { Markup } from '../../../bench/html/svg.ts';
-import { machineLine } from '../../../bench/machine/machine.ts';
+import { formatHostInfo } from '../../../bench/machine/machine.ts';
 import type { Report, Result } from '../result.ts';
 import { attackCard } from './card.ts';
 import type { Subject } from './card.ts';
@@ -69,7 +69,7 @@ function heading(report: Report): readonly Markup[] {
       `${sumText(results)}.`,
     ]),
     ...(limit === null ? [] : [element('p', { class: 'note' }, limit)]),
-    element('p', { class: 'machine' }, machineLine(machine, loadAtEnd)),
+    element('p', { class: 'machine' }, formatHostInfo(machine, loadAtEnd)),
     ...[...noiseNotes(report), ...notes].map((note) => element('p', { class: 'note' }, note)),
   ];
 }

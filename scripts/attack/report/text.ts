@@ -1,6 +1,6 @@
 /** The results for a terminal: a table, and a sentence for everything that did not hold. */
-import { machineLine } from '../../../bench/machine/machine.ts';
-import { formatTable, wrapped } from '../../../bench/text/table.ts';
+import { formatHostInfo } from '../../../bench/machine/machine.ts';
+import { formatTable, wrapText } from '../../../bench/text/table.ts';
 import type { Report, Result } from '../result.ts';
 import { FIGURES } from './columns.ts';
 import { againCommand, commandOf } from './command.ts';
@@ -34,7 +34,7 @@ export function textReport(report: Report, isVerbose: boolean): string {
     limit === null ? '' : paragraph(limit),
     `${sumText(results)}\n`,
     ...[...noiseNotes(report), ...notes].map((note) => `note: ${note}\n`),
-    paragraph(machineLine(machine, loadAtEnd)),
+    paragraph(formatHostInfo(machine, loadAtEnd)),
     `again: ${commandOf(options)}\n`,
   ].join('');
 }
@@ -69,6 +69,6 @@ function reasonLines({ options }: Report, result: Result): readonly string[] {
 }
 
 function paragraph(text: string, indent = ''): string {
-  const lines = wrapped(text, WIDTH - indent.length);
+  const lines = wrapText(text, WIDTH - indent.length);
   return lines.map((line) => `${indent}${line}\n`).join('');
 }

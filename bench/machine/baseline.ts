@@ -1,16 +1,12 @@
-/** Measures the machine alone, once a round, to show whether its speed changed between the rows. */
+/** Measures the raw speed of disk and processor once a round, to show whether it changed during the run. */
 import { createHash } from 'node:crypto';
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Long enough for a typical figure of the disk, and short enough for every round. */
-const YARDSTICK_MS = 500;
+const BASELINE_MS = 500;
 
-/**
- * Appends of 4 KiB, each followed by fdatasync, one after the other.
- *
- * @param directory on the disk in question
- */
+/** Measures sequential appends of 4 KiB to a file in `directory`, each followed by fdatasync. */
 function syncsPerSecond(directory: string): number {
   const path = join(directory, 'sync-rate');
   const file = openSync(path, 'a');
@@ -37,7 +33,7 @@ function ratePerSecond(work: () => void): number {
   const started = performance.now();
   let count = 0;
   let now = started;
-  while (now - started < YARDSTICK_MS) {
+  while (now - started < BASELINE_MS) {
     work();
     count++;
     now = performance.now();
@@ -45,11 +41,11 @@ function ratePerSecond(work: () => void): number {
   return count / ((now - started) / 1000);
 }
 
-export interface Yardsticks {
+export interface HostBaseline {
   syncsPerSecond: number;
   hashMibPerSecond: number;
 }
 
-export function measureYardsticks(directory: string): Yardsticks {
+export function measureHostBaseline(directory: string): HostBaseline {
   return { syncsPerSecond: syncsPerSecond(directory), hashMibPerSecond: hashMibPerSecond() };
 }

@@ -14,7 +14,7 @@ const START_MS = 30_000;
 
 const ports = process.argv.slice(2).map(Number);
 
-function ask(agent: Agent, port: number, path: string): Promise<string> {
+function httpGet(agent: Agent, port: number, path: string): Promise<string> {
   return new Promise((resolve, reject) => {
     get({ agent, host: '127.0.0.1', port, path }, (response) => {
       let text = '';
@@ -27,17 +27,17 @@ function ask(agent: Agent, port: number, path: string): Promise<string> {
   });
 }
 
-/** Each caller has its own connections. */
+/** Waits until the port is live, and then polls it forever. Each call uses its own connections. */
 async function repeat(
   port: number,
   everyMs: number,
-  look: (agent: Agent) => Promise<unknown>,
+  poll: (agent: Agent) => Promise<unknown>,
 ): Promise<void> {
   const agent = new Agent({ keepAlive: true });
   const startMs = performance.now();
   for (;;) {
     try {
-      await ask(agent, port, '/livez');
+      await httpGet(agent, port, '/livez');
       break;
     } catch (error) {
       if (performance.now() - startMs > START_MS) throw error;
@@ -46,7 +46,7 @@ async function repeat(
   }
   for (;;) {
     const askedMs = performance.now();
-    await look(agent);
+    await poll(agent);
     await sleep(Math.max(0, everyMs - (performance.now() - askedMs)));
   }
 }
@@ -54,13 +54,13 @@ async function repeat(
 function dashboard(port: number): Promise<void> {
   let after = 0;
   return repeat(port, DASHBOARD_MS, async (agent) => {
-    const history = await ask(agent, port, `/history?after=${after}`);
+    const history = await httpGet(agent, port, `/history?after=${after}`);
     const { samples } = JSON.parse(history) as { samples: { timeMs: number }[] };
     after = samples.at(-1)?.timeMs ?? after;
   });
 }
 
 await Promise.all([
-  ...ports.map((port) => repeat(port, SCRAPE_MS, (agent) => ask(agent, port, '/metrics'))),
+  ...ports.map((port) => repeat(port, SCRAPE_MS, (agent) => httpGet(agent, port, '/metrics'))),
   ...Array.from({ length: DASHBOARDS }, (_, at) => dashboard(ports[at % ports.length] ?? 0)),
 ]);

@@ -1,8 +1,10 @@
-/** A process that watches keys of its own, while its parent wants it to. It ends with an error if a watch ends. */
+/**
+ * A process that holds watches on its own keys when its parent requests them. It fails if a watch ends unexpectedly.
+ */
 import { openClient, readCluster } from '../../src/server/index.ts';
 import { serveParent } from './worker.ts';
 
-export interface Request {
+export interface WatchClientRequest {
   type: 'write' | 'watch' | 'leave';
   home: string;
   keys: readonly string[];
@@ -10,17 +12,17 @@ export interface Request {
 
 type Client = ReturnType<typeof openClient>;
 
-const PATIENCE = { timeoutMs: 120_000 };
+const WRITE_OPTIONS = { timeoutMs: 120_000 };
 
 let watching: Client | null = null;
 
-/** The writers are the load, so this is another client. */
+/** Uses the admin key, because the load generator uses the writers' keys. */
 const open = async (home: string) => openClient(await readCluster(home, 'admin'));
 
-async function write({ home, keys }: Request): Promise<void> {
+async function write({ home, keys }: WatchClientRequest): Promise<void> {
   const client = await open(home);
   const puts = keys.map((key) => ({ type: 'put', key, value: 'quiet' }) as const);
-  await client.transaction({ then: puts }, PATIENCE);
+  await client.transaction({ then: puts }, WRITE_OPTIONS);
   await client.close();
 }
 
@@ -41,7 +43,7 @@ async function follow(
 }
 
 /** Resolves when each watch has its first answer. */
-async function watch({ home, keys }: Request): Promise<void> {
+async function watch({ home, keys }: WatchClientRequest): Promise<void> {
   if (watching !== null) return;
   const client = await open(home);
   watching = client;
@@ -54,4 +56,4 @@ async function leave(): Promise<void> {
   await client?.close();
 }
 
-serveParent((request: Request) => ({ write, watch, leave })[request.type](request));
+serveParent((request: WatchClientRequest) => ({ write, watch, leave })[request.type](request));

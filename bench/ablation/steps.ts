@@ -1,41 +1,41 @@
 /**
- * The steps (rungs) from plain Raft to the whole protocol, one mechanism at a time, assembled from the project's own
- * parts. Each rung defines how to assemble a node (`Composition`), and which answers clients believe (`MakeTrust`). All
- * have four nodes, where a majority and a quorum are both three.
+ * The steps from plain Raft to the whole protocol, one mechanism at a time, assembled from the project's own parts.
+ * Each step defines how to assemble a node (`Composition`), and which replies clients accept (`MakeTrust`). All have
+ * four nodes, where a majority and a quorum are both three.
  */
 import { randomBytes } from 'node:crypto';
 import { Random } from '../../src/base/random.ts';
+import { raftTrust, tangaroaTrust } from '../../src/client/trust.ts';
+import type { MakeTrust } from '../../src/client/trust.ts';
 import { configurationIn } from '../../src/consensus/model/entry.ts';
 import { createRaft } from '../../src/consensus/raft/core.ts';
+import type { RaftMessage } from '../../src/consensus/raft/message.ts';
+import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { Keyring } from '../../src/crypto/keyring.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
 import { Verifier } from '../../src/crypto/verify.ts';
-import { raftTrust, tangaroaTrust } from '../../src/client/trust.ts';
-import type { MakeTrust } from '../../src/client/trust.ts';
-import type { RaftMessage } from '../../src/consensus/raft/message.ts';
-import type { Ed25519 } from '../../src/crypto/ed25519.ts';
-import { ReplyToAsker } from '../../src/replica/reply-policy.ts';
-import { Replica } from '../../src/replica/replica.ts';
-import { raftWire } from '../../src/replica/raft.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import type { Measures } from '../../src/replica/measures.ts';
 import type { PeerWire } from '../../src/replica/protocol.ts';
+import { raftWire } from '../../src/replica/raft.ts';
+import { Replica } from '../../src/replica/replica.ts';
+import { ReplyToAsker } from '../../src/replica/reply-policy.ts';
 import { compose, composeTangaroa } from '../../src/server/protocols.ts';
 import type { Composition } from '../../src/server/protocols.ts';
 import type { NodeData } from '../../src/storage/node-data.ts';
 import { encodeBody } from '../../src/wire/body.ts';
 import { encodeContent } from '../../src/wire/payload.ts';
 import { namingOf } from '../../src/wire/protocol.ts';
-import { requestsChecked, signedWire } from './signed-wire.ts';
+import { withPeerSignatures, withRequestVerification } from './signed-wire.ts';
 
 type RaftWire = PeerWire<RaftMessage>;
 
-interface Rung {
-  /** what is passed to `node.js` and to the load */
+interface AblationStep {
+  /** Identifies the step to the node's program and to the load generator. */
   id: string;
-  /** for tables: what this rung adds to the one before */
+  /** The label in tables, which says what this step adds to the previous one. */
   name: string;
-  /** which genesis `init` makes for it: it says how entries are named */
+  /** The protocol of the genesis file that `init` writes. It determines how entries are named. */
   genesis: 'raft' | 'tangaroa';
   compose: (data: NodeData, ed25519: Ed25519) => Composition;
   makeTrust: MakeTrust;
@@ -57,7 +57,7 @@ function unsignedSigner({ self, keys, genesis: { clusterId } }: NodeData) {
 }
 
 /** Counts signatures in the node's report, as Tangaroa's own signer does. */
-function counting(ed25519: Ed25519, measures: Measures | undefined): Ed25519 {
+function countingSignatures(ed25519: Ed25519, measures: Measures | undefined): Ed25519 {
   return {
     ...ed25519,
     sign: (message, secretKey) => {
@@ -67,17 +67,17 @@ function counting(ed25519: Ed25519, measures: Measures | undefined): Ed25519 {
   };
 }
 
-/** Raft's core over hash-chained entries, with the mechanism that the rung adds. */
+/** Raft's core over hash-chained entries, with the mechanism that the step adds. */
 function chainedRaft({
   wrap = (wire) => wire,
   verifier = unsignedVerifier,
   responses = 'leader',
 }: {
   wrap?: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire;
-  /** of clients' requests */
+  /** Creates the verifier for the requests of clients. */
   verifier?: (data: NodeData, ed25519: Ed25519) => Verifier;
   responses?: 'leader' | 'all';
-}): Rung['compose'] {
+}): AblationStep['compose'] {
   return (data, ed25519) => {
     const naming = namingOf('tangaroa', digest);
     const random = new Random(randomBytes(4).readUInt32LE());
@@ -93,7 +93,7 @@ function chainedRaft({
             recovered,
             deps.clock.now(),
           ),
-          wire: wrap(raftWire(deps), data, counting(ed25519, deps.measures)),
+          wire: wrap(raftWire(deps), data, countingSignatures(ed25519, deps.measures)),
           verifier: verifier(data, ed25519),
           signer: unsignedSigner(data),
           replyPolicy: new ReplyToAsker(),
@@ -107,29 +107,29 @@ const signed: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire = (
   wire,
   data,
   ed25519,
-) => signedWire(wire, data, { ed25519, digest });
+) => withPeerSignatures(wire, data, { ed25519, digest });
 
 const signedAndChecked: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire = (
   wire,
   data,
   ed25519,
-) => requestsChecked(signed(wire, data, ed25519), verifierOf(data, ed25519));
+) => withRequestVerification(signed(wire, data, ed25519), verifierOf(data, ed25519));
 
-/** The whole core, but only the node that a client asked answers it, without a signature. */
-const tangaroaOneReply: Rung['compose'] = (data, ed25519) =>
+/** Tangaroa's whole core, but only the node that received a request replies to it, and without a signature. */
+const tangaroaOneReply: AblationStep['compose'] = (data, ed25519) =>
   composeTangaroa(data, ed25519, (honest) => ({
     ...honest,
     signer: unsignedSigner(data),
     replyPolicy: new ReplyToAsker(),
   }));
 
-/** Signs requests, and believes the first answer. */
+/** The client signs its requests, and accepts the first reply. */
 const signsOnly: MakeTrust = (options, deps) => ({
   ...raftTrust(options, deps),
   sign: tangaroaTrust(options, deps).sign,
 });
 
-export const RUNGS: readonly Rung[] = [
+export const ABLATION_STEPS: readonly AblationStep[] = [
   { id: 'raft', name: 'plain Raft', genesis: 'raft', compose, makeTrust: raftTrust },
   {
     id: 'chain',
@@ -175,10 +175,11 @@ export const RUNGS: readonly Rung[] = [
   },
 ];
 
-/** @throws Error for an id that is none */
-export function rungOf(id: string): Rung {
-  const rung = RUNGS.find((each) => each.id === id);
-  if (rung === undefined)
-    throw new Error(`'${id}' is no rung: ${RUNGS.map((each) => each.id).join(', ')}`);
-  return rung;
+export function findAblationStep(id: string): AblationStep {
+  const step = ABLATION_STEPS.find((each) => each.id === id);
+  if (step === undefined)
+    throw new Error(
+      `'${id}' is not a step of the ablation: ${ABLATION_STEPS.map((each) => each.id).join(', ')}`,
+    );
+  return step;
 }

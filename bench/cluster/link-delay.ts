@@ -4,24 +4,25 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/network/free-ports.ts';
-import type { Subject } from '../contract.ts';
+import type { BenchSubject } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
-import type { Child, Children } from './children.ts';
-import { withCompanion } from './companion.ts';
+import { withCompanionProcess } from './companion.ts';
+import type { ProcessSupervisor, SupervisedProcess } from './supervisor.ts';
 
 const RELAY = fileURLToPath(compiledModuleUrl('cluster/relay'));
 
-/**
- * @param targets ports that processes listen at
- * @returns the ports at which these are reached from afar
- */
+/** Starts a relay for the target ports, and returns the relay's port for each of them. */
 export async function startRelay(
   targets: readonly number[],
-  { delayMs, directory, children }: { delayMs: number; directory: string; children: Children },
-): Promise<{ relay: Child; ports: readonly number[] }> {
+  {
+    delayMs,
+    directory,
+    children,
+  }: { delayMs: number; directory: string; children: ProcessSupervisor },
+): Promise<{ relay: SupervisedProcess; ports: readonly number[] }> {
   const ports = await freePorts('127.0.0.1', targets.length);
-  const lines = ports.map((port, at) => `${port}:${targets[at]}`);
-  const relay = children.spawn('relay', process.execPath, [RELAY, String(delayMs), ...lines], {
+  const routes = ports.map((port, at) => `${port}:${targets[at]}`);
+  const relay = children.spawn('relay', process.execPath, [RELAY, String(delayMs), ...routes], {
     logFile: join(directory, 'relay.log'),
     ipc: true,
   });
@@ -34,22 +35,22 @@ export async function startRelay(
   return { relay, ports };
 }
 
-/** @param delayMs in each direction, between any two nodes and between clients and nodes */
-export function distant(subject: Subject, delayMs: number): Subject {
+/** The delay applies in each direction, between any two nodes and between clients and nodes. */
+export function withLinkDelay(subject: BenchSubject, delayMs: number): BenchSubject {
   return {
     ...subject,
     start: async (directory, nodes, context) => {
-      let relay: Child | null = null;
+      let relay: SupervisedProcess | null = null;
       const cluster = await subject.start(directory, nodes, {
         ...context,
-        reach: async (targets) => {
+        relayPorts: async (targets) => {
           const started = await startRelay(targets, { ...context, delayMs, directory });
           ({ relay } = started);
           return started.ports;
         },
       });
       if (relay === null) throw new Error(`${subject.label} cannot be put behind a relay`);
-      return withCompanion(cluster, relay);
+      return withCompanionProcess(cluster, relay);
     },
   };
 }

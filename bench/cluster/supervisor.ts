@@ -8,42 +8,39 @@ import process from 'node:process';
 /** The last lines of a process explain why it ended. */
 const LAST_LINES = 3;
 
-export interface Child {
+export interface SupervisedProcess {
   name: string;
   pid: number;
   process: ChildProcess;
-  /** resolves to how: `ended with exit code 1: last lines of its log` */
+  /** Resolves to a description, such as `ended with exit code 1: <last lines of the log>`. */
   ended: Promise<string>;
   isLive: () => boolean;
 }
 
 function lastLines(logFile: string): string {
   const lines = readFileSync(logFile, 'utf8').trim().split('\n');
-  // The error message stands above its stack trace.
+  // The error message precedes its stack trace.
   return lines.findLast((line) => /^\w*Error\b/u.test(line)) ?? lines.slice(-LAST_LINES).join('\n');
 }
 
-export class Children {
+export class ProcessSupervisor {
   #live = new Map<ChildProcess, Promise<string>>();
   #stop: AbortSignal;
 
-  /** @param stop kills whoever lives then, and lets nobody start after */
+  /** When `stop` aborts, all running processes are killed, and `spawn` throws from then on. */
   constructor(stop: AbortSignal) {
     this.#stop = stop;
     stop.addEventListener('abort', () => this.killAll(), { once: true });
     process.on('exit', () => this.killAll());
   }
 
-  /**
-   * @param name for people
-   * @param options what it prints goes to `logFile`
-   */
+  /** Starts a process, whose output goes to `logFile`. `name` identifies it in messages. */
   spawn(
     name: string,
     program: string,
     args: readonly string[],
     { logFile, ipc = false }: { logFile: string; ipc?: boolean },
-  ): Child {
+  ): SupervisedProcess {
     this.#stop.throwIfAborted();
     const log = openSync(logFile, 'a');
     const child = spawn(program, args, {

@@ -2,26 +2,26 @@
 import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 
-/** How much data the line buffers for a slow reader, like the buffers of a real network path. */
-const BEHIND_BYTES_MAX = 2 ** 24;
+/** How much data the proxy buffers for a slow reader, like the buffers of a real network path. */
+const BUFFERED_BYTES_MAX = 2 ** 24;
 
-/** Passes on all data in order, each part after the delay, however much is under way. */
-function carry(from: Socket, to: Socket, delayMs: number): void {
-  /** null is the end */
-  const underWay: (Buffer | null)[] = [];
-  // Timers may fire out of order, so each one delivers the oldest part.
+/** Forwards each chunk after the delay and in order, no matter how much data is in transit. */
+function forward(from: Socket, to: Socket, delayMs: number): void {
+  /** A null marks the end of the stream. */
+  const inTransit: (Buffer | null)[] = [];
+  // Timers may fire out of order, so each one delivers the oldest chunk.
   const deliver = () => {
-    const chunk = underWay.shift() ?? null;
+    const chunk = inTransit.shift() ?? null;
     if (chunk === null) return void to.end();
     to.write(chunk);
-    if (to.writableLength <= BEHIND_BYTES_MAX || from.isPaused()) return undefined;
+    if (to.writableLength <= BUFFERED_BYTES_MAX || from.isPaused()) return undefined;
     from.pause();
     return void to.once('drain', () => from.resume());
   };
   const later = (arrive: () => void) =>
     delayMs === 0 ? arrive() : void setTimeout(arrive, delayMs);
   const send = (chunk: Buffer | null) => {
-    underWay.push(chunk);
+    inTransit.push(chunk);
     later(deliver);
   };
   from.setNoDelay(true);
@@ -30,12 +30,8 @@ function carry(from: Socket, to: Socket, delayMs: number): void {
   from.on('error', () => later(() => to.resetAndDestroy()));
 }
 
-/**
- * Opens a line, which listens only on loopback.
- *
- * @param line the delay applies in each direction
- */
-export function openLine({
+/** The proxy listens only on loopback. The delay applies in each direction. */
+export function openDelayProxy({
   port,
   target,
   delayMs,
@@ -46,8 +42,8 @@ export function openLine({
 }): Promise<Server> {
   const server = createServer({ allowHalfOpen: true }, (near) => {
     const far = connect({ host: '127.0.0.1', port: target, allowHalfOpen: true });
-    carry(near, far, delayMs);
-    carry(far, near, delayMs);
+    forward(near, far, delayMs);
+    forward(far, near, delayMs);
   });
   return new Promise((resolve, reject) => {
     server.once('error', reject);

@@ -1,9 +1,9 @@
-/** Tests that a line to a distant port changes only the time. */
+/** Tests that the delay proxy changes nothing but the timing. */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
-import { openLine } from '../../bench/cluster/line.ts';
+import { openDelayProxy } from '../../bench/cluster/delay-proxy.ts';
 
 const DELAY_MS = 30;
 /** Timers count whole milliseconds. */
@@ -19,12 +19,12 @@ afterEach(() => {
 
 const portOf = (server: Server) => (server.address() as AddressInfo).port;
 
-/** Both ends of a connection over the line. */
+/** Both ends of a connection through the proxy. */
 async function connected(delayMs: number): Promise<{ near: Socket; far: Socket }> {
   const target = createServer({ allowHalfOpen: true });
   target.listen({ host: '127.0.0.1', port: 0 });
   await once(target, 'listening');
-  const line = await openLine({ port: 0, target: portOf(target), delayMs });
+  const line = await openDelayProxy({ port: 0, target: portOf(target), delayMs });
   const near = connect({ host: '127.0.0.1', port: portOf(line), allowHalfOpen: true });
   const [far] = (await once(target, 'connection')) as [Socket];
   open.push(target, line, near, far);
@@ -64,14 +64,14 @@ test.each([0, 5])(
   },
 );
 
-test('data under way does not delay what follows', async () => {
+test('data in transit does not delay what follows', async () => {
   const { near, far } = await connected(DELAY_MS);
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   const parts = [...'abcdefghij', null];
   for (const [at, part] of parts.entries()) {
     if (part === null) near.end();
     else near.write(part);
-    // Each part is on its way before the next one follows.
+    // Each chunk is in transit before the next one is sent.
     while (vi.getTimerCount() <= at) await new Promise(setImmediate);
   }
   // After one delay, all of them have arrived.

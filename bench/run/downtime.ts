@@ -1,0 +1,159 @@
+/** Measures a node that is down during many writes, and then restarts and catches up under load. */
+import { dirname, join } from 'node:path';
+import process from 'node:process';
+import { measureDisk } from '../../src/storage/disk-use.ts';
+import type { BenchSubject, RunningCluster, Workload } from '../contract.ts';
+import { median } from '../figures/statistics.ts';
+import { CATCH_UP_TIMEOUT_MS } from '../load/kill.ts';
+import type { LoadGenerator } from '../load/process.ts';
+import type { RoundMeasurement } from '../load/window.ts';
+import { sampleResidentMemory } from '../machine/proc.ts';
+import type { ResidentMemory } from '../machine/proc.ts';
+import { runRecordingFailure, withLoadedCluster } from './rounds.ts';
+import type { BenchRunContext, MeasurementFailure } from './rounds.ts';
+
+/** All sizes are bytes. */
+interface DiskUsage {
+  log: number;
+  state: number;
+  snapshots: number;
+}
+
+export interface NodeDowntimeResult {
+  subject: { id: string; label: string; nodes: number };
+  workload: Workload;
+  /** The number of puts while the node was down. */
+  puts: number;
+  awaySeconds: number;
+  /** For each interval of the downtime, the disk usage of the running node that used most. */
+  disk: readonly DiskUsage[];
+  /** The time from the node's restart until it had applied all that the others had applied at that restart. */
+  backMs: number;
+  /** The throughput while the node caught up. */
+  perSecondBack: number;
+  /** The throughput afterwards, as the median of several intervals. */
+  perSecondAfter: number;
+  /** The highest latency of a put during the downtime and after the catch-up. Results of earlier releases lack it. */
+  longestMs?: number;
+  /** The peak of each kind of memory, over all nodes. */
+  memory?: ResidentMemory | null;
+}
+
+const INTERVAL_SECONDS = 5;
+const INTERVALS_AFTER = 3;
+/** How often to read the memory: a node maps files for a compaction for less than a second. */
+const MEMORY_MS = 100;
+
+const total = ({ log, state, snapshots }: DiskUsage) => log + state + snapshots;
+
+async function largestDiskUsage(cluster: string, nodes: readonly string[]): Promise<DiskUsage> {
+  const disks = await Promise.all(nodes.map((node) => measureDisk(join(cluster, node))));
+  return disks.reduce((most, disk) => (total(disk) > total(most) ? disk : most));
+}
+
+/** Kills a node that does not lead. */
+function killFollower(cluster: RunningCluster, last: RoundMeasurement): string {
+  const follower = last.processes.find(({ role, leads }) => role === 'node' && !leads);
+  const found = cluster.processes().find(({ name }) => name === follower?.name);
+  if (found === undefined) throw new Error('there is no follower');
+  cluster.expectKill();
+  process.kill(found.pid, 'SIGKILL');
+  return found.name;
+}
+
+/** Samples the memory of all nodes until `end`, which returns the highest value of each kind. */
+function watchMemory(cluster: RunningCluster): { end: () => ResidentMemory | null } {
+  let most: ResidentMemory | null = null;
+  const timer = setInterval(() => {
+    for (const { pid } of cluster.processes()) {
+      const one = sampleResidentMemory(pid);
+      if (one === null) continue;
+      most = {
+        ownBytes: Math.max(most?.ownBytes ?? 0, one.ownBytes),
+        mappedBytes: Math.max(most?.mappedBytes ?? 0, one.mappedBytes),
+      };
+    }
+  }, MEMORY_MS);
+  return {
+    end: () => {
+      clearInterval(timer);
+      return most;
+    },
+  };
+}
+
+async function measureDowntime(
+  cluster: RunningCluster,
+  load: LoadGenerator,
+  { puts, workload }: { puts: number; workload: Workload },
+  { log }: BenchRunContext,
+) {
+  const { genesisFile } = cluster.target as { genesisFile: string };
+  const interval = { workload, warmUpSeconds: 0, seconds: INTERVAL_SECONDS };
+  const away = killFollower(cluster, await load.measure(cluster, interval));
+  const others = cluster.processes().flatMap(({ name }) => (name === away ? [] : [name]));
+  const fromMs = performance.now();
+  const disk: DiskUsage[] = [];
+  let written = 0;
+  let longestMs = 0;
+  const measure = async () => {
+    const measured = await load.measure(cluster, interval);
+    longestMs = Math.max(longestMs, measured.latency?.max ?? 0);
+    return measured;
+  };
+  while (written < puts) {
+    written += (await measure()).operations;
+    disk.push(await largestDiskUsage(dirname(genesisFile), others));
+    log(`${away} is down: ${written} of ${puts} puts`);
+  }
+  const awaySeconds = (performance.now() - fromMs) / 1000;
+  await cluster.restart(away);
+  const back = { node: away, workload };
+  const { backMs, perSecond } = await load.do(
+    cluster,
+    'measureCatchUpUnderLoad',
+    back,
+    CATCH_UP_TIMEOUT_MS,
+  );
+  log(`${away} has caught up after ${Math.round(backMs)} ms`);
+  const after: number[] = [];
+  while (after.length < INTERVALS_AFTER) after.push((await measure()).perSecond);
+  return {
+    workload,
+    puts: written,
+    awaySeconds,
+    disk,
+    backMs,
+    perSecondBack: perSecond,
+    perSecondAfter: median(after),
+    longestMs,
+  };
+}
+
+export async function runNodeDowntime(
+  subject: BenchSubject,
+  plan: { puts: number; workload: Workload },
+  context: BenchRunContext,
+): Promise<{ absences: readonly NodeDowntimeResult[]; failures: readonly MeasurementFailure[] }> {
+  const { id, label, nodes } = subject;
+  const { clients, valueBytes, keys = null } = plan.workload;
+  const setup = { name: 'absence', clients, valueBytes, keys, seconds: 1 };
+  const absences: NodeDowntimeResult[] = [];
+  const failures: MeasurementFailure[] = [];
+  await runRecordingFailure(
+    failures,
+    { round: 1, where: () => `${label}, a node away` },
+    context,
+    () =>
+      withLoadedCluster(subject, setup, context, async (cluster, load) => {
+        const memory = watchMemory(cluster);
+        try {
+          const measured = await measureDowntime(cluster, load, plan, context);
+          absences.push({ subject: { id, label, nodes }, ...measured, memory: memory.end() });
+        } finally {
+          memory.end();
+        }
+      }),
+  );
+  return { absences, failures };
+}

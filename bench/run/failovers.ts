@@ -1,0 +1,112 @@
+/** Throttles and kills leaders in several rounds. Each round has a new cluster for every subject in turn. */
+import type { BenchSubject, RoundTiming, RunningCluster } from '../contract.ts';
+import { BACKOFF_RESET_TIMEOUT_MS, CATCH_UP_TIMEOUT_MS } from '../load/kill.ts';
+import type { LoadGenerator } from '../load/process.ts';
+import { LEADER_CHANGE_TIMEOUT_MS } from '../load/throttle.ts';
+import type { ThrottleResult } from '../load/throttle.ts';
+import { EMPTY_REPORT_DATA } from './result.ts';
+import type { LeaderKillResult, ReportData } from './result.ts';
+import { runRecordingFailure, withLoadedCluster } from './rounds.ts';
+import type { BenchRunContext, MeasurementFailure } from './rounds.ts';
+
+type KillPlan = RoundTiming & { kills: number; valueBytes: number };
+
+const SETUP = { clients: 1, keys: null, seconds: 1 };
+/** A small steady load, with a put in flight at all times. */
+const IN_FLIGHT = 8;
+const STEADY_MS = 500;
+/** A new cluster gets this many times the usual warm-up, since V8 still compiles the program. */
+const WARM_UPS = 5;
+/** Kills happen at different moments between two heartbeats. Steps of the golden ratio spread them evenly. */
+const SPREAD_MS = 200;
+const GOLDEN = 0.618_033_988_75;
+
+/** How long the load runs before kill number `at`. */
+export function delayBeforeKillMs(at: number): number {
+  return STEADY_MS + SPREAD_MS * ((at * GOLDEN) % 1);
+}
+
+export function killsPerRound(kills: number, rounds: number): number[] {
+  return Array.from(
+    { length: rounds },
+    (_, at) => Math.floor((kills * (at + 1)) / rounds) - Math.floor((kills * at) / rounds),
+  );
+}
+
+async function killOnce(
+  cluster: RunningCluster,
+  load: LoadGenerator,
+  { valueBytes, at }: { valueBytes: number; at: number },
+): Promise<LeaderKillResult> {
+  cluster.expectKill();
+  const afterMs = delayBeforeKillMs(at);
+  const task = { inFlight: IN_FLIGHT, valueBytes, afterMs, processes: cluster.processes() };
+  const { node, outageMs } = await load.do(
+    cluster,
+    'killLeader',
+    task,
+    afterMs + BACKOFF_RESET_TIMEOUT_MS,
+  );
+  await cluster.restart(node);
+  return {
+    node,
+    outageMs,
+    catchUpMs: await load.do(cluster, 'waitForCatchUp', node, CATCH_UP_TIMEOUT_MS),
+  };
+}
+
+function throttleOnce(
+  cluster: RunningCluster,
+  load: LoadGenerator,
+  { valueBytes, seconds, warmUpSeconds }: KillPlan,
+): Promise<ThrottleResult> {
+  const times = { warmUpMs: 1_000 * WARM_UPS * warmUpSeconds, windowMs: 1_000 * seconds };
+  const task = { inFlight: IN_FLIGHT, valueBytes, processes: cluster.processes(), ...times };
+  return load.do(
+    cluster,
+    'throttleLeader',
+    task,
+    times.warmUpMs + 2 * times.windowMs + LEADER_CHANGE_TIMEOUT_MS,
+  );
+}
+
+export async function runFailovers(
+  subjects: readonly BenchSubject[],
+  plan: KillPlan,
+  context: BenchRunContext,
+): Promise<ReportData> {
+  const { rounds, kills, valueBytes } = plan;
+  const throttled = new Map<string, ThrottleResult[]>(subjects.map(({ id }) => [id, []]));
+  const measured = new Map<string, LeaderKillResult[]>(subjects.map(({ id }) => [id, []]));
+  const failures: MeasurementFailure[] = [];
+  for (const [index, share] of killsPerRound(kills, rounds).entries()) {
+    for (const subject of subjects) {
+      const mine = measured.get(subject.id) ?? [];
+      const name = `kills${index}-${subject.id.replaceAll(/[^a-z0-9]+/gu, '-')}`;
+      if (share === 0 || context.isLate()) continue;
+      const setup = { ...SETUP, valueBytes, name };
+      const location = { round: index + 1, where: () => subject.label };
+      await runRecordingFailure(failures, location, context, () =>
+        withLoadedCluster(subject, setup, context, async (cluster, load) => {
+          const throttle = await throttleOnce(cluster, load, plan);
+          throttled.get(subject.id)?.push(throttle);
+          const kept = Math.round((100 * throttle.afterPerSecond) / throttle.beforePerSecond);
+          context.log(`${subject.label}: ${throttle.node} throttled, ${kept} % of the puts remain`);
+          for (let count = 0; count < share && !context.isLate(); count++) {
+            const kill = await killOnce(cluster, load, { valueBytes, at: mine.length });
+            mine.push(kill);
+            context.log(
+              `${subject.label}: kill ${mine.length} of ${kills}: ${kill.node}, ${Math.round(kill.outageMs)} ms`,
+            );
+          }
+        }),
+      );
+    }
+  }
+  const outages = subjects.flatMap(({ id, label, nodes }) => {
+    const of = measured.get(id) ?? [];
+    const throttles = throttled.get(id) ?? [];
+    return of.length === 0 ? [] : [{ subject: { id, label, nodes }, kills: of, throttles }];
+  });
+  return { ...EMPTY_REPORT_DATA, outages, failures };
+}
