@@ -77,7 +77,10 @@ export function proofAfter(
   };
 }
 
-/** Makes up the epoch after that of `proof`, with the certificate of that one. `ends`: the epoch that it claims to end. */
+/**
+ * Forges the epoch after that of `proof`, and reuses the certificate of `proof`. `ends` is the epoch that it claims to
+ * end.
+ */
 export function unsignedAfter(
   proof: EpochProof,
   ends: number = proof.entry.header.epoch + 1,

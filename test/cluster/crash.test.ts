@@ -1,5 +1,5 @@
 /**
- * Tests nodes that crash, return and hand over.
+ * Tests nodes that crash, restart and transfer the leadership.
  *
  * @module-tag long
  */
@@ -57,7 +57,7 @@ test.each([
   },
 );
 
-test('a cluster goes on without one of four nodes, but acknowledges nothing without two until one returns', async () => {
+test('a cluster continues without one of four nodes, but acknowledges nothing without two until one returns', async () => {
   await using cluster = await RealCluster.make();
   await cluster.start('node1', 'node2', 'node3');
   expect(await cluster.run(['put', 'a', '1'])).toMatchObject({ code: 0 });

@@ -1,6 +1,6 @@
 /**
- * Does an operator's work of the first week, with the commands of the documentation, on separate machines and over TLS.
- * Each task is a test, which continues where the last one ended. `--reporter=verbose` prints the time of each.
+ * Performs an operator's tasks of the first week, with the documented commands, on separate hosts and over TLS. Each
+ * task is a test, which continues where the last one ended. `--reporter=verbose` prints the time of each.
  *
  * @module-tag long
  */
@@ -10,9 +10,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Machines, whyNoMachines } from './machines.ts';
 
 const NODES = [1, 2, 3, 4] as const;
-/** The machine that replaces the second one. */
+/** The host that replaces the second one. */
 const NEW = 5;
-/** The administrator's machine, with the directory that `init` made. */
+/** The administrator's host, with the directory that `init` created. */
 const OFFICE = 6;
 const RECORDS = 2_000;
 const reason = whyNoMachines();
@@ -26,7 +26,7 @@ describe.skipIf(reason !== null)(`day one${reason === null ? '' : ` (${reason})`
   });
   afterAll(() => machines[Symbol.asyncDispose]());
 
-  /** Copies a node's directory from the administrator's machine, as `scp` would. */
+  /** Copies a node's directory from the administrator's host, as `scp` would. */
   const bring = (at: number, directory: string): Promise<string> =>
     machines.run(at, `cp -r ../${OFFICE}/${directory} .`);
 
@@ -61,7 +61,7 @@ describe.skipIf(reason !== null)(`day one${reason === null ? '' : ` (${reason})`
   test('add a client', async () => {
     await office('tangaroa client add shop --cluster cluster');
     expect(await office('tangaroa increment sold --cluster cluster --key shop')).toBe('1\n');
-    // A program on another machine makes its own keys.
+    // A program on another host creates its own keys.
     await machines.run(NEW, 'tangaroa join kv --client till > till.json');
     await office(`tangaroa client add ../${NEW}/till.json --cluster cluster`);
     await machines.run(
@@ -117,11 +117,11 @@ describe.skipIf(reason !== null)(`day one${reason === null ? '' : ` (${reason})`
     }
     await office('zcat backup.jsonl.gz | tangaroa import - --cluster restored');
     await office('zcat backup.jsonl.gz > all; tangaroa export --cluster restored | cmp - all');
-    // There are also a greeting and two counters.
+    // The export also has the key of the greeting, and two counters.
     expect(Number(await office('wc -l < all'))).toBe(RECORDS + 3);
   });
 
-  test('give a machine another address under its name', async () => {
+  test('change the address of a host, but not its name', async () => {
     await machines.stop(4);
     await machines.move(4, '10.0.0.44');
     start(4, 'n4');

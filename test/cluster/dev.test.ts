@@ -30,11 +30,11 @@ afterAll(async () => {
   rmSync(cwd, { recursive: true });
 });
 
-/** Runs `dev` in the background, and returns its output and its end. */
+/** Runs `dev` in the background, and returns its output and a promise for its exit. */
 function spawnDev(args: readonly string[]) {
   const child = spawn(process.execPath, [MAIN, 'dev', ...args], {
     cwd,
-    // Runs as from a shell. Under npm, the program prints commands as npx calls them.
+    // Imitates a plain shell. Under npm, the program would print its commands with npx.
     env: { ...process.env, npm_command: undefined },
     stdio: ['ignore', 'ignore', 'pipe'],
   });

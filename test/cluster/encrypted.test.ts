@@ -1,6 +1,6 @@
 /**
- * Tests a running etcd cluster that becomes encrypted, and what came with that: certificates without an authority,
- * duties, timeouts, new keys, and a restore from requests.
+ * Tests a running etcd cluster that changes to encrypted links. Also tests certificates without an authority,
+ * operational roles, timeouts, new keys, and a restore from requests.
  *
  * @module-tag long
  */
@@ -35,7 +35,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test('L1: a gateway that runs, and a node and a client that are away, follow the change to encrypted links', async () => {
+test('L1: a running gateway, and a node and a client that are offline, follow the change to encrypted links', async () => {
   await using gateway = await RealGateway.start(cluster, 'acme');
   await gateway.put('acme/a', '1');
   await cluster.end('SIGTERM', 'node4');
@@ -108,7 +108,7 @@ test('G3: timeouts change in steps', async () => {
   expect(await out('change set --election-timeout 2s')).toContain('electionTimeoutMs is 2000');
 });
 
-test('G4: only an administrator has a node make a key, which no earlier copy of its directory has', async () => {
+test('G4: only an administrator can make a node generate a key, which no earlier copy of its directory has', async () => {
   await using reader = await cluster.client('reader');
   await expect(reader.nextKey('node2')).rejects.toMatchObject({ code: 'forbidden' });
   const keys = (): readonly string[] =>
@@ -124,7 +124,7 @@ test('G4: only an administrator has a node make a key, which no earlier copy of 
 });
 
 test(
-  'B3: parties restore with signatures of the same state only, and are told what differs',
+  'B3: parties restore only with signatures of the same state, and the error names what differs',
   { timeout: 300_000 },
   async () => {
     expect((await run('change set --administrators 1 --dead-after 5m --key backup')).code).toBe(7);

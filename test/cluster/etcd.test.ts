@@ -126,7 +126,7 @@ test('a node serves etcd clients as long as the cluster lists its client', async
   writeFileSync(request, joined.out);
   expect(await cluster.run(['client', 'add', request])).toMatchObject({ code: 0 });
   await expect.poll(reach, until).toBe('served');
-  // P5: all users of this machine have the rights of the node's client.
+  // P5: all users of this host have the rights of the node's client.
   const role = ['client', 'role', 'node1', 'reader,writer:acme/'];
   expect(await cluster.run(role)).toMatchObject({ code: 0 });
   const put = (key: string) => call('kv/put', { key: base64(key) }).catch(() => null);

@@ -75,10 +75,10 @@ function startRogue(cluster: RealCluster): Promise<RunningNode> {
   );
 }
 
-/** The machine may be busy, so commands have more time. */
+/** The host may be busy, so commands have more time. */
 const PATIENT = { env: { TANGAROA_TIMEOUT: '1m' } } as const;
 
-/** Asks until the nodes hold the expected evidence. */
+/** Polls until the nodes hold the expected evidence. */
 async function until(
   cluster: RealCluster,
   isThere: (report: EvidenceReport) => boolean,
@@ -147,7 +147,7 @@ test('evidence is found, reaches a node that was down, can be shown, exported an
   }
 });
 
-test('G10: a standby votes in the place of a node that lies, which returns as a standby under another key', async () => {
+test('G10: a standby replaces a faulty voter, which returns as a standby under another key', async () => {
   await using cluster = await RealCluster.make();
   const run = async (...args: readonly string[]): Promise<string> => {
     const { code, out, err } = await cluster.run(args, PATIENT);

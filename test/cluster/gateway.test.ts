@@ -1,4 +1,4 @@
-/** Tests `tangaroa gateway` as a process beside real nodes: the errors of its start, and changes while it runs. */
+/** Tests `tangaroa gateway` as a process with real nodes: its startup errors, and changes while it runs. */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test('W19: a program goes on while nodes stop, and reconnects when its role changes', async () => {
+test('W19: an etcd client continues while nodes stop, and reconnects when its role changes', async () => {
   await using gateway = await RealGateway.start(cluster, 'acme');
   await gateway.put('acme/a', '1');
   const events = await gateway.watch('acme/a');
@@ -45,7 +45,7 @@ test('W19: a program goes on while nodes stop, and reconnects when its role chan
 });
 
 test(
-  'a gateway goes on with a restored cluster once its genesis document is there',
+  'a gateway continues with a restored cluster once it has the new genesis document',
   { tags: 'long' },
   async () => {
     await using old = await RealCluster.make(1, ['--service', 'etcd']);

@@ -29,7 +29,7 @@ test('an import followed by an export returns the same bytes', async () => {
   expect(imported).toMatchObject({ code: 0, err: '' });
   expect(JSON.parse(imported.out)).toMatchObject({ records: RECORDS });
   const exported = await cluster.run(['export']);
-  // On a busy machine, the message may say that the log grew, because some pages were then read through it (C5).
+  // On a busy host, the message may say that the log grew, because some pages were then read through the log (C5).
   expect(exported.err).toMatch(/^exported 2,000 records( while the log grew.*)?\n$/u);
   expect(exported.out).toBe(text);
 

@@ -1,6 +1,6 @@
 /**
- * A node that takes part honestly, and lies to clients that read from it (C5, C8). It runs in this process. Its lies
- * are nearly true: an answer from another moment, one that names another moment, or one that lacks something.
+ * A node that follows the consensus rules, but lies to clients that read from it (C5, C8). It runs in this process. Its
+ * answers are nearly true: they come from another log index, name another index, or omit something.
  */
 import { Random } from '../../src/base/random.ts';
 import { Writer } from '../../src/base/writer.ts';
@@ -26,7 +26,7 @@ const silent: Lie = (answer) =>
   'writes' in answer ? ({ ...answer, writes: answer.writes.slice(1) } as Answer) : answer;
 const LIES: readonly Lie[] = [(answer) => answer, ahead, behind, silent];
 
-/** Returns an answer in the place of another one, for each answer in a result. */
+/** Applies `change` to each answer in an encoded result. */
 function changed(result: Uint8Array, change: Lie): Uint8Array {
   const decoded = decodeHostResult(result);
   if (!decoded.ok || decoded.value.type !== 'all') return result;
@@ -41,7 +41,7 @@ function changed(result: Uint8Array, change: Lie): Uint8Array {
   return encodeHostResult({ type: 'all', results });
 }
 
-/** Counts its lies in `told`. */
+/** Starts the node, which counts its false answers in `told`. */
 export async function startLiar(directory: string, told: { lies: number }): Promise<RunningNode> {
   const random = new Random(7);
   /** Earlier results by the digests of their queries. */

@@ -1,5 +1,5 @@
 /**
- * Simulated machines with their own network: network namespaces, joined by a bridge in another one. They change nothing
+ * Simulated hosts with their own network: network namespaces, joined by a bridge in another one. They change nothing
  * outside, and no traffic leaves them. They share the disk, on which each has a directory.
  */
 import { execFile, spawn, spawnSync } from 'node:child_process';
@@ -15,7 +15,7 @@ import { MAIN } from '../../scripts/cluster/real-cluster.ts';
 const run = promisify(execFile);
 const COMMAND_MS_MAX = 180_000;
 
-/** Returns null, or the reason why this system cannot have them. */
+/** Returns the reason why this system cannot create network namespaces, or null if it can. */
 export function whyNoMachines(): string | null {
   const name = `tangaroa-${process.pid}-try`;
   const script = `ip netns add ${name} && { ip netns exec ${name} true; code=$?; ip netns delete ${name}; exit $code; }`;
@@ -24,13 +24,13 @@ export function whyNoMachines(): string | null {
 }
 
 export class Machines implements AsyncDisposable {
-  /** The directory with a folder for each machine, named by its number. */
+  /** The directory with a folder for each host, named by its number. */
   readonly directory: string = mkdtempSync(path.join(tmpdir(), 'tangaroa-machines-'));
   readonly #spaces: string[] = [];
   readonly #addresses = new Map<number, string>();
   readonly #servers = new Map<number, ChildProcess>();
 
-  /** Machine `n` of `count` is called `n<n>` and has the address 10.0.0.n. */
+  /** Host `n` of `count` is called `n<n>` and has the address 10.0.0.n. */
   static async make(count: number): Promise<Machines> {
     const machines = new Machines();
     try {
@@ -62,7 +62,7 @@ export class Machines implements AsyncDisposable {
     }
   }
 
-  /** Changes a machine's address, but not its name. */
+  /** Changes a host's address, but not its name. */
   async move(at: number, address: string): Promise<void> {
     const space = this.#spaces[at] ?? '';
     await run('ip', ['-n', space, 'address', 'flush', 'dev', 'eth0']);
@@ -93,7 +93,7 @@ export class Machines implements AsyncDisposable {
     return { ...process.env, PATH: `${this.directory}/bin:${process.env['PATH'] ?? ''}` };
   }
 
-  /** Runs lines of shell on a machine, and returns their output. The first failure ends them. */
+  /** Runs a shell script on a host, and returns its output. The first failure ends the script. */
   async run(at: number, lines: string): Promise<string> {
     const { stdout } = await run('ip', this.#command(at, lines), {
       cwd: this.home(at),
@@ -104,7 +104,7 @@ export class Machines implements AsyncDisposable {
     return stdout;
   }
 
-  /** Starts the only server of a machine. */
+  /** Starts the only server of a host. */
   serve(at: number, line: string): void {
     const log = openSync(path.join(this.home(at), 'log'), 'a');
     const server = spawn('ip', this.#command(at, `exec ${line}`), {

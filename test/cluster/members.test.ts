@@ -31,7 +31,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-/** Runs a command that must succeed, and returns its output. The machine may be busy. */
+/** Runs a command that must succeed, and returns its output. The host may be busy. */
 async function run(...args: readonly string[]): Promise<string> {
   const { code, out, err } = await cluster.run(args, { env: { TANGAROA_TIMEOUT: '1m' } });
   if (code !== 0) throw new Error(`${args.join(' ')} ended with ${code}: ${err}`);
@@ -54,7 +54,7 @@ async function startNew(directory: string, id: string): Promise<void> {
   await cluster.spawn(id, file(directory)).ready;
 }
 
-/** Replaces a node: the new one joins, and the old one stops by itself. */
+/** Replaces a node: the new one joins, and the old one stops automatically. */
 async function replace(old: string, id: string, directory = id): Promise<void> {
   await run('member', 'replace', old, await ask(directory, id), '--wait', '0');
   await startNew(directory, id);
@@ -94,7 +94,7 @@ test('a running node with a new address listens there from its next start on', a
   expect(cluster.log('node3')).toContain(`node node3 listens on ${address}`);
 });
 
-test('a change whose new node died can be cancelled, and writes go on all the time', async () => {
+test('a change whose new node died can be cancelled, and writes continue throughout', async () => {
   await run('member', 'add', await ask('lost', 'new1'), '--wait', '0');
   await startNew('lost', 'new1');
   await cluster.end('SIGKILL', 'new1');

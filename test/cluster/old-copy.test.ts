@@ -19,7 +19,7 @@ test(
       other?.status().core.progress.find(({ node }) => node === 'node4')?.accepted ?? 0;
     const before = other?.status().core.committed.index ?? 0;
     await stage.start('old', ['node4']);
-    // Waits until another node has heard it sign something new.
+    // Waits until another node has received a newer signed statement from this one.
     while (heard() <= before) {
       await client.put('greeting', 'kia ora');
       await sleep(200);

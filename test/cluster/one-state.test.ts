@@ -1,6 +1,6 @@
 /**
- * W11, W19: the programs of the simulator at real nodes and gateways. One of four nodes lies to whoever reads from it,
- * and another one is behind again and again.
+ * W11, W19: runs the simulator's etcd clients against real nodes and gateways. One of four nodes lies to its readers,
+ * and another one repeatedly falls behind.
  *
  * @module-tag long
  */
@@ -24,7 +24,7 @@ const PROGRAMS = 8;
 const WATCHERS = 4;
 const ANSWERS = 300;
 
-test('each answer shows one state, although a node lies', async () => {
+test('each answer shows one consistent state, although a node lies', async () => {
   await using cluster = await RealCluster.make(4, ['--service', 'etcd']);
   const [near = 0, far = 0] = await freePorts('127.0.0.1', 2);
   const told = { lies: 0 };

@@ -1,5 +1,5 @@
 /**
- * What an operator sees of real nodes.
+ * Tests the logs, commands and dashboard of real nodes, as an operator sees them.
  *
  * @module-tag long
  */
@@ -31,7 +31,7 @@ test.for(['tangaroa', 'raft'])(
   },
 );
 
-test('watch prints a key and a prefix after each change, and ends with 0', async () => {
+test('watch prints a key and a prefix after each change, and exits with 0', async () => {
   await using cluster = await RealCluster.make(1);
   await cluster.start();
   await cluster.run(['put', 'a/1', 'old']);

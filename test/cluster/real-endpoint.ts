@@ -1,4 +1,4 @@
-/** A real server of etcd, at which the programs of the simulator call over gRPC and in JSON. */
+/** Connects the simulator's etcd clients to a real etcd API server, over gRPC and JSON. */
 import type { Message, Method } from '../../src/etcd/api/messages/schema.ts';
 import { loadMethods } from '../../src/etcd/api/messages/schema.ts';
 import { EtcdError } from '../../src/etcd/api/errors.ts';
@@ -16,7 +16,7 @@ const METHODS: ReadonlyMap<string, Method> = new Map(
   loadMethods().map((method) => [`${method.service}.${method.call}`, method]),
 );
 
-/** Errors after which a program knows that nothing was executed. */
+/** Errors after which a client knows that nothing was executed. */
 const SURE: readonly number[] = [STATUS.INVALID_ARGUMENT, STATUS.OUT_OF_RANGE, STATUS.NOT_FOUND];
 
 function errorOf({ code, details }: Status): EtcdError {
@@ -93,7 +93,7 @@ export class RealEndpoint implements Served {
   }
 }
 
-/** Learns the order of all writes from the whole revisions that a trustworthy watch hears of. */
+/** Records the order of all writes, from the complete revisions that a trusted watch has received. */
 export function learn(history: EtcdHistory, items: readonly Item[]): void {
   const { model } = history;
   const last = items.at(-1)?.modified ?? 0;

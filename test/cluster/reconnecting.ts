@@ -1,6 +1,6 @@
 /**
- * Programs that use the etcd API of several servers as client libraries do: they leave a server that asks them to, send
- * a call again only if it was not executed, and continue a watch where it ended.
+ * Clients that use the etcd API of several servers as client libraries do. They leave a server that asks them to, retry
+ * a call only if it was not executed, and resume a watch where it ended.
  */
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
@@ -18,7 +18,7 @@ function isRefused(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED';
 }
 
-/** The end of a call: its status, or the reset of its stream. */
+/** How a call ended: with a status, or with a reset of its stream. */
 interface End {
   readonly status: number | null;
   readonly text: string;
@@ -141,7 +141,7 @@ interface WatchResponse {
   readonly events?: readonly Event[];
 }
 
-/** Posts JSON to one of several servers, on connections that it keeps. */
+/** Posts JSON to one of several servers, on persistent connections. */
 export class JsonProgram {
   readonly #addresses: readonly string[];
   readonly #agent = new Agent({ keepAlive: true });

@@ -1,5 +1,5 @@
 /**
- * D6: tests that a node repairs damage to committed entries by itself.
+ * D6: tests that a node repairs damage to committed entries automatically.
  *
  * @module-tag long
  */

@@ -24,7 +24,7 @@ test('no call fails, no write is executed twice, and no event is lost', async ()
   let gateway = await RealGateway.start(cluster, 'gw', gatewayPort);
 
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  /** The addresses, beginning with another one for each program. */
+  /** The addresses, rotated so that each client begins with a different one. */
   const from = (at: number): readonly string[] => [
     ...addresses.slice(at),
     ...addresses.slice(0, at),

@@ -18,7 +18,7 @@ async function started() {
     (line: string, options: object = {}) =>
       run([...line.split(' '), '-c', path.join(cluster.cwd, folder)], { cwd: ROOT, ...options });
   let machines = 0;
-  /** Another machine, which has no epochs, and of the sealing keys only those of `from`. */
+  /** Another host, which has no epochs, and only the sealing keys of `from`. */
   const machine = (from?: string) => {
     const name = `m${++machines}`;
     for (const file of ['genesis.json', 'clients', ...(from === undefined ? [] : ['sealing'])])
@@ -30,7 +30,7 @@ async function started() {
   return { cluster, own: on('c'), machine };
 }
 
-test('a machine with outdated epochs neither makes a second key nor sends a value without its own', async () => {
+test('a host with outdated epochs neither creates a second key nor sends a value that it cannot seal', async () => {
   const { cluster, own, machine } = await started();
   await using _ = cluster;
   await own('seal new acme/');
@@ -67,7 +67,7 @@ test('export and import work with and without the key, and a terminal gets no ra
   );
 });
 
-test('seal values names what it leaves, and exits with 0 only if nothing is left', async () => {
+test('seal values names the values that it skips, and exits with 0 only if none remains', async () => {
   const { cluster, own } = await started();
   await using _ = cluster;
   await own('change set --limit acme/=1KiB');

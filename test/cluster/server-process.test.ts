@@ -53,7 +53,7 @@ interface RunOptions {
   readonly npm?: string;
 }
 
-/** Runs a line of shell in its own process group. */
+/** Runs a shell command in its own process group. */
 function run(line: string, { directory, npm }: RunOptions = {}): ChildProcess {
   for (const name of ['pid', 'code']) rmSync(path.join(cluster.cwd, name), { force: true });
   const shell = spawn('sh', ['-c', line], {
@@ -126,7 +126,7 @@ test.runIf(canUnshare)('a node as process 1 of a container ends properly', async
   expect(await once(container, 'exit')).toEqual([0, null]);
 });
 
-test('a slow reader gets the last message of a node, but the node waits for no reader that is gone', async () => {
+test('a slow reader gets the last message of a node, but the node does not wait for a reader that is gone', async () => {
   const refused = { directory: 'nowhere' };
   const heard = run('sh filled.sh 2>&1 | { sleep 1; tail -n 1; }', refused);
   let text = '';
@@ -140,7 +140,7 @@ test('a slow reader gets the last message of a node, but the node waits for no r
   }
 });
 
-test('a hangup ends a node in a terminal, but no service, and none under nohup', async () => {
+test('SIGHUP ends a node in a terminal, but not as a service or under nohup', async () => {
   const service = await started('sh node.sh');
   signal(service, 'SIGHUP');
   await sleep(200);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
-test('a cluster stores values, goes on without its leader, and stops on request', async () => {
+test('a cluster stores values, continues without its leader, and stops on request', async () => {
   await using cluster = await RealCluster.make();
   await cluster.start();
   expect(await cluster.run(['put', 'greeting', 'kia ora'])).toMatchObject({ code: 0, err: '' });

@@ -37,7 +37,7 @@ async function write(client: TangaroaClient, snapshots: number): Promise<Buffer>
   return value;
 }
 
-/** Passes two epochs, whose entries no log has afterwards. */
+/** Moves the cluster through two epochs, whose entries all logs then delete. */
 async function changeTwice(cluster: RealCluster, client: TangaroaClient): Promise<void> {
   await using admin = await cluster.client('admin');
   for (const seed of [1, 2]) {
@@ -110,27 +110,31 @@ test(
   },
 );
 
-test('a value that a disk changed is noticed and corrected', { timeout: LIMIT_MS }, async () => {
-  await using cluster = await RealCluster.make();
-  await cluster.start();
-  await using client = await cluster.client('writer');
-  await client.put('rare', 'true');
-  await cluster.evenDigests();
-  await cluster.end('SIGTERM', 'node3');
-  const state = classic(path.join(cluster.dataDirectory('node3'), 'state'));
-  const key = Buffer.concat([Uint8Array.of(2), utf8('rare')]);
-  const record = (await state.get(key)) as Uint8Array;
-  await state.put(key, Buffer.concat([record.subarray(0, -4), utf8('lies')]));
-  // A start trusts only the tables, and applies again what is not in one yet.
-  await state.compactRange(key, Buffer.concat([key, Uint8Array.of(0)]));
-  await state.close();
-  // D8: otherwise the node would notice that another program has opened its state.
-  await markGuarded(cluster.dataDirectory('node3'));
-  await cluster.start('node3');
-  const local = { consistency: 'local', node: 'node3' } as const;
-  const valueThere = async (): Promise<string> => String((await client.get('rare', local)).value);
-  expect(await valueThere()).toBe(String(utf8('lies')));
-  await write(client, 2);
-  for (; (await valueThere()) !== String(utf8('true')); await sleep(100));
-  expect(cluster.log('node3')).toMatch(/"code":"diverged"/u);
-});
+test(
+  'a value that was corrupted on disk is detected and repaired',
+  { timeout: LIMIT_MS },
+  async () => {
+    await using cluster = await RealCluster.make();
+    await cluster.start();
+    await using client = await cluster.client('writer');
+    await client.put('rare', 'true');
+    await cluster.evenDigests();
+    await cluster.end('SIGTERM', 'node3');
+    const state = classic(path.join(cluster.dataDirectory('node3'), 'state'));
+    const key = Buffer.concat([Uint8Array.of(2), utf8('rare')]);
+    const record = (await state.get(key)) as Uint8Array;
+    await state.put(key, Buffer.concat([record.subarray(0, -4), utf8('lies')]));
+    // A starting node trusts only LevelDB's tables, and applies again what is not in a table yet.
+    await state.compactRange(key, Buffer.concat([key, Uint8Array.of(0)]));
+    await state.close();
+    // D8: otherwise the node would notice that another program has opened its state.
+    await markGuarded(cluster.dataDirectory('node3'));
+    await cluster.start('node3');
+    const local = { consistency: 'local', node: 'node3' } as const;
+    const valueThere = async (): Promise<string> => String((await client.get('rare', local)).value);
+    expect(await valueThere()).toBe(String(utf8('lies')));
+    await write(client, 2);
+    for (; (await valueThere()) !== String(utf8('true')); await sleep(100));
+    expect(cluster.log('node3')).toMatch(/"code":"diverged"/u);
+  },
+);

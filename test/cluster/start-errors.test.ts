@@ -75,7 +75,7 @@ test('a missing or invalid directory', async () => {
   const { code, err } = await refused('nowhere');
   expect(code).toBe(EXIT_CODES.environment);
   expect(err).toContain('nowhere');
-  // For a node that lost its disk, init would make another cluster.
+  // If the node has lost its disk, init would create another cluster, so the error must not suggest it.
   expect(err).toContain('returns under a new key');
   mkdirSync(path.join(cluster.cwd, 'empty'));
   expect((await refused('empty')).code).not.toBe(EXIT_CODES.internal);
@@ -83,7 +83,7 @@ test('a missing or invalid directory', async () => {
 
 test('a platform without a LevelDB binary', async () => {
   const args = ['start', cluster.dataDirectory('node1'), '--log-level', 'silent'];
-  // node-gyp-build takes this for the processor of this machine.
+  // node-gyp-build reads the CPU architecture from this variable.
   const { code, err } = await cluster.run(args, { env: { npm_config_arch: 'riscv64' } });
   expect(code).toBe(EXIT_CODES.environment);
   expect(err).toMatch(ONE_LINE);
@@ -175,7 +175,7 @@ test('D1: a missing end of the log, or a missing log and state', async () => {
   expect(gone.err).toMatch(/the log is damaged: write 1 is missing/u);
 });
 
-/** root may write everywhere, and the user nobody may not. */
+/** root may write everywhere, but the user `nobody` may not. */
 const NOBODY = 65_534;
 
 test.each([

@@ -21,7 +21,7 @@ async function nodeOf(cluster: RealCluster) {
   return { time, node: await startNode({ store: cluster.dataDirectory('node1') }, deps) };
 }
 
-test('the tools say that the log is ahead, and a restore inherits neither that nor standbys', async () => {
+test("commands report that the log's time is ahead, and a restore inherits neither that time nor standbys", async () => {
   await using cluster = await RealCluster.make(1);
   const said = async (line: string) => {
     const { out, err } = await cluster.run(line.split(' '));
@@ -67,7 +67,7 @@ async function putExpiring(client: TangaroaClient, count: number, round = 0): Pr
   await Promise.all(puts);
 }
 
-test('X2: expired values count against no limit', async () => {
+test('X2: expired values do not count against a limit', async () => {
   await using cluster = await RealCluster.make(1, ['--limit', 'acme/=1KiB']);
   const { time, node } = await nodeOf(cluster);
   await using _ = node;
@@ -81,7 +81,7 @@ test('X2: expired values count against no limit', async () => {
   await expect(client.put('acme/c', value)).rejects.toMatchObject({ code: 'no-space' });
 });
 
-test('X2: expired values count against no page size', async () => {
+test('X2: expired values do not count against the page size', async () => {
   await using cluster = await RealCluster.make(1);
   const { time, node } = await nodeOf(cluster);
   await using _ = node;

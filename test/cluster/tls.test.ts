@@ -10,7 +10,7 @@ import { readKeyFile } from '../../src/storage/key-files.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const LIMIT_MS = 900_000;
-/** Enough for a busy machine, because these tests do not measure time. */
+/** Enough for a busy host, because these tests do not measure time. */
 const PATIENCE = ['--timeout', '3m'];
 
 async function clientOver(cluster: RealCluster, tls?: ClientTls): Promise<TangaroaClient> {
@@ -77,7 +77,7 @@ test(
       for (const id of cluster.nodes) {
         await cluster.end('SIGTERM', id);
         await cluster.spawn(id, undefined, flags).ready;
-        // The next node may stop only then, because the other three are a quorum only together.
+        // The next node may stop only once all are linked, because the other three are a quorum only together.
         await linked(cluster, ...flags);
       }
     };

@@ -8,7 +8,7 @@ function adminOf(cluster: RealCluster, id: string): string {
 }
 
 test(
-  'after two of four nodes were killed, every source names them and the reason',
+  'after two of four nodes were killed, the command and the admin ports name them and the reason',
   { tags: 'long' },
   async () => {
     await using cluster = await RealCluster.make();

@@ -51,7 +51,7 @@ describe('G3: a change', () => {
     target: next.voters,
   });
   const { signatures } = changeOf(cluster, nextOf(cluster, { first: n03 }));
-  // The identity, with which anybody could sign.
+  // The identity point. Anybody could sign for this public key.
   const identity = new Uint8Array(32).fill(1, 0, 1);
   const goodKey = portableEd25519.publicKey(testSecretKey(77));
   const fewer = { ...next, voters: [n00, n01, n02], standbys: [n03] };
@@ -163,7 +163,7 @@ describe('G3: the entry that ends an epoch', () => {
   });
 });
 
-describe('G7: the step to the next voters', () => {
+describe('G7: the transition to the next voters', () => {
   const n04 = nodeName(4);
   const nextSecret = testSecretKey(501);
   // n00 leaves, n01 gets a new key, n04 joins.
@@ -214,7 +214,7 @@ describe('G7: the step to the next voters', () => {
   });
 });
 
-describe('G10: the exchange of a convicted voter', () => {
+describe('G10: the replacement of a convicted voter', () => {
   const strict = makeTestCluster(5, {
     learners: 1,
     adapt: (all) => ({ ...all, replacesConvicted: true }),

@@ -9,7 +9,7 @@ export interface Vector {
   readonly signature: string;
   /** Whether rule L3 accepts the signature. */
   readonly valid: boolean;
-  /** Whether it counts if another node quotes it. */
+  /** Whether the signature counts if another node quotes it. */
   readonly withCofactor: boolean;
 }
 

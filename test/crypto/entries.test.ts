@@ -179,7 +179,7 @@ describe('N2, F4: Entries', () => {
     expect(send([later.genesis, first, entryOn(first, batchOf(known), { epoch: 2 })])).toBe(
       'other-epoch',
     );
-    // M5: a late answer to a question from before this epoch.
+    // M5: a late answer to a fetch from before this epoch.
     expect(send([entryOn(first, batchOf(known), { epoch: 0, index: 6 })])).toBe('other-epoch');
   });
 });

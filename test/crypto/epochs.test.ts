@@ -1,4 +1,4 @@
-/** G5: tests the epochs that an end of a link knows, and the proofs of later ones that it accepts. */
+/** G5: tests the epochs that a node or client knows, and the proofs of later ones that it accepts. */
 import { describe, expect, test } from 'vitest';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import { configurationIn, positionOf } from '../../src/consensus/model/entry.ts';
@@ -18,7 +18,7 @@ function epochsWith(proof: EpochProof): Epochs {
   return epochs;
 }
 
-describe('G5: the epochs that an end knows', () => {
+describe('G5: the known epochs', () => {
   const { clusterId, context } = cluster;
   const follow = (epochs: Epochs, proof: EpochProof): string | null =>
     epochs.follow(proof, { clusterId, digest: context.digest }, { ed25519: fakeEd25519 });
@@ -36,7 +36,7 @@ describe('G5: the epochs that an end knows', () => {
     expect(epochs.proofsAfter(1 as Epoch)).toEqual([]);
   });
 
-  test('L4, G5, execution 5: an attacker with the keys of all former voters cannot mislead an end that knows a later epoch', () => {
+  test('L4, G5, execution 5: an attacker with the keys of all former voters cannot mislead a party that knows a later epoch', () => {
     const signers = (firstKey: number) => ({
       clusterId,
       ed25519: fakeEd25519,
@@ -55,7 +55,7 @@ describe('G5: the epochs that an end knows', () => {
     expect(follow(known, second)).toBeNull();
     expect(follow(known, third)).toMatch(/bad append-entries-response signature/u);
     expect(known.current).toBe(current);
-    // It would mislead a newcomer with the genesis document alone.
+    // The attacker would mislead a new party that has only the genesis document.
     const fooled = new Epochs(cluster.genesis);
     expect([follow(fooled, second), follow(fooled, third)]).toEqual([null, null]);
   });

@@ -1,4 +1,6 @@
-/** Counts what a node computes for a client's request, which it does for each of many thousands a second. */
+/**
+ * Counts the hashes and signature checks for one request, because a node handles many thousands of requests a second.
+ */
 import { expect, test } from 'vitest';
 import type { Digest } from '../../src/consensus/model/ids.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
@@ -16,7 +18,7 @@ test('M6: a node hashes a request twice, and checks its signature once', () => {
   };
   const { keyring, clusterId, ed25519 } = cluster;
   const verifier = new Verifier({ keyring, clusterId, digest }, { ed25519 });
-  // It comes from its client, and then in an entry of the leader.
+  // The request first comes from its client, and then in an entry of the leader.
   for (const times of [1, 2]) {
     const decoded = decodeRequest(bytes, { clusterId, digest });
     if (!decoded.ok) throw new Error(decoded.reason);

@@ -89,7 +89,7 @@ describe('L3: a signature with a point of small order added to R', () => {
 });
 
 describe('M6: verified (statement, signature) pairs', () => {
-  it('are remembered, so a certificate of them needs no further checks', () => {
+  it('are cached, so a certificate of them needs no further checks', () => {
     const counter = counting();
     const cluster = makeTestCluster(4, counter);
     const chain = chainOf(cluster, 1).slice(1);
@@ -114,7 +114,7 @@ describe('M6: verified (statement, signature) pairs', () => {
     expect(counter.count).toBe(3);
   });
 
-  it('stay within their limit, and used ones are kept longest', () => {
+  it('stay within their limit, and recently used ones are kept longest', () => {
     const cache = new VerifiedSignatures(10);
     const [signature, key] = [new Uint8Array(64), new Uint8Array(32)];
     cache.add('used', signature, key);
@@ -184,13 +184,13 @@ describe('M1: a signature', () => {
     expect(again).toEqual(signed);
   });
 
-  it('is valid with the real rule and with the cheap one of the tests', () => {
+  it('is valid with the real Ed25519 and with the fake one of the tests', () => {
     expect(cluster.verifier.bundle(bundleOf(cluster, 1)).type).toBe('verified');
     expect(cluster.verifier.suspicion(suspicionOf(cluster, 2), 2 as Term).type).toBe('verified');
   });
 });
 
-it('the cheap Ed25519 of the tests notices every change', () => {
+it('the fake Ed25519 of the tests detects every change', () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 80 });
   const key = fc.uint8Array({ minLength: 32, maxLength: 32 });
   fc.assert(

@@ -1,4 +1,7 @@
-/** R2: tests that a client gets valid receipts despite faulty nodes, and otherwise learns what is certain. */
+/**
+ * R2: tests that a client gets valid receipts despite faulty nodes, and otherwise reports what is known about the
+ * write.
+ */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
@@ -57,7 +60,7 @@ test('R2: every operation can have a receipt', async () => {
   expect(await clock.until(client.put('a', '2'))).not.toHaveProperty('receipt');
 });
 
-test('R2: voters that know which process wants receipts send them without a question', async () => {
+test('R2: voters that know which process wants receipts send them without a query', async () => {
   const { cluster, client } = await opened();
   const asked = (): number =>
     cluster.nodes.flatMap(({ reads }) =>
@@ -66,7 +69,7 @@ test('R2: voters that know which process wants receipts send them without a ques
   for (let i = 0; i < 5; i++)
     proven(cluster, await cluster.until(client.put('a', String(i), RECEIPT)));
   expect(asked()).toBe(0);
-  // A voter with a new link does not know this yet, and sends a usual reply.
+  // A voter with a new link does not know this yet, and sends an ordinary reply.
   for (const node of cluster.nodes.slice(1)) node.tellsReceipts = false;
   proven(cluster, await cluster.until(client.put('a', 'last', RECEIPT)));
   expect(asked()).toBeGreaterThan(0);
@@ -182,7 +185,7 @@ describe('R2: a node that lies', () => {
     }
   });
 
-  test('together with a missing node prevents a receipt, but the write is certain', async () => {
+  test('together with a missing node prevents a receipt, but the write is known to be applied', async () => {
     const { cluster, client, clock } = await opened();
     await clock.until(client.increment('n'));
     cluster.node(4).stop();
@@ -200,7 +203,7 @@ describe('R2: a node that lies', () => {
     const read = await clock.failureOf(client.get('n', RECEIPT));
     expect(read).toMatchObject({ code: 'no-receipt', outcome: 'not-applied', retryable: true });
     expect(client.pending).toBe(0);
-    // The cluster goes on, and the client with it.
+    // The cluster and the client continue to work.
     expect(await clock.until(client.increment('n'))).toMatchObject({ value: 3n });
   });
 });
@@ -255,7 +258,7 @@ test('a failed operation has no receipt, and its usual error', async () => {
   });
 });
 
-test('if the client is closed or the caller gives up, the error says that the write was applied', async () => {
+test('if the client is closed or the caller aborts, the error says that the write was applied', async () => {
   const cluster = new FakeCluster();
   const { clock } = cluster;
   forget(cluster, true, 2, 3);
@@ -270,7 +273,7 @@ test('if the client is closed or the caller gives up, the error says that the wr
   expect(await closed).toMatchObject({ code: 'closed', outcome: 'applied' });
 });
 
-test('R2: despite loss, delay and repetition, every receipt is valid', async () => {
+test('R2: despite loss, delay and duplication, every receipt is valid', async () => {
   await fc.assert(
     fc.asyncProperty(fc.nat(2_147_483_645), async (seed) => {
       const cluster = new FakeCluster();

@@ -1,4 +1,6 @@
-/** C2: tests numbers, windows and shared requests, and that a new process with the same key breaks nothing. */
+/**
+ * C2: tests sequence numbers, windows and batched requests, and that a new process with the same key breaks nothing.
+ */
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
@@ -14,7 +16,7 @@ function olderCluster(): FakeCluster {
   return Object.assign(new FakeCluster(), { takesSessions: false });
 }
 
-/** The cluster takes `ms` for a request, and takes as long from then on. */
+/** Sends a request that the cluster answers after `ms`. Later requests take as long. */
 async function answeredAfter(cluster: FakeCluster, client: TangaroaClient, ms: number) {
   cluster.orderMs = ms;
   await cluster.until(client.put('a', '1'));
@@ -24,7 +26,7 @@ async function answeredAfter(cluster: FakeCluster, client: TangaroaClient, ms: n
 const sleep = ({ clock }: FakeCluster, ms: number): Promise<void> =>
   new Promise((resolve) => clock.after(ms, resolve));
 
-describe('C2: where numbers start', () => {
+describe('C2: where sequence numbers start', () => {
   test('C2: at the time in microseconds', async () => {
     const cluster = new FakeCluster();
     await cluster.until(cluster.client().put('a', '1'));
@@ -63,7 +65,7 @@ describe('C2: where numbers start', () => {
     expect((await cluster.until(put)).verified).toBe(true);
   });
 
-  test('C2: even if an answer takes longer than the first round of questions', async () => {
+  test('C2: even if an answer takes longer than the first round of queries', async () => {
     const cluster = new FakeCluster();
     cluster.plan = () => [600];
     expect((await cluster.until(cluster.client().put('a', '1'))).verified).toBe(true);
@@ -92,7 +94,7 @@ test('C2: nodes do not forget a late request in favour of earlier executed ones'
 });
 
 describe('C2: processes that share a key', () => {
-  test('C6: a new one voids the requests that another has under way, and the other sends them again', async () => {
+  test('C6: a new one voids the requests that another has in flight, and the other sends them again', async () => {
     const { cluster, client: older } = await opened();
     cluster.plan = () => [100];
     const late = older.increment('n');
@@ -141,7 +143,7 @@ describe('C2: processes that share a key', () => {
     expect((await cluster.until(cluster.client().increment('n'), 100)).value).toBe(1n);
   });
 
-  test('a process that started beside a node of an earlier release gets its own session later', async () => {
+  test('a process that started while a node ran an earlier release gets its own session later', async () => {
     const { cluster, client } = await opened(olderCluster());
     cluster.takesSessions = true;
     const work = async (): Promise<void> => {
@@ -175,7 +177,7 @@ function countsOf(requests: readonly ClientRequest[]): readonly number[] {
   return distinct(requests).map(({ statement }) => statement.count);
 }
 
-describe('C2: window and bundles', () => {
+describe('C2: window and batches', () => {
   test.each<[string, (client: TangaroaClient, i: number) => Promise<unknown>, number, number[]]>([
     ['waiting commands share one signature', (client, i) => client.put(`k${i}`, 'v'), 40, [40]],
     [
@@ -199,7 +201,7 @@ describe('C2: window and bundles', () => {
     expect(cluster.machine.bundles.slice(1)).toEqual(bundles);
   });
 
-  test('C2: in the session of the key, no request goes beyond the window, and a request that hangs holds it', async () => {
+  test('C2: in the session of the key, no request goes beyond the window, and a request that hangs keeps the window from advancing', async () => {
     const { cluster, client, clock } = await opened(olderCluster());
     cluster.leader.stalls = true;
     const all = Array.from({ length: 2_000 }, () => client.increment('n'));
@@ -220,7 +222,10 @@ describe('C2: window and bundles', () => {
     expect((await clock.until(client.get('n'))).value).toBe(2_000n);
   });
 
-  /** How many commands each request has while no answer comes. `busy`: the last answer took long. */
+  /**
+   * Each case lists the number of commands in each request while no answer comes. `busy` means that the last answer was
+   * slow.
+   */
   test.each([
     ['full requests wait for none, up to as many as nodes remember', 1, 3_000, Array(8).fill(256)],
     ['full requests wait for none in a busy cluster either', 1, 600, [256, 256], 'busy'],
@@ -245,7 +250,7 @@ describe('C2: window and bundles', () => {
   test.each([
     ['over a long distance', false],
     ['after the leadership has moved far away', true],
-  ])('%s, requests go out one soon after the other', async (_, hasMoved) => {
+  ])('%s, requests are sent in quick succession', async (_, hasMoved) => {
     const cluster = new FakeCluster();
     cluster.orderMs = hasMoved ? 2 : 200;
     const { client, clock } = await opened(cluster);
@@ -265,7 +270,7 @@ describe('C2: window and bundles', () => {
   });
 
   test.each([true, false])(
-    'the client has no more requests under way than a node queues for it; with receipts: %s',
+    'the client has no more requests in flight than a node queues for it; with receipts: %s',
     async (receipt) => {
       const cluster = new FakeCluster();
       cluster.orderMs = 200;
@@ -284,7 +289,7 @@ describe('C2: window and bundles', () => {
     },
   );
 
-  test('a command without room for its answer in a shared request is sent again alone', async () => {
+  test('a command whose answer does not fit into the reply to a batch is sent again alone', async () => {
     const { cluster, client } = await opened();
     await cluster.until(client.put('big', new Uint8Array(60_000)));
     cluster.machine.resultBytesMax = 100_000;
@@ -299,7 +304,7 @@ test.each<[string, object, string | Uint8Array, number]>([
   ['commands', { queueCommandsMax: 10 }, '1', 10],
   ['bytes', { queueBytesMax: 1_000 }, new Uint8Array(900), 1],
 ])(
-  'a queue full of %s causes a typed error at once, and has room again later',
+  'a queue full of %s causes a typed error at once, and accepts operations again later',
   async (_, options, value, count) => {
     const cluster = new FakeCluster();
     const client = cluster.client(options);

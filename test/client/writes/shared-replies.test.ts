@@ -6,11 +6,11 @@ import { testSecretKey } from '../../fixtures-crypto.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 
-/** The usual time of an answer, and more than a client may need if one of the f+1 voters fails. */
+/** The usual latency of an answer, and an upper bound for it if one of the f+1 voters fails. */
 const USUAL_MS = 20;
 const SOON_MS = 120;
 
-/** A client that knows the usual time of an answer, in a cluster where all entries are crowded. */
+/** A client that has measured the usual latency, in a cluster where every entry has requests of many clients. */
 async function crowded(size = 4, older = 0) {
   const cluster = new FakeCluster(size);
   for (const node of cluster.nodes) node.preparedIn = 1 as Term;
@@ -58,14 +58,14 @@ test.each<[string, (node: FakeNode) => void]>([
   ['signs nothing valid', (node) => (node.forges = true)],
   ['is down', (node) => node.stop()],
 ])(
-  'C10: if one of the f+1 voters %s, the client waits for no timeout, and later for nothing',
+  'C10: if one of the f+1 voters %s, the client waits for no timeout, and later requests are not delayed',
   async (_, fail) => {
     for (const isLeader of [true, false]) {
       const { cluster, helpers, increment } = await crowded();
       const [helper] = await helpers();
       const failing = isLeader ? cluster.leader : helper!;
       fail(failing);
-      // The others go on without their leader.
+      // The other nodes continue without their leader.
       if (!failing.up) cluster.elect(cluster.nodes.find(({ up }) => up)!);
       expect(await increment()).toBeLessThan(SOON_MS);
       for (let i = 0; i < 5; i++) await increment();
@@ -141,7 +141,7 @@ test('C10: the client chooses a further voter when more may be faulty', async ()
   expect(repliesOf(cluster)).toBe(30);
 });
 
-test('C10, R2: the client asks the spared voters for the first receipt, too', async () => {
+test('C10, R2: for the first receipt, the client also asks the voters that it did not choose', async () => {
   const { cluster, client } = await crowded();
   // The nodes learn that the client wants receipts only after they have executed the request.
   cluster.plan = ([, kind]) => [kind === STATEMENT_CODE.read ? 60 : 1];
@@ -150,7 +150,7 @@ test('C10, R2: the client asks the spared voters for the first receipt, too', as
   expect(cluster.clock.monotonicMs() - before).toBeLessThan(200);
 });
 
-test('C10: the clients share the work out among the voters', async () => {
+test('C10: the clients spread the load over the voters', async () => {
   const cluster = new FakeCluster();
   cluster.isCrowded = true;
   let made = 0;

@@ -52,7 +52,7 @@ const believes = (
 ): boolean => feed(voters, replies, check).some(({ believed }) => believed !== null);
 
 describe('C3', () => {
-  test('C3: the client believes f+1 equal replies, but not f', () => {
+  test('C3: the client accepts f+1 equal replies, but not f', () => {
     expect(believes(FOUR, [reply('n1')])).toBe(false);
     expect(believes(FOUR, [reply('n1'), reply('n2')])).toBe(true);
     expect(believes(SEVEN, [reply('a'), reply('b')])).toBe(false);
@@ -81,7 +81,7 @@ describe('C3', () => {
     expect(believes(FOUR, [reply('n1'), reply('n2', change), reply('n3')])).toBe(true);
   });
 
-  test('in a cluster without liars, the client believes one reply, if a voter sent it', () => {
+  test('in a cluster that tolerates only crashes, the client accepts one reply, if a voter sent it', () => {
     const counted = feed(SEVEN, [reply('m1'), reply('b')], good, noByzantineFaults);
     expect(counted.map(({ believed }) => believed?.signed.signer ?? null)).toEqual([null, 'b']);
   });
@@ -99,7 +99,7 @@ describe('C3', () => {
     expect(checked).toEqual(['n1', 'n3']);
   });
 
-  test('C3: a forged reply does not count, and its link is to blame', () => {
+  test('C3: a forged reply does not count, and its link is blamed', () => {
     const check = ({ signed }: ClientReply | ReadReply | SharedReply): Check =>
       signed.signer === 'n1' ? { invalid: 'forged' } : 'valid';
     const [first, second, third] = feed(FOUR, [reply('n1'), reply('n2'), reply('n3')], check);
@@ -108,7 +108,7 @@ describe('C3', () => {
     expect(third?.believed?.signed.signer).toBe('n2');
   });
 
-  test('C3: the client believes only true results, whatever f liars send, in any order', () => {
+  test('C3: the client accepts only true results, whatever f faulty nodes send, in any order', () => {
     const truth = 7 as LogIndex;
     const index = fc.constantFrom(truth, 8 as LogIndex, 9 as LogIndex);
     const honest = fc
@@ -143,7 +143,7 @@ describe('C7: early replies', () => {
     return { ...committed, preparedIn: term as Term, answer: answer as unknown as ReadReply };
   };
 
-  test('C7: the client believes early replies of a quorum, if they are of one term', () => {
+  test('C7: the client accepts early replies of a quorum, if they are of one term', () => {
     expect(believes(FOUR, [early('n1', 3), early('n2', 3)])).toBe(false);
     expect(believes(FOUR, [early('n1', 3), early('n2', 3), early('n3', 4)])).toBe(false);
     expect(believes(FOUR, [early('n1', 3), early('n2', 3), early('n3', 3)])).toBe(true);
@@ -151,7 +151,7 @@ describe('C7: early replies', () => {
     expect(believes(FOUR, [early('n1', 3), early('n2', 3), other])).toBe(false);
   });
 
-  test('C7: a usual reply counts as an early reply of every term', () => {
+  test('C7: an ordinary reply counts as an early reply of every term', () => {
     expect(believes(FOUR, [early('n1', 3), reply('n2')])).toBe(false);
     expect(believes(FOUR, [early('n1', 3), reply('n2'), early('n3', 3)])).toBe(true);
     expect(believes(FOUR, [early('n1', 3), reply('n2'), early('n3', 4)])).toBe(false);

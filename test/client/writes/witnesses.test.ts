@@ -1,4 +1,4 @@
-/** C11: which requests a client shows to all voters. */
+/** C11: tests which requests a client broadcasts to all voters. */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import type { Tally } from '../../../src/client/writes/tally.ts';
@@ -23,13 +23,13 @@ function after(tookMs: number, roundTripMs = 2, counts = [1]): Witnesses {
   return witnesses;
 }
 
-test('C11: only an answer that distance does not explain is slow', () => {
+test('C11: an answer counts as slow only if the round-trip time does not explain it', () => {
   expect(after(31).shows(100, false, 0)).toBe(false);
   expect(after(32).shows(100, false, 0)).toBe(true);
   expect(after(180, 80).shows(100, false, 0)).toBe(false);
 });
 
-test('C11: a client shows small requests, one at a time, for four times as long as the answer took', () => {
+test('C11: a client broadcasts small requests, one at a time, for four times as long as the answer took', () => {
   const witnesses = after(100);
   expect(witnesses.shows(32_768, false, 399)).toBe(true);
   expect(witnesses.shows(32_769, false, 0)).toBe(false);
@@ -37,13 +37,13 @@ test('C11: a client shows small requests, one at a time, for four times as long 
   expect(witnesses.shows(100, false, 400)).toBe(false);
 });
 
-test('C11: the clients of a crowded entry take turns, whatever count a faulty voter claims', () => {
+test('C11: clients that share an entry take turns, whatever count a faulty voter claims', () => {
   const witnesses = after(100, 2, [10, 10_000]);
   const shown = Array.from({ length: 1_000 }).filter(() => witnesses.shows(100, false, 0));
   expect(shown.length / 1_000).toBeCloseTo(0.1, 1);
 });
 
-test('C11: if shown requests are much quicker, the client shows all', () => {
+test('C11: if broadcast requests are much quicker, the client broadcasts all requests', () => {
   const witnesses = after(100, 2, [10]);
   witnesses.answered(true, 7, new Map(), 0);
   expect(witnesses.shows(100, true, 0)).toBe(true);

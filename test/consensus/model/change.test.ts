@@ -123,7 +123,7 @@ describe('G3: changes that administrators may make', () => {
   });
 });
 
-describe('G7: the step to the next voters', () => {
+describe('G7: the transition to the next voters', () => {
   const n04 = nodeName(4);
   const newcomer = { id: n04, publicKey: otherKey, address: '127.0.0.1:7004', nextKey: null };
   const nextKey = new Uint8Array(32).fill(8);

@@ -43,7 +43,7 @@ function silentOf(
 
 const good: Dead = { type: 'dead', silent: silentOf(n03, [n00, n01, n02]), ready: ready(n04) };
 
-test('G9: the dead voter and the standby change places', () => {
+test('G9: the dead voter and the standby swap roles', () => {
   expect(exchangeFault(present, good, at)).toBeNull();
   expect(exchanged(present, good, n01)).toEqual({
     ...present,
@@ -77,12 +77,12 @@ test.each<[string, Partial<Dead>, Partial<Configuration>, RegExp]>([
     {},
     /n04 has no links/u,
   ],
-])('G9: a node is not exchanged %s', (_, exchange, configuration, reason) => {
+])('G9: a node is not replaced %s', (_, exchange, configuration, reason) => {
   const fault = exchangeFault({ ...present, ...configuration }, { ...good, ...exchange }, at);
   expect(fault).toMatch(reason);
 });
 
-test('G9, execution 17: an attacker who cuts links can exchange only listed voters and standbys', () => {
+test('G9, execution 17: an attacker who cuts links can swap only listed voters and standbys', () => {
   const listed = [...present.voters, ...present.standbys].sort();
   let configuration = present;
   for (let round = 0; round < 12; round++) {
@@ -112,7 +112,7 @@ describe('G10: a convicted voter', () => {
   const strict: Configuration = { ...present, deadAfterMs: null, replacesConvicted: true };
   const after = exchanged(strict, exchange, n01);
 
-  test('G10, execution 22: loses its vote to a standby, and does not stand by itself', () => {
+  test('G10, execution 22: loses its vote to a standby, and does not become a standby', () => {
     expect(exchangeFault(strict, exchange, at)).toBeNull();
     expect(after).toEqual({
       ...strict,

@@ -1,6 +1,6 @@
 /**
- * Tests properties of plain Raft that operators rely on, in addition to the storm test. The simulator runs whole nodes,
- * with their disks and links.
+ * Tests properties of plain Raft that operators rely on, in addition to the test with random faults. The simulator runs
+ * whole nodes, with their disks and links.
  */
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
@@ -14,7 +14,7 @@ function follower({ nodes, leader }: Cluster): RaftNode {
   return nodes.find((node) => node !== leader) as RaftNode;
 }
 
-test('if Responses go to all nodes, they learn of the commit without the leader', () => {
+test('if Responses go to all nodes, followers learn of the commit without the leader', () => {
   const cluster = new Cluster(4, { responses: 'all' });
   const { id } = cluster.elect();
   cluster.passes = ({ message }) =>
@@ -84,7 +84,7 @@ describe('a leader', () => {
     for (const { ordered } of cluster.nodes) expect(ordered).toEqual([wanted]);
   });
 
-  test('hands over without a pause when it resigns, or goes on leading if no node takes over', () => {
+  test('hands over without a pause when it resigns, or keeps leading if no node takes over', () => {
     const cluster = new Cluster(5);
     for (const takesOver of [true, false]) {
       const old = cluster.elect();
@@ -112,7 +112,7 @@ test('a node that returns from a partition does not depose the leader', () => {
   for (const node of cluster.nodes) expect(node.core.status()).toMatchObject({ term, leader });
 });
 
-test('a node that hears a leader votes for no other one, so that a single node cannot depose it', () => {
+test('a node that has a live leader votes for no other one, so that a single node cannot depose it', () => {
   const cluster = new Cluster();
   const { id: leader, core } = cluster.elect();
   const [voter, other] = cluster.nodes.filter(({ id }) => id !== leader) as [RaftNode, RaftNode];
@@ -160,7 +160,7 @@ test('a successful election follows one without a winner', () => {
   }
 });
 
-test('without a leader, a node keeps requests up to its share, and refuses further ones', () => {
+test('without a leader, a node keeps requests up to its quota, and refuses further ones', () => {
   const cluster = new Cluster();
   const each = 1_000_000;
   const fit = Math.floor(cluster.configuration.parameters.capacityBytes / 3 / each);
@@ -172,7 +172,7 @@ test('without a leader, a node keeps requests up to its share, and refuses furth
   expect(cluster.node(1).core.status().pending).toBe(fit);
 });
 
-/** Plain Raft has no proofs of lies, so the node stops with the reason. */
+/** Plain Raft cannot prove misbehaviour, so the node halts and reports the reason. */
 test.each([
   ['two leaders of a term', 1, 1, /^Two nodes lead term 1: n2 and n3\. /u],
   ['another entry where one is committed', 2, 2, /has another entry at index 2/u],

@@ -144,7 +144,7 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
       checker.decided?.(node.id, [effect], () => node.core.status());
     if (effect.type === 'apply')
       for (const checker of this.#checkers) checker.committed?.(node.id, effect.entries);
-    // Plain Raft has no proofs of lies, so the node stops with the reason.
+    // Plain Raft cannot prove misbehaviour, so the node halts and reports the reason.
     if (effect.type === 'halt') node.crash();
   }
 
@@ -179,7 +179,7 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
     throw new Error('no leader');
   }
 
-  /** Makes a node leader by stopping the others' timers. Messages that may not pass are lost. */
+  /** Makes a node leader by stopping the others' timers. Messages that the filter rejects are lost. */
   promote(name: Name): RaftNode {
     const node = this.node(name);
     const { nodes } = this;

@@ -1,4 +1,4 @@
-/** Makes entries with the names of plain Raft. */
+/** Builds entries of plain Raft, which identifies an entry by index and term instead of a hash. */
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { nameEntry } from '../../../src/consensus/model/entry.ts';

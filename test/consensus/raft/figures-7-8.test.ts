@@ -54,7 +54,7 @@ describe('figure 7: when the leader at the top comes to power, any of (a–f) co
   });
 
   test.each(Object.keys(FOLLOWERS).map((name, i) => [name, i + 2] as const))(
-    'section 5.3: of (%s) it needs to be refused once at most',
+    'section 5.3: follower (%s) rejects its entries at most once',
     (_, number) => {
       const cluster = elected();
       cluster.run(200);
@@ -67,7 +67,7 @@ describe('figure 7: when the leader at the top comes to power, any of (a–f) co
 });
 
 describe('figure 8: a leader cannot determine commitment using log entries from older terms', () => {
-  /** (b): S1 has replicated an entry of term 2 to S2, and S5 has an entry of term 3 only itself. */
+  /** (b): S1 has replicated an entry of term 2 to S2, and only S5 has an entry of term 3. */
   const atB = (): Cluster => clusterWith([[1, 2], [1, 2], [1], [1], [1, 3]], [2, 2, 3, 3, 3]);
 
   /** (c): S1 is elected in term 4, and replicates its entry of term 2 to S3. */

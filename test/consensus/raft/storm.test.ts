@@ -1,10 +1,10 @@
-/** Tests plain Raft with random faults, slow stores and hand-overs. Figure 3 is checked after every step. */
+/** Tests plain Raft with random faults, slow stores and leadership transfers. Figure 3 is checked after every step. */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { storm } from '../tangaroa/storm.ts';
 import { Cluster } from './cluster.ts';
 
-/** The kinds of events in all storms. Without them, a run would prove little. */
+/** The kinds of events that occurred in all runs. A run without them would prove little. */
 const seen = new Set<string>();
 
 /** The seed decides the size of the cluster, and who receives Responses. */
@@ -17,7 +17,7 @@ function run(seed: number): void {
     if (random.chance(1, 4)) cluster.late.set(some(), []);
     if (random.chance(1, 8) && cluster.leader) cluster.resign(cluster.leader.id);
     cluster.queue.push(...cluster.queue.slice(0, random.below(10)));
-    // Machines are not synced, so a stopped one may have lost its last changes.
+    // State machines are not synced, so a stopped one may have lost its last changes.
     for (const { up, applied } of cluster.nodes)
       if (!up) applied.length = Math.max(0, applied.length - random.below(5));
   });
@@ -25,7 +25,7 @@ function run(seed: number): void {
   for (const { reports } of cluster.nodes) for (const report of reports) seen.add(report);
 }
 
-test('figure 3 holds at all times, and the cluster works after a storm', () => {
+test('figure 3 holds at all times, and the cluster works after the faults end', () => {
   for (let seed = 1; seed <= 20; seed++) run(seed);
   const wanted = ['elected', 'truncated', 'stepped-down', 'suspect', 'transfer-failed', 'load'];
   expect([...seen]).toEqual(expect.arrayContaining(wanted));

@@ -37,7 +37,7 @@ function read(frame: Uint8Array): string {
 /** Numbers of eight bytes each. */
 const long = (...numbers: readonly number[]): string =>
   numbers.map((number) => number.toString(16).padStart(16, '0')).join('');
-/** An entry's name is its index and its term. */
+/** Plain Raft identifies an entry by its index and its term. */
 const named = (index: number, of: number): string => long(0, 0, index, of);
 
 test.each<readonly [RaftMessage, string]>([

@@ -44,7 +44,7 @@ test('N1: a client that writes after the others have stopped does not wait for t
 });
 
 test.each([
-  // Otherwise clients that write now and then would wait, too, although entries are quick.
+  // Otherwise clients that write only occasionally would wait, too, although entries commit quickly.
   ['as long as the last entry took, if that is little', 5, 5],
   ['as long as the last entry took, if that is much', 80, 80],
   ['a quarter of the request timeout', 5_000, DEFAULT_PARAMETERS.requestTimeoutMs / 4],

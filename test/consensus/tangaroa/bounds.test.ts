@@ -1,4 +1,4 @@
-/** D5: a traitor can neither exhaust memory and disks, nor take the room of later leaders. */
+/** D5: a traitor can neither exhaust memory and disks, nor use up the capacity that later leaders need. */
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
@@ -55,7 +55,7 @@ test('D5: a voter accepts only a limited number of requests above its commit ind
   expect(accepted * limits.requestsPerBatchMax).toBe(limits.acceptAheadRequestsMax);
 });
 
-test('N4: a node keeps a limited number of Responses that it cannot place yet', () => {
+test('N4: a node keeps a limited number of Responses for entries that it does not have yet', () => {
   const p = new Puppets(2);
   const tally = new Tally([idOf(3)]);
   const chain = { onPath: () => false, committed: p.status.committed } as unknown as Chain;
@@ -71,7 +71,7 @@ test.each([
   'D5: in a cluster of %i, a chain of terms that commit nothing grows ever more slowly, but never stops',
   (size, perDoubling) => {
     const p = new Puppets(2, size);
-    // A quorum of n2, which has a core, and these voters.
+    // The quorum consists of n2, which is the core under test, and these voters.
     const quorum = Math.floor((size + Math.floor((size - 1) / 3)) / 2) + 1;
     const others = Array.from({ length: quorum }, (_, at) => at + 1).filter((voter) => voter !== 2);
     let [last, base, rotation] = [p.genesis, p.genesisBase, 0];
@@ -120,10 +120,11 @@ test.each([
   expect(proposed().length).toBeGreaterThan(1);
 });
 
-test('D5, N1: a leader cannot make a quorum accept so much that a later leader has no room for its first entry', () => {
+test('D5, N1: a leader cannot make a quorum accept so much that a later leader has no capacity for its first entry', () => {
   const p = new Puppets(2);
   const aheadMs = p.now.wallMs + p.configuration.parameters.clockDriftMs + 1_000;
-  // The traitor n1 leads term 1. Voters hold a batch from the future, and accept neither it nor anything above it.
+  // The traitor n1 leads term 1. Voters hold a batch with a future timestamp, and accept neither it nor anything above
+  // it.
   const opening = p.termEntry(1);
   const second = p.entry(opening, 1, { kind: 'batch', requests: [makeRequest()] }, aheadMs);
   const flood = p.above([opening, second], 82, MEGABYTES);
@@ -149,7 +150,7 @@ test('D5, N2: a leader that fills the memory for held entries blocks only its ow
   expect(p.status.role).toBe('leader');
 });
 
-test('E3, D5: a voter that keeps the log of a losing certificate has room for the winning chain', () => {
+test('E3, D5: a voter that keeps the log of a losing certificate has capacity for the winning chain', () => {
   const p = new Puppets(4);
   // The traitor n1 leads term 1. n4 prepares chain A, as much as a voter accepts.
   const top = acceptedOf(p, p.above([p.termEntry(1)], 61, MEGABYTES));
@@ -175,7 +176,7 @@ test('E3, D5: a voter that keeps the log of a losing certificate has room for th
   expect(p.status).toMatchObject({ term: 3, accepted: positionOf(third) });
 });
 
-test('D5: entries of a leader fill a limited room, and give way to entries that a certificate proves', () => {
+test('D5: entries of a leader use limited memory, and are evicted for entries that a certificate proves', () => {
   const p = new Puppets(2);
   const opening = p.termEntry(1);
   p.appends([opening]);
@@ -193,7 +194,7 @@ test('D5: entries of a leader fill a limited room, and give way to entries that 
   expect(p.status.committed).toEqual(positionOf(other[1]!));
 });
 
-test('D5, N3: a flood does not pile up in front of a disk that hangs', () => {
+test('D5, N3: a flood does not queue up without limit while the disk hangs', () => {
   const p = new Puppets(2);
   const opening = p.termEntry(1);
   p.appends([opening]);
@@ -205,7 +206,7 @@ test('D5, N3: a flood does not pile up in front of a disk that hangs', () => {
   p.hold(2);
   for (let i = 0; i < 3 * limits.heldEntriesMax; i++) p.appends([p.batch(opening)]);
   expect(stored).toBeLessThanOrEqual(2 * limits.heldEntriesMax);
-  // Once the disk writes, there is room again.
+  // Once the disk writes, the node has capacity again.
   p.sync(2);
   const before = stored;
   p.appends([p.batch(opening)]);

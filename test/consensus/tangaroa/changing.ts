@@ -26,7 +26,7 @@ export function epochsOf(cluster: Cluster, ...numbers: readonly number[]): reado
   return nodes.map(epochOf);
 }
 
-/** A cluster whose first leader is in office. */
+/** A cluster whose first leader has begun its term. */
 export function started(size = 4): Cluster {
   const cluster = new Cluster(size);
   cluster.run(200);
@@ -45,7 +45,7 @@ export function moveTo(cluster: Cluster, target: readonly number[], areThere = t
   cluster.change(1, changeOf(configuration, joint));
 }
 
-/** The change that turns back, and keeps the present voters. */
+/** The change that cancels a change of voters, and keeps the present ones. */
 export function backOf({ configuration }: TestNode): Change {
   const members = configuration.members.filter(({ id }) => configuration.voters.includes(id));
   return changeOf(configuration, { target: null, members });

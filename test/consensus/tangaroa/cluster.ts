@@ -1,6 +1,6 @@
 /**
  * A cluster of Tangaroa's cores. It trusts signatures, hash chains and the quorums of certificates, which the tests of
- * the crypto room check.
+ * the crypto module check.
  */
 import { createHash } from 'node:crypto';
 import { equalBytes } from '../../../src/base/bytes.ts';
@@ -95,7 +95,7 @@ export function signAs<S extends NodeStatement>(signer: NodeId, statement: S): S
 export function depsOf(self: NodeId): Omit<CoreDeps, 'proofOf'> {
   return {
     digest,
-    // The requests identify a batch.
+    // The requests are enough to identify a batch.
     encodeContent: (content) => {
       const requests = content.kind === 'batch' ? content.requests.map((one) => one.digest) : null;
       return new TextEncoder().encode(describe(requests ?? content));
@@ -151,7 +151,7 @@ export interface CoreOptions extends Pick<CoreDeps, 'awaitedBy'> {
   readonly noticesCopies?: boolean;
 }
 
-/** The tasks of a host for Tangaroa's core: it reads the disk, and serves other nodes from there. */
+/** Performs the host's tasks for Tangaroa's core: it reads the disk, and serves entries to other nodes. */
 export abstract class TangaroaCores extends Cores {
   readonly #options: CoreOptions;
   readonly #heardMs = new Map<string, number>();
@@ -244,7 +244,7 @@ export abstract class TangaroaCores extends Cores {
   }
 }
 
-/** G5: the proof that ended an epoch proves its entries. */
+/** G5: the proof that ended an epoch also proves the entries of that epoch. */
 function provenBy(proof: EpochProof, entries: readonly Entry[]): EntriesBody {
   const { entry, headers, certificate } = proof;
   const [certified] = certificate.headers;

@@ -8,7 +8,7 @@ import { backOf, changeOf, epochOf, epochsOf, started } from './changing.ts';
 import type { Cluster } from './cluster.ts';
 import { depsOf, idOf, makeConfiguration, makeRequest, signAs } from './cluster.ts';
 
-/** Voters n1 to `size`, and further nodes that stand by. */
+/** Voters n1 to `size`, and further nodes as standbys. */
 function standing(size = 4, standbys = 1, change: Partial<Configuration> = {}): Cluster {
   const cluster = started(size);
   const ids = Array.from({ length: standbys }, (_, i) => idOf(size + 1 + i));
@@ -37,7 +37,7 @@ function against(culprit: NodeId, epoch = 0, index = 2): EvidenceBody {
   return { culprit, ...about, first: said('a'), second: said('b') };
 }
 
-/** A node shows evidence to another one, which tells all. */
+/** A node sends evidence to another one, which forwards it to all. */
 function show(cluster: Cluster, body: EvidenceBody, to = 1): void {
   const from = idOf(to === 2 ? 3 : 2);
   cluster.post(from, idOf(to), depsOf(from).signBody({ kind: 'evidence', body }));
@@ -46,7 +46,7 @@ function show(cluster: Cluster, body: EvidenceBody, to = 1): void {
 const configurationOf = (cluster: Cluster, name = 1): Configuration =>
   cluster.node(name).configuration;
 
-test('G10: a standby takes the place of a convicted voter, which follows the log without a vote', () => {
+test('G10: a standby replaces a convicted voter, which follows the log without a vote', () => {
   const cluster = standing();
   show(cluster, against(idOf(4)));
   cluster.run(500);
@@ -68,7 +68,7 @@ test('G10: a standby takes the place of a convicted voter, which follows the log
 test('G10, execution 21: a convicted leader leads only until a standby is ready, whether or not it orders the entry', () => {
   const cluster = standing(4, 1, { first: idOf(4) });
   expect(cluster.leader?.id).toBe('n4');
-  // The leader seems to know of no standby that is ready.
+  // The leader does not learn that a standby is ready.
   cluster.passes = ({ to, message }) => to !== 'n4' || message.kind !== 'ready';
   show(cluster, against(idOf(4)));
   cluster.run(600);
@@ -78,7 +78,7 @@ test('G10, execution 21: a convicted leader leads only until a standby is ready,
   });
 });
 
-test('G10: without a standby that is ready, a convicted node keeps its vote and its turns', () => {
+test('G10: without a standby that is ready, a convicted node keeps its vote and its turns as candidate', () => {
   const cluster = standing(4, 1, { first: idOf(4) });
   cluster.crash(5);
   cluster.run(12_000);
@@ -107,7 +107,7 @@ test('G10, execution 23: at most f voters are replaced until an administrator ac
   expect(configurationOf(cluster)).toMatchObject({ epoch: 5, standbys: [] });
 });
 
-test('G10: a joint configuration comes first, and evidence counts again once it is turned back', () => {
+test('G10: a joint configuration takes precedence, and evidence counts again once the change is cancelled', () => {
   const cluster = standing();
   const present = configurationOf(cluster);
   cluster.change(1, changeOf(present, { target: [idOf(1), idOf(2), idOf(3)] }));
@@ -139,7 +139,7 @@ test('G10, execution 24: a standby that is convicted after its Ready replaces no
     .findLast(({ kind }) => kind === 'configuration');
   expect(proposed).toMatchObject({ reason: { ready: { signer: 'n5' } } });
   expect(epochsOf(cluster)).toEqual([1, 1, 1, 1, 1, 1]);
-  // C4: the client asks all nodes, and so the voters find the leader stalled.
+  // C4: the client sends its request to all nodes, so the voters suspect the leader as `stalled`.
   const request = makeRequest();
   for (const number of [1, 2, 3, 4]) cluster.propose(number, request);
   cluster.run(4_000);

@@ -1,6 +1,6 @@
 /**
- * A cluster of cores of either protocol, without links, disks or clocks. A test controls everything by the verbs of the
- * scenarios. A message stays under way until the test delivers it.
+ * A cluster of cores of either protocol, without links, disks or clocks. A test controls everything, with the same
+ * verbs as scenario files. A message stays in flight until the test delivers it.
  */
 import type { Core, Effect, Heard, Now } from '../../../src/consensus/core.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
@@ -13,7 +13,7 @@ import type { Verified } from '../../../src/consensus/model/verified.ts';
 import { TestNode } from './node.ts';
 
 export const TICK_MS = 20;
-/** The most deliveries before the test assumes an endless loop. */
+/** After this many deliveries, the test assumes an endless loop. */
 const DELIVERIES_MAX = 100_000;
 
 export interface Sent<M = PeerMessage> {
@@ -31,7 +31,7 @@ export function idOf(name: Name): NodeId {
   return typeof name === 'number' ? (`n${name}` as NodeId) : name;
 }
 
-/** Marks a value as verified, which only the crypto room does otherwise. */
+/** Marks a value as verified, which otherwise only the crypto module does. */
 export function trust<T>(value: T): Verified<T> {
   return value as Verified<T>;
 }
@@ -44,7 +44,7 @@ export abstract class Cores<
   readonly genesis: Entry;
   nodes: TestNode<M, C>[] = [];
   now: Now = { monotonicMs: 0, wallMs: 1_000_000 };
-  /** The messages under way, oldest first. */
+  /** The messages in flight, oldest first. */
   queue: Sent<M>[] = [];
   /** All messages that were ever sent. */
   readonly history: Sent<M>[] = [];
@@ -58,7 +58,7 @@ export abstract class Cores<
     this.genesis = genesis;
   }
 
-  // The tasks of a host for its core.
+  // Performs the host's recovery for a core.
 
   abstract recover(node: TestNode<M, C>): Recovered;
   abstract makeCore(node: TestNode<M, C>, recovered: Recovered): C;
@@ -70,7 +70,7 @@ export abstract class Cores<
   /** Passes a message to a node that wants it. */
   abstract receive(node: TestNode<M, C>, sent: Sent<M>): void;
 
-  /** G7, G9: the information from links about other nodes. */
+  /** G7, G9: the activity of peers, as the node's links observe it. */
   heard?(node: TestNode<M, C>): Heard;
 
   // Hooks for tests.
@@ -81,7 +81,7 @@ export abstract class Cores<
   /** Called with records that have become durable. */
   stored?(node: TestNode<M, C>, records: readonly StoreRecord[]): void;
 
-  /** Agreement. */
+  /** Checks that all nodes apply the same entry at each index. */
   applied({ id }: TestNode<M, C>, { header: { index }, hash }: Entry): void {
     const known = this.#committed.get(index);
     if (known !== undefined && known !== hash) throw new Error(`${id} forked at ${index}`);
@@ -143,19 +143,19 @@ export abstract class Cores<
     node.step({ type: 'drained', now: this.now });
   }
 
-  /** Delivers the selected messages that are under way now, in order. */
+  /** Delivers the selected messages that are in flight now, in order. */
   deliver(what: Filter<M> = () => true): void {
     for (const sent of this.drop(what)) this.#give(sent);
   }
 
-  /** Drops the selected messages that are under way, and returns them. */
+  /** Drops the selected messages that are in flight, and returns them. */
   drop(what: Filter<M> = () => true): readonly Sent<M>[] {
     const taken = new Set(this.queue.filter(what));
     this.queue = this.queue.filter((sent) => !taken.has(sent));
     return [...taken];
   }
 
-  /** Cuts all links between the sides. Nodes that are on no side form one more. */
+  /** Cuts all links between the sides. Nodes that are not listed form another side. */
   partition(...sides: readonly (readonly Name[])[]): void {
     this.#sides = sides.map((side) => side.map(idOf));
     this.drop(({ from, to }) => this.#isCut(from, to));
@@ -185,7 +185,7 @@ export abstract class Cores<
       this.#coreOf(to)?.step({ type: 'connected', now: this.now, peer: idOf(peer) });
   }
 
-  /** Delivers until nothing is under way. */
+  /** Delivers messages until none is in flight. */
   settle(): void {
     for (let i = 0; i < DELIVERIES_MAX; i++) {
       const sent = this.queue.shift();

@@ -69,7 +69,7 @@ test('E2, E4: a candidate shows its suspicion certificate again, even if a trait
   const [first] = p.chain(1, 1) as [Entry];
   p.appends([first]);
   p.enters(2);
-  // The traitor n4 saw the votes of n1 and n3, which are still under way, and makes a bundle of them and its own.
+  // The traitor n4 saw the votes of n1 and n3, which are still in flight, and makes a bundle of them and its own.
   const term = { type: 'bundle', bundle: p.bundle(2, p.genesisBase, [1, 3, 4]) } as const;
   p.tell(4, p.body(4, { kind: 'proof', body: { term, commit: null } }));
   p.refuses(3, 2, p.certificate('prepare', [first]));
@@ -138,7 +138,7 @@ test("E3: each voter's vote counts once for the base that it names, and refusals
   expect(p.status.role).toBe('leader');
 });
 
-test('E3: a candidate heeds one refusal of each voter, and fetches the log of an honest one even if a traitor names a log that nobody has', () => {
+test('E3: a candidate acts on one refusal of each voter, and fetches the log of an honest one even if a traitor names a log that nobody has', () => {
   const p = new Puppets(2);
   p.enters(2);
   const entries = p.chain(1, 8);
@@ -153,7 +153,7 @@ test('E3: a candidate heeds one refusal of each voter, and fetches the log of an
   expect(asked).toEqual([positionOf(p.genesis), positionOf(entries[0]!)]);
 });
 
-test('E4: the first entry of a term is of kind `term`, contains the vote bundle, and stands right above the base', () => {
+test('E4: the first entry of a term is of kind `term`, contains the vote bundle, and directly follows the base', () => {
   const p = new Puppets(2);
   p.enters(2);
   p.votes([3, 4], 2);
@@ -279,10 +279,10 @@ test('E7: a base that is off the chain of the other bundle is no proof of a fork
   // accepted B in term 3.
   const a = p.termEntry(2, root, p.baseOn(root));
   const b = p.above([p.termEntry(3, root, p.baseOn(root))], 2);
-  // In term 4 it asks with both bases, and is elected with both. n2 hears of A …
+  // In term 4 it asks with both bases, and is elected with both. n2 receives the chain above A.
   p.appends([p.termEntry(4, a, p.baseOn(a, [2, 3, 4]))]);
   expect(p.status).toMatchObject({ term: 4, leader: 'n4' });
-  // … and the others commit above B, of which n2 gets a part.
+  // The other nodes commit the chain above B, of which n2 gets a part.
   const top = p.termEntry(4, b[1], p.baseOn(b[1]!));
   const commit = p.certificate('commit', [top]);
   p.shows(3, commit);

@@ -42,7 +42,7 @@ test('G6, execution 12: every node enters the next epoch, whose first leader ord
   for (const { ordered } of cluster.nodes) expect(ordered).toEqual([before, ...after]);
 });
 
-test('G5, M5: a node that was away follows through every epoch', () => {
+test('G5, M5: a node that was offline catches up through every epoch', () => {
   const cluster = started();
   cluster.crash(4);
   for (const first of [2, 3, 1]) {
@@ -66,7 +66,7 @@ test('S1, G3: voters suspect a leader that ignores a change as `stalled`', () =>
   expect(epochsOf(cluster)).toEqual([1, 1, 1, 1]);
 });
 
-test('G6: a crash during the step to the next epoch loses nothing', () => {
+test('G6: a crash during the transition to the next epoch loses nothing', () => {
   const cluster = started();
   const before = cluster.propose(1);
   cluster.change(1, changeOf(cluster.configuration));
@@ -191,7 +191,7 @@ describe('G7: a joint epoch', () => {
     expectServing(cluster, NEXT, 1_000);
   });
 
-  test('G1, execution 6: does not stop the cluster while the new nodes are missing, and a change turns back', () => {
+  test('G1, execution 6: does not stop the cluster while the new nodes are missing, and can be cancelled', () => {
     const cluster = started();
     moveTo(cluster, NEXT, false);
     cluster.run(3_000);
@@ -202,10 +202,10 @@ describe('G7: a joint epoch', () => {
     expect(epochsOf(cluster)).toEqual([2, 2, 2, 2]);
   });
 
-  test('G1, execution 2: ends by the decision of the present voters alone, so none of them can still turn back', () => {
+  test('G1, execution 2: ends by the decision of the present voters alone, so none of them can still cancel it', () => {
     const cluster = moving();
     let step = Infinity;
-    // The next voters fail once the step is proposed, and only the leader sees that it commits.
+    // The next voters fail once the transition is proposed, and only the leader sees that it commits.
     cluster.passes = ({ from, to, message }) => {
       if (message.kind === 'append-entries' && message.signed.statement.epoch === 1)
         step = message.entries.find(endsEpoch)?.header.index ?? step;
@@ -234,7 +234,7 @@ describe('G7: a joint epoch', () => {
     ],
     [
       // Other nodes cannot distinguish whether the leader ignores every Ready, or a new node hides its own from it.
-      'execution 15: the leader hears of no node that is ready',
+      'execution 15: the leader receives no Ready',
       (cluster: Cluster) =>
         (cluster.passes = ({ to, message }) => to !== 'n1' || message.kind !== 'ready'),
     ],
@@ -325,7 +325,7 @@ describe('G8: a removed node', () => {
     moveTo(cluster, NEXT);
     runAndLeave(1_000);
     expect(new Set(epochsOf(cluster))).toEqual(new Set([1]));
-    // The next voters report that they are ready, and then hear nothing more from the present ones.
+    // The next voters report that they are ready, and then receive nothing more from the present ones.
     cluster.passes = ({ from, to }) => !isNext(to) || isNext(from);
     const newest = cluster.propose(1);
     runAndLeave(3_000);

@@ -39,7 +39,7 @@ function toldTo(p: Puppets, node: number): readonly number[] {
 
 const HEARTBEAT_MS = new Puppets(1).configuration.parameters.heartbeatIntervalMs;
 
-test('V4: a node sends evidence to all peers once, and neither verifies nor passes on what it knows', () => {
+test('V4: a node sends evidence to all peers once, and neither verifies nor forwards what it knows', () => {
   const p = holding(7);
   const [body] = p.status.evidence as [EvidenceBody];
   expect([1, 3, 4].map((node) => toldTo(p, node))).toEqual([[7], [7], [7]]);
@@ -72,7 +72,7 @@ test('V4, D1: when a link comes up, the peer gets all evidence, one piece per he
   expect([1, 3].map((node) => toldTo(p, node))).toEqual([[], [5, 6, 7]]);
 });
 
-test('V4: a link that comes up again and again gets no more evidence at once, and continues where it stopped', () => {
+test('V4: a flapping link gets no more evidence at once, and continues where it stopped', () => {
   const p = holding(5, 6, 7);
   p.forget();
   for (let round = 0; round < 4; round++) {
@@ -100,7 +100,7 @@ test('V4, G6: a peer that lost evidence while it changed to the next epoch gets 
   ]);
 });
 
-test('V4: evidence against one node takes no room of evidence against another', () => {
+test('V4: evidence against one node does not displace evidence against another', () => {
   const p = new Puppets(2, 7);
   const max = limits.evidencePerCulpritMax;
   for (let i = 1; i <= 3 * max; i++) pass(p, 4, gathered(p, 5, i));
@@ -148,7 +148,7 @@ function gossip(seed: number): Cluster {
   return cluster;
 }
 
-test('V4: despite losses, every node gets each piece of evidence, or eight others against the same node; then the exchange ends', () => {
+test('V4: despite losses, every node gets each piece of evidence, or eight others against the same node; then the gossip ends', () => {
   let pieces = 0;
   for (let seed = 1; seed <= 6; seed++) {
     const cluster = gossip(seed);

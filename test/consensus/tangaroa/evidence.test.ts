@@ -13,7 +13,7 @@ import type { Signatures } from '../../../src/crypto/signatures.ts';
 import { digest, idOf, makeRequest, trust } from './cluster.ts';
 import { Puppets } from './puppets.ts';
 
-/** The check of the crypto room, with signatures that are all valid. */
+/** The signature checker of the crypto module, for which all signatures are valid. */
 const SIGNED = { keyring: { epoch: 0 }, digest, testimony: () => null } as unknown as Signatures;
 
 /** The nodes that the node convicts, with evidence that anybody can check. */
@@ -178,7 +178,7 @@ test('V5: a node compares statements only within a term', () => {
 
 test('V5: a node remembers the indexes that a signer named last', () => {
   const p = new Puppets(2);
-  // Passes on a Response whether or not M6 would check it.
+  // Delivers a Response whether or not M6 would verify it.
   const hear = (from: number, index: number, hash: string): void =>
     p.step({
       type: 'received',
@@ -232,13 +232,13 @@ test('S1, V1: a new contradiction deposes a leader even if there is enough evide
   expect(p.wishes).toEqual(['3 rogue']);
 });
 
-test('V5: within its limits, the witness finds the same contradictions as one with unlimited memory, and proves them', () => {
+test('V5: within its limits, the equivocation detector finds the same contradictions as one with unlimited memory, and proves them', () => {
   for (let seed = 1; seed <= 12; seed++) {
     const random = new Random(seed);
     const p = new Puppets(2);
     const trunk = p.chain(1, 400);
     const witness = new Witness();
-    // The leader sends one chain in pieces, leaves some out, and repeats others.
+    // The leader sends one chain in parts, omits some, and repeats others.
     let newest = 1;
     const said = new Map<number, number>();
     for (let step = 0; step < 120; step++) {

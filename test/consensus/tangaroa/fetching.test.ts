@@ -45,7 +45,7 @@ test.each([
   const entries = p.chain(1, 6);
   const { signed: leader } = p.append(1, 1, entries);
   p.appends(entries.slice(0, 2));
-  // The traitor n1 names a false head only to n4, while n2 and n3 go on with the leader.
+  // The traitor n1 names a false head only to n4, while n2 and n3 continue to follow it.
   p.responds([2, 3], entries[5]!);
   p.serving(
     20_000,
@@ -72,7 +72,7 @@ test('F2: a node does not fetch everything from a traitor that sends one entry a
   expect(p.status.committed).toEqual(positionOf(entries.at(-1)!));
 });
 
-test('F3: a peer that does not answer costs none of the entries that other peers have served', () => {
+test('F3: a peer that does not answer does not make the node lose entries that other peers have served', () => {
   const p = new Puppets(2);
   // n2 missed the entries that the honest n1 has in flight. n1 and n3 serve them, and the traitor n4 names entries that
   // no node has.
@@ -105,7 +105,7 @@ test('F3: a node does not ask a peer again for entries committed since its last 
   expect(p.sent('fetch-entries').at(-1)?.body.from).toBe(entries[6]!.header.index);
 });
 
-test('D5: a node whose disk hangs does not ask endlessly, and goes on when the disk writes again', () => {
+test('D5: a node whose disk hangs does not ask endlessly, and continues when the disk writes again', () => {
   const p = new Puppets(4);
   const entries = p.chain(1, 2_300);
   const newest = p.certificate('commit', entries.slice(-1), [1, 2, 3]);
@@ -171,8 +171,8 @@ test('F4, M6: unrequested Entries are verified only if they bring something new,
     });
   const made = answer({ entries: p.above(entries.slice(0, 1), 9, 1_000_000).slice(1) });
   const right = answer({ entries: entries.slice(1), leader });
-  // A node checks the answer to an open question if it comes over the link of the peer that it asked, and a correct one
-  // even if it is late.
+  // A node checks the answer to a pending fetch if it comes over the link of the peer that it asked. It checks a
+  // correct answer even if it is late.
   expect(p.sentTo('fetch-entries')).toEqual([idOf(1)]);
   expect([p.wants(made), p.wants(made, idOf(3))]).toEqual([true, false]);
   while (p.sentTo('fetch-entries').at(-1) === idOf(1)) p.run(20);

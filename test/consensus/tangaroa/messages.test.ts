@@ -69,7 +69,7 @@ test('M3: a voter repeats its newest Response if an entry waits from one heartbe
   cluster.propose(1);
   cluster.settle();
   const said = cluster.sentBy(2, 'append-entries-response').length;
-  // One heartbeat has come since the entry, so its Responses may still be under way.
+  // One heartbeat has come since the entry, so its Responses may still be in flight.
   cluster.run(100);
   expect(cluster.sentBy(2, 'append-entries-response')).toHaveLength(said);
   cluster.run(100);
@@ -168,7 +168,7 @@ test('M5, M6: a node rarely asks about entries of a later term, because its cand
   p.appends(entries.slice(1));
   expect(p.sentTo('append-entries-response')).toEqual([idOf(4)]);
   expect([flood(), flood()]).toEqual([false, false]);
-  // A message that proves the term, or brings more entries, is always news.
+  // A message that proves the term, or brings more entries, is always verified.
   expect(p.wants(p.append(4, 4, entries))).toBe(true);
   const commit = p.certificate('commit', entries.slice(1, 2));
   expect(p.wants(p.append(4, 4, entries.slice(1), { commit }))).toBe(true);
@@ -218,7 +218,7 @@ test('M6: while a Response waits for its entries, lower ones of the same voter a
   const p = new Puppets(2);
   const entries = p.chain(1, 6);
   const at = (index: number): Entry => entries[index - 2] as Entry;
-  // The node has none of these entries yet. A follower that lags hears of far more than it can place.
+  // The node has none of these entries yet. A lagging follower receives Responses for many more entries than it has.
   p.responds([3], at(5), at(3));
   expectWanted(p, [
     ['again', p.response(3, 1, at(5), at(3)), false],
@@ -255,7 +255,7 @@ test('M6, N2: one Response per heartbeat interval for entries beyond the limit i
   expect(p.sent('fetch-entries').at(-1)?.body.head).toEqual(positionOf(above));
 });
 
-test('M6, S4: a node verifies no Forward of a voter, or of a client, whose share is full', () => {
+test('M6, S4: a node verifies no Forward of a voter, or of a client, whose quota is used up', () => {
   const p = new Puppets(1);
   p.run(20);
   const share = p.configuration.parameters.capacityBytes / 4;
@@ -279,8 +279,8 @@ test('M6, S4: a node verifies no Forward of a voter, or of a client, whose share
   for (let i = 0; i < 40; i++) p.tell(4, forward(4, ['bb', megabyte]));
   expect(p.status.pendingBytes).toBeLessThanOrEqual(share);
   expect(p.wants(forward(4, ['cc', megabyte]))).toBe(false);
-  // It does not verify Forwards of other voters that this voter passes on either, because these would count in its own
-  // share, too.
+  // The node does not verify Forwards of other voters that this voter relays either, because these would also count
+  // against this voter's quota.
   expect(p.wants(forward(2, ['cc', megabyte]), idOf(4))).toBe(false);
   expect(p.wants(forward(2, ['cc', megabyte]))).toBe(true);
 });

@@ -84,7 +84,7 @@ export class TestNode<
   readonly #cluster: Cores<M, C>;
   #pending: Of<'store'>[] = [];
   #held: Of<'send', M>[] = [];
-  /** G6: the next core starts from this, once the writes of the last one are durable. */
+  /** G6: the next core starts from this state, once the writes of the previous core are durable. */
   #successor: Recovered | null = null;
 
   constructor(id: NodeId, cluster: Cores<M, C>, publicKey: Uint8Array | null = null) {
@@ -110,7 +110,7 @@ export class TestNode<
   }
 
   /**
-   * Loses everything that was not durable. The first `written` writes under way become durable, but the core does not
+   * Loses everything that was not durable. The first `written` pending writes become durable, but the core does not
    * learn this.
    */
   crash(written = 0): void {

@@ -8,7 +8,7 @@ import { NONE } from '../../../src/consensus/model/position.ts';
 import { Cluster, makeRequest, trust } from './cluster.ts';
 import { Puppets } from './puppets.ts';
 
-/** A cluster whose first leader is in office. */
+/** A cluster whose first leader has begun its term. */
 function started(eagerEntries?: number): Cluster {
   const cluster = new Cluster(4, eagerEntries === undefined ? {} : { eagerEntries });
   cluster.run(200);
@@ -98,7 +98,7 @@ test('N2: in a term, a voter never accepts another entry at an accepted index, n
   expect(p.responses.map(({ accepted }) => accepted)).toEqual([last]);
 });
 
-test("N2: an entry from the future waits until the voter's clock gets there, and does not make its leader `rogue`", () => {
+test("N2: an entry with a future timestamp waits until the voter's clock reaches it, and does not make its leader `rogue`", () => {
   const p = new Puppets(2);
   const first = p.termEntry(1);
   const aheadMs = p.now.wallMs + p.configuration.parameters.clockDriftMs + 100;
@@ -110,7 +110,7 @@ test("N2: an entry from the future waits until the voter's clock gets there, and
   expect(p.wishes).toEqual([]);
 });
 
-test('N2: a voter keeps entries from the future when earlier ones commit', () => {
+test('N2: a voter keeps entries with future timestamps when earlier ones commit', () => {
   const p = new Puppets(2);
   const first = p.termEntry(1);
   p.appends([first]);
@@ -198,7 +198,7 @@ test('C7: a voter has prepared an entry, and may answer clients, once the certif
   expect(node.prepared).toMatchObject([{ term: 1, entries: [{ header: { index: 3 } }] }]);
 });
 
-describe('N3: if nobody waits for the commit, the news that an entry is prepared', () => {
+describe('N3: if no client waits for the commit, the Response that an entry is prepared', () => {
   const committed = (cluster: Cluster): readonly number[] =>
     cluster.nodes.map((node) => node.core.status().committed.index);
   const begun = (): Cluster => {
@@ -211,7 +211,7 @@ describe('N3: if nobody waits for the commit, the news that an entry is prepared
     return cluster;
   };
 
-  test('goes out with the next entry, which does not wait for it (N1)', () => {
+  test('is sent with the next entry, which does not wait for it (N1)', () => {
     const cluster = begun();
     const before = cluster.sentBy(2, 'append-entries-response').length;
     cluster.propose(1);
@@ -221,7 +221,7 @@ describe('N3: if nobody waits for the commit, the news that an entry is prepared
     expect(cluster.sentBy(2, 'append-entries-response')).toHaveLength(before + 3);
   });
 
-  test('goes out at once to a voter that waits, and to the others after a tick', () => {
+  test('is sent at once to a voter that waits, and to the others after a tick', () => {
     const waiting = new Set(['n3' as NodeId]);
     const cluster = new Cluster(4, { eagerEntries: 1, awaitedBy: () => waiting });
     cluster.run(200);
@@ -229,13 +229,13 @@ describe('N3: if nobody waits for the commit, the news that an entry is prepared
     cluster.propose(1);
     cluster.settle();
     expect(committed(cluster)).toEqual([2, 2, 3, 2]);
-    // The voter tells three others that it has accepted the entry, and one of them that it has prepared it.
+    // The voter reports to three peers that it has accepted the entry, and to one of them that it has prepared it.
     expect(cluster.sentBy(2, 'append-entries-response')).toHaveLength(before + 4);
     cluster.run(40);
     expect(committed(cluster)).toEqual([3, 3, 3, 3]);
   });
 
-  test('goes out after a tick', () => {
+  test('is sent after a tick', () => {
     const cluster = begun();
     cluster.run(20);
     expect(committed(cluster)).toEqual([2, 2, 2, 2]);
@@ -243,7 +243,7 @@ describe('N3: if nobody waits for the commit, the news that an entry is prepared
     expect(committed(cluster)).toEqual([3, 3, 3, 3]);
   });
 
-  test('goes out as soon as a client reads', () => {
+  test('is sent as soon as a client reads', () => {
     const cluster = begun();
     for (const node of cluster.nodes) node.step({ type: 'read', now: cluster.now });
     cluster.settle();

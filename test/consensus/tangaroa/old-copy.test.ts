@@ -15,7 +15,7 @@ function started(): Cluster {
   return cluster;
 }
 
-/** Copies a node's disk, and returns a function that puts the copy back. */
+/** Copies a node's disk, and returns a function that restores the copy. */
 function copyOf({ disk, applied }: TestNode): (node: TestNode) => void {
   const { entries, evidence, proofs } = disk;
   const own = { entries: new Map(entries), evidence: [...evidence], proofs: [...proofs] };

@@ -6,10 +6,10 @@ import { Puppets } from './puppets.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** Whether a voter in `term` accepts a write that is `ageMs` old, after an hour without any. */
+/** Whether a voter in `term` accepts a write that is `ageMs` old, after an hour without writes. */
 function isAccepted(ageMs: number, term = 1): boolean {
   const p = new Puppets(4);
-  // The terms before fail one after another.
+  // The earlier terms fail one after another.
   for (let each = 1; each < term; each++)
     p.appends([p.entry(p.genesis, each, { kind: 'term', bundle: p.bundle(each) }, p.now.wallMs)]);
   const first = p.entry(p.genesis, term, { kind: 'term', bundle: p.bundle(term) }, p.now.wallMs);

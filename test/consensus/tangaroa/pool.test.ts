@@ -49,7 +49,7 @@ test('S4: clients take turns, and each batch continues where the last one ended'
   ]);
 });
 
-test("S4: a pool keeps a limited number of one client's requests from each voter, so other clients find room", () => {
+test("S4: a pool keeps a limited number of one client's requests from each voter, so that it has capacity for other clients", () => {
   const pool = poolOf();
   const max = limits.pendingPerClientMax;
   const wanted = requestOf('flood', max + 1);
@@ -58,7 +58,7 @@ test("S4: a pool keeps a limited number of one client's requests from each voter
     expect(pool.add(requestOf('flood', first), SELF, 0)).toBe(true);
   expect(pool.add(requestOf('flood', max + 2), SELF, 0)).toBe(false);
   expect(pool.add(requestOf('other', 1), SELF, 0)).toBe(true);
-  // The pool keeps a request that another voter forwarded, although its client finds no room here.
+  // The pool keeps a request that another voter forwarded, although its client has used up its quota at this node.
   expect(pool.add(wanted, SELF, 0)).toBe(false);
   expect(pool.nextBatch(TERM)).toContain(wanted);
   const more = Array.from({ length: max + 9 }, (_, i) => requestOf('flood', 2 * max + i));
@@ -181,14 +181,14 @@ describe('C2, L2: an executed request', () => {
     expect([pool.size, pool.sizes['numbers']]).toEqual([0, 1]);
   });
 
-  test('a void request tells how far the client has acknowledged, and uses no number', () => {
+  test('a void request reports how far the client has acknowledged, and uses no sequence number', () => {
     const pool = poolOf();
     pool.executed(executed(requestOf('a', 5), 3, 0));
     expect(news(pool, 3, 4, 5)).toEqual([false, true, true]);
     expect(pool.sizes).toMatchObject({ sessions: 1, numbers: 0 });
   });
 
-  test('counts for its session only, and is forgotten for the sessions that were used longest ago', () => {
+  test('counts for its session only, and is forgotten for the least recently used sessions', () => {
     const pool = poolOf();
     const sessions = ['x', 'y', undefined];
     for (const session of sessions) pool.add(requestOf('a', 3, 100, session), SELF, 0);

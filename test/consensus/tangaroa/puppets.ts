@@ -1,6 +1,7 @@
 /**
- * One core under test. The other voters are puppets, which send what a test wants, with the verbs that traitors have in
- * scenarios: `appends`, `responds`, `suspects` … The core gets their messages at once if it wants them (M6).
+ * One core under test. The other voters are scripted peers, or puppets: they send what a test specifies, with the verbs
+ * that traitors have in scenario files (`appends`, `responds`, `suspects` …). The core gets their messages at once if
+ * it would verify them (M6).
  */
 import type { CoreStatus, Input } from '../../../src/consensus/core.ts';
 import type {
@@ -115,7 +116,7 @@ export class Puppets extends Cluster {
     return this.sent('append-entries-response').map(({ signed }) => signed.statement);
   }
 
-  /** The terms that the core wanted, and the reasons, such as `2 silent`. */
+  /** The terms that the core asked for, and the reasons, such as `2 silent`. */
   get wishes(): readonly string[] {
     const said = this.sent('suspect').map(({ signed }) => signed.statement);
     return said.map(({ wanted, reason }) => `${wanted} ${reason}`);
@@ -165,8 +166,7 @@ export class Puppets extends Cluster {
   }
 
   /**
-   * These entries, and batches above the last one, until there are `count`. If given, each batch has a payload of
-   * `bytes`.
+   * Extends these entries with batches until there are `count`. Each batch has a payload of `bytes`, if that is given.
    */
   above(entries: readonly Entry[], count: number, bytes?: number): readonly Entry[] {
     const chain = [...entries];
@@ -321,7 +321,7 @@ export class Puppets extends Cluster {
     for (const voter of voters) this.tell(voter, this.suspect(voter, wanted));
   }
 
-  /** All puppets want the term, so the core enters it. */
+  /** All puppets ask for the term, so the core enters it. */
   enters(wanted: number): void {
     for (const id of this.ids) if (id !== this.self.id) this.suspects([id], wanted);
   }

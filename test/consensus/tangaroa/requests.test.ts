@@ -16,7 +16,7 @@ test('C2: a node neither keeps nor orders an executed request again, but answers
   expect(p.status.pending).toBe(1);
 });
 
-test('S4: a node answers `overloaded` to a request beyond the share, and starts no timer', () => {
+test("S4: a node answers `overloaded` to a request beyond the client's quota, and starts no timer", () => {
   const p = new Puppets(2);
   const share = p.configuration.parameters.capacityBytes / 4;
   const megabyte = 1_000_000;
@@ -63,7 +63,7 @@ describe("S4, L2: a follower's waiting requests", () => {
     return { p, requests: new Set(requests) };
   }
 
-  test('go out again in turn, one message at a time, and new ones do not wait for them', () => {
+  test('are forwarded again in turn, one message at a time, and new ones do not wait for them', () => {
     const { p, requests } = waiting();
     for (let repeats = 1; repeats <= requests.size / REPEATED_FORWARD.requests; repeats++) {
       p.run(againMs);
@@ -75,7 +75,7 @@ describe("S4, L2: a follower's waiting requests", () => {
     expect([...forwarded(p)]).toEqual([late.digest]);
   });
 
-  test('go out again no faster if they are large', () => {
+  test('are not forwarded again faster if they are large', () => {
     const p = follower();
     const large = 4 * REPEATED_FORWARD.bytes;
     for (const client of ['aa', 'bb']) p.requested(makeRequest(client, undefined, large));
@@ -86,7 +86,7 @@ describe("S4, L2: a follower's waiting requests", () => {
     }
   });
 
-  test('all go out again at once when the link to the leader comes up, but not another link', () => {
+  test('are all forwarded again at once when the link to the leader comes up, but not when another link does', () => {
     const { p, requests } = waiting();
     p.connect(2, 3);
     p.run(100);

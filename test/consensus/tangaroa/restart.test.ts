@@ -66,8 +66,8 @@ test('V3: the range in which a voter must stay silent survives a restart, even i
   p.appends(a);
   expect(p.responses.at(-1)?.accepted.index).toBe(7);
   p.crash(2);
-  // The node named A at 7, changed to B at 3 because of a certificate, and then accepted C at 4 in silence. Its disk
-  // has all of this.
+  // The node named A at 7, changed to B at 3 because of a certificate, and then accepted C at 4 without sending a
+  // Response. Its disk has all of this.
   const { disk, applied } = p.self;
   disk.accepted = { ...disk.accepted!, position: positionOf(c), silentUpTo: 7 as LogIndex };
   disk.entries.clear();

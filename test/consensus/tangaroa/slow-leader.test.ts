@@ -6,7 +6,7 @@ import { idOf, signAs } from './cluster.ts';
 import { TICK_MS } from './cores.ts';
 import { Puppets } from './puppets.ts';
 
-/** A leader that is always late fills its debt in four thirds of the request timeout. */
+/** A leader that is always late reaches the limit of its accumulated delay in four thirds of the request timeout. */
 const DEBT_MS = 1_600;
 
 /** The core of n4, which follows n1. All links take 2 ms, so the limit is 31 ms. */
@@ -96,7 +96,7 @@ describe('S5', () => {
     ['within the limit', { 1: 31 }],
     ['as distant as the quorum', { 1: 300, 2: 100, 3: 100 }],
     ['needed for the quorum', { 1: 300, 2: null }],
-  ] as const)('a leader stays that is %s', ([, roundTripsMs]) => {
+  ] as const)('a leader is not suspected if it is %s', ([, roundTripsMs]) => {
     const p = new Follower();
     Object.assign(p.roundTripsMs, roundTripsMs);
     p.follow(2 * DEBT_MS);
@@ -110,7 +110,7 @@ describe('S5', () => {
     expect(p.wishes).toEqual([]);
   });
 
-  test('one missing Response of the leader is no reason, but a disk that stays slow is', () => {
+  test('one missing Response of the leader causes no suspicion, but a disk that stays slow does', () => {
     const p = new Follower();
     const withoutLeader = (): void => p.commits(p.batch(p.last), [2, 3]);
     withoutLeader();
@@ -129,7 +129,7 @@ describe('S5', () => {
     expect(p.wants(late)).toBe(false);
   });
 
-  test('a busy leader stays, but only while it is busy', () => {
+  test('a busy leader is not suspected, but only while it is busy', () => {
     const p = new Follower();
     p.roundTripsMs[1] = 500;
     // With three peers, these are 6 Mbit/s.
@@ -145,7 +145,7 @@ describe('S5', () => {
     expect(p.wishes).toEqual(['2 stalled']);
   });
 
-  test('a voter that lacks entries which f+1 others have prepared does not judge', () => {
+  test('a voter that lacks entries which f+1 others have prepared does not suspect the leader as slow', () => {
     const p = new Follower();
     p.roundTripsMs[1] = 500;
     const missing = p.batch(p.last);
@@ -154,7 +154,7 @@ describe('S5', () => {
     expect(p.wishes).toEqual([]);
   });
 
-  test('the limit doubles after a slow leader, and halves only when the next one keeps the lower limit', () => {
+  test('the limit doubles after a slow leader, and halves only when the next one meets the lower limit', () => {
     const p = new Follower();
     for (const voter of [2, 3]) p.tell(voter, p.suspect(voter, 2, 'stalled'));
     const base = p.baseOn(p.last);

@@ -41,6 +41,10 @@ test('D1, N2, N4, S3: all nodes execute the same requests, and all of them', () 
   fc.assert(fc.property(seeds, fc.constantFrom(1, 3, 4, 4, 5, 7), run), { numRuns: 10 });
 });
 
-test('the same for many seeds', { tags: 'long', timeout: 600_000 }, () => {
-  fc.assert(fc.property(seeds, fc.integer({ min: 1, max: 7 }), run), { numRuns: 100 });
-});
+test(
+  'D1, N2, N4, S3: all nodes execute all requests in the same order, for many seeds',
+  { tags: 'long', timeout: 600_000 },
+  () => {
+    fc.assert(fc.property(seeds, fc.integer({ min: 1, max: 7 }), run), { numRuns: 100 });
+  },
+);

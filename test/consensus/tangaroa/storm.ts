@@ -6,8 +6,8 @@ import type { Cores } from './cores.ts';
 import type { TestNode } from './node.ts';
 
 /**
- * Plays rounds of faults, and calls `everyRound` after each. Then it ends all faults, and every node has to execute
- * everything that any node has executed, and a new request of each node.
+ * Runs rounds of faults, and calls `everyRound` after each. Then it ends all faults. Every node must then execute
+ * everything that any node has executed, and a new request from each node.
  */
 export function storm<M extends { readonly kind: string }, C extends Core<M>>(
   cluster: Cores<M, C> & { propose(to: number): Hash },

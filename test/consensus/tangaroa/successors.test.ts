@@ -1,4 +1,6 @@
-/** Tests with one core and puppets which ends of an epoch a voter accepts (G2, G7, G9), and how it follows (G5). */
+/**
+ * Tests with one core and scripted peers which ends of an epoch a voter accepts (G2, G7, G9), and how it follows (G5).
+ */
 import { expect, test } from 'vitest';
 import type { Reason } from '../../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
@@ -48,8 +50,8 @@ test('G2, G5, execution 10: `term` entries above the last entry of an epoch may 
   const [proof] = p.self.disk.proofs as [EpochProof];
   expect(proof.headers).toEqual([between.header]);
 
-  // A node that also lacks the last entry gets the entries up to it, or further. Its stored proof has to convince
-  // others.
+  // A node that also lacks the last entry gets the entries up to it, or further. The proof that it stores must be valid
+  // for other nodes.
   for (const [held, served] of [
     [[opening, last], []],
     [[], [opening, last]],
@@ -58,7 +60,7 @@ test('G2, G5, execution 10: `term` entries above the last entry of an epoch may 
     const lacks = new Puppets(4);
     if (held!.length > 0) lacks.appends(held!);
     lacks.tell(2, lacks.body(2, { kind: 'succession', body: proof }));
-    // The entries that opened later terms take the node into these, and there it asks again.
+    // The `term` entries move the node into later terms, in which it fetches again.
     for (let i = 0; i < 2 && served!.length > 0; i++) lacks.serves({ entries: served! });
     expect(lacks.self.disk.proofs).toEqual([proof]);
   }
@@ -69,7 +71,7 @@ test.each([
   { type: 'dead', silent: [], ready: { signer: idOf(5) } },
   { type: 'convicted', evidence: null, ready: { signer: idOf(5) } },
 ] as unknown as readonly Reason[])(
-  'G7, G9, G10, execution 16: statements from another day are no reason now: $type',
+  'G7, G9, G10, execution 16: statements from another day do not justify a change now: $type',
   (reason) => {
     for (const late of [1, 0]) {
       const p = new Puppets(2);
@@ -81,7 +83,7 @@ test.each([
   },
 );
 
-test('G9: while the log is ahead, a voter that hears a node does not accept that it is dead', () => {
+test('G9: while the log is ahead, a voter that receives messages from a node does not accept that it is dead', () => {
   const ready = { signer: idOf(5) };
   const silent = [{ statement: { node: idOf(4) } }];
   for (const type of ['dead', 'convicted']) {

@@ -175,7 +175,7 @@ test('S1 rogue: a voter suspects a leader that signed something invalid', () => 
   expect(p.wishes).toEqual(['2 rogue']);
 });
 
-test('S1 resigned: a voter wants the next term at once, if the candidate of the term resigns', () => {
+test('S1 resigned: a voter asks for the next term at once, if the candidate of the term resigns', () => {
   const p = new Puppets(2);
   p.tell(3, transfer(idOf(3), 1, 2));
   expect(p.wishes).toEqual([]);
@@ -187,7 +187,7 @@ test('S1 resigned: a voter wants the next term at once, if the candidate of the 
   expect(p.wishes).toEqual(['2 resigned']);
 });
 
-test('S1 resigned: a voter wants a higher term only after a calm request timeout, and below term + |order|', () => {
+test('S1 resigned: a voter asks for a higher term only after a quiet request timeout, and below term + |order|', () => {
   const early = following();
   early.tell(1, transfer(idOf(1), 1, 3));
   expect(early.wishes).toEqual([]);
@@ -198,7 +198,7 @@ test('S1 resigned: a voter wants a higher term only after a calm request timeout
   expect(p.wishes).toEqual(['4 resigned']);
 });
 
-test('S1 joined, S2: f voters move nobody, f+1 take a voter to the (f+1)-th highest wanted term, and a quorum begins a term', () => {
+test('S1 joined, S2: f voters move nobody, f+1 take a voter to the (f+1)-th highest requested term, and a quorum begins a term', () => {
   const p = new Puppets(2, 7);
   p.suspects([3, 4], 1_000);
   expect(p.wishes).toEqual([]);
@@ -211,7 +211,7 @@ test('S1 joined, S2: f voters move nobody, f+1 take a voter to the (f+1)-th high
   expect(p.status.term).toBe(3);
 });
 
-test('S1, S2: in the highest possible term, no voter wants a later one', () => {
+test('S1, S2: in the highest possible term, no voter asks for a later one', () => {
   // Node 4 is the candidate of the highest term.
   const p = new Puppets(4);
   p.enters(limits.termMax);
@@ -223,7 +223,7 @@ test('S1, S2: in the highest possible term, no voter wants a later one', () => {
 });
 
 describe('S3: timeouts', () => {
-  test('double with each term that does not serve, up to 2^6', () => {
+  test('double with each term that makes no progress, up to 2^6', () => {
     const p = new Puppets(3);
     p.enters(2);
     p.forget();
@@ -237,7 +237,7 @@ describe('S3: timeouts', () => {
     }
   });
 
-  test('fall again after a calm time, but not because a term serves', () => {
+  test('fall again after a quiet period, but not because a term makes progress', () => {
     const cluster = new Cluster(7);
     cluster.run(200);
     // The candidate of term 2 is dead.

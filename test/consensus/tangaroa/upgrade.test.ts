@@ -97,7 +97,7 @@ class Upgraded extends SignedCores {
     this.hear(from, cluster.signer(from).signBody({ kind: 'entries', body: whole }));
   }
 
-  /** All nodes except `self` want the term. */
+  /** All nodes except `self` ask for the term. */
   enter(term: number, self: NodeId): void {
     const others = cluster.nodes.filter((id) => id !== self);
     for (const signed of suspicionOf(cluster, term, others).suspects)
@@ -128,7 +128,7 @@ describe('L3, N2: a node that refuses a signature that older nodes accepted', ()
     const signed = appendStatement(cluster, traitor, [odd], statement);
     const commit = oddCertificate('commit', odd);
     upgraded.hear(traitor, { kind: 'append-entries', signed, entries: [], commit });
-    // The node that it asks does not know the certificate, and shows the traitor's signature for the chain.
+    // The peer that the node asks does not know the certificate, and sends the traitor's signature for the chain.
     upgraded.answerFetches({ entries: [odd], leader: oddly(signed) });
     expect(upgraded.self.core.status().committed).toEqual(positionOf(odd));
     expect(upgraded.self.applied.at(-1)).toBe(odd);

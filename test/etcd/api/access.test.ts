@@ -30,7 +30,7 @@ const clientsOf = () => [
   { name: 'tenant', role: 'reader:acme/' },
 ];
 
-test('W14: programs may speak TLS 1.2, with the ciphers of etcd', async () => {
+test('W14: etcd clients may use TLS 1.2, with the ciphers of etcd', async () => {
   const { certificates, stage } = await openOverTls(clientsOf());
   await using _ = certificates;
   await using __ = stage;
@@ -115,7 +115,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)(
   },
 );
 
-test('W14: over TLS, a program may do what its client may', async () => {
+test('W14: over TLS, an etcd client has the rights of the client that its certificate names', async () => {
   const clients = clientsOf();
   const { certificates, stage, as, nobody } = await openOverTls(clients);
   await using _ = certificates;
@@ -187,7 +187,7 @@ test('W14: an authority that release 0.3.0 made for a node without hosts certifi
   expect(await (await as('client/app', { holder })).put('a', '1')).toEqual(DENIED);
 });
 
-test('W14: a certificate ends when its client gets another key, also if it names no key', async () => {
+test('W14: a certificate becomes invalid when its client gets another key, also if it names no key', async () => {
   const app = { name: 'app', role: 'writer', publicKey: new Uint8Array(32).fill(0xaa) };
   const keyChanges = new Map<string, KeyChange>();
   const { certificates, stage, as } = await openOverTls([app], keyChanges);
@@ -202,7 +202,7 @@ test('W14: a certificate ends when its client gets another key, also if it names
   const programs = [
     await certified('aa'.repeat(32)),
     await certified('bb'.repeat(32)),
-    // Of release 0.3.0, and of another authority.
+    // These certificates come from release 0.3.0, and from another authority.
     await certified(),
     await as('client/app'),
   ];

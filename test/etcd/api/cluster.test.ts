@@ -19,7 +19,7 @@ async function withClient(change: (client: ClusterClient) => Partial<ClusterClie
   return { node, state, cluster: new Cluster(client, state) };
 }
 
-test('W11: reads that come while a question is under way share the next one', async () => {
+test('W11: reads that arrive while a query is in flight share the next one', async () => {
   const questions: ((index: bigint) => void)[] = [];
   const { state, node } = await withClient(() => ({
     read: () =>
@@ -39,7 +39,7 @@ test('W11: reads that come while a question is under way share the next one', as
   questions[0]?.(0n);
   await all[1];
   expect(read).toEqual(['first', 'with it']);
-  // The next question is not sent yet, so it also serves a call that has arrived with the answer.
+  // The next query is not sent yet, so it also serves a call that has arrived with the answer.
   all.push(begin('fourth'));
   await vi.waitFor(() => expect(questions).toHaveLength(2));
   // The entries committed meanwhile must be applied here, too.
@@ -52,7 +52,7 @@ test('W11: reads that come while a question is under way share the next one', as
   expect(questions).toHaveLength(2);
 });
 
-test('W11: a read that shares the next question fails when its own time has passed', async () => {
+test('W11: a read that shares the next query fails at its own deadline', async () => {
   vi.useFakeTimers();
   try {
     const { state } = await withClient(() => ({
@@ -97,7 +97,7 @@ test('a command that may have been executed is not sent again', async () => {
   expect(tries).toBe(1);
 });
 
-test('W10: a write is answered before the own node has applied it, and a read waits for that', async () => {
+test('W10: a write is answered before the local node has applied it, and a read waits for that', async () => {
   const { cluster, state, node } = await withClient((real) => ({
     propose: async (command) => ({ ...(await real.propose(command)), index: 9n }),
   }));
@@ -111,7 +111,7 @@ test('W10: a write is answered before the own node has applied it, and a read wa
   await reading;
 });
 
-test('programs wait for a node that lags, but only for a limited time', async () => {
+test('etcd clients wait for a node that lags, but only for a limited time', async () => {
   const { state, node } = await withClient(() => ({}));
   const waiting = state.reach(3);
   const late = state.reach(4, 10);
@@ -127,7 +127,7 @@ test('a call that no longer waits for the node leaves nothing behind', async () 
   expect(awaited.mock.calls).toEqual([[true], [false]]);
 });
 
-test('a cluster that was silent long ago counts as led until it is silent again', async () => {
+test('a cluster that was silent long ago is assumed to have a leader until it is silent again', async () => {
   let nowMs = 0;
   const read = vi.fn<ClusterClient['read']>(() => Promise.reject(failed('timeout', 'no answer')));
   const committed = new Committed({ read }, { ...REAL_TIME, now: () => nowMs });

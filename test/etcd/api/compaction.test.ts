@@ -60,7 +60,7 @@ test("W4: servers do not repeat each other's compactions", async () => {
   expect(await past()).toEqual([5, 5]);
 });
 
-test('all compacted history is swept, even in many portions', async () => {
+test('all compacted history is swept, even in many batches', async () => {
   const { server, put, past } = await make();
   await put(1_500);
   expect(await server().compact(1_400, true)).toBe(1_501);

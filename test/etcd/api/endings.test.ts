@@ -50,7 +50,7 @@ test.each([
   },
 );
 
-test('W18: a write that is under way at its deadline ends with an unknown outcome', async () => {
+test('W18: a write that is in flight at its deadline ends with an unknown outcome', async () => {
   await using stage = await Stage.open(null, () => ({
     propose: () => new Promise(() => undefined),
   }));

@@ -1,6 +1,6 @@
 /**
- * A program that speaks etcd over gRPC. Messages are objects as in etcd's gateway, but keys and values are texts, and
- * headers have only their revision.
+ * An etcd client over gRPC. Messages are objects as in etcd's gateway, but keys and values are strings, and headers
+ * have only their revision.
  */
 import { constants, type SecureClientSessionOptions } from 'node:http2';
 import { assert } from '../../../src/base/assert.ts';
@@ -22,7 +22,7 @@ const METHODS: ReadonlyMap<string, Method> = new Map(
 const TEXTS: readonly string[] = ['key', 'value', 'range_end', 'name', 'keys'];
 const IDS: readonly string[] = ['cluster_id', 'member_id', 'raft_term'];
 
-/** Returns the message with each text that stands for bytes changed. */
+/** Applies `change` to each string in the message that represents bytes. */
 function convert(value: unknown, change: (text: string) => string, isText = false): unknown {
   if (Array.isArray(value)) return value.map((item: unknown) => convert(item, change, isText));
   if (typeof value === 'string') return isText ? change(value) : value;
@@ -30,7 +30,7 @@ function convert(value: unknown, change: (text: string) => string, isText = fals
   return Object.fromEntries(
     Object.entries(value)
       .filter(([name]) => !IDS.includes(name))
-      // The names of members are real texts.
+      // The names of members are real strings, not bytes.
       .map(([name, field]) => [
         name,
         name === 'members' ? field : convert(field, change, TEXTS.includes(name)),

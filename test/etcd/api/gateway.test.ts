@@ -43,7 +43,7 @@ test('W15: JSON on the port of gRPC, also under the names of older versions', as
   });
 });
 
-test('errors have the code of gRPC, and the field for older programs', async () => {
+test('errors have the code of gRPC, and the field for older clients', async () => {
   await using stage = await Stage.open();
   const message = 'etcdserver: key is not provided';
   const response = await post(stage, '/v3/kv/put', '{}');
@@ -102,7 +102,7 @@ test('an invalid request in a stream is answered after the earlier ones', async 
   ]);
 });
 
-test('web pages may not write, because their readers would not notice', async () => {
+test('web pages may not write, because their visitors would not notice', async () => {
   await using stage = await Stage.open();
   const headers = { origin: 'http://example.com', 'content-type': 'text/plain' };
   const response = await post(stage, '/v3/kv/put', '{"key":"YQ=="}', headers);
@@ -185,7 +185,7 @@ test('the answer names a failed check', async () => {
   );
 });
 
-test('a program that disconnects during its request causes no error in the node', async () => {
+test('a client that disconnects during its request causes no error in the node', async () => {
   await using stage = await Stage.open();
   const port = Number(stage.server.address.split(':').at(-1));
   const socket = connect(port, '127.0.0.1');
@@ -194,7 +194,7 @@ test('a program that disconnects during its request causes no error in the node'
   );
   await once(socket, 'data');
   socket.destroy();
-  // The server has noticed it when it answers the next program. Its log may have no errors here.
+  // The server has seen the disconnect by the time it answers the next client. Its log must have no errors.
   expect((await post(stage, '/v3/kv/range', '{"key":"YQ=="}')).status).toBe(200);
 });
 
@@ -209,7 +209,7 @@ test('a connection is recognized even if its first bytes come one by one', async
     'T http://x/version HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n',
   ]) {
     socket.write(part);
-    // The server has read this part when it answers the next program.
+    // The server has read this part by the time it answers the next client.
     await post(stage, '/v3/kv/range', '{"key":"YQ=="}');
   }
   const [answer] = (await once(socket, 'data')) as [Buffer];
@@ -225,7 +225,7 @@ async function passHour(timers: MockInstance<typeof setTimeout>): Promise<void> 
   timers.mockClear();
 }
 
-test('W15: a call fails after the time limit of its program', async () => {
+test('W15: a call fails after the timeout that its client has set', async () => {
   await using stage = await Stage.open();
   using timers = vi.spyOn(globalThis, 'setTimeout');
   const headers = { 'grpc-timeout': '60M' };
@@ -260,7 +260,7 @@ test.each([
   expect(count).toBe(status === 200 ? '1' : '0');
 });
 
-test('a watch without a leader fails if its program asks for that', async () => {
+test('a watch without a leader fails if its client asks for that', async () => {
   await using stage = await Stage.open();
   using _ = vi.spyOn(Committed.prototype, 'silentMs', 'get').mockReturnValue(60_000);
   const body = JSON.stringify({ create_request: { key: 'YQ==' } });
@@ -274,16 +274,19 @@ test.each([
   ['{"ID":1}}'],
   ['{"ID":"1', '{"ID":"1"}'],
   ['{"a":{"ID":1}', '{"ID":1}'],
-])('a stream is told that %j is no request, although more may follow', async (...messages) => {
-  await using stage = await Stage.open();
-  const socket = new WebSocket(`ws://${stage.server.address}/v3/lease/keepalive`);
-  await once(socket, 'open');
-  for (const message of messages) socket.send(message);
-  const heard = on(socket, 'message', { close: ['close'] });
-  let last = '';
-  for await (const [data] of heard) last = String(data);
-  expect(JSON.parse(last)).toMatchObject({ error: { code: 3 } });
-});
+])(
+  'a stream gets an error for the invalid request %j, although more may follow',
+  async (...messages) => {
+    await using stage = await Stage.open();
+    const socket = new WebSocket(`ws://${stage.server.address}/v3/lease/keepalive`);
+    await once(socket, 'open');
+    for (const message of messages) socket.send(message);
+    const heard = on(socket, 'message', { close: ['close'] });
+    let last = '';
+    for await (const [data] of heard) last = String(data);
+    expect(JSON.parse(last)).toMatchObject({ error: { code: 3 } });
+  },
+);
 
 test('a WebSocket may have its target address as its origin', async () => {
   await using stage = await Stage.open();

@@ -43,7 +43,7 @@ test('status messages are printable ASCII', () => {
   expect(encodeMessage('100 % Māori\n')).toBe('100 %25 M%C4%81ori%0A');
 });
 
-test('a call with too much metadata is refused, and the other calls of its connection go on', async () => {
+test('a call with too much metadata is refused, and the other calls of its connection continue', async () => {
   await using stage = await Stage.open();
   const options = { maxSendHeaderBlockLength: 1_000_000 };
   const client = new GrpcClient(`http://${stage.server.address}`, options);

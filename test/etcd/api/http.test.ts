@@ -57,7 +57,7 @@ class Raw implements Disposable {
 const H2C =
   'connection: Upgrade, HTTP2-Settings\r\nupgrade: h2c\r\nhttp2-settings: AAMAAABkAAQAoAAAAAIAAAAA\r\n';
 
-test('a program that offers HTTP/2 with each request, like those in Java, gets its answers', async () => {
+test("a client that offers HTTP/2 with each request, as Java's does, gets its answers", async () => {
   await using stage = await Stage.open();
   using socket = new Raw(stage);
   for (const key of ['YQ==', 'Yg==']) {
@@ -109,7 +109,7 @@ test('requests that are sent without waiting for answers are answered in order',
   expect(statuses).toEqual([100, 200, 400, 501, 501, 200]);
 });
 
-test('a program that ends its side of the connection gets its answer, or an error where it would wait for others', async () => {
+test('a client that half-closes the connection gets its answer, or an error if the call would have to wait for other clients', async () => {
   await using stage = await Stage.open();
   const last = async (path: string, body: string): Promise<string> => {
     using raw = new Raw(stage);

@@ -112,7 +112,7 @@ test('W10: the answer of each operation in a transaction shows the state at that
   });
 });
 
-test('W5: large transactions are executed one after another, in pieces', async () => {
+test('W5: large transactions are executed one after another, in chunks', async () => {
   await using stage = await Stage.open();
   const large = (name: string) => {
     const puts = ['1', '2'].map((key) => ({ key: name + key, value: name.repeat(700_000) }));
@@ -137,7 +137,7 @@ test('a transaction without writes has no revision of its own', async () => {
   });
 });
 
-test('W5: any number of keys can be deleted, in portions', async () => {
+test('W5: any number of keys can be deleted, in batches', async () => {
   await using stage = await Stage.open();
   const keys = Array.from({ length: 1_100 }, (_, place) => `k${String(place).padStart(4, '0')}`);
   for (let first = 0; first < keys.length; first += 110) {
@@ -154,7 +154,7 @@ test('W5: any number of keys can be deleted, in portions', async () => {
   expect(await stage.call('Range', { key: 'k', range_end: 'l' })).not.toHaveProperty('kvs');
 });
 
-test('compaction removes the past, not the present', async () => {
+test('compaction removes old revisions, and keeps current values', async () => {
   await using stage = await Stage.open();
   for (const value of ['1', '2', '3']) await stage.put('a', value);
   const compacted = {
@@ -168,7 +168,7 @@ test('compaction removes the past, not the present', async () => {
   const reading = { request_range: { key: 'a', revision: 2 } };
   const success = [{ request_put: { key: 'a', value: '4' } }, reading];
   expect(await stage.call('Txn', { success })).toEqual(compacted);
-  // Nothing was written. A list that is not executed may name any revision.
+  // Nothing was written. A range request that is not executed may name any revision.
   expect(await stage.call('Txn', { failure: [reading] })).toEqual({ ...at(4), succeeded: true });
 });
 

@@ -1,5 +1,5 @@
 /**
- * W6: tests servers that pause, and programs that renew or stop at any time. No lease may end early or stay forever.
+ * W6: tests servers that pause, and clients that renew or stop at any time. No lease may expire early or stay forever.
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -9,17 +9,17 @@ import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
 import { MemoryNode } from './memory-node.ts';
 
 const TTL = 4;
-/** Additional readings after the TTL: one, and those that a server leaves to the one beside the leader. */
+/** Additional polls after the TTL: one, plus those by which other servers wait for the server on the leader's node. */
 const GRACE = 3;
 const SERVERS = ['n1', 'n2', 'n3'];
 
-/** The events of a second: the servers that read the leases, and whether the program renews its lease. */
+/** The events of one second: the servers that poll the leases, and whether the client renews its lease. */
 const second = fc.record({
   awake: fc.array(fc.boolean(), { minLength: SERVERS.length, maxLength: SERVERS.length }),
   isRenewed: fc.boolean(),
 });
 
-test('W6: in any schedule', async () => {
+test('W6: in any schedule, an abandoned lease expires, and no lease expires early', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(second, { maxLength: 25 }), async (seconds) => {
       const node = await MemoryNode.open();
@@ -42,7 +42,7 @@ test('W6: in any schedule', async () => {
       };
       await cluster.execute({ type: 'grant', lease: 1n, ttl: TTL });
       let silent = 0;
-      /** The number of readings of each server since the last renewal. */
+      /** The number of polls of each server since the last renewal. */
       const read = SERVERS.map(() => 0);
       for (const { awake, isRenewed } of seconds) {
         if (isRenewed) {

@@ -58,7 +58,7 @@ test('renewals of many leases are answered in order, unknown leases with 0', asy
     expect(await stream.next()).toMatchObject({ ID: String(ID), TTL: '60' });
 });
 
-/** A countdown that reads only when the test says so. */
+/** A countdown that polls the leases only when the test says so. */
 async function counting(own = 'n1', role = 'writer') {
   const node = await MemoryNode.open();
   const state = node.openState();
@@ -75,13 +75,13 @@ async function counting(own = 'n1', role = 'writer') {
     (await countdown.all('known')).leases.map((lease) => countdown.left(lease));
   const look = async (times: number): Promise<void> => {
     for (let time = 0; time < times; time++) await countdown.look();
-    // Leases end independently of the readings.
+    // Leases are revoked independently of the polls.
     await countdown.idle();
   };
   return { node, state, cluster, countdown, left, look };
 }
 
-test('W6: a lease ends if more readings than the seconds of its TTL showed the same renewal', async () => {
+test('W6: a lease expires if more polls than the seconds of its TTL showed the same renewal', async () => {
   const { cluster, left, look } = await counting();
   await cluster.execute({ type: 'grant', lease: 1n, ttl: 3 });
   await look(3);
@@ -90,7 +90,7 @@ test('W6: a lease ends if more readings than the seconds of its TTL showed the s
   expect(await left()).toEqual([]);
 });
 
-test('W6: a renewal restarts the count, even if no reading has seen it', async () => {
+test('W6: a renewal restarts the count, even if no poll has seen it', async () => {
   const { cluster, left, look } = await counting();
   await cluster.execute({ type: 'grant', lease: 1n, ttl: 3 });
   await look(3);
@@ -100,7 +100,7 @@ test('W6: a renewal restarts the count, even if no reading has seen it', async (
   expect(await left()).toEqual([0]);
 });
 
-test('W6: the server beside the leader ends leases first', async () => {
+test("W6: the server on the leader's node revokes expired leases first", async () => {
   const { cluster, left, look } = await counting('n2');
   await cluster.execute({ type: 'grant', lease: 1n, ttl: 3 });
   await look(5);
@@ -109,7 +109,7 @@ test('W6: the server beside the leader ends leases first', async () => {
   expect(await left()).toEqual([]);
 });
 
-test('W5: a lease with many keys is revoked, even if other servers end it at the same time', async () => {
+test('W5: a lease with many keys is revoked, even if other servers revoke it at the same time', async () => {
   const { cluster, countdown, left } = await counting();
   await cluster.execute({ type: 'grant', lease: 1n, ttl: 60 });
   for (let from = 0; from < 2_500; from += 100) {
@@ -121,7 +121,7 @@ test('W5: a lease with many keys is revoked, even if other servers end it at the
   expect(await left()).toEqual([]);
 });
 
-test('P4: a node ends only leases of keys that its client may write', async () => {
+test('P4: a node revokes only leases of keys that its client may write', async () => {
   const { cluster, countdown, look } = await counting('n1', 'writer:a/');
   await cluster.execute({ type: 'grant', lease: 1n, ttl: 3, prefix: 'a/' });
   await cluster.execute({ type: 'grant', lease: 2n, ttl: 3 });

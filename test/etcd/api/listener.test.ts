@@ -30,7 +30,7 @@ function reaches(host: string, port: number): Promise<boolean> {
 
 const portOf = (address = ''): number => Number(address.split(':').at(-1));
 
-test('the server listens at all addresses of a name on this machine', async () => {
+test('the server listens at all local addresses of a host name', async () => {
   found = ['127.0.0.1', '127.0.0.2', '127.0.0.1', '::1'];
   const listener = await open({ host: 'localhost', port: 0 });
   const port = portOf(listener.addresses[0]);
@@ -43,14 +43,14 @@ test('the server listens at all addresses of a name on this machine', async () =
   expect(await reaches('127.0.0.1', port)).toBe(false);
 });
 
-test('W14: a name of this machine with a foreign address opens no port', async () => {
+test('W14: a local host name that also has a foreign address opens no port', async () => {
   found = ['0.0.0.0'];
   await expect(open({ host: 'localhost', port: 0 })).rejects.toMatchObject({
     place: 'localhost:0',
   });
 });
 
-test('W20: a program that is asked to leave and connects again is refused, and not reset', async () => {
+test('W20: a client that is asked to leave and connects again is refused, and not reset', async () => {
   const places = [{ host: '127.0.0.1', port: 0, isSecure: false }];
   const again: Promise<boolean>[] = [];
   const leave = () => void again.push(reaches('127.0.0.1', portOf(listener.addresses[0])));

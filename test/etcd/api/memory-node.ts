@@ -1,4 +1,7 @@
-/** A cluster of one node in memory, which gives the etcd server its node and its client, with the real machine. */
+/**
+ * A cluster of one node in memory, with the real state machine. It provides the node and the client that the etcd API
+ * server needs.
+ */
 import { assert } from '../../../src/base/assert.ts';
 import type { Role } from '../../../src/base/role.ts';
 import { isPrefixFull, type SpaceLimit } from '../../../src/base/space-limit.ts';
@@ -78,7 +81,7 @@ export class MemoryNode implements OwnNode {
   }
 
   await(): void {
-    // Listeners are told of every change.
+    // Listeners are notified of every change.
   }
 
   set(change: Partial<Progress>): void {
@@ -113,7 +116,7 @@ export class MemoryNode implements OwnNode {
     };
   }
 
-  /** The state of a server beside this node. */
+  /** Opens the state for a server that runs on this node. */
   openState(client: ClusterClient = this.client): OwnState {
     return new OwnState(this, new Committed(client));
   }

@@ -1,4 +1,4 @@
-/** Tests how much memory programs may use in a node, and that programs that do not read keep no other ones waiting. */
+/** Tests how much memory etcd clients may use in a node, and that clients that do not read block no other ones. */
 import { connect } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
@@ -45,7 +45,7 @@ test('the newest call gets memory first, and no call waits forever', async () =>
   pool.close();
 });
 
-test('callers that do not read lose the memory that others wait for, the longest idle first', async () => {
+test('callers that do not read are evicted when others wait for memory, the longest idle first', async () => {
   vi.useFakeTimers();
   const pool = new Pool(10);
   const ended: string[] = [];
@@ -69,7 +69,7 @@ test('callers that do not read lose the memory that others wait for, the longest
   pool.close();
 });
 
-test('W17: long answers leave memory to short ones, and wait as long as their callers do', async () => {
+test('W17: large answers leave memory for small ones, and wait as long as their callers do', async () => {
   vi.useFakeTimers();
   const pool = new Pool(limits.apiAnswersBytesMax);
   const long = Array.from({ length: 20 }, () => pool.open(() => undefined));
@@ -91,7 +91,7 @@ test('W17: long answers leave memory to short ones, and wait as long as their ca
   pool.close();
 });
 
-test('a list ends when its caller does', async () => {
+test('a range request ends when its caller disconnects', async () => {
   await using stage = await Stage.open();
   await fill(stage, 10);
   const stream = stage.client.open(RANGE);
@@ -107,7 +107,7 @@ test('a list ends when its caller does', async () => {
   expect(asked.mock.calls.length).toBeLessThan(8);
 });
 
-test('waiting lists are not read if their callers have gone', async () => {
+test('a queued range request is dropped when its caller disconnects', async () => {
   await using stage = await Stage.open();
   await fill(stage, 1);
   const ask = stage.node.ask.bind(stage.node);
@@ -129,7 +129,7 @@ test('waiting lists are not read if their callers have gone', async () => {
   expect(asked.mock.calls.length).toBeLessThan(40);
 });
 
-test('W17: incomplete requests and callers that do not read keep no other callers waiting', async () => {
+test('W17: incomplete requests and callers that do not read block no other callers', async () => {
   await using stage = await Stage.open();
   await fill(stage, 3);
   const half = Buffer.alloc(50_000);
@@ -181,7 +181,7 @@ test('fifty watches on one connection get a large event, and further calls still
   await fill(stage, 1);
 }, 30_000);
 
-test('programs that do not read their JSON answers keep no others waiting', async () => {
+test('clients that do not read their JSON answers block no others', async () => {
   await using stage = await Stage.open();
   await fill(stage, 5);
   const port = Number(stage.server.address.split(':').at(-1));

@@ -1,4 +1,4 @@
-/** A server over TLS on a node in memory, and programs with certificates. */
+/** An etcd API server over TLS on a node in memory, and clients with certificates. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import type { SecureClientSessionOptions } from 'node:http2';
 import { dirname } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Tests that a message in portions has the same bytes as a whole one, in protobuf and in JSON, whether it is kept or
- * read again.
+ * Tests that a message that is encoded in pages has the same bytes as a whole one, in protobuf and in JSON, whether it
+ * is kept or read again.
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -38,7 +38,7 @@ function portionsOf(succeeded: boolean, ranges: readonly Range[]): Portions {
   });
 }
 
-test('in any portions', async () => {
+test('a message has the same bytes, however it is split into pages', async () => {
   const share = { add: () => undefined, give: () => undefined, isScarce: false };
   await fc.assert(
     fc.asyncProperty(fc.boolean(), fc.array(range, { maxLength: 3 }), async (succeeded, ranges) => {

@@ -1,5 +1,5 @@
 /**
- * P4, P5: tests the rights of programs whose client may use a part of the keys, and of those beyond the rights of the
+ * P4, P5: tests the rights of etcd clients whose role covers only some keys, and of those with more rights than the
  * node's own client.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -79,7 +79,7 @@ describe('over TLS', () => {
     expect(answers.join(' ')).toBe(expected);
   });
 
-  test('P4: leases belong to the first prefix that the program may write', async () => {
+  test('P4: leases belong to the first prefix that the client may write', async () => {
     const acme = programOf('acme');
     await acme.call('LeaseGrant', { TTL: 60, ID: 7 });
     await acme.put('a/lease', '1', { lease: 7 });
@@ -95,7 +95,7 @@ describe('over TLS', () => {
     expect(await renewals.next()).toEqual(DENIED);
   });
 
-  test('P5: a program may lock names below its own prefix, and observe elections there', async () => {
+  test('P5: a client may lock names below its own prefix, and observe elections there', async () => {
     const acme = programOf('acme');
     const { key } = (await acme.call('Lock', { name: 'a/lock' })) as { readonly key: string };
     expect(key).toMatch(/^a\/lock\/[0-9a-f]+$/u);
@@ -129,7 +129,7 @@ describe('over TLS', () => {
   });
 });
 
-test("P5: on a loopback address programs have the rights of the node's client", async () => {
+test("P5: on a loopback address, etcd clients have the rights of the node's client", async () => {
   await using stage = await Stage.open();
   stage.node.role = 'writer:a/';
   expect(await stage.put('a/1', '1')).toMatchObject({ header: { revision: '2' } });
