@@ -17,7 +17,7 @@ import {
 import { copyFile, mkdir, symlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { Sealer, type KeyFileState } from '../client/sealing/sealer.ts';
-import { errorCode } from '../platform/error-code.ts';
+import { errorCode, errorCodes } from '../platform/error-code.ts';
 import { freshBytes, nativeDigest } from '../platform/native-crypto.ts';
 import { createFile, syncDirectory } from '../platform/replace-file.ts';
 import { decodeText } from '../platform/text-file.ts';
@@ -64,7 +64,7 @@ function attempt<T>(read: () => T): T | null {
   try {
     return read();
   } catch (error) {
-    if (errorCode(error) === undefined) throw error;
+    if (errorCodes(error).length === 0) throw error;
     return null;
   }
 }
@@ -120,8 +120,7 @@ function readFolder(folder: string): readonly (SealingFile | UnusableFile)[] {
   } catch (error) {
     // A dangling link may point to a volume that is not mounted, so it does not show that there are no keys.
     const isAbsent =
-      ['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '') &&
-      attempt(() => lstatSync(folder)) === null;
+      ['ENOENT', 'ENOTDIR'].includes(errorCode(error)) && attempt(() => lstatSync(folder)) === null;
     return isAbsent ? [] : [{ error: unreadable(folder, error) }];
   }
   return keyFilesAmong(names).map((name) => readSealingFile(join(folder, name)));
