@@ -69,6 +69,10 @@ async function flipped(source: string, folder: string, name: RegExp): Promise<st
 }
 
 test('an audit finds a flipped bit, and names its file', async () => {
+  // A truncation may have left the journal empty, and damage to its last write looks like a crash.
+  await stage.start('old', ['node1']);
+  for (const value of ['1', '2']) await stage.do('put', 'written', value);
+  await stage.stop('old', ['node1']);
   const answer = await flipped(node(), 'log', /\.log$/u);
   expect(answer).toContain('differs from the file that was written. Start');
   for (const source of [node(), backup()]) await flipped(source, 'snapshots', /./u);
