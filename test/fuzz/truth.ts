@@ -202,7 +202,8 @@ function encode(truth: Truth, message: Tree): Uint8Array | null {
   try {
     return encodePeerMessage(truth.message(truth.of(message) as PeerMessage));
   } catch (error) {
-    if (error instanceof AssertionError || error instanceof TypeError) return null;
+    // A field may have got a value of another type.
+    if ([AssertionError, TypeError, SyntaxError].some((kind) => error instanceof kind)) return null;
     throw error;
   }
 }

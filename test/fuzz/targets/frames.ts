@@ -26,7 +26,7 @@ import { untruth } from '../truth.ts';
 import { judgeDecoder } from './codec.ts';
 import type { Decoder } from './codec.ts';
 
-interface Frames<T> extends Decoder<T>, Pick<Target, 'name' | 'takes'> {
+interface Frames<T> extends Decoder<T>, Pick<Target, 'name' | 'takes' | 'allocates'> {
   /** A number of recorded frames of each kind, and generated values of each kind. */
   readonly recorded: (traffic: Traffic) => readonly { readonly frame: Uint8Array }[];
   readonly each: number;
@@ -34,6 +34,9 @@ interface Frames<T> extends Decoder<T>, Pick<Target, 'name' | 'takes'> {
   readonly protocol?: ProtocolName;
   readonly mutations?: readonly Mutation[];
 }
+
+/** L3: the garbage of the second check of a quoted signature, which computes with bigints. The first bad one ends a message. */
+const COFACTOR_CHECK_BYTES = 3_145_728;
 
 function frames<T>(options: Frames<T>): Target {
   const { name, takes, values, encode, decode, protocol = 'tangaroa' } = options;
@@ -53,7 +56,7 @@ function frames<T>(options: Frames<T>): Target {
       const decoded = decode(input);
       return decoded.ok ? decoded.value : null;
     },
-    allocates: decoderBytes,
+    allocates: options.allocates ?? decoderBytes,
   };
 }
 
@@ -87,6 +90,7 @@ function makeTargets(): readonly Target[] {
       each: 10,
       values: peerMessages,
       mutations: [(bytes) => resealFrame(bytes, keys), untruth(context, keys)],
+      allocates: (inputBytes) => decoderBytes(inputBytes) + COFACTOR_CHECK_BYTES,
       decode: (bytes) => decodePeerMessage(bytes, context),
       encode: encodePeerMessage,
       describe: (message) => `${message.kind}: ${judgePeer(message)}`,
