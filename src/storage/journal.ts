@@ -7,11 +7,16 @@ const BLOCK_BYTES = 32_768;
 const HEADER_BYTES = 7;
 /** Types of a record's first fragment. */
 const [FULL, FIRST] = [1, 2];
+/** A write begins with its sequence number. */
+export const SEQUENCE_BYTES = 8;
+const SEQUENCE_MAX = 2n ** 55n;
 
 export interface JournalCheck {
   readonly isDamaged: boolean;
   /** The end of the bytes that were written completely. */
   readonly end: number;
+  /** The positions of sequence numbers that no database reaches. LevelDB aborts at each read after such a write. */
+  readonly badSequences: readonly number[];
 }
 
 /**
@@ -22,27 +27,36 @@ export function checkJournal(bytes: Uint8Array): JournalCheck {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let unreadable: number | null = null;
   let isDamaged = false;
+  const badSequences: number[] = [];
   for (let block = 0; block < bytes.length; block += BLOCK_BYTES) {
     const blockEnd = Math.min(block + BLOCK_BYTES, bytes.length);
     for (let at = block; at + HEADER_BYTES <= blockEnd;) {
-      const end = at + HEADER_BYTES + view.getUint16(at + 4, true);
+      const start = at + HEADER_BYTES;
+      const end = start + view.getUint16(at + 4, true);
       const isWhole =
         end <= blockEnd &&
-        view.getUint32(at, true) === masked(crc32c(bytes.subarray(at + HEADER_BYTES - 1, end)));
-      const type = view.getUint8(at + HEADER_BYTES - 1);
+        view.getUint32(at, true) === storedChecksum(bytes.subarray(start - 1, end));
+      const type = view.getUint8(start - 1);
+      const isFirst = type === FULL || type === FIRST;
+      const hasSequence = isFirst && start + SEQUENCE_BYTES <= Math.min(end, blockEnd);
+      if (hasSequence && view.getBigUint64(start, true) > SEQUENCE_MAX) {
+        badSequences.push(start);
+        isDamaged ||= isWhole;
+      }
       if (!isWhole) unreadable ??= at;
-      else if (unreadable !== null && (type === FULL || type === FIRST)) {
+      else if (unreadable !== null && isFirst) {
         isDamaged = true;
         unreadable = null;
       }
       at = end;
     }
   }
-  return { isDamaged, end: unreadable ?? bytes.length };
+  return { isDamaged, end: unreadable ?? bytes.length, badSequences };
 }
 
 /** A checksum as LevelDB stores it (util/crc32c.h). */
-function masked(crc: number): number {
+export function storedChecksum(bytes: Uint8Array): number {
+  const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
 }
 

@@ -62,6 +62,20 @@ test.each([
   expect(await live(null)).toEqual(['first', 'third']);
 });
 
+test('a write with a damaged sequence number does not make LevelDB abort', async () => {
+  const { database } = await openPart(directory, 'log');
+  for (const key of ['first', 'second']) await put(database, utf8(key), utf8('value'));
+  await database.close();
+  const log = join(directory, 'log');
+  const journal = join(
+    log,
+    readdirSync(log).find((name) => name.endsWith('.log'))!,
+  );
+  // The highest byte of the first sequence number.
+  writeFileSync(journal, readFileSync(journal).fill(1, 14, 15));
+  expect(await live(null)).toEqual(['first', 'second']);
+});
+
 describe('the process that repairs', () => {
   test('loses no table if it is killed', async () => {
     const log = await makeTables();

@@ -85,7 +85,7 @@ async function openAndRead(directory: string): Promise<Verdict> {
 /** Each step is a file. `who` selects it, and the bytes are its content. */
 export const databases: Target = {
   name: 'databases',
-  takes: 'whole databases: `openPart`, and so LevelDB itself (native)',
+  takes: 'whole databases: `openPart` after two crashes, and so LevelDB itself (native)',
   holds: 'a database that opens, repaired perhaps, and reads to its end or refuses in words',
   shape: 'steps',
   seeds: async () => {
@@ -100,6 +100,8 @@ export const databases: Target = {
       mkdirSync(join(directory, 'log'));
       for (const { who, bytes } of decodeSteps(input).slice(0, 16))
         writeFileSync(join(directory, 'log', names[who % names.length] ?? 'CURRENT'), bytes);
+      // Before two crashes have led to a check of the tables, LevelDB may abort (D6).
+      writeFileSync(join(directory, 'log', 'UNCLOSED'), '..');
       return await openAndRead(directory);
     } catch (error) {
       // If LevelDB itself refuses the database, the node stops with its message.
