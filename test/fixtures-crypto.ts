@@ -92,7 +92,7 @@ export type TestCluster = ReturnType<typeof makeTestCluster>;
 
 const ADMINISTRATORS = ['carol', 'dora', 'emil'];
 
-/** A cluster of `size` nodes with two clients and a genesis entry, and all that signs and verifies for them. */
+/** A cluster of `size` nodes with two clients and a genesis entry, and their signers and verifiers. */
 export function makeTestCluster(size = 4, options: TestClusterOptions = {}) {
   const ed25519 = options.ed25519 ?? fakeEd25519;
   const clusterId = 'c1'.repeat(32) as ClusterId;

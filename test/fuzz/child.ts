@@ -1,4 +1,4 @@
-/** Feeds one target in a separate process until its time is over, and reports to the parent regularly. */
+/** Fuzzes one target in a separate process until the time limit, and reports to the parent regularly. */
 import { openSync, writeSync } from 'node:fs';
 import process from 'node:process';
 import { readCorpus, report } from './corpus.ts';
@@ -19,17 +19,17 @@ export interface Said {
 export interface ChildOptions {
   readonly seed: number;
   readonly runMs: number;
-  /** This file contains the present input, so that it is known even if the process dies of it. */
+  /** This file contains the current input, so that it is known even if it crashes the process. */
   readonly inFlightFile: string;
 }
 
 const SAY_MS = 500;
 const WEIGH_MS = 5_000;
-/** The fewest measurements that show whether a target grows. */
+/** The fewest heap measurements that can reveal a memory leak. */
 const WEIGHINGS_MIN = 4;
 export const GROWTH_SHOWS_MS = (WEIGHINGS_MIN + 1) * WEIGH_MS;
 const SHRINK_MS = 20_000;
-/** The most classes of findings in a run, which are enough to work on. */
+/** A run reports at most this many classes of findings, which is enough to work on. */
 const CLASSES_MAX = 12;
 /**
  * How much more memory a run may use at its end than after its first part, because caches fill and code is compiled.
@@ -37,8 +37,8 @@ const CLASSES_MAX = 12;
 const GROWTH_MAX = 24 * 1_048_576;
 
 /**
- * The growth of the heap without the inputs that the fuzzer keeps. It uses the smallest value of the end, because the
- * process may be busy.
+ * The growth of the heap, without the inputs that the fuzzer keeps. It uses the smallest of the last measurements,
+ * because the process may be busy.
  */
 function growthIn(weights: readonly number[]): number {
   if (weights.length < WEIGHINGS_MIN) return 0;

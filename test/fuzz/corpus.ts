@@ -34,7 +34,7 @@ export function readCorpus(): readonly Kept[] {
     }));
 }
 
-/** @throws Error naming the file where it is none */
+/** @throws Error that names the file if it is not a corpus file */
 export function readKept(file: string): Pick<Kept, 'showed' | 'input'> {
   const [showed = '', ...lines] = readFileSync(file, 'utf8').split('\n');
   const input = fromHex(lines.join(''));
@@ -42,7 +42,7 @@ export function readKept(file: string): Pick<Kept, 'showed' | 'input'> {
   return { showed: showed.slice(2), input };
 }
 
-/** Writes an input to a file for a person, prints the command that replays it, and returns this command. */
+/** Saves an input to a file, and prints and returns the command that replays it. */
 export function report(target: string, name: string, showed: string, input: Uint8Array): string {
   const directory = join(rootDirectory(), 'dist', 'findings', target);
   mkdirSync(directory, { recursive: true });

@@ -1,4 +1,4 @@
-/** Tests that the fuzzer finds errors. In each test, a short target breaks one promise on purpose. */
+/** Tests that the fuzzer finds errors. In each test, a short target violates one invariant on purpose. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -103,7 +103,7 @@ describe('the fuzzer', () => {
     expect((await find(target)).text).toMatch(/keeps \d+ bytes of/u);
   });
 
-  test('finds nothing if all promises hold', async () => {
+  test('finds nothing if all invariants hold', async () => {
     const target = targetOf((input) => `${input.length % 3}`, { keeps: (input) => [...input] });
     await expect(find(target, 300)).rejects.toThrow('nothing was found');
   });
@@ -159,7 +159,7 @@ describe('a child', () => {
     }
   }
 
-  // Only a child that hangs on purpose has a short limit, because a busy machine is slow, too.
+  // Only a child that hangs on purpose has a short timeout, because a busy host is slow, too.
   test.each([
     ['hangs', 'for (;;);', 1_000, 'hangs: said nothing for 1 s'],
     ['dies', "process.kill(process.pid, 'SIGKILL'); for (;;);", 60_000, 'died: SIGKILL'],

@@ -21,7 +21,7 @@ const POOL_MAX = 512;
 const POOL_BYTES_MAX = 16_777_216;
 /** Larger inputs are fed without mutations, because one takes the time of a thousand smaller ones. */
 const MUTATED_BYTES_MAX = 131_072;
-/** The most verdicts to distinguish. A target may produce endless new ones, which are no news. */
+/** The most verdicts to distinguish. A target could otherwise produce new ones without end. */
 const VERDICTS_MAX = 4_096;
 /** The number of inputs between two checks of all prototypes. */
 const BATCH = 256;
@@ -31,7 +31,7 @@ const GENERAL: Readonly<Record<Shape, readonly Mutation[]>> = {
   steps: STEP_MUTATIONS,
 };
 
-/** Feeds one input, and checks every promise. Returns null or the finding. */
+/** Feeds one input, and checks every invariant. Returns the finding, or null. */
 export async function feed(
   target: Target,
   input: Uint8Array,
@@ -74,7 +74,7 @@ function describe(error: unknown, input: Uint8Array): Finding {
 
 export interface FuzzerOptions {
   readonly seed: number;
-  /** For how many inputs to measure the memory that the target keeps. Each measurement collects the whole heap. */
+  /** The number of inputs for which the retained memory is measured. Each measurement collects the whole heap. */
   readonly weighedMax: number;
 }
 

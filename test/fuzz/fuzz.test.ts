@@ -1,4 +1,4 @@
-/** Replays all kept inputs, which once revealed an error. */
+/** Replays all inputs of the corpus, each of which once revealed an error. */
 import { existsSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
 import { FED_BY_TESTS, TARGETS, targetNamed } from './catalogue.ts';

@@ -58,7 +58,7 @@ export function groundOf(protocol: ProtocolName): Ground {
 }
 
 /**
- * Another cluster with the same nodes and keys. The recorded traffic does not belong to it. Otherwise, the recorded
+ * Another cluster with the same nodes and keys. The recorded traffic must not belong to it, because the recorded
  * statements would convict honest nodes.
  */
 export function otherPlan(): Plan {

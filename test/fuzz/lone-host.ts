@@ -210,7 +210,7 @@ export class LoneHost {
     if (!isAnswered) throw new Broken('an honest client is not answered');
   }
 
-  /** Reports errors of the program, and errors of a disk that never fails. */
+  /** Throws if the host has reported an internal error, or a disk error, because its disk never fails. */
   checkAlive(mayHalt: boolean): void {
     if (this.#failure === null || (mayHalt && this.#failure.code === 'halted')) return;
     const { cause } = this.#failure;

@@ -1,4 +1,4 @@
-/** Mutations of bytes and steps that do not know their meaning. */
+/** Mutations of bytes and steps that are independent of the input's format. */
 import { concatBytes, utf8 } from '../../src/base/bytes.ts';
 import type { Random } from '../../src/base/random.ts';
 import { decodeSteps, encodeSteps } from './steps.ts';
@@ -11,7 +11,7 @@ const INPUT_MAX = 12_582_912;
 const NUMBERS = [1, 6, 7, 8, 10, 12, 16, 20, 21, 23, 31, 32, 52, 53, 63, 64].flatMap((bits) =>
   [-1n, 0n, 1n].map((more) => (1n << BigInt(bits)) + more),
 );
-/** Texts to put in place of ids and addresses. */
+/** Strings that replace ids and addresses. */
 const TEXTS = ['__proto__', 'constructor', '', '\u001b[2J', 'é'.repeat(128), '[::1]:7000', 'n1'];
 
 function cut(bytes: Uint8Array, random: Random): { readonly start: number; readonly end: number } {
@@ -40,7 +40,7 @@ function readNumber(bytes: Uint8Array, at: number, width: number): bigint {
   return value;
 }
 
-/** Places that may contain a 32-bit length, because enough bytes follow. */
+/** Offsets that may contain a 32-bit length, because enough bytes follow. */
 function lengthsIn(bytes: Uint8Array, random: Random): readonly number[] {
   const found: number[] = [];
   const start = bytes.length > 4_096 ? random.below(bytes.length - 4_096) : 0;
@@ -108,13 +108,13 @@ const copyOver: Mutation = (bytes, random) => {
 const splice: Mutation = (bytes, random, other) => {
   const tail = other();
   const at = random.below(bytes.length + 1);
-  // At the same place in both inputs, most fields line up.
+  // At the same offset in both inputs, most fields line up.
   const from = random.chance(1, 2) ? Math.min(at, tail.length) : random.below(tail.length + 1);
   if (at + tail.length > INPUT_MAX) return null;
   return concatBytes(bytes.subarray(0, at), tail.subarray(from));
 };
 
-/** Cuts, repeats or replaces the content behind a length, and adjusts the length. */
+/** Truncates, repeats or replaces the content after a length, and adjusts the length. */
 const resizeField: Mutation = (bytes, random, other) => {
   const places = lengthsIn(bytes, random);
   if (places.length === 0) return null;

@@ -34,7 +34,7 @@ export function checkPrototypesQuickly(): void {
   if (objects !== COUNTS[0] || arrays !== COUNTS[1]) checkPrototypes();
 }
 
-/** Checks that every property is unchanged. Restores the changed ones, so that the next input is judged alone. */
+/** Checks that every property is unchanged. Restores the changed ones, so that they do not affect the next input. */
 export function checkPrototypes(): void {
   const changed: string[] = [];
   for (const [name, { of, before }] of CLEAN) {

@@ -1,4 +1,4 @@
-/** Runs a target in a child process, and keeps the present input if the child hangs or dies. */
+/** Runs a target in a child process, and saves the current input if the child hangs or dies. */
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Inputs that encode a sequence of events. Any bytes decode to some sequence, without an incomplete last step. */
+/** Inputs that encode a sequence of events. Any bytes decode to some sequence; an incomplete last step is dropped. */
 import { Writer } from '../../src/base/writer.ts';
 
 export interface Step {

@@ -1,5 +1,5 @@
 /**
- * A target of the fuzzer: a function that takes bytes, first inputs, and the promises that must hold for every input.
+ * A target of the fuzzer: a function that takes bytes, seed inputs, and the invariants that must hold for every input.
  */
 import type { Random } from '../../src/base/random.ts';
 
@@ -20,10 +20,10 @@ export interface Target {
   readonly name: string;
   /** Describes the code under test and its inputs. */
   readonly takes: string;
-  /** The promises that hold in addition to those that the engine checks for all targets. */
+  /** The invariants in addition to those that the engine checks for all targets. */
   readonly holds: string;
   readonly shape: Shape;
-  /** The first inputs, the same each time: each form, and each limit at and above its value. */
+  /** The seed inputs, the same each time. They cover each form, and each limit at and above its value. */
   readonly seeds: () => readonly Uint8Array[] | Promise<readonly Uint8Array[]>;
   /** Further mutations, which make up half of all. */
   readonly mutations?: readonly Mutation[];
@@ -37,7 +37,7 @@ export interface Target {
   readonly close?: () => Promise<void>;
 }
 
-/** A broken promise that a target noticed by itself. */
+/** A violated invariant that a target detected itself. */
 export class Broken extends Error {
   override readonly name = 'Broken';
 }

@@ -1,6 +1,6 @@
 /**
- * Tests readers of text from users and strangers. If any part of a valid text is replaced, the reader must report the
- * error in one clean line, or accept a text that it would write itself.
+ * Tests parsers of text from users and untrusted parties. If any part of a valid text is replaced, the parser must
+ * report the error in one clean line, or accept a text that the program would write itself.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ const vector = (file: string): string =>
 const deep = (open: string, close: string): string => open.repeat(20_000) + close.repeat(20_000);
 const long = (digit: string): string => digit.repeat(100_000);
 
-/** Texts to put in place of a field's name, a value or a sign. */
+/** Strings that replace a field's name, a value or a punctuation mark. */
 const STRANGE = [
   ...['', 'null', 'true', '-0', '1.5', '1e999', '9007199254740993', '[]', '{}', '\u0001\u001b[2J'],
   ...['""', '"\\ud800"', '"\\u0000"', '"\\u001b[2J"', '"\\u009b31m\\u202e"', '"a\\r\\nb"'],
@@ -91,7 +91,7 @@ test.each(READERS)('%s', (_, sound, read) => {
   expect('polluted' in {}).toBe(false);
 });
 
-test('D1: the mark beside the log is written again, whatever the file contained', async () => {
+test('D1: the write counter beside the log is written again, whatever the file contained', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'tangaroa-mark-'));
   const file = join(directory, 'mark');
   for (const strange of STRANGE) {

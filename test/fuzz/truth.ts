@@ -27,7 +27,7 @@ const NUMBERS = [0, 1, 2, 3, 64, 65, 128, 129, 1_024, 2 ** 32, 2 ** 52, Number.M
 /** Tags of unions, and derived values. Another tag would make another message. */
 const FIXED: ReadonlySet<string> = new Set(['kind', 'type', 'phase', 'content', 'bytes', 'digest']);
 
-/** The places of a message that can be changed, deepest last. */
+/** The fields of a message that can be changed, deepest last. */
 function placesIn(
   value: unknown,
   found: { readonly of: Tree; readonly key: string }[] = [],
@@ -64,7 +64,7 @@ function changedList(list: readonly unknown[], random: Random): readonly unknown
   }
 }
 
-/** Another value for a place: of the same type, or from another place with the same name. */
+/** Another value for a field: of the same type, or from another field with the same name. */
 function changed(value: unknown, theirs: unknown, random: Random): unknown {
   if (random.chance(1, 4) && theirs !== undefined) return theirs;
   if (typeof value === 'number') return changedNumber(value, random);
@@ -177,7 +177,7 @@ function has(value: unknown, ...keys: readonly string[]): boolean {
   );
 }
 
-/** Makes the mutation, which changes one to three places of a message. */
+/** Returns the mutation, which changes one to three fields of a message. */
 export function untruth(context: WireContext, keys: Keys): Mutation {
   const truth = new Truth(context, keys);
   return (input, random, other) => {

@@ -116,7 +116,7 @@ export const MODULES: Readonly<Record<string, Module>> = {
     imports: [...HOST, 'etcd/machine', 'replica', 'platform', 'storage', 'network', 'server'],
     packages: ['memory-level'],
   },
-  // The servers and programs of a simulated cluster that speak etcd. They need Node.js, so pages leave them out.
+  // The etcd servers and clients of a simulated cluster. They need Node.js, so the playground omits them.
   'tools/simulator/etcd': {
     imports: [...HOST, 'etcd/machine', 'etcd/api', 'etcd/gateway', 'server', 'tools/simulator'],
     packages: [],

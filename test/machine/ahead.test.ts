@@ -1,4 +1,4 @@
-/** C7: tests entries that are executed before their commit. */
+/** C7: tests entries that are executed speculatively, before their commit. */
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base/random.ts';
 import type { MachineEntry, Outcome } from '../../src/machine/machine.ts';

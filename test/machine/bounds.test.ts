@@ -85,7 +85,7 @@ describe('a request', () => {
 });
 
 describe('an entry', () => {
-  test('limits its reads and answers: further reads get `busy`, and writes go on', async () => {
+  test('limits its reads and answers: further reads get `busy`, and writes continue', async () => {
     await run(machine, big('a'));
     const last = request({ first: 1n, client: clientOf(99), commands: [put('b', 1n), get('b')] });
     const outcomes = await applyNext(machine, ...crowd(20, get('a')), last);
@@ -124,7 +124,7 @@ describe('an entry', () => {
   });
 });
 
-test('every small result fits into the room that is reserved for it', () => {
+test('every small result fits into the space that is reserved for it', () => {
   const revision = { index: Number.MAX_SAFE_INTEGER, order: 0xffff_ffff };
   const small = [
     encodeResult({ type: 'put', revision }),
@@ -138,7 +138,7 @@ test('every small result fits into the room that is reserved for it', () => {
   expect(budget.room()).toBeGreaterThan(4_104 + 19 + limits.keyBytesMax + limits.valueBytesMax);
 });
 
-test('a command may use all the room except that for the commands after it', () => {
+test('a command may use all the space except that for the commands after it', () => {
   const budget = new RequestBudget(new EntryBudget(), 3);
   const whole = limits.resultBytesMax;
   expect(budget.room()).toBe(whole - 2 * SMALL_RESULT_BYTES);
@@ -177,7 +177,7 @@ test('C2: looking up other sessions at the same time does not lose one that an e
   expect(resultsOf(outcomes.at(-2))).toMatchObject([{ value: BigInt(sent.length) }]);
 });
 
-test('sessions in memory have a limit, and the last used ones stay', async () => {
+test('sessions in memory have a limit, and the most recently used ones stay', async () => {
   const sessions = new Sessions(memory());
   const clients = Array.from({ length: limits.sessionsInMemoryMax + 10 }, (_, i) => clientOf(i));
   const read = clients.map((client) => sessions.get(client));

@@ -55,13 +55,13 @@ async function at(
   return resultsOf(outcome);
 }
 
-/** How many records of the index by time remain. */
+/** The number of records that remain in the expiry index. */
 async function indexed(): Promise<number> {
   return (await database.iterator(EXPIRIES).all()).length;
 }
 
 describe('X1: a value', () => {
-  test('is there until the time of the log has come, for every command', async () => {
+  test("exists for every command until the log's time reaches its expiry", async () => {
     await at(100, [
       put('a', '1', { ttlMs: 50 }),
       put('b', 'x', { expiresAtMs: 150 }),
@@ -85,7 +85,7 @@ describe('X1: a value', () => {
     expect(after.slice(2)).toMatchObject([{ succeeded: false }, { existed: false }]);
   });
 
-  test('lasts for ever after a put without a time, and an increment keeps its time', async () => {
+  test('never expires after a put without an expiry, and an increment keeps its expiry', async () => {
     const short = { ttlMs: 10 };
     await at(100, [put('a', 1n, short), put('b', 1n, short), put('c', 1n, short)]);
     await at(105, [put('a', 2n), increment('b'), put('c', 3n, short)]);
@@ -94,18 +94,18 @@ describe('X1: a value', () => {
       { value: 1n },
       { found: { value: 3n, expiresAtMs: 115 } },
     ]);
-    // The increment after the end has made a new counter, which never expires.
+    // The increment after the expiry has created a new counter, which never expires.
     expect(await at(999, [get('b'), get('c')])).toMatchObject([{ found: {} }, { found: null }]);
     expect(await indexed()).toBe(0);
   });
 
-  test('of a time in the past is gone at once', async () => {
+  test('with an expiry in the past is gone at once', async () => {
     const results = await at(100, [put('a', '1', { expiresAtMs: 100 }), get('a')]);
     expect(results).toMatchObject([{ type: 'put' }, { found: null }]);
     expect(await indexed()).toBe(0);
   });
 
-  test('cannot expire in edition 1, whose nodes refuse the command as earlier releases do', async () => {
+  test('cannot expire in format version 1, whose nodes refuse the command as earlier releases do', async () => {
     machine = await open(database, keyValueMachine(1));
     const expiring = put('a', '1', { ttlMs: 10 });
     const both = { type: 'transaction', compares: [], then: [put('b', ''), expiring], else: [] };
@@ -124,7 +124,7 @@ describe('X2: an entry', () => {
     expect(await indexed()).toBe(2_000);
     await at(200, []);
     expect(await indexed()).toBe(976);
-    // Those that remain are gone all the same.
+    // Expired records that are not deleted yet are invisible, too.
     expect(keysIn((await at(200, [scan('k', null, 2_000)]))[0])).toEqual([]);
     expect(await indexed()).toBe(0);
     for (let i = 0; i < 10; i++) await at(100, many(200, 200 * i));
@@ -151,7 +151,7 @@ describe('X2: an entry', () => {
     expect(machine.usedSpace).toMatchObject([{ used: used + 4 + 8 }]);
   });
 
-  test('tells who listens that a key is gone, also when nobody writes (C9)', async () => {
+  test('notifies listeners that a key is gone, also when nobody writes (C9)', async () => {
     await at(100, [put('a', '1', { ttlMs: 10 })]);
     const written: string[] = [];
     machine.onItem((key) => written.push(Buffer.from(key).toString()));
@@ -212,7 +212,7 @@ describe('X3: a read without the log', () => {
     expect(await polled()).toMatchObject({ type: 'get', found: null });
   });
 
-  test('never shows what the log has passed, although the clock is late and records remain', async () => {
+  test('never shows a value that has expired in the log, although the clock is late and the record remains', async () => {
     const names = Array.from({ length: 1_200 }, (_, i) => `0${i}`);
     for (let i = 0; i < 6; i++)
       await at(
@@ -225,7 +225,7 @@ describe('X3: a read without the log', () => {
     wallMs = 50;
     expect(await polled()).toMatchObject({ code: 'expiring' });
     expect(await local()).toMatchObject({ found: false });
-    // After a restart, too.
+    // The same holds after a restart.
     machine = await openMachine({ database, digest: sha256, machine: keyValueMachine() });
     expect(await local()).toMatchObject({ found: false });
     await at(111, []);

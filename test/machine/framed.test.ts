@@ -134,7 +134,7 @@ test('A2: a failing disk stops the state machine, even if a command catches the 
   await expect(rig.run(['careless'])).rejects.toThrow('failed before');
 });
 
-test('C1: readers change nothing, whatever the state machine does, and strangers run nothing', async () => {
+test('C1: readers change nothing, whatever the state machine does, and unknown clients run nothing', async () => {
   const rig = await Rig.of({
     get: ({ state }) => text(state.get('a')),
     set: ({ state }) => {
@@ -151,7 +151,7 @@ test('C1: readers change nothing, whatever the state machine does, and strangers
   expect(await rig.run(['set', 'get'])).toEqual(['written', '1']);
 });
 
-test('A3: a command may make a limited number of steps, even if it catches errors, and an entry begins no command without room for them', async () => {
+test('A3: a command may make a limited number of steps, even if it catches errors, and an entry begins no command without the budget for them', async () => {
   const most = limits.commandStepsMax;
   const rig = await Rig.of({
     get: ({ state }, count) => {
@@ -257,7 +257,7 @@ test('a state machine cannot change the state by changing bytes that it has pass
   expect(await rig.run(['set', 'spoil', 'all'])).toEqual(['', '', 'a=old']);
 });
 
-test('a command that goes on after its answer has no effect, and is reported', async () => {
+test('a command that keeps running after its answer has no effect, and is reported', async () => {
   let late: Promise<unknown> = Promise.resolve();
   const rig = await Rig.of({
     slow: ({ state }) => {

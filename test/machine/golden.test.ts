@@ -1,7 +1,4 @@
-/**
- * Tests everything on which nodes of two versions must agree while a cluster is upgraded one by one, back to commit
- * 80091ea.
- */
+/** Tests everything on which nodes of two versions must agree during a rolling upgrade, back to commit 80091ea. */
 import { expect, test } from 'vitest';
 import { classic, onDirectory } from '../storage/fixtures.ts';
 import { digestOfHistory } from './history.ts';

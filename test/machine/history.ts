@@ -120,7 +120,7 @@ export interface Step {
 }
 
 /**
- * Plays a history, and returns its digest. `steps` receives the applied entries.
+ * Runs a history. `steps` receives the applied entries.
  *
  * @returns the digest of everything that a cluster of two versions has to agree on
  */

@@ -60,7 +60,7 @@ const transaction = (parts: Partial<Transaction>): Transaction => {
 };
 
 describe('a transaction', () => {
-  test('that fails halfway changes nothing and names the operation, and its neighbours run', async () => {
+  test('that fails halfway changes nothing and names the operation, and the other commands run', async () => {
     const then = [put('a', '1'), remove('t'), increment('t'), increment('x')];
     const texts = [put('t', 'text'), put('x', 'text')];
     const results = await run(machine, ...texts, transaction({ then }), put('after', '1'));
@@ -133,7 +133,7 @@ describe('P2: roles', () => {
   });
 });
 
-test('a malformed command has its own result, and its neighbours run', async () => {
+test('a malformed command has its own result, and the other commands run', async () => {
   const raw = [Uint8Array.of(99), new Uint8Array(), Uint8Array.of(1, 0, 0)];
   const sent = [request({ first: 1n, raw }), request({ first: 4n })];
   const [first, second] = await applyNext(machine, ...sent);

@@ -52,7 +52,7 @@ test('processes may use the same numbers, and disturb neither each other nor the
   expect(await counter()).toBe(4n);
 });
 
-test('a process may have distant numbers under way, because they are times', async () => {
+test('a process may have distant sequence numbers in flight, because they are timestamps', async () => {
   await one(machine, of(ONE, 1_000n));
   expect(verdictOf(await one(machine, of(ONE, 9_000_000n, { acknowledged: 1n })))).toBe(
     'increment',
@@ -89,7 +89,7 @@ test('nodes remember a limited number of requests of a process, those with the h
   expect(await counter()).toBe(BigInt(sent.length));
 });
 
-test('nodes remember a limited number of requests of a key, and forget the sessions that were used longest ago', async () => {
+test('nodes remember a limited number of requests of a key, and forget the least recently used sessions', async () => {
   const max = limits.clientRequestsMax;
   const sent = Array.from({ length: max + 2 }, (_, i) => of(sessionId(i), BigInt(10 + i)));
   for (const each of sent) await one(machine, each);
@@ -119,7 +119,8 @@ test('C1: the entry that removes a client deletes all its sessions', async () =>
   await applyNext(machine, of(ONE, 5n), of(TWO, 6n, { acknowledged: 5n }), of(undefined, 1n));
   await machine.apply(entryAt(machine.applied.index + 1, [], [ALICE]));
   const left = (await database.keys().all()).map(([space]) => space);
-  // Only the position, the counter, and the place of the log's first session of a process remain.
+  // Only three records remain: the applied position, the counter, and the index at which the log first had a session of
+  // a process.
   expect(left).toEqual([0, 2, 3]);
 });
 

@@ -21,7 +21,7 @@ describe('C5: a local read', () => {
     expect(new Set(items.map(({ revision }) => revision.index))).toEqual(new Set([1]));
   });
 
-  test('by a stranger is forbidden, an invalid query is refused, and neither throws', async () => {
+  test('by an unknown client is forbidden, an invalid query is refused, and neither throws', async () => {
     const machine = await open(memory());
     expect(await ask(machine, get('a'), { role: 'stranger' })).toMatchObject({ code: 'forbidden' });
     await fc.assert(

@@ -1,4 +1,4 @@
-/** Tests that scans begin early, which changes nothing but their time. */
+/** Tests that prefetching changes only the timing of scans, and not their results. */
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Command } from '../../src/key-value/command.ts';

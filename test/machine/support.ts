@@ -103,7 +103,7 @@ export function applyNext(
   return machine.apply(entryAt(machine.applied.index + 1, requests));
 }
 
-/** The outcome of an equal repetition: the same results, without any work. */
+/** The expected outcome if the request is repeated: the same results, without any work. */
 export function repeated(outcome: Outcome): Outcome {
   return { ...outcome, work: 0 };
 }
@@ -151,5 +151,5 @@ export function verdict(result: Result | undefined): string {
   return result === undefined ? 'none' : result.type === 'error' ? result.code : result.type;
 }
 
-/** The verdict on the first command of a request. */
+/** The kind of the result of a request's first command. */
 export const verdictOf = (outcome: Outcome): string => verdict(resultsOf(outcome)[0]);

@@ -40,7 +40,7 @@ describe('addresses', () => {
     ['1.2.3.256:1', 'a host has letters'],
     ['a/b:1', 'a host has letters'],
     ['a..b:1', 'a host has letters'],
-  ])('tells a user what is wrong with %j', (text, reason) =>
+  ])('explains what is wrong with %j', (text, reason) =>
     expect(() => readAddress(text)).toThrow(reason),
   );
 
@@ -65,8 +65,8 @@ describe('addresses', () => {
   );
 });
 
-describe('L2: delays of dialing', () => {
-  it('double up to the limit, and random numbers shorten them by at most half', () => {
+describe('L2: the backoff of dialing', () => {
+  it('doubles up to the limit, and jitter shortens it by at most half', () => {
     for (let failures = 0; failures < 40; failures++) {
       const whole = Math.min(REDIAL.minMs * 2 ** failures, REDIAL.maxMs);
       expect(dialDelayMs(failures, 0)).toBe(whole / 2);

@@ -7,7 +7,7 @@ const HOME = '192.0.2.1';
 const AT_ONCE = Math.ceil(limits.strangersMax / 3);
 const present = (): boolean => false;
 const missing = (): boolean => true;
-/** An address of one network, and addresses of as many networks as there are numbers. */
+/** Addresses by number: first within one network, then each in a network of its own. */
 const neighbour = (number: number): string => `10.0.0.${number % 250}`;
 const anyone = (number: number): string => `10.${1 + (number >> 8)}.${number & 255}.7`;
 
@@ -43,7 +43,7 @@ it.each<[string, (number: number) => string, number]>([
   ['one address has a third', () => HOME, AT_ONCE],
   ['250 addresses of one network have half', neighbour, limits.strangersMax / 2],
 ])(
-  'L2: %s of what strangers may do, and the rest is for other networks',
+  'L2: %s of the quota for unauthenticated peers, and the rest is for other networks',
   (_, addressOf, atOnce) => {
     expect(flood(addressOf)).toBe(atOnce);
     expect(floodFor(60, addressOf)).toBeLessThanOrEqual(60 * 5);
@@ -51,7 +51,7 @@ it.each<[string, (number: number) => string, number]>([
   },
 );
 
-it('L2: a new client is accepted, although its neighbour floods', () => {
+it('L2: a new client is accepted, although another address of its network floods', () => {
   for (let client = 2; client < 200; client++) {
     floodFor(1, () => HOME);
     flood(() => HOME);
@@ -70,7 +70,7 @@ it('L2: a new client is soon accepted, although fifty networks flood', () => {
   }
 });
 
-it('L2: all strangers together are accepted at a limited rate, however many networks they have', () => {
+it('L2: all unauthenticated peers together are accepted at a limited rate, however many networks they have', () => {
   floodFor(30, anyone);
   expect(floodFor(60, anyone)).toBeLessThanOrEqual((60 * limits.strangersMax) / 8 + 60);
 });
@@ -81,7 +81,7 @@ it('L2: a flood from elsewhere does not keep out clients from an address that au
   floodFor(30, anyone);
   flood((number) => neighbour(2 + (number % 200)));
   expect([neighbour(1), HOME].map(visit)).toEqual([true, true]);
-  // Nor does a flood from another known address.
+  // A flood from another known address does not keep them out, either.
   flood(() => HOME);
   expect(visit(HOME)).toBe(false);
   expect(visit(neighbour(1))).toBe(true);
@@ -96,7 +96,7 @@ it('L2: a node remembers only the most recent addresses', () => {
   expect(visit(anyone(0))).toBe(true);
 });
 
-it('L2: many clients behind one address may connect at once, and each that authenticates makes room', () => {
+it('L2: many clients behind one address may connect at once, and each that authenticates frees its slot', () => {
   const waiting = Array.from({ length: AT_ONCE }, () => admission.arrive(HOME, present));
   expect(admission.arrive(HOME, present)).toBeNull();
   for (const authenticated of waiting) authenticated?.();

@@ -30,7 +30,8 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
     const fake = addTo(links, name);
     return Object.assign(fake, { partialBytes: bytes, progressBytes: progress });
   };
-  // Three hundred puts of a megabyte over slow links. The connection that holds most is nearest to its end.
+  // Three hundred puts of a megabyte over slow links. The connection that has buffered most is closest to completing
+  // its frame.
   const honest = Array.from({ length: 300 }, (_, i) =>
     add(`slow${i}`, (i / 300) * limits.requestBytesMax, 10_000),
   );
@@ -38,7 +39,7 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
   links.check();
   const all = [...honest, small];
   expect(all.every(({ ended }) => ended === null)).toBe(true);
-  // Connections that stand still, send a byte now and then, or are slowest for the memory that they hold.
+  // Connections that stall, send an occasional byte, or are slowest relative to the memory that they hold.
   const flood = Array.from({ length: 40 }, (_, i) =>
     add(`flood${i}`, limits.frameBytesMax, [0, 1, 5_000][i % 3] ?? 0),
   );

@@ -60,7 +60,7 @@ afterEach(() => {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('L2: writes', () => {
-  it('L2: all frames of one turn leave in one write', async () => {
+  it('L2: all frames of one turn of the event loop are sent in one write', async () => {
     await turn();
     Object.assign(written, { batches: 0, singles: 0 });
     for (let i = 0; i < 32; i++) expect(connection.send(new Uint8Array(200), 100_000)).toBe(true);
@@ -101,7 +101,7 @@ function held(socket: object, ws: object, nowMs: () => number = () => 0) {
 
 const WATCH = { pingIntervalMs: 10_000, silenceMs: 30_000 };
 
-describe('L2: an end that accepts data', () => {
+describe('L2: a peer that accepts data', () => {
   it.each([
     ['slowly, in one write, is kept', 10_000, false, 0],
     ['slowly, in one write over TLS, is kept', 10_000, true, 0],
@@ -122,7 +122,7 @@ describe('L2: an end that accepts data', () => {
   });
 });
 
-describe('L2: an end that sends nothing', () => {
+describe('L2: a peer that sends nothing', () => {
   it.each([
     ['is kept while a frame comes slowly', 10_000, 0],
     ['is given up', 0, 1],

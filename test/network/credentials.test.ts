@@ -1,4 +1,4 @@
-/** Tests that a node judges certificates like OpenSSL at the other end of a link. */
+/** Tests that a node validates its certificates as OpenSSL does at the other end of a link. */
 import { createPublicKey, webcrypto, X509Certificate } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { HandClock, isUp, listening, Stage, until } from './harness.ts';
 import type { TestNode } from './harness.ts';
 
-/** Gates in front of nodes. The first connections to arrive pass together. */
+/** Proxies in front of nodes. They hold the first connections, and release them together. */
 class Gates {
   readonly ports = new Map<string, number>();
   readonly servers: Server[] = [];
@@ -28,7 +28,7 @@ class Gates {
     return port;
   }
 
-  /** Opens a gate in front of the node `name`, which listens at `port`. */
+  /** Opens a proxy in front of the node `name`, which listens at `port`. */
   lead(name: string, port: number): void {
     this.#behind.set(name, port);
     this.#pass();

@@ -54,7 +54,7 @@ describe('L1: either end dials', () => {
 });
 
 describe('L1: nodes of different epochs', () => {
-  it('L1: link, and the one that is behind then links to the others', async () => {
+  it('L1: connect, and the one that is behind then connects to the others', async () => {
     const epochs = epochsAfter({}, WITH_DELTA);
     const delta = await stage.node('delta', LOOPBACK, undefined, epochs.copy());
     const beta = await stage.node('beta');

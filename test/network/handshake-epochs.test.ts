@@ -86,15 +86,20 @@ describe('L1: a removed client or node', () => {
     expect(theirs).toMatchObject({ type: 'accepted', id: 'gamma' });
   });
 
-  it.each(['alpha', 'delta', CLIENT])("L1: a removed node's key does not pass as %s", (id) => {
-    const epochs = epochsAfter(WITHOUT_GAMMA);
-    const liar = dialer({ id, key: 'gamma' });
-    const { said, theirs } = shake(liar, acceptor({ epochs }));
-    expect(theirs).toMatchObject({ reject: { code: id === 'delta' ? 'unknown-id' : 'signature' } });
-    expect(said).not.toContain('  epoch');
-  });
+  it.each(['alpha', 'delta', CLIENT])(
+    "L1: a removed node's key cannot authenticate as %s",
+    (id) => {
+      const epochs = epochsAfter(WITHOUT_GAMMA);
+      const liar = dialer({ id, key: 'gamma' });
+      const { said, theirs } = shake(liar, acceptor({ epochs }));
+      expect(theirs).toMatchObject({
+        reject: { code: id === 'delta' ? 'unknown-id' : 'signature' },
+      });
+      expect(said).not.toContain('  epoch');
+    },
+  );
 
-  it("L1: a removed node's key does not pass as a node that is ahead", () => {
+  it("L1: a removed node's key cannot authenticate as a node that is ahead", () => {
     const epochs = epochsAfter(WITHOUT_GAMMA);
     const liar = dialer({ epochs, key: 'gamma' });
     const { theirs } = shake(liar, acceptor({ epochs: epochsAfter() }));

@@ -38,7 +38,7 @@ describe('L1: a handshake', () => {
   ])('L1: with %s', (_, dials, accepts, outcome) => {
     const { said, ours, theirs } = shake(dialer(dials), acceptor(accepts));
     expect(ours.type === 'failed' ? ours.reason : ours.type).toContain(outcome);
-    // An end that is refused for its name has proven nothing before.
+    // An end that is refused for its name has not received a signature before.
     if (theirs.type === 'rejected' && theirs.reject.code !== 'signature')
       expect(said).toEqual(['hello', '  reject']);
   });
@@ -88,7 +88,7 @@ describe('L1: a handshake', () => {
     expect(step).toMatchObject({ type: 'failed', by: 'initiator', code: 'signature' });
   });
 
-  it('L1: accepts each frame only in its turn', () => {
+  it('L1: accepts frames only in the expected order', () => {
     const { hello } = dialer();
     const signature = new Uint8Array(64);
     const malformed = { reject: { code: 'malformed' } };

@@ -116,7 +116,7 @@ export interface TestNode extends Dialable {
   /** How often and how much work was charged to others. */
   charges: number;
   chargedUs: number;
-  /** For how long the host wants to read from nobody. */
+  /** For how long the host pauses reading from all links. */
   holdsMs: number;
   /** Called at once with the sender of each frame from a peer. */
   onPeerFrame: (from: NodeId) => void;
@@ -218,7 +218,7 @@ export class Stage implements AsyncDisposable {
   }
 }
 
-/** Gives each test of a file its own stage. */
+/** Gives each test of a file its own fixture. */
 export function onStage(enter: (stage: Stage) => void): void {
   let stage: Stage;
   beforeEach(() => enter((stage = new Stage())));
@@ -330,7 +330,7 @@ export class End {
   }
 }
 
-/** Resolves when `holds`; the test's own time limit bounds it. */
+/** Resolves when `holds` returns true. Only the test's timeout limits the wait. */
 export async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setTimeout(resolve, 2));
 }

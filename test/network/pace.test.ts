@@ -13,25 +13,28 @@ const UNFINISHED = Buffer.concat([
 let stage: Stage;
 onStage((fresh) => (stage = fresh));
 
-describe('L2: an end that uses more than its share', () => {
+describe('L2: a sender that exceeds its rate limit', () => {
   it.each([
     ['client', {}],
     ['peer', { role: 'peer', id: 'alpha' }],
-  ] as const)('L2: a node stops reading from a %s as long as its host wants', async (role, as) => {
-    const node = await stage.node('beta');
-    const end = await stage.join(node, as);
-    const frames = role === 'client' ? node.clientFrames : node.peerFrames;
-    node.holdsMs = 1;
-    const [count, bytes] = [64, 262_144];
-    for (let i = 0; i < count; i++) end.send(new Uint8Array(bytes));
-    const { charges } = node;
-    await until(() => node.charges > charges);
-    await sleep(50);
-    // The node has read and handled only a little. The rest waits in the other end's socket.
-    expect(frames.length).toBeLessThan(count / 2);
-    node.holdsMs = 0;
-    await until(() => frames.length === count);
-  });
+  ] as const)(
+    'L2: a node stops reading from a %s as long as its host demands',
+    async (role, as) => {
+      const node = await stage.node('beta');
+      const end = await stage.join(node, as);
+      const frames = role === 'client' ? node.clientFrames : node.peerFrames;
+      node.holdsMs = 1;
+      const [count, bytes] = [64, 262_144];
+      for (let i = 0; i < count; i++) end.send(new Uint8Array(bytes));
+      const { charges } = node;
+      await until(() => node.charges > charges);
+      await sleep(50);
+      // The node has read and handled only a little. The rest waits in the other end's socket.
+      expect(frames.length).toBeLessThan(count / 2);
+      node.holdsMs = 0;
+      await until(() => frames.length === count);
+    },
+  );
 
   it('L2: after a node has closed a link, it reads little more from it, and handles none of that', async () => {
     const { node, end } = await stage.client();

@@ -67,7 +67,7 @@ describe('L2: links between peers', () => {
       }
   });
 
-  it('L2: a peer that was away gets its link back, whichever node had gone', async () => {
+  it('L2: a peer that was down gets its link back, whichever node had stopped', async () => {
     const alpha = await stage.node('alpha');
     const beta = await stage.node('beta');
     await until(() => isUp(alpha, BETA) && isUp(beta, ALPHA));
@@ -171,7 +171,7 @@ describe('L2: links between peers', () => {
     expect(alpha.connected).toEqual([BETA]);
   });
 
-  it('L2: a stranger that sends endless data instead of a proof is cut off', async () => {
+  it('L2: an unauthenticated peer that sends endless data instead of a proof is disconnected', async () => {
     let ended = 0;
     await using beta = await atBeta((_, socket) => {
       // The header of a binary frame of 4 MiB (RFC 6455, 5.2), and as much of its content as the node accepts.
@@ -287,7 +287,7 @@ describe('L2: clients', () => {
   });
 });
 
-describe('L2: a node notices dead ends', () => {
+describe('L2: a node detects dead connections', () => {
   it('L2: a node that hung itself does not blame others', async () => {
     const clock = new HandClock();
     const beta = await stage.node('beta', undefined, clock);
@@ -304,7 +304,7 @@ describe('L2: a node notices dead ends', () => {
   });
 
   it('L2: an end that sends pings but does not read cannot fill the memory with pongs', async () => {
-    // With a clock that stands still, the node sends no pings, and gives up no peer, however slow the machine is.
+    // With a stopped clock, the node sends no pings and times out no peer, however slow the host is.
     const beta = await stage.node('beta', undefined, new HandClock());
     const deaf = await stage.join(beta, { role: 'peer', id: 'alpha' });
     deaf.ws.pause();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RoundTripTimer } from '../../src/network/round-trip-timer.ts';
 
-test('S5: only the echo of the ping ends its round trip, whose age counts meanwhile', () => {
+test('S5: only the echo of the ping ends its round trip, and the age of an unanswered ping counts meanwhile', () => {
   const timer = new RoundTripTimer();
   const first = timer.ping(0)!;
   timer.pong(first, 5);

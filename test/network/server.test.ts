@@ -17,7 +17,7 @@ async function joinPeers(beta: TestNode): Promise<End> {
   return stage.join(beta, { role: 'peer', id: 'alpha' });
 }
 
-describe('L1: one port refuses strangers', () => {
+describe('L1: the port refuses unknown peers', () => {
   it('L1: an end that does not belong to the cluster gets a Reject, and no challenge', async () => {
     const node = await stage.node('beta');
     const end = await stage.open(node);
@@ -84,7 +84,7 @@ describe('L1: one port refuses strangers', () => {
     expect(node.clientFrames).toEqual([]);
   });
 
-  it('L1: an end with a slow handshake gets a reason, and is cut off', async () => {
+  it('L1: an end with a slow handshake gets a reason, and is disconnected', async () => {
     const clock = new HandClock();
     const node = await stage.node('beta', undefined, clock);
     const end = await stage.open(node);
@@ -101,7 +101,7 @@ describe('L1: one port refuses strangers', () => {
     await until(() => node.links.counts.unauthenticated === 0);
   });
 
-  it('L2: when many strangers are connected, slow handshakes are cut off earlier', async () => {
+  it('L2: when many unauthenticated peers are connected, slow handshakes time out earlier', async () => {
     const clock = new HandClock();
     const node = await stage.node('beta', undefined, clock);
     const many = limits.strangersMax + 1;
@@ -114,7 +114,7 @@ describe('L1: one port refuses strangers', () => {
   });
 });
 
-describe('L2: places', () => {
+describe('L2: connection slots', () => {
   it("L2: a client's newest connection replaces its oldest", async () => {
     const node = await stage.node('beta');
     const oldest = await stage.join(node);
@@ -129,7 +129,7 @@ describe('L2: places', () => {
   });
 });
 
-describe('L2: an address that lies, and others behind it', () => {
+describe('L2: an address that misbehaves, and other parties that share it', () => {
   it.each([
     ['no HTTP', 'put a 1\r\n\r\n'],
     ['HTTP that asks for a page', 'GET / HTTP/1.1\r\nHost: x\r\n\r\n'],
@@ -154,7 +154,7 @@ describe('L2: an address that lies, and others behind it', () => {
     };
     await flood();
     const alpha = await joinPeers(node);
-    // An address from which an end has authenticated has its own allowance.
+    // An address from which an end has authenticated has its own quota.
     await flood();
     await expect(stage.open(node)).rejects.toThrow(/socket hang up|ECONNRESET/u);
     alpha.ws.terminate();
@@ -164,8 +164,8 @@ describe('L2: an address that lies, and others behind it', () => {
 });
 
 describe('L2: an end with a key', () => {
-  it('L2: gets no link while its account is overdrawn, and its address counts as the source of a flood', async () => {
-    // The node's clock stands still, so it forgives nothing.
+  it('L2: gets no link while it exceeds its rate limit, and its address counts as the source of a flood', async () => {
+    // The node's clock is stopped, so no rate limit recovers.
     const node = await stage.node('beta', undefined, new HandClock());
     await joinPeers(node);
     node.holdsMs = 1;
@@ -186,7 +186,7 @@ describe('addresses at which a node cannot listen', () => {
     });
   });
 
-  it('an address of another machine', async () => {
+  it('an address of another host', async () => {
     const elsewhere = stage.node('beta', { host: '192.0.2.1', port: 0 });
     await expect(elsewhere).rejects.toMatchObject({ code: 'address-not-available' });
   });

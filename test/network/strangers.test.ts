@@ -18,7 +18,7 @@ describe('L1: before its proof', () => {
     expect(await end.rejection()).toMatchObject({ code: 'malformed' });
   });
 
-  it('L1: a stranger that sends more before the first answer gets none', async () => {
+  it('L1: an unauthenticated peer that sends more before the first answer gets none', async () => {
     const node = await stage.node('beta');
     const said: Buffer[] = [];
     const ask = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';
@@ -31,7 +31,7 @@ describe('L1: before its proof', () => {
     expect(Buffer.concat(said).toString()).toMatch(/^HTTP\/1.1 426 /u);
   });
 
-  it('L1: a request may arrive in any pieces, and a stranger that leaves before its end is forgotten', async () => {
+  it('L1: a request may arrive in any chunks, and a peer that leaves before its end is forgotten', async () => {
     const node = await stage.node('beta');
     const ask = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';
     for (const at of [1, ask.length - 3, ask.length - 1]) {

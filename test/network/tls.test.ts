@@ -101,7 +101,7 @@ describe('L1: peers over TLS', () => {
     );
   });
 
-  it("L1: a relay with a node's certificate and TLS key, but without its signing key, cannot pass frames on", async () => {
+  it("L1: a relay with a node's certificate and TLS key, but without its signing key, cannot forward frames", async () => {
     const beta = await node('beta', await certificates.of('beta'));
     const { certificate: cert, key } = await certificates.holder('node/beta');
     const ca = certificates.root.certificate;
@@ -218,7 +218,7 @@ describe('L1: peers over TLS', () => {
     await until(() => logged(alpha, 'dial-failed').some((line) => line.includes(ENDED_BEFORE_TLS)));
   });
 
-  it('L1: the log names a proxy that ends TLS in front of a node, and the proxy gets nothing', async () => {
+  it('L1: the log names a proxy that terminates TLS in front of a node, and the proxy gets nothing', async () => {
     const { certificate: cert, key } = await certificates.holder('node/beta');
     const heard = vi.fn<(data: Buffer) => void>();
     const proxy = createTlsServer({ cert, key }, (socket) => {
@@ -232,7 +232,7 @@ describe('L1: peers over TLS', () => {
   });
 });
 
-describe('L2: strangers over TLS', () => {
+describe('L2: unauthenticated peers over TLS', () => {
   it.each<[string, (port: number) => Socket]>([
     [
       'leave after the handshake of TLS',
@@ -259,7 +259,7 @@ describe('L2: strangers over TLS', () => {
       },
     ],
   ])('L2: that %s leave nothing behind', async (_, come) => {
-    // They do not wait for their deadline either, which never comes here.
+    // The node frees such connections before their deadline, which never comes in this test.
     const tls = await certificates.of('beta');
     const beta = await stage.node('beta', LOOPBACK, new HandClock(), undefined, tls);
     const socket = come(beta.links.address.port).on('error', () => undefined);
@@ -310,7 +310,7 @@ describe('L1: clients over TLS', () => {
   });
 
   it.each([false, true])(
-    'L1: a certificate that has ended keeps a client out only where certificates are demanded: %s',
+    'L1: an expired certificate keeps a client out only where certificates are required: %s',
     async (wantsCertificates) => {
       const beta = await node('beta', await certificates.of('beta', { wantsCertificates }));
       const { certificate: cert, key } = await certificates.holder('client/client', -0.01);

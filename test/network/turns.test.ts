@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Turns } from '../../src/network/turns.ts';
 
-it('few begin at once, in the order of arrival, and one that is given up while it waits never begins', () => {
+it('few dials begin at once, in the order of arrival, and one that is cancelled while it waits never begins', () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 40 }), { maxLength: 80 }), (ends) => {
       const turns = new Turns();

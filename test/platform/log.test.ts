@@ -41,7 +41,7 @@ async function linesUntil(code: string, fd: number): Promise<readonly Line[]> {
   }
 }
 
-test('a reader that stops loses lines and is told how many, but never blocks the node', async () => {
+test('a reader that stalls loses lines and gets their count, but never blocks the node', async () => {
   const reader = openSync(pipe, O_RDONLY | O_NONBLOCK);
   const writer = openSync(pipe, O_WRONLY | O_NONBLOCK);
   const log = makeLog({ level: 'info' }, writer);

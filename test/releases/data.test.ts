@@ -64,7 +64,7 @@ test.for([
 ] as const)('records that %s wrote', async ([release, records]) => {
   await using cluster = await left(release);
   await cluster.start();
-  // Nodes of that release may still run beside this one, and would execute the command otherwise.
+  // Nodes of that release may still run beside this one, and would execute such a command differently.
   expect(await readAndWrite(cluster.directory, records)).toBe(false);
 });
 

@@ -108,7 +108,7 @@ describe('N6: applying', () => {
 });
 
 describe('D1: entries that the state machine lost are applied again before the core starts', () => {
-  test("from the machine's position to the commit index, in portions", async () => {
+  test("from the machine's position to the commit index, in batches", async () => {
     const machine = new FakeMachine();
     const store = new FakeStore();
     const entries = chainOf(cluster, 9);

@@ -1,4 +1,4 @@
-/** C8: tests questions that wait until this node has applied an entry. */
+/** C8: tests queries that wait until this node has applied an entry. */
 import { describe, expect } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
@@ -22,8 +22,8 @@ async function apply(rig: Rig, entry = second): Promise<void> {
   await rig.wants({ type: 'apply', entries: [entry!] });
 }
 
-describe('C8: a question that waits for an entry', () => {
-  test('gets its answer when that is applied, and the answer names the whole question', async ({
+describe('C8: a query that waits for an entry', () => {
+  test('gets its answer when that is applied, and the answer names the whole query', async ({
     rig,
   }) => {
     const query = awaiting(3);
@@ -72,7 +72,7 @@ describe('C8: a question that waits for an entry', () => {
     expect(answers(rig)).toBe(2);
   });
 
-  test('N3: makes the node tell others of prepared entries at once', async ({ rig }) => {
+  test('N3: makes the node report prepared entries to its peers at once', async ({ rig }) => {
     const waiting = (): unknown => rig.replyKinds.awaitedBy([], new Map());
     expect(waiting()).toEqual(new Set());
     await ask(awaiting(2), rig);

@@ -28,7 +28,7 @@ class Node {
     return this;
   }
 
-  /** Does as much work for a client as its account allows, in pieces. Returns the microseconds. */
+  /** Does as much work for a client as its quota allows, in small steps. Returns the microseconds. */
   serve(client: ClientId, pieceUs: number): number {
     let us = 0;
     for (; us < 100_000 && this.accounts.waitMs(client) === 0; us += pieceUs)
@@ -48,7 +48,7 @@ describe("L2: the share of a node's time that each client gets", () => {
     expect(us).toBe(100 * 100_000);
   });
 
-  test('nor does the only active client of a late node', () => {
+  test('the only active client of an overloaded node does not wait', () => {
     const node = new Node(LATE);
     node.accounts.charge(bob, 1, node.nowMs);
     let us = 0;
@@ -57,7 +57,7 @@ describe("L2: the share of a node's time that each client gets", () => {
   });
 
   test.each([100, 10_000, 90_000])(
-    'a client that always wants more gets little more than the others, in pieces of %i µs',
+    'a client that always wants more gets little more than the others, in steps of %i µs',
     (pieceUs) => {
       const node = new Node(LATE);
       const [each, seconds] = [1_000, 30];
@@ -77,7 +77,7 @@ describe("L2: the share of a node's time that each client gets", () => {
     },
   );
 
-  test('a client with expensive requests has one under way, not all that it sent', () => {
+  test('a client with expensive requests has one in flight, not all that it sent', () => {
     const node = new Node(LATE);
     const dearUs = 30_000;
     const others = (): void => {
@@ -100,7 +100,7 @@ describe("L2: the share of a node's time that each client gets", () => {
     expect(node.accounts.waitMs(alice)).toBeGreaterThan(0);
   });
 
-  test('some client is always served, and no client waits for ever', () => {
+  test('some client is always served, and no client starves', () => {
     const step = fc.record({
       client: fc.nat(5),
       us: fc.nat(1_000_000),
@@ -121,7 +121,7 @@ describe("L2: the share of a node's time that each client gets", () => {
     );
   });
 
-  test("a turn of the event loop has limited room for clients' work", () => {
+  test("a turn of the event loop has a limited budget for clients' work", () => {
     const node = new Node(0);
     node.accounts.charge(alice, limits.turnUs - 1, node.nowMs);
     expect(node.accounts.isTurnOver).toBe(false);

@@ -30,7 +30,7 @@ describe('requests', () => {
     expect(rig.links.toClients).toEqual([]);
   });
 
-  test("L2: a turn of the event loop has limited room for clients' work", async ({ rig }) => {
+  test("L2: a turn of the event loop has a limited budget for clients' work", async ({ rig }) => {
     const count = Math.ceil((2.5 * limits.turnUs) / WORK_US.signature);
     for (let i = 1; i <= count; i++) {
       const request = requestOf(cluster, { first: BigInt(i), acknowledged: BigInt(i - 1) });
@@ -105,7 +105,7 @@ describe('requests', () => {
   describe('C2: a request that was executed before', () => {
     const request = requestOf(cluster, { first: 5n });
 
-    /** A rig whose core knows the request. */
+    /** A fixture whose core knows the request. */
     function knowing(): Rig {
       const rig = new Rig();
       rig.core.script = (input) =>
@@ -126,7 +126,7 @@ describe('requests', () => {
     });
 
     test.each([{ type: 'new' }, { type: 'known', index: 17, results: () => null }] as const)(
-      'gets no answer if a later one took its place: $type',
+      'gets no answer if a later one has replaced it: $type',
       async (lookupAnswer) => {
         const rig = knowing();
         rig.machine.lookupAnswer = lookupAnswer;

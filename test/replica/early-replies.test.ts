@@ -43,7 +43,7 @@ async function commit(rig: Rig, some: readonly Entry[]): Promise<void> {
   await rig.wants({ type: 'apply', entries: some });
 }
 
-/** The replies that clients got: early replies, or the indexes in usual ones. */
+/** The replies that clients got: early replies, or the indexes in ordinary ones. */
 function told(rig: Rig): readonly (EarlyReply | number)[] {
   return rig.links.toClients.map(({ message }) => {
     if (message.kind === 'client-reply') return message.signed.statement.index;
@@ -94,7 +94,7 @@ describe('C7: a client that asks for early replies', () => {
     expect(told(rig)).toMatchObject([{ term: TERM }, 3]);
   });
 
-  test('C7: gets the usual reply if the entry was committed first', async ({ asker: rig }) => {
+  test('C7: gets the ordinary reply if the entry was committed first', async ({ asker: rig }) => {
     await commit(rig, entries());
     await prepare(rig, entries());
     expect(told(rig)).toEqual([3]);
@@ -129,7 +129,7 @@ describe('C7: a client that asks for early replies', () => {
   });
 });
 
-test('C7: if another entry takes the place of a prepared one, the node executes it when it commits', async ({
+test('C7: if another entry replaces a prepared one, the node executes it when it commits', async ({
   asker: rig,
 }) => {
   const [first, second] = entries();
@@ -140,7 +140,7 @@ test('C7: if another entry takes the place of a prepared one, the node executes 
   expect(told(rig)).toMatchObject([{ index: 3 }, 3]);
 });
 
-test('C7: a request that commits in another entry at the same place gets its reply', async ({
+test('C7: a request that commits in another entry at the same index gets its reply', async ({
   asker: rig,
 }) => {
   const [first, second] = entries();
@@ -175,7 +175,7 @@ describe('N3: the voters that wait for the commit of an entry', () => {
     expect(replyKinds.awaitedBy([second], clientsOfNodes(configuration))).toEqual(new Set());
   });
 
-  test('are all for the first entry of a term, and for programs that get usual replies', async ({
+  test('are all for the first entry of a term, and for programs that get ordinary replies', async ({
     asker: { replyKinds },
   }) => {
     const [, other] = entries('fedcba9876543210');
@@ -183,7 +183,7 @@ describe('N3: the voters that wait for the commit of an entry', () => {
     expect(replyKinds.awaitedBy([other], new Map())).toBe('all');
   });
 
-  test('include the node whose client wrote the entry, for its programs (W10)', async ({
+  test('include the node whose client wrote the entry, for its etcd clients (W10)', async ({
     asker: { replyKinds },
   }) => {
     const [name = ''] = configuration.voters;
@@ -195,7 +195,7 @@ describe('N3: the voters that wait for the commit of an entry', () => {
   });
 
   test.each([true, false])(
-    'are all if a client reads while this voter holds back news: %s',
+    'are all if a client reads while this voter delays its Response: %s',
     async (holds) => {
       const rig = new Rig();
       rig.core.isHolding = holds;

@@ -139,7 +139,7 @@ describe('N3: a message is sent once everything that it promises is durable', ()
   });
 });
 
-describe('habit 10: a failed write stops the node', () => {
+describe('convention 10: a failed write stops the node', () => {
   test('after it, nothing is sent, written, applied or passed to the core', async ({ rig }) => {
     await rig.wants(store(1), send(1, 1), store(2), send(2, 2));
     await rig.wants(store(3), send(3, 3));
@@ -219,7 +219,7 @@ describe('E5: halt', () => {
 });
 
 describe('stop and resign', () => {
-  test('resign reaches the core, and the host goes on', async ({ rig }) => {
+  test('resign reaches the core, and the host keeps running', async ({ rig }) => {
     rig.host.resign();
     await rig.run();
     expect(rig.core.types).toEqual(['resign']);
@@ -245,7 +245,7 @@ describe('stop and resign', () => {
   });
 });
 
-test('time passes at least four times a heartbeat interval', async ({ rig }) => {
+test('the core gets a tick at least four times a heartbeat interval', async ({ rig }) => {
   const { heartbeatIntervalMs } = cluster.configuration.parameters;
   expect(rig.clock.ticks.map(({ intervalMs }) => intervalMs)).toEqual([heartbeatIntervalMs / 4]);
   rig.clock.advance(25);

@@ -96,14 +96,14 @@ class Desk {
 }
 
 describe('F5: a node serves new entries as fast as a peer asks, and charges repetitions', () => {
-  /** Repetitions may use half of an account. */
+  /** Repetitions may use half of a peer's rate limit. */
   const paidUs = (seconds: number): number =>
     limits.peerWasteUsMax / 2 + seconds * limits.peerWasteUsPerSecond;
   const answerUs = (bytes: number, records: number): number =>
     bytes * WORK_US.byteAnswered + records * WORK_US.recordServed;
   const LARGE_US = answerUs(MEBIBYTE, 2);
 
-  test('a peer that was away gets the whole log, independently of others', async () => {
+  test('a peer that was offline gets the whole log, independently of others', async () => {
     const desk = new Desk(128, MEBIBYTE);
     const [one, other] = await Promise.all([desk.catchUp(second), desk.catchUp(third)]);
     for (const ms of [one, other]) expect(ms).toBeLessThan(128 * 25);
@@ -137,7 +137,7 @@ describe('F5: a node serves new entries as fast as a peer asks, and charges repe
     expect(desk.sent.length).toBeLessThanOrEqual(60_000 / INTERVAL_MS + 1);
   });
 
-  test('a question without an answer is charged if the node had to read much', async () => {
+  test('a fetch without an answer is charged if the node had to read much', async () => {
     const desk = new Desk(128, MEBIBYTE);
     const above = Array.from({ length: limits.fetchHeadersMax + 1 }, () => at(2).header);
     for (let i = 0; i < 9; i++) {

@@ -82,7 +82,7 @@ describe('L2: lanes have limits, and are served in turn', () => {
     expect(queue.take()).toBeNull();
   });
 
-  test('a lane that must wait keeps its place and its items, and the others go on', () => {
+  test('a lane that must wait keeps its position and its items, and the others continue', () => {
     const queue = queueOf<number>(1e6);
     for (const [i, key] of ['a', 'b', 'a', 'b'].entries()) queue.push(key, i, 1);
     const notA = (key: string): boolean => key !== 'a';

@@ -10,7 +10,6 @@ import { Verifier } from '../../src/crypto/verify.ts';
 import { fakeEd25519, item, requestOf, termEntryOn } from '../fixtures-crypto.ts';
 import { cluster, Rig, test as withRig } from './harness.ts';
 
-/** An Ed25519 library that counts its checks. */
 export class Library implements Ed25519 {
   checked = 0;
   readonly sign = fakeEd25519.sign.bind(fakeEd25519);
@@ -22,7 +21,7 @@ export class Library implements Ed25519 {
   };
 }
 
-/** Gives each test that takes `counting` a rig with a library that counts its checks. */
+/** Gives each test that takes `counting` a fixture whose Ed25519 counts its checks. */
 export const test = withRig.extend<{
   readonly counting: { readonly rig: Rig; readonly library: Library };
 }>({

@@ -29,7 +29,7 @@ test('a node remembers commands that the state machine refused, the newest kind 
   expect(counters.refusals).toBe(0);
 });
 
-test('a node does not take the answers to questions of the client library for refusals', () => {
+test("a node does not count the answers to the client library's own queries as refusals", () => {
   const measures = new Measures();
   const refused = encodeError('invalid-command');
   noteResults(measures, client, [SNAPSHOT_COMMAND], [refused], 1_000);

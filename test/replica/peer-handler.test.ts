@@ -12,7 +12,7 @@ import type { PeerWire } from '../../src/replica/protocol.ts';
 import { freshCounters } from '../../src/replica/measures.ts';
 import { WORK_US } from '../../src/replica/work.ts';
 
-/** A message. `beside` is the number of signatures in it that are remembered. */
+/** A message. `beside` is the number of signatures in it that are cached. */
 interface Said {
   readonly kind: 'heartbeat' | 'response' | 'junk' | 'forward';
   readonly at: number;
@@ -126,7 +126,9 @@ describe('L2: all peers together', () => {
 });
 
 describe('L2, M6: a follower that lags', () => {
-  /** The follower's disk hung for `stallMs`, while the leader and another voter went on with 1,000 entries a second. */
+  /**
+   * The follower's disk hung for `stallMs`, while the leader and another voter continued with 1,000 entries a second.
+   */
   function catchesUp(stallMs: number): number {
     const room = new Room();
     const best = new Map<NodeId, number>();
@@ -180,7 +182,7 @@ describe('S4, L2: requests that a voter forwards to a new leader that has them a
     for (room.leads = 1; room.leads <= 3; room.leads++) expect(isHeard(room, SHARE)).toBe(true);
   });
 
-  test("are charged beyond the voter's share, and if they go to a follower", () => {
+  test("are charged beyond the voter's quota, and if they go to a follower", () => {
     const room = new Room();
     room.leads = 1;
     expect(isHeard(room, 2 * SHARE)).toBe(false);

@@ -4,7 +4,7 @@ import { limits } from '../../src/base/limits.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
 import { ReadQueue } from '../../src/replica/read-queue.ts';
 
-test('L2: a read that gives way to that of another client is refused, and the other one is answered', async () => {
+test('L2: a read that is evicted for that of another client is refused, and the other one is answered', async () => {
   const accounts = { isTurnOver: true };
   const wake = (): void => undefined;
   const queue = new ReadQueue({ accounts, mayServe: () => true, wake, onFailure: wake });

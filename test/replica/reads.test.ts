@@ -58,7 +58,7 @@ describe('C5: reads', () => {
     });
   });
 
-  test('G6: a node that has lost the proof of the next epoch tells nothing of its state, which belongs to that epoch', async ({
+  test('G6: a node that has lost the proof of the next epoch reveals nothing of its state, which belongs to that epoch', async ({
     rig,
   }) => {
     rig.core.isPastEpoch = true;
@@ -103,7 +103,7 @@ describe('C5: reads', () => {
     expect(decodeEvidenceAnswer(await answer(query.subarray(0, 9)))).toEqual(none);
   });
 
-  test('L2: a client that endlessly asks for evidence gets only the room of a turn', async ({
+  test('L2: a client that endlessly asks for evidence gets only the budget of one turn of the event loop', async ({
     rig,
   }) => {
     const body = contradict(fourth, cluster.signer(fourth), { above: 1_000 });
@@ -132,7 +132,7 @@ describe('C5: reads', () => {
       (rig: Rig) => void rig.host.charge('client', alice.id, 100_000),
     ],
   ])(
-    'L2: a client that used much time of a late node is served after others: %s',
+    'L2: a client that used much time of an overloaded node is served after others: %s',
     async (_, takeMuch) => {
       const rig = await lateRig();
       const answered = (): number => rig.links.toClients.length;
@@ -152,7 +152,7 @@ describe('C5: reads', () => {
       expect(answered()).toBe(before + 1);
       expect(rig.core.types).not.toContain('requested');
       expect(rig.host.status().queues.clientFrames).toBe(2);
-      // No read is lost, and its turn comes.
+      // No read is lost, and each is served eventually.
       rig.clock.advance(10_000);
       await rig.poke();
       expect(answered()).toBe(before + 2);

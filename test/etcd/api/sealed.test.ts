@@ -1,4 +1,4 @@
-/** W21: programs get the same answers whether or not values are sealed. */
+/** W21: etcd clients get the same answers whether or not values are sealed. */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { missingKey } from '../../../src/client/sealing/seal-error.ts';
@@ -139,7 +139,7 @@ test('W21: compares of values stay exact while others write the same value again
   await other;
 });
 
-test('W21: a value that cannot be opened is an error for its readers alone', async () => {
+test('W21: a value that cannot be unsealed is an error only for its readers', async () => {
   await using stage = await openSealed();
   await stage.put('a1', 'x');
   await stage.put('b1', 'x');
@@ -194,7 +194,7 @@ test('W21: a transaction compares the values of many keys', async () => {
     succeeded: true,
     responses: [{ response_delete_range: { deleted: '1' } }, { response_txn: { succeeded: true } }],
   });
-  // Somebody changes one of them after they were compared.
+  // Another client changes one of the keys after they were compared.
   for (const key of ['a0', 'a99']) {
     change = () => stage.put(key, 'y');
     const answer = await stage.call('Txn', { compare, success });
@@ -204,7 +204,7 @@ test('W21: a transaction compares the values of many keys', async () => {
   }
 });
 
-test('W21: a watch that lacks a key continues once it arrives, and holds up no other', async () => {
+test('W21: a watch that lacks a key continues once it arrives, and blocks no other watch', async () => {
   await using stage = await openSealed();
   let files = [sealingKeys('a', 'two')];
   await using other = await Stage.open(
@@ -254,7 +254,7 @@ test('W21: all of many transactions that compare one sealed value succeed', asyn
   for (const answer of answers) expect(answer).toMatchObject({ succeeded: true });
 });
 
-test('W21: the key of an enclosing prefix does not stand in', async () => {
+test('W21: the key of an enclosing prefix is not used as a substitute', async () => {
   await using stage = await openSealed(() => ({ known: { sealed: ['a/staff/'] } }));
   expect(await stage.call('Put', { key: 'a/staff/x', value: 'x' })).toMatchObject({
     details: expect.stringContaining('needs the sealing key for a/staff/') as string,

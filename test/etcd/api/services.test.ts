@@ -61,7 +61,7 @@ test('a key in a queue has the name that client libraries expect, and its last v
   expect(kv).not.toHaveProperty('value');
 });
 
-test('the list of members begins with the own node, and has URLs that the program can dial', async () => {
+test('the list of members begins with the local node, and has URLs that the client can dial', async () => {
   await using stage = await Stage.open();
   const clientURLs = [`http://${stage.server.address}`];
   expect(await stage.call('MemberList')).toMatchObject({
@@ -74,7 +74,7 @@ test('the list of members begins with the own node, and has URLs that the progra
   expect(await stage.call('Status')).toMatchObject({ version: '3.6.1', dbSize: '20480' });
 });
 
-test('functions that Tangaroa has in another form are unimplemented', async () => {
+test('calls for features that Tangaroa offers in another way are unimplemented', async () => {
   await using stage = await Stage.open();
   const UNIMPLEMENTED = 12;
   for (const name of ['MemberAdd', 'HashKV', 'UserAdd'])
@@ -104,7 +104,7 @@ test('the health service reports the present state and its changes', async () =>
   expect(await stream.next()).toMatchObject({ code: 14 });
 });
 
-test('Q2: a full cluster has an alarm until there is room, and no way to disarm it', async () => {
+test('Q2: a full cluster has an alarm until space is freed, and no way to disarm it', async () => {
   await using stage = await Stage.open();
   stage.node.limits = [{ prefix: '', bytes: 1_000 }];
   const listed = (): Promise<unknown> => stage.call('Alarm');

@@ -1,4 +1,4 @@
-/** A server over a node in memory, and a gRPC client for it. */
+/** An etcd API server on a node in memory, and a gRPC client for it. */
 import type { SecureClientSessionOptions } from 'node:http2';
 import { assert } from '../../../src/base/assert.ts';
 import type { Sealer } from '../../../src/client/sealing/sealer.ts';
@@ -17,7 +17,7 @@ export class Stage extends EtcdClient implements AsyncDisposable {
     this.server = server;
   }
 
-  /** Returns a stage with another client for the same server. */
+  /** Returns a fixture with another client for the same server. */
   as(tls?: SecureClientSessionOptions): Stage {
     return new Stage(this.node, this.server, tls);
   }

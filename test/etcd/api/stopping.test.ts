@@ -11,7 +11,7 @@ import { Stage } from './stage.ts';
 
 const STOPPED = { code: 14, details: 'etcdserver: server stopped' };
 
-/** A stage whose commands are not executed before `go` is called. */
+/** A server whose commands are not executed before `go` is called. */
 async function held() {
   let go = (): void => undefined;
   const free = new Promise<void>((resolve) => (go = resolve));
@@ -42,7 +42,7 @@ async function post(stage: Stage, agent: Agent, path: string, body: object) {
   };
 }
 
-test('W20: writes that are under way are answered, over gRPC and HTTP/1', async () => {
+test('W20: writes that are in flight are answered, over gRPC and HTTP/1', async () => {
   const { stage, go } = await held();
   await using _ = stage;
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -58,13 +58,13 @@ test('W20: writes that are under way are answered, over gRPC and HTTP/1', async 
   await expect(post(stage, agent, '/v3/kv/put', { key: 'c' })).rejects.toThrow('ECONNREFUSED');
 });
 
-test('W20: connections that were opened before the end may still send their requests', async () => {
+test('W20: connections that were opened before the shutdown may still send their requests', async () => {
   await using stage = await Stage.open();
   const open = (): Socket => connect(Number(stage.server.address.split(':').at(-1)), '127.0.0.1');
   const first = open();
   await once(first, 'connect');
   await stage.put('a', '1');
-  // The system has accepted this connection, and the server has not.
+  // The kernel has accepted this connection, but the server has not.
   const second = open();
   await new Promise((resolve) => process.nextTick(resolve));
   const finished = stage.server.finish();
@@ -123,7 +123,7 @@ test('W20: streams answer the requests that have arrived, and end as unavailable
   await finished;
 });
 
-/** The number of programs that have or want the lock `l`. */
+/** The number of clients that hold or wait for the lock `l`. */
 async function queued({ node }: Stage): Promise<number> {
   const keys = { isRange: true, start: Buffer.from('l'), end: Buffer.from('m') } as const;
   const page = { at: null, limit: 9, withValues: false, isCounting: true, resume: null };
@@ -131,20 +131,20 @@ async function queued({ node }: Stage): Promise<number> {
   return answer.type === 'range' ? answer.count : 0;
 }
 
-test('W20: a lock is still given to a program that waits for it', async () => {
+test('W20: a lock is still granted to a client that waits for it', async () => {
   await using stage = await Stage.open();
   const first = (await stage.call('Lock', { name: 'l' })) as { readonly key: string };
   const second = stage.call('Lock', { name: 'l' });
   await expect.poll(() => queued(stage)).toBe(2);
   const finished = stage.server.finish();
-  // The first program unlocks at another node.
+  // The first client unlocks at another node.
   const keys = { isRange: false, key: Buffer.from(first.key) } as const;
   await stage.node.client.propose(encodeCommand({ type: 'delete-some', keys }));
   expect(await second).toHaveProperty('key');
   await finished;
 });
 
-test('W20: a program that waits for too long gets an error, and leaves its place in the queue', async () => {
+test('W20: a client that waits for too long gets an error, and leaves the queue', async () => {
   await using stage = await Stage.open();
   await stage.call('Lock', { name: 'l' });
   const second = stage.call('Lock', { name: 'l' });

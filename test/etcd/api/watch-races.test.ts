@@ -4,7 +4,7 @@ import type { Answer, Question } from '../../../src/etcd/machine/query.ts';
 import type { Stream } from './etcd-client.ts';
 import { Stage } from './stage.ts';
 
-/** Holds back one question, or its answer. */
+/** Delays one query, or its answer. */
 class Gate {
   isReached = false;
   open: () => void = () => undefined;
@@ -36,7 +36,7 @@ async function watch(stage: Stage, create_request: object): Promise<Stream> {
   return stream;
 }
 
-test('W12: a watch that begins while the history is read for the last one gets all its events', async () => {
+test('W12: a watch that begins while the history is read for the previous one gets all its events', async () => {
   const gates = new Map<Question['type'], Gate>();
   await using stage = await open(async ({ type }, usual) => {
     const gate = gates.get(type);
@@ -70,7 +70,7 @@ test('W12: progress names no revision below an event that the stream has', async
   const gate = new Gate();
   await using stage = await open(async (query, usual) => {
     if (query.type !== 'history' || !isLagging) return usual();
-    // The history at the head is that of a gateway which has not received the last write yet.
+    // Imitates a gateway whose history does not have the last write yet.
     const lagging = { revision: 2, compacted: 0, swept: 0, writes: [], next: null };
     if (query.from.revision > 2) return { type: 'history', ...lagging };
     await gate.pass();
@@ -94,7 +94,7 @@ test('W12: progress names no revision below an event that the stream has', async
 
 test('W12: progress names no revision before the one from which a watch begins', async () => {
   await using stage = await open((_, usual) => usual());
-  // The program has listed revision 3 at a server that is further ahead.
+  // The client has read a range at revision 3 from a server that is further ahead.
   const stream = await watch(stage, { key: 'a', start_revision: 4 });
   stream.send({ progress_request: {} });
   stream.send({ create_request: { key: 'other' } });

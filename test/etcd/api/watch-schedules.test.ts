@@ -78,7 +78,7 @@ test('W12: a new watch gets its own part of the events that are being read for o
   const ask = state.ask.bind(state);
   const first = watch(2, 1);
   let second: readonly number[] | null = null;
-  // Past values are read after the events, before watches are told.
+  // Past values are read after the events, before watches are notified.
   vi.spyOn(state, 'ask').mockImplementation((query, ...more) => {
     if (query.type === 'writes') second ??= watch(3, 3);
     return ask(query, ...more);
@@ -100,7 +100,7 @@ test('W12: a watch waits for events that the server knows of and does not have y
   let questions = 0;
   vi.spyOn(state, 'ask').mockImplementation(async (...asked: Parameters<typeof ask>) => {
     if (hasEvents || asked[0].type !== 'history') return ask(...asked);
-    // Without this error, a loop of such questions would keep the test from ending.
+    // Without this error, a loop of such queries would keep the test from ending.
     if (++questions > 100) throw etcdError('timed-out');
     return { type: 'history', revision: 1, compacted: 0, swept: 0, writes: [], next: null };
   });
@@ -119,7 +119,7 @@ test('W12: a watch waits for events that the server knows of and does not have y
   hub.close();
 });
 
-test('W12: in any schedule', async () => {
+test('W12: in any schedule, a watch gets every event once and in order', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(action, { maxLength: 40 }), async (actions) => {
       const node = await MemoryNode.open();

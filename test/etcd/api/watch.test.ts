@@ -143,7 +143,7 @@ test('a client that does not read delays no others, and misses no event', async 
   expect(seen.join(' ')).toBe('a=0 a=1 a=2 a=3 a=4 a=5 a=6 a=7');
 });
 
-test('large revisions are divided for clients that ask for it', async () => {
+test('large revisions are fragmented for clients that ask for it', async () => {
   await using stage = await Stage.open();
   const value = 'x'.repeat(500_000);
   for (const key of ['a', 'b', 'c', 'd']) await stage.put(key, value);
@@ -163,7 +163,7 @@ test('large revisions are divided for clients that ask for it', async () => {
   expect(keys).toEqual(['a', 'b', 'c', 'd']);
 });
 
-test('the end of the requests is not the end of the watch', async () => {
+test('a watch continues after the client has closed its side of the stream', async () => {
   await using stage = await Stage.open();
   const stream = await watching(stage, { key: 'a' });
   stream.end();

@@ -1,4 +1,4 @@
-/** W15: tests that HTTP/2 serves everything that HTTP/1 serves, and alike. */
+/** W15: tests that HTTP/2 serves everything that HTTP/1 serves, with the same answers. */
 import { once } from 'node:events';
 import { Agent, request as ask, type IncomingMessage } from 'node:http';
 import { connect, constants, type IncomingHttpHeaders } from 'node:http2';
@@ -50,7 +50,7 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
   metrics: { path: '/metrics' },
 };
 
-/** The fields of a request that both protocols name alike. */
+/** The fields of a request that are the same in both protocols. */
 function partsOf({ method, path, headers = {}, body }: Asked) {
   return { method: method ?? (body === undefined ? 'GET' : 'POST'), path, headers, body };
 }

@@ -45,17 +45,17 @@ const command: fc.Arbitrary<Command> = fc.oneof(
 );
 
 interface Asked {
-  /** What honest nodes say, the slowest first. */
+  /** The answers of the honest nodes, the slowest first. */
   readonly truth: readonly Said[];
   readonly slowest: number;
   readonly newest: number;
   /** The newest revision after each log entry. */
   readonly revisions: ReadonlyMap<number, number>;
-  /** The state that an honest node will always remember. */
+  /** An honest node, whose state serves as the reference. */
   readonly node: Etcd;
 }
 
-/** Asks three nodes the same. `queryAt`: makes the question from the revision of the slowest one. */
+/** Sends the same query to three nodes. `queryAt` builds it from the revision of the slowest one. */
 async function askAll(
   commands: readonly Command[],
   ahead: readonly [number, number],
@@ -74,7 +74,7 @@ async function askAll(
       truth.push(await ask(node, queryAt(slowest)));
     }
     if (each === null) continue;
-    // Compaction ends where the slowest node is at most, so that all revisions in question can be read.
+    // Compaction does not pass the slowest node, so that all queried revisions can be read.
     const revision = Math.ceil((slowest || newest) / 2);
     await node.run(each.type === 'compact' ? { ...each, revision } : each);
     ({ revision: newest } = await node.ask({ type: 'state' }));
@@ -90,7 +90,10 @@ const clusters = fc.record({
   order: fc.shuffledSubarray([0, 1, 2, 3], { minLength: 4 }),
 });
 
-/** Judges the answers as they arrive. Returns what they prove first. All four always prove something. */
+/**
+ * Evaluates the answers as they arrive, and returns the first proven result. All four answers together always prove
+ * one.
+ */
 function firstOf<T>(
   { truth }: Asked,
   { lie, order }: { readonly lie: Lie; readonly order: readonly number[] },
@@ -205,7 +208,7 @@ test('W19: answers of all honest nodes prove how far the history was followed, a
         order.map((at) => all[at]!),
         FAULTS,
       )!;
-      // Otherwise, a liar could make the gateway ask about each old entry.
+      // Otherwise, a faulty node could make the gateway query each old entry.
       expect(followed).toBeGreaterThanOrEqual(asked.truth[0]!.applied);
     }),
   );
@@ -214,13 +217,13 @@ test('W19: answers of all honest nodes prove how far the history was followed, a
 const state = { revision: 7, compacted: 0, swept: 0 };
 const say = (answer: Answer): Said => saying(7, answer);
 
-test('W19: what has no history is believed only if f+1 nodes say it of the same revision', () => {
+test('W19: data without a history is accepted only if f+1 nodes report it for the same revision', () => {
   const judged = (revision: number): Said => say({ type: 'judge', ...state, revision, steps: [1] });
   expect(presentIn([judged(7), judged(8), judged(9)], FAULTS)).toBe(null);
   expect(presentIn([judged(7), judged(8), judged(7)], FAULTS)).toMatchObject({ revision: 7 });
 });
 
-test('W19: a node that has not made a write yet does not say that it was compacted', () => {
+test('W19: a node that has not applied a write yet does not report it as compacted', () => {
   const none = (revision: number): Said =>
     say({ type: 'writes', ...state, revision, writes: [null] });
   const found = (revision: number): object | null =>
@@ -229,7 +232,7 @@ test('W19: a node that has not made a write yet does not say that it was compact
   expect(found(8)).toBe(null);
 });
 
-test('W19: a liar that ends early does not hold up lists and watches', async () => {
+test('W19: a faulty node that truncates its answers does not delay range requests and watches', async () => {
   const node = await Etcd.open();
   for (const name of ['a', 'b', 'c']) await node.run(txn([put(name, 'x')]));
   for (let count = 0; count < 40; count++) await node.run(txn([put('d', `${count}`)]));

@@ -1,4 +1,4 @@
-/** W19: tests the etcd server without an own node, with four voters of which one lies. */
+/** W19: tests the etcd API server without a local node, with four voters of which one lies. */
 import { expect, test } from 'vitest';
 import { Stage } from '../api/stage.ts';
 import { gatewayTo, Voters } from './voters.ts';
@@ -16,7 +16,7 @@ async function stageWith(change: (voters: Voters) => void = () => undefined): Pr
   return { stage, voters: voters as unknown as Voters };
 }
 
-test('programs read written values, and the values that they replaced', async () => {
+test('clients read written values, and the values that they replaced', async () => {
   const { stage: opened } = await stageWith();
   await using stage = opened;
   await stage.put('a', '1');
@@ -31,7 +31,7 @@ test('programs read written values, and the values that they replaced', async ()
   });
 });
 
-test('watches get every past and new event once, with one question for each', async () => {
+test('watches get every past and new event once, with one query for each', async () => {
   const { stage: opened, voters } = await stageWith();
   await using stage = opened;
   for (const value of ['1', '2', '3']) await stage.put('a', value);
@@ -55,7 +55,7 @@ test('watches get every past and new event once, with one question for each', as
   }
   expect(told.at(-1)).toBe('13');
   expect(told).toHaveLength(12);
-  // One question is under way, and the leases are checked once a second.
+  // One query is in flight, and the leases are checked once a second.
   expect(voters.asked - before).toBeLessThan(20);
 });
 

@@ -1,6 +1,6 @@
 /**
- * W11, W19: each answer shows one state, and no older one than programs know, whether the server has a node or is a
- * gateway. Meanwhile others write through another server.
+ * W11, W19: each answer shows one state, which is not older than any that clients have seen. This holds on a node and
+ * on a gateway, while other clients write through another server.
  */
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
@@ -43,7 +43,7 @@ test.each(kinds)('a %s shows a revision that was acknowledged elsewhere', async 
   expect(await stage.call('Range', { key: 'a', revision: 3 })).toMatchObject({
     kvs: [{ value: '2' }],
   });
-  // Also if the program does not ask for the newest state, and in a transaction.
+  // This also holds if the client does not ask for the newest state, and in a transaction.
   await putElsewhere(stage.node, 'a', '3');
   const range = { key: 'a', revision: 4, serializable: true };
   expect(await stage.call('Range', range)).toMatchObject({ kvs: [{ value: '3' }] });
@@ -116,7 +116,7 @@ test.each(kinds.flatMap((kind) => calls.map((call) => [kind, ...call] as const))
   },
 );
 
-test('K6: a call begins anew if the node replaces its state in the middle of it', async () => {
+test('K6: a call starts again if the node replaces its state in the middle of it', async () => {
   let questions = 0;
   await using stage = await open('node', (node) => {
     if (++questions === 2) node.set({ statesInstalled: 1 });
@@ -131,7 +131,7 @@ test('K6: a call begins anew if the node replaces its state in the middle of it'
   expect(questions).toBeGreaterThan(3);
 });
 
-test.each(kinds)('a %s names a state that contains what its answer tells', async (kind) => {
+test.each(kinds)('a %s names a state that contains everything in its answer', async (kind) => {
   await using stage = await open(kind);
   await stage.put('a', '1');
   await putElsewhere(stage.node, 'a', '2');

@@ -1,6 +1,6 @@
 /**
- * W19: reads long ranges in portions from real nodes that have applied different parts of the log. Later writes make a
- * node read more, so each ends its portions at other keys.
+ * W19: reads long ranges in pages from real nodes that have applied different parts of the log. Later writes make a
+ * node read more, so each ends its pages at different keys.
  */
 import { expect, test } from 'vitest';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
@@ -87,7 +87,7 @@ function readingFrom(nodes: readonly Etcd[], revision: number): Reading {
   return { read, asked };
 }
 
-test('W19: a list and a count are complete, wherever each node ends its portions', async () => {
+test('W19: a list and a count are complete, wherever each node ends its pages', async () => {
   const later = NAMES.toReversed();
   const nodes = await Promise.all(
     [1_500, 1_600, 1_700].map((count) => nodeWith(later.slice(0, count))),
@@ -101,9 +101,9 @@ test('W19: a list and a count are complete, wherever each node ends its portions
   expect(asked.polls).toBeLessThan(20);
 });
 
-test('W19: a search in the history of a key goes on through the log, where only one node could continue', async () => {
+test('W19: a search in the history of a key continues through the log if only one node could continue it', async () => {
   const nodes: Etcd[] = [];
-  // The nodes have their states from peers, and so no marks that make such searches short (W3).
+  // The nodes got their states from peers, so they lack the marks that shorten such searches (W3).
   for (const ahead of [0, 1, 2]) {
     const node = await Etcd.open();
     for (let count = 0; count < 2_000 + ahead; count++) await node.run(txn([put('a', `${count}`)]));

@@ -14,9 +14,9 @@ type Lie = (truth: Answer, query: Question, isPatient: boolean) => Answer;
 
 const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1));
 
-/** Three voters answer, the liar first. */
+/** Three voters answer, the faulty one first. */
 class Cluster {
-  /** While this is set, the answers for which the gateway waits are under way. */
+  /** While this is set, the answers for which the gateway waits stay in flight. */
   isSlow = false;
   /** Whether the gateway waits for an entry that does not exist yet. */
   isAwaited = false;
@@ -52,7 +52,7 @@ class Cluster {
     return [saying(node.applied, lie), saying(node.applied, truth)];
   }
 
-  /** Watches the key `a`. The gateway then hears of nothing until `isSlow` ends. */
+  /** Watches the key `a`. The gateway then receives nothing until `isSlow` is cleared. */
   async watch(stage: Stage): Promise<Stream> {
     await put(stage, ['x']);
     const stream = stage.stream('Watch');
@@ -64,7 +64,7 @@ class Cluster {
   }
 }
 
-/** A program of another server writes keys in one transaction. */
+/** A client of another server writes keys in one transaction. */
 async function put({ node }: Stage, keys: readonly string[], value = utf8('1')): Promise<void> {
   const then = keys.map((key) => ({ type: 'put', key: utf8(key), value, lease: 0n }) as const);
   await node.client.propose(encodeCommand({ type: 'transaction', compares: [], then, else: [] }));
@@ -82,7 +82,7 @@ test('W12: a watch gets the last event of a burst that fills several answers', a
   expect(await stream.next()).toMatchObject({ events: [{ kv: { value: '1' } }] });
 });
 
-test('W12: a watch gets its event although a liar ends each history after one revision', async () => {
+test('W12: a watch gets its event although a faulty node ends each history after one revision', async () => {
   const cluster = new Cluster((truth, query, isPatient) => {
     if (truth.type !== 'history' || query.type !== 'history') return truth;
     const { revision } = query.from;
@@ -104,7 +104,7 @@ test.each([
   ['compacted', false],
   ['compacted', true],
 ])(
-  'W4: one sweep frees the space, although a liar says that nothing is %s; watched: %s',
+  'W4: one sweep frees the space, although a faulty node claims that nothing is %s; watched: %s',
   async (field, isWatched) => {
     const cluster = new Cluster((truth) => ({ ...truth, [field]: 0 }));
     await using stage = await cluster.open();
@@ -118,7 +118,7 @@ test.each([
   },
 );
 
-test('W11: a gateway remembers the revision that it has told, whatever a liar says of sweeps', async () => {
+test('W11: a gateway remembers the revision that it has returned, whatever a faulty node claims about sweeps', async () => {
   const cluster = new Cluster((truth) => ({ ...truth, swept: 0 }));
   await using stage = await cluster.open();
   await stage.put('a', '1');

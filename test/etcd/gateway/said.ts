@@ -1,4 +1,4 @@
-/** What nodes say to a gateway: real nodes the truth, and a liar nearly the truth. */
+/** The answers that a gateway gets: true ones from real nodes, and nearly true ones from a faulty node. */
 import { Writer } from '../../../src/base/writer.ts';
 import type { Said } from '../../../src/client/reads/polls.ts';
 import {
@@ -21,7 +21,7 @@ export async function ask(node: Etcd, query: Question): Promise<Said> {
     : { applied, result: { type: 'answer', bytes: found } };
 }
 
-/** What a liar says: nearly the truth, or what another node says. */
+/** How a faulty node answers: nearly the truth, or what another node answers. */
 export interface Lie {
   /** The node whose answer is changed. */
   readonly of: number;

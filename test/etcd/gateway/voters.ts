@@ -23,7 +23,7 @@ function lieAbout(answer: Answer): Answer {
 
 export class Voters implements Pick<Polls, 'ask' | 'ordered'> {
   readonly #node: MemoryNode;
-  /** The number of questions that the voters received. */
+  /** The number of queries that the voters received. */
   asked = 0;
   /** What the client knows of the configuration. */
   readonly configuration = { epoch: 1 };

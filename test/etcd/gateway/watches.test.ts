@@ -10,7 +10,7 @@ import { gatewayTo, Voters } from './voters.ts';
 
 type History = Extract<Answer, { readonly type: 'history' }>;
 
-test('a liar repeats the answer of a voter that is behind, and names a later revision', async () => {
+test('a faulty node repeats the answer of a voter that is behind, and names a later revision', async () => {
   await using stage = await Stage.open(null, undefined, (node) => {
     const voters = new Voters(node);
     const { ask: usual } = voters;
@@ -38,7 +38,7 @@ test('a liar repeats the answer of a voter that is behind, and names a later rev
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   const told: string[] = [];
-  // These voters answer only once there are two new entries, so the last one may still be under way.
+  // These voters answer only once there are two new entries, so the last event may still be in flight.
   while (told.length < values.length - 1) {
     const { events = [] } = (await stream.next()) as {
       readonly events?: readonly { readonly kv: { readonly value: string } }[];

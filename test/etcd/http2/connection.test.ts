@@ -38,7 +38,7 @@ test('a request is answered with headers, a body and trailers', () => {
   expect(served!.isClosed).toBe(true);
 });
 
-test('a client is told that the rest of its request is not read, and may still send it', () => {
+test('a client is notified that the rest of its request is not read, and may still send it', () => {
   const dialogue = new Dialogue();
   dialogue.request(1);
   dialogue.served[0]!.stream.respond(OK);
@@ -135,7 +135,7 @@ test('a closing server answers its present requests, and refuses later ones', ()
   expect(dialogue.served).toHaveLength(1);
 });
 
-test('a server that asks its client to leave still serves requests that are on their way', () => {
+test('a server that sends GOAWAY still serves requests that are in flight', () => {
   const dialogue = new Dialogue();
   dialogue.request(1, {}, FLAG.endStream);
   dialogue.connection.leave();
@@ -246,7 +246,7 @@ test('a client that requests replies but does not read them is disconnected', ()
 test.each([
   ['one long header', { x: 'y'.repeat(300_000) }],
   ['many headers', Object.fromEntries(Array.from({ length: 3_000 }, (_, at) => [`x${at}`, 'y']))],
-])('a request with %s beyond the limit is refused alone', (_, headers) => {
+])('a request with %s beyond the limit is refused without affecting others', (_, headers) => {
   const dialogue = new Dialogue();
   dialogue.request(1);
   expect(dialogue.request(3, { ...headers, last: 'z' }, FLAG.endStream)).toBeNull();
@@ -272,7 +272,7 @@ test('headers without an end are refused (CVE-2024-27316)', () => {
   expect(endless(NOTHING)).toBeLessThan(limits.http2IdleFramesPerSecond / 10);
 });
 
-test('RFC 7541, 4.2: whenever a client sets the size of its table, the next block of headers answers it', () => {
+test('RFC 7541, 4.2: whenever a client sets the size of its table, the next block of headers acknowledges it', () => {
   const dialogue = new Dialogue();
   const answers = (id: number): unknown => {
     dialogue.request(id, {}, FLAG.endStream);

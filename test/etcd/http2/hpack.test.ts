@@ -97,7 +97,7 @@ test('written headers are read again', () => {
   );
 });
 
-test('a block may be cut anywhere, also in a header that is too long', () => {
+test('a block may be split anywhere, also in a header that is too long', () => {
   const most = limits.http2HeadersBytesMax;
   const length = fc.constantFrom(0, 1, 126, 127, 5_000, most - 100, most + 1, 2 * most);
   const header = fc.record({ name: fc.constantFrom(1, 200, most + 1), value: length });
@@ -109,7 +109,7 @@ test('a block may be cut anywhere, also in a header that is too long', () => {
     const texts = headers.map(([name, value]) => `${name.length} ${value.length}`);
     return { texts, isTooLong };
   };
-  /** The newest header that the reader remembers. */
+  /** The newest header in the reader's dynamic table. */
   const newest = (reader: HeaderReader): unknown => {
     try {
       return summary(reader.read(Buffer.of(0xbe)));
@@ -152,7 +152,7 @@ test.each([
   expect(() => new HeaderReader().read(text(block))).toThrow(`http2: ${message}`);
 });
 
-test('a block that becomes too large by decoding keeps only what has room', () => {
+test('a block that becomes too large by decoding keeps only what fits', () => {
   const reader = new HeaderReader();
   reader.read(encodeKept('x', 'y'.repeat(4_000)));
   for (const [references, isTooLong] of [

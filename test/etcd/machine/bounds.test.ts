@@ -25,7 +25,7 @@ function doubled(levels: number, leaf: () => Operation): Transaction {
   return txn(branch(), [], branch());
 }
 
-test('both branches of a transaction count, because the machine looks through both', async () => {
+test('both branches of a transaction count, because the state machine scans both', async () => {
   const etcd = await Etcd.open();
   let names = 0;
   const leaf = (): Operation => put(`k${names++}`, '');
@@ -110,7 +110,7 @@ test('a sweep reads only a few megabytes, and continues there the next time', as
   expect((await etcd.read(one('k'))).map(({ version }) => version)).toEqual([6]);
 });
 
-test('an answer has room for the longest key from which the next one continues', async () => {
+test('an answer has space for the longest key from which the next one continues', async () => {
   const etcd = await Etcd.open();
   const half = 'v'.repeat(limits.resultBytesMax / 2 - 150);
   const long = 'k'.repeat(limits.keyBytesMax);

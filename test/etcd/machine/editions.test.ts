@@ -1,4 +1,4 @@
-/** W7: tests commands that the newest edition executes like etcd, and that earlier editions refuse as before. */
+/** W7: tests commands that the newest format version executes like etcd, and that earlier versions refuse as before. */
 import { expect, test } from 'vitest';
 import { encodeCommand, PIECE_BYTES_MAX, type Command } from '../../../src/etcd/machine/command.ts';
 import type { Operation, Transaction } from '../../../src/etcd/machine/transaction-layout.ts';

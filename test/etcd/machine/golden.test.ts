@@ -86,7 +86,7 @@ async function play(edition: Edition, seed: number): Promise<readonly [string, s
   return [etcd.stateDigest, answers.digest('hex')];
 }
 
-/** With these commands, the first two editions have the same results. */
+/** With these commands, the first two format versions have the same results. */
 const EVER = '3c726dc589acfe74bc640ee1f489cd86164f75b83583c599ccf0354a35329dda';
 
 test.each<[Edition, string]>([
@@ -94,7 +94,7 @@ test.each<[Edition, string]>([
   [2, EVER],
   [3, 'd0dd2b26b2267a58195864e148608fe6a42eb5a98868e66339405b7e0b96fc7f'],
 ])(
-  'W7: states and answers of edition %i have the same bytes as in earlier releases',
+  'W7: states and answers of format version %i have the same bytes as in earlier releases',
   async (edition, digest) => {
     const all = createHash('sha256');
     for (let seed = 1; seed <= 8; seed++) all.update((await play(edition, seed)).join(' '));

@@ -94,7 +94,7 @@ test('a put may keep the value or the lease of an existing key', async () => {
   expect((await etcd.ask({ type: 'lease', lease: 7n, from: null })).keys).toEqual([]);
 });
 
-describe('W5: portions', () => {
+describe('W5: batches', () => {
   test('a deletion reports where it stopped, even after many deleted keys', async () => {
     const count = 2 * CHANGES_MAX + 10;
     const names = Array.from({ length: count }, (_, i) => `k${String(i).padStart(5, '0')}`);
@@ -141,7 +141,7 @@ describe('W6: leases', () => {
     expect(Object.keys(await readAll())).toEqual(['b', 'c']);
   });
 
-  test('a lease that ends in portions accepts no renewals and no keys', async () => {
+  test('a lease that is being revoked in batches accepts no renewals and no keys', async () => {
     await etcd.run({ type: 'grant', lease: -1n, ttl: 5 });
     const count = CHANGES_MAX + 3;
     for (let i = 0; i < count; i += 128)

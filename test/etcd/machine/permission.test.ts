@@ -160,7 +160,7 @@ describe('P4: leases', () => {
     expect(await etcd.askRaw(asked, 'reader:a/,reader:b/')).toBeInstanceOf(Uint8Array);
   });
 
-  test('W1: the first edition has no leases with a prefix', async () => {
+  test('W1: the first format version has no leases with a prefix', async () => {
     const first = await Etcd.open(1);
     expect(await first.run(grant(1n, 'a/'))).toBe('invalid-command');
     expect(await first.run(grant(1n))).toMatchObject({ revision: 1 });

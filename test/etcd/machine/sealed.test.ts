@@ -16,7 +16,7 @@ test('Q4: a transaction with a plain value in any branch changes nothing', async
   for (const refused of [txn([put('acme/a', '1')]), txn([put('b', '1'), nested])])
     expect(await etcd.run(refused)).toBe('not-sealed');
   expect(await etcd.run(txn([put('acme/a', value), put('b', '1')]))).toMatchObject({ revision: 3 });
-  // What is there already may stay, and get another lease.
+  // An existing plain value may stay, and get another lease.
   await etcd.run({ type: 'grant', lease: 7n, ttl: 5 });
   expect(await etcd.run(txn([put('acme/old', null, 7n)]))).toMatchObject({ revision: 4 });
   expect(await etcd.run({ type: 'delete-some', keys: one('acme/old') })).toMatchObject({

@@ -188,7 +188,7 @@ export class Etcd {
     return answer.value as Extract<Answer, { readonly type: T }>;
   }
 
-  /** All writes in a range at a revision, read in as many portions as necessary. */
+  /** All writes in a range at a revision, read in as many pages as necessary. */
   async read(keys: Keys, revision: number | null = null): Promise<readonly Write[]> {
     const writes: Write[] = [];
     let from = keys;

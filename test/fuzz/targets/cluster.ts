@@ -1,7 +1,7 @@
 /**
  * A whole simulated cluster. The fuzzer changes the frames of its first leader, and signs them with the leader's key.
  * Everything that the simulator checks must hold: agreement, execution exactly once, memory limits, links between
- * honest ends, and an answer for every honest client.
+ * honest parties, and an answer for every honest client.
  */
 import { Random } from '../../../src/base/random.ts';
 import { demandProgress, isDone } from '../../../src/tools/simulator/liveness.ts';

@@ -11,7 +11,7 @@ export interface Decoder<T> {
   readonly describe: (value: T) => string;
 }
 
-/** Checks a reason, because logs and the other end get it: it must be one line, and must not repeat the whole input. */
+/** Checks a reason, because logs and the peer get it: it must be one line, and must not repeat the whole input. */
 export function checkReason(reason: string): Verdict {
   if (reason.trim() === '') throw new Broken('refuses without a reason');
   if (reason.length > 2_000) throw new Broken(`a reason of ${reason.length} characters`);

@@ -26,7 +26,7 @@ import { Broken, classOf } from '../target.ts';
 import type { Target, Verdict } from '../target.ts';
 import { checkReason } from './codec.ts';
 
-/** The newest edition of commands and queries. */
+/** The newest format version of commands and queries. */
 const EDITION = 3;
 /** Indexed by `kind`. A query goes to one node, or is ordered in the log. */
 const KINDS = ['command', 'query', 'ordered query'] as const;

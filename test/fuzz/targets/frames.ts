@@ -1,4 +1,6 @@
-/** Decodes frames between peers, and between clients and nodes, in both directions, and judges them like a node. */
+/**
+ * Decodes frames between peers, and between clients and nodes, in both directions, and verifies them as a node does.
+ */
 import type { Arbitrary } from 'fast-check';
 import type { ClientMessage, PeerMessage } from '../../../src/consensus/model/message.ts';
 import { Keyring } from '../../../src/crypto/keyring.ts';

@@ -1,4 +1,4 @@
-/** The port for programs that use the etcd API: frames of HTTP/2 (RFC 9113) in any order, with gRPC calls and JSON in them. */
+/** The port of the etcd API: frames of HTTP/2 (RFC 9113) in any order, with gRPC calls and JSON in them. */
 import { duplexPair } from 'node:stream';
 import type { Socket } from 'node:net';
 import { GrpcCalls } from '../../../src/etcd/api/grpc/calls.ts';

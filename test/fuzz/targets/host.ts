@@ -46,12 +46,12 @@ export function heardBy(self: NodeId, { peers, toNodes, world }: Traffic): reado
   });
 }
 
-/** Pieces of the history. Each starts at the beginning, because later steps depend on earlier ones. */
+/** Prefixes of the history, because later steps depend on earlier ones. */
 export function histories(steps: readonly Step[]): readonly Uint8Array[] {
   return [20, 60, 150, 300, STEPS_MAX].map((count) => encodeSteps(steps.slice(0, count)));
 }
 
-/** Plays the steps to a new host. */
+/** Feeds the steps to a new host. */
 export async function play(lone: LoneHost, steps: readonly Step[]): Promise<void> {
   const { members, clients } = groundOf(lone.protocol).genesis.configuration;
   for (const { kind, who, bytes } of steps) {

@@ -1,4 +1,4 @@
-/** Real links on loopback. The other end is no WebSocket, or one that breaks the rules. */
+/** Real links on loopback. The peer does not speak WebSocket, or breaks its rules. */
 import { connect } from 'node:net';
 import { limits } from '../../../src/base/limits.ts';
 import { concatBytes } from '../../../src/base/bytes.ts';
@@ -32,7 +32,7 @@ const KINDS = 3;
 const SELF = 'alpha' as NodeId;
 /** The node uses the same nonce each time, so that a recorded answer is valid. */
 const NONCE = new Uint8Array(32).fill(0x6e);
-/** How long a connection may remain after its end. An end that closes has a second for it. */
+/** How long a connection may stay open after the input has ended. The side that closes it has one second to do so. */
 const LINGER_MS = 2_500;
 const HONEST_EVERY = 16;
 
@@ -163,7 +163,7 @@ class Listening {
     const timer = setTimeout(() => socket.destroy(), LINGER_MS);
     await closed;
     clearTimeout(timer);
-    // Lets time pass, so that the node forgives failed handshakes, and accepts the next input.
+    // Lets time pass, so that the node's limit on failed handshakes recovers, and it accepts the next input.
     this.#clock.pass(20_000);
     for (let turns = 0; turns < 200 && this.#open > 0; turns++)
       await new Promise((resolve) => setTimeout(resolve, 5));

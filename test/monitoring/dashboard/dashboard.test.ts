@@ -76,7 +76,7 @@ test.skipIf(browser === null)(
     const shown = await visit(running.url);
     expect(shown).toContain('<title>No quorum, as node1 sees it · dev</title>');
     expect(shown).toContain('no writes, term 5');
-    // The last report that it leads is too old.
+    // The node's last report as leader is too old to be shown.
     expect(shown).not.toMatch(/tag leads|which leads/u);
   },
 );

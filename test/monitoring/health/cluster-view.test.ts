@@ -19,7 +19,7 @@ const [, node2, node3, node4] = NODES as [
 ];
 const GONE = { forMs: 9_000 };
 
-test("one node's report is enough to tell the state of the others and how many faults are left", () => {
+test("one node's report is enough to derive the state of the others, and how many more faults are tolerated", () => {
   const whole = viewOf({ node1: {} });
   expect(NODES.map((id) => healthOf(whole, id).state)).toEqual(['up', 'up', 'up', 'up']);
   expect(reserveOf(whole)).toEqual({ voters: 4, quorum: 3, healthy: 4, mayStop: 1, mayLie: 1 });
@@ -58,13 +58,13 @@ test('a node counts as dead if a quorum says so', () => {
   });
 });
 
-test("G9: a node that is heard again does not count as dead, even while the quorum's statements are fresh", () => {
+test("G9: a node that responds again does not count as dead, even while the quorum's statements are fresh", () => {
   const known = viewOf({ node1: { dead: ['node4'] }, node2: { dead: ['node4'] } });
   const dying = { ...known, configuration: { ...CONFIGURATION, deadAfterMs: 120_000 } };
   expect(healthOf(dying, node4)).toEqual({ state: 'up', fault: null });
 });
 
-test('a node that does not answer this client counts as up if other nodes hear it', () => {
+test('a node that does not answer this client counts as up if other nodes receive its messages', () => {
   const known = viewOf({ node1: {}, node2: {} }, { node3: 'connect ECONNREFUSED 10.0.0.3:7101' });
   expect(healthOf(known, node3)).toEqual({
     state: 'up',
@@ -72,7 +72,7 @@ test('a node that does not answer this client counts as up if other nodes hear i
   });
 });
 
-test('a leader counts as gone only if several witnesses lost it: a single one may have lost its link', () => {
+test('a leader counts as gone only if several nodes lost it: a single one may have lost its link', () => {
   const cutOff: Said = { missing: { node1: GONE } };
   expect(leadershipIn(viewOf({ node2: cutOff })).leader).toBe('node1');
   expect(leadershipIn(viewOf({ node2: cutOff, node3: cutOff })).leader).toBeNull();
@@ -109,7 +109,7 @@ test('what nodes say of a leader, or of a dead node, counts in one epoch only', 
   expect(healthOf(dying, node2).state).toBe('silent');
 });
 
-test('a faulty voter and a faulty learner are not believed together', () => {
+test('a faulty voter and a faulty learner do not add up to f+1 reports', () => {
   const lie: Said = { term: 9, leader: 'node3', committed: 10 ** 9 };
   const view = viewOf({ node1: {}, node2: {}, node3: {}, node4: lie, node5: lie });
   expect(leadershipIn(view)).toMatchObject({ term: 5, leader: 'node1' });
@@ -134,7 +134,7 @@ test('a broken link between two nodes is named if both report it, or if only one
   expect(cutLinksIn(stopped)).toEqual([]);
 });
 
-test("the reason for a refused request is the client's role, else the last refusal, first one of this client", () => {
+test("a refused request is explained by the client's role, or else by the last refusal, preferably of this client", () => {
   const [reader, writer, admin] = CONFIGURATION.clients;
   const refusal = { code: 'overloaded', count: 3, detail: 'send it again in a while' };
   const refused = [
@@ -173,7 +173,7 @@ test('a refusal by the machine is explained by the role, or by the limits', () =
   expect(refusedAs('forbidden')).toBe(`${text} (forbidden): no; writer is writer`);
 });
 
-test('Q2: or by the full prefix, and with a history by the need to compact it', () => {
+test('Q2: a refusal is explained by the full prefix, and with a history by the need to compact it', () => {
   const limits = [{ prefix: 'acme/', bytes: 1_048_576 }];
   const space = [{ prefix: 'acme/', used: 1_048_000 }];
   const reports = viewOf({ node1: { rest: { space } }, node2: { rest: { space } } });
@@ -184,7 +184,7 @@ test('Q2: or by the full prefix, and with a history by the need to compact it', 
     `/ is full: 1.0 of 1 MiB. Delete keys there${wayOut}`,
   );
   expect(whyRefused(view, writer, true)?.text).toContain(`Delete keys there and compact${wayOut}`);
-  // After such a limit was set, twice as much would not be enough.
+  // If the limit is far below the usage, doubling it would not be enough.
   const low = [{ prefix: 'acme/', bytes: 65_536 }];
   const lowered = { ...view, configuration: { ...CONFIGURATION, limits: low } };
   expect(whyRefused(lowered, writer)?.text).toContain('tangaroa change set --limit acme/=2MiB');

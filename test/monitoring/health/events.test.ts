@@ -44,7 +44,7 @@ test('evidence, a divergence and the node that became faulty by it are reported 
   expect(node.overview().evidence).toEqual([]);
 });
 
-test('G10: a node tells who votes in the place of another, and again at its start until that is settled', () => {
+test('G10: a node reports which standby replaced a voter, and again at its start until that is resolved', () => {
   const node = new FakeNode();
   const before = node.overview();
   const node4 = 'node4' as NodeId;
@@ -59,7 +59,7 @@ test('G10: a node tells who votes in the place of another, and again at its star
   expect(eventsBetween(after, before)).toContainEqual({ type: 'exchange', ...exchange });
   expect(eventsBetween(node.overview(), after)).toEqual([]);
   expect(eventsBetween(after, null).map(({ type }) => type)).toContain('exchange');
-  // G9: a dead node that came back stands by, and nobody has to do anything.
+  // G9: a dead node that came back is a standby, and needs no action.
   const standbys = [node4];
   node.configuration = { ...node.configuration, suspended: [], standbys };
   expect(eventsBetween(node.overview(), null).map(({ type }) => type)).not.toContain('exchange');

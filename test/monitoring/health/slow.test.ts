@@ -76,7 +76,7 @@ test('a leader whose process is busy', () => {
   });
 });
 
-test('a machine that other programs keep busy', () => {
+test('a host that other programs keep busy', () => {
   const cause = why({ node1: {}, node2: {}, node3: { load: 9.6 }, node4: {} });
   expect(cause?.text).toBe(
     'a request takes 200 ms: too many programs compete for the processors of node3 (10 for each)',

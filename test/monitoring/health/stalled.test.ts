@@ -6,7 +6,7 @@ import type { Said } from './reports.ts';
 const REFUSED = { forMs: 41_300, reason: 'connect ECONNREFUSED 127.0.0.1:7103' };
 const CONVICTED = [{ id: '7f3a'.padEnd(64, '0'), culprit: 'node4' }];
 
-test('for an entry that lacks signatures, it names the signers, and the reason for each missing one', () => {
+test('for an entry that lacks signatures, the diagnosis names the signers, and the reason for each missing one', () => {
   const said: Said = {
     accepted: 812,
     missing: { node3: REFUSED, node4: { forMs: 7_000 } },

@@ -9,7 +9,7 @@ import { Stage, until } from './watched.ts';
 
 const LOST = { node3: { forMs: 41_000 }, node4: { forMs: 7_000 } };
 
-test('it tells whether the node is live and ready, and if not, why', async () => {
+test('the port reports whether the node is live and ready, and if not, why', async () => {
   await using stage = await new Stage().start();
   expect(stage.log[0]).toMatch(
     /^admin-listening: .* at http:\/\/127\.0\.0\.1:\d+\/, for this machine$/u,
@@ -36,7 +36,7 @@ test('a node without a link to the leader reports that, not that writes are impo
   expect((await stage.get('/metrics')).text).toMatch(/^tangaroa_has_leader\{.*\} 0$/mu);
 });
 
-test('W1: a node whose client is refused is not ready, and tells when its certificate ends', async () => {
+test('W1: a node whose client is refused is not ready, and reports when its certificate expires', async () => {
   await using stage = await new Stage().start();
   stage.node.ownClient = { cutOff: 'node3 (refused)', certificateEndMs: 1_800_000_000_000 };
   await until(async () => (await stage.get('/readyz')).status === 503);

@@ -49,7 +49,7 @@ async function authorityOf(name: string, hosts: readonly string[]): Promise<Hold
   return { certificate: await certify({ kind: 'node', name, hosts, publicKey }, root), key };
 }
 
-/** The verdict of a client that trusts the root on a server with this certificate. */
+/** Whether a client that trusts the root accepts a server with this certificate, and if not, why. */
 async function verdictOn({ certificate: cert, key }: Holder, host: string): Promise<string> {
   const server = createServer({ cert, key });
   const { port } = await listening(server);
@@ -90,7 +90,7 @@ it.each([
   expect(verdict).toMatch(/SUBTREE|PERMITTED|EXCLUDED|UNSPECIFIED/u);
 });
 
-it('W1: a node also certifies its client, anew after half of the time', async () => {
+it('W1: a node also certifies its client, and renews that at half its lifetime', async () => {
   const home = join(directory, 'n1');
   const { ca, issuer, client } = nodeTlsFiles(home);
   await mkdir(join(home, 'tls'), { recursive: true });
@@ -98,7 +98,7 @@ it('W1: a node also certifies its client, anew after half of the time', async ()
   await writeFile(issuer, certificate + key);
   await writeFile(ca, root.certificate);
   await renewNode(home, 'n1');
-  // A node that serves no programs has no client.
+  // A node that does not serve the etcd API has no client.
   expect(existsSync(client)).toBe(false);
   await mkdir(join(home, 'clients'));
   await writeFile(join(home, 'clients/n1.key'), '');

@@ -10,7 +10,7 @@ import { clientIn } from '../../../src/network/tls/owner.ts';
 
 const FAMILY = 'spiffe://test';
 
-test.each([1, 2])('W14: the authority of a node certifies no client: look %i', async (looks) => {
+test.each([1, 2])('W14: the authority of a node certifies no client: lookup %i', async (looks) => {
   const root = await makeRoot('test');
   const { key, publicKey } = newKey();
   const node = { kind: 'node', name: 'n4', hosts: ['127.0.0.1'], publicKey } as const;
