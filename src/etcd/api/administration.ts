@@ -15,12 +15,12 @@ export const STORAGE_VERSION = '3.6.0';
 const SERVING = 1;
 const NOT_SERVING = 2;
 const SERVICE_UNKNOWN = 3;
-/** How often the server checks its own health while a program watches it. */
+/** How often the server checks its own health while a client watches it. */
 const LOOK_MS = 1_000;
 /** Actions of alarm requests: to list alarms, and to raise one. */
 const GET = 0;
 const ACTIVATE = 1;
-/** The numbers of alarms in etcd. */
+/** etcd's numbers for the alarm types. */
 const ALARMS = { NOSPACE: 1, CORRUPT: 2 } as const;
 const NO_ALARMS = 'etcdserver: alarms cannot be raised here';
 
@@ -63,7 +63,7 @@ export function administration(deps: AdministrationDeps): Services {
     Auth: {
       authStatus: async () => ({ ...(await header()), authRevision: 1 }),
       authDisable: () => header(),
-      // Clients with a password continue without it after this error.
+      // After this error, clients that have a password continue without authentication.
       authenticate: () => Promise.reject(etcdError('auth-not-enabled')),
     },
     Health: {
@@ -100,8 +100,8 @@ async function healthOf(service: string, { state }: AdministrationDeps): Promise
 }
 
 /**
- * The alarms of a node, by their names in etcd. Free space ends the first alarm (Q2). The node repairs its state by
- * itself, which ends the second (K6).
+ * The active alarms of a node. NOSPACE clears when space is freed (Q2). CORRUPT clears when the node has repaired its
+ * state, which it does automatically (K6).
  */
 export function alarmsIn({ isFull, isWrong }: NodeStatus): readonly (keyof typeof ALARMS)[] {
   return [...(isFull ? (['NOSPACE'] as const) : []), ...(isWrong ? (['CORRUPT'] as const) : [])];
@@ -126,7 +126,7 @@ async function statusOf(
   { state, node, clusterName, own }: AdministrationDeps,
   headerNow: () => Promise<Sent<'HeaderResponse'>>,
 ): Promise<Sent<'StatusResponse'>> {
-  // Read first, so that the revision in the header contains this entry.
+  // Read before the header, so that the header's revision includes the applied entry.
   const { applied, term } = state.progress;
   const { header } = await headerNow();
   const status = await node.status();

@@ -6,35 +6,39 @@ import type { Sendable } from './portions.ts';
 
 /** The program that makes a call. */
 export interface Caller {
-  /** Fires when the caller no longer waits for an answer. */
+  /** Aborts when the caller stops waiting for the response. */
   readonly signal: AbortSignal;
-  /** Whether the caller no longer waits. */
+  /** Whether the caller has stopped waiting. */
   readonly isOver: boolean;
   /** P5: the role of the client whose rights the program has. */
   readonly role: string;
-  /** The address of this server that the program has dialled. */
+  /** The server address to which the caller connected. */
   readonly reached: Place;
-  /** W18: how many commands the cluster has executed for this call, or may have. `Cluster.execute` counts them. */
+  /**
+   * W18: how many commands the cluster has or may have executed for this call. `CommandProposer.execute` counts them.
+   */
   writes?: number;
 }
 
-/** Messages in both directions. The server ends it by resolving the call. */
+/** A bidirectional stream of messages. The server ends it by resolving the handler's promise. */
 export interface Exchange<Request, Response> extends Pick<Caller, 'role'> {
-  /** Fires when the caller no longer waits for messages, or the server stops. `checkEnd` tells which. */
+  /** Aborts when the caller disconnects or the server stops. `throwIfServerEnded` distinguishes the two. */
   readonly signal: AbortSignal;
   readonly requests: AsyncIterable<Request>;
-  /** Takes a message, or its parts. Resolves once the network has taken it, or the caller has disconnected. */
+  /**
+   * Sends a message, whole or in parts. Resolves once the transport has accepted it, or the caller has disconnected.
+   */
   send(response: Sendable<Response>): Promise<void>;
 }
 
-/** W20: called at the end of a stream that lasts until its signal fires. @throws EtcdError if the server has ended it */
+/** W20: handlers call this after the stream's signal has aborted. @throws EtcdError if the server ended the stream */
 export function checkEnd({ signal }: Pick<Exchange<never, never>, 'signal'>): void {
   if (signal.reason instanceof EtcdError) throw signal.reason;
 }
 
 /**
- * Answers a request with a message or `Portions`, or for methods with streams an `Exchange`. The parameter has the type
- * `never`, because each method receives the messages that its description names.
+ * Handles a request, or a `CallStream` if the method streams. A request gets a message or a `ChunkedMessage`. The
+ * parameter has the type `never`, because each method has its own request type.
  */
 export type Call = (asked: never, caller: Caller) => Promise<unknown>;
 
@@ -43,12 +47,11 @@ export type Call = (asked: never, caller: Caller) => Promise<unknown>;
  */
 export type Services = Readonly<Record<string, object>>;
 
-/** How often a call begins at most. */
 const TRIES_MAX = 3;
 
 /**
- * Answers a call, and begins anew if the state that it saw was lost before any of the answer was sent (W11). `answer`
- * must not throw `ViewLost` after that.
+ * Runs `answer`, and retries it if its view of the state was lost (W11). `answer` must not throw `ViewLostError` once
+ * it has sent a part of the response.
  */
 export function answerWhole(
   caller: Pick<Caller, 'writes'>,

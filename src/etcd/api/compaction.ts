@@ -1,5 +1,5 @@
 /**
- * Compacts the history on request, and whatever is older than an hour. Then it sweeps until all unreadable records are
+ * Compacts the history on request, and automatically after an hour. Then it sweeps until all compacted records are
  * deleted (W4).
  */
 import { mayCompact } from '../machine/permission.ts';
@@ -11,7 +11,7 @@ import { pause, type Time } from './state/times.ts';
 import type { Log } from './ports.ts';
 
 const KEPT_MS = 3_600_000;
-/** Servers look at different times, so usually one of them does the work for all. */
+/** The mean interval between checks. It is randomised, so usually one server does the work for all. */
 const LOOK_MS = 60_000;
 
 export interface CompactionDeps {
@@ -27,7 +27,7 @@ export class Compaction {
   readonly #deps: CompactionDeps;
   readonly #closing = new AbortController();
   #sweeping: Promise<void> | null = null;
-  /** The newest revision at some moments of the last hour, the oldest first. */
+  /** Samples of the newest revision during the last hour, oldest first. */
   #marks: { readonly atMs: number; readonly revision: number }[] = [];
 
   constructor(deps: CompactionDeps) {
@@ -44,7 +44,6 @@ export class Compaction {
     return done.revision;
   }
 
-  /** Runs until it is closed. */
   async run(): Promise<void> {
     const { time } = this.#deps;
     const { signal } = this.#closing;
@@ -55,7 +54,10 @@ export class Compaction {
     }
   }
 
-  /** Compacts what is old enough, and continues the sweeps of other servers. */
+  /**
+   * Compacts revisions that are older than the retention period, and continues sweeps that other servers left
+   * unfinished.
+   */
   async look(): Promise<void> {
     const { state, cluster, time, ownRole } = this.#deps;
     // P4: a node whose client may not compact leaves this work to other nodes.

@@ -3,7 +3,7 @@ import { TangaroaError } from '../../client/errors.ts';
 import type { Refusal } from '../machine/command.ts';
 import { HTTP_STATUS, STATUS } from './status.ts';
 
-/** The errors by name. A refusal of the machine has the same name as the error that it causes. */
+/** A rejection code of the state machine is also the name of the error that it causes. */
 const ERRORS = {
   'empty-key': ['INVALID_ARGUMENT', 'key is not provided'],
   'key-not-found': ['INVALID_ARGUMENT', 'key not found'],
@@ -32,7 +32,7 @@ const ERRORS = {
   replaced: ['UNAVAILABLE', 'the node has replaced its state'],
 } as const;
 
-/** HTTP clients repeat a request by themselves after these statuses. */
+/** HTTP clients automatically retry a request after these statuses. */
 const REPEATED_BY_HTTP: readonly number[] = [
   HTTP_STATUS.RESOURCE_EXHAUSTED,
   HTTP_STATUS.UNAVAILABLE,
@@ -50,12 +50,12 @@ export class EtcdError extends Error {
     this.mayHaveWritten = mayHaveWritten;
   }
 
-  /** The status code for gRPC. */
+  /** The gRPC status code. */
   get code(): number {
     return STATUS[this.status];
   }
 
-  /** The HTTP status for JSON. */
+  /** The HTTP status in the JSON API. */
   get httpStatus(): number {
     const status = HTTP_STATUS[this.status];
     const isRepeated = this.mayHaveWritten && REPEATED_BY_HTTP.includes(status);
@@ -64,7 +64,7 @@ export class EtcdError extends Error {
 }
 
 /**
- * The view cannot answer the call any more, but a later one can. So the call begins anew, unless a part of its answer
+ * The view can no longer answer the call, but a new view can. So the call starts again, unless a part of its response
  * was sent.
  */
 export class ViewLost extends EtcdError {
@@ -82,21 +82,22 @@ export function isError(error: unknown, name: keyof typeof ERRORS): error is Etc
   return error instanceof EtcdError && error.message === etcdError(name).message;
 }
 
-/** The error for a command or query that the machine refused. */
+/** Converts a rejection code of the state machine to an etcd error. */
 export function refused(code: string): EtcdError {
-  // The server checks all other rules itself, so the machine only finds a query invalid for this reason.
+  // The server has checked all other rules, so the machine can only reject a query as invalid for having too many
+  // operations.
   if (code === 'invalid-query') return etcdError('too-many-operations');
   return code in ERRORS
     ? etcdError(code as Refusal)
     : new EtcdError('INTERNAL', `etcdserver: refused by the machine: ${code}`);
 }
 
-/** Etcd's own client repeats writes after these codes, unless its own deadline has passed. */
+/** etcd's own client retries writes after these codes, unless its deadline has passed. */
 const REPEATED_BY_ETCD: readonly string[] = ['CANCELLED', 'DEADLINE_EXCEEDED'];
 
 /**
- * W18: the error that a failed call ends with. Client libraries repeat a call by themselves after errors which mean that
- * nothing was executed. If this call may have executed something, it gets etcd's error for an unknown outcome instead.
+ * W18: the error to send for a failed call. Client libraries automatically retry after errors which mean that nothing
+ * was executed. So a call that may have written gets etcd's error for an unknown outcome instead.
  */
 export function endOf(error: EtcdError, { writes = 0 }: { readonly writes?: number }): EtcdError {
   if (writes === 0) return error;
@@ -113,7 +114,7 @@ export function reasonOf(error: unknown): string {
   return known.message;
 }
 
-/** A command that some nodes refused may still be executed, if it was sent. */
+/** A command that was sent may still be executed, even if some nodes refused it with one of these codes. */
 const REFUSALS: readonly string[] = ['overloaded', 'forbidden', 'unknown-client'];
 
 /** Converts an error that a call threw; null if it is a bug of this server. */
@@ -139,7 +140,7 @@ export function asEtcdError(error: unknown): EtcdError | null {
       return etcdError('forbidden');
     case 'closed':
       return etcdError('stopped');
-    // The cluster was restored, and this server does not know the new one yet.
+    // The cluster was restored from a backup, and this server does not know its new identity yet.
     case 'wrong-cluster':
       return new EtcdError('UNAVAILABLE', `etcdserver: ${error.message}`);
     case 'no-quorum':

@@ -1,10 +1,10 @@
-/** Makes the header of every answer, with the numbers by which etcd identifies clusters and members. */
+/** Builds the header of every response, with etcd's numeric cluster and member ids. */
 import { createHash } from 'node:crypto';
 import { uint64, type Int64 } from './messages/numbers.ts';
 import type { Sent } from './messages/types.ts';
 import type { OwnState } from './state/own-state.ts';
 
-/** Etcd identifies clusters and members by numbers. These consist of bits of a digest, and are never 0. */
+/** Derives an id from the first 64 bits of the name's digest. An id is never 0. */
 function numberOf(name: string): Int64 {
   const number = createHash('sha256').update(name).digest().readBigUInt64BE();
   return uint64(number === 0n ? 1n : number);

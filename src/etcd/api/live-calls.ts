@@ -1,12 +1,12 @@
-/** The calls that a server has accepted: how many there may be (W17), and how they end when it stops (W20). */
+/** Tracks the calls in progress, to limit their number (W17) and to end them when the server stops (W20). */
 import { limits } from '../../base/limits.ts';
 import { etcdError, type EtcdError } from './errors.ts';
 
-/** How long a stream that has just begun may still send its first request when the server stops. */
+/** When the server stops, a new stream has this long to send its first request. */
 const BEGIN_MS = 100;
 
 export interface LiveCall {
-  /** Lets a stream end once it has answered the requests that have arrived. Other calls go on. */
+  /** Ends a stream once it has answered the requests that have arrived. Unary calls continue. */
   stop(): void;
   end(error: EtcdError): void;
 }
@@ -23,19 +23,18 @@ export class LiveCalls {
     if (this.#isStopping) setTimeout(() => call.stop(), BEGIN_MS);
   }
 
-  /** Called when the program has its answer, or waits no longer, and the work for the call is done. */
+  /** Called when the call's work is done, and the caller has received the response or stopped waiting. */
   leave(call: LiveCall): void {
     this.#calls.delete(call);
     if (this.#calls.size === 0) this.#rest();
   }
 
-  /** W20: ends the streams, which would last until their callers end them. */
+  /** W20: ends the streams, which would otherwise stay open until their callers close them. */
   stop(): void {
     this.#isStopping = true;
     for (const call of this.#calls) setTimeout(() => call.stop(), BEGIN_MS);
   }
 
-  /** Ends all calls that are left. */
   end(): void {
     for (const call of this.#calls) call.end(etcdError('stopped'));
   }

@@ -18,12 +18,16 @@ import type { Place } from './ports.ts';
 import { openServices, type ServiceOptions } from './services.ts';
 import { REAL_TIME, within } from './state/times.ts';
 
-/** W20: how long a server that stops waits for its calls. Supervisors kill a process after ten seconds or more. */
+/**
+ * W20: how long a stopping server waits for calls in progress. Supervisors kill a process after ten seconds or more.
+ */
 const ANSWER_MS = 3_000;
-/** How long the calls that it then ends may take to clean up, and programs to read what is on its way. */
+/**
+ * After it has ended the remaining calls, the server waits this long for them to clean up and flush their responses.
+ */
 const END_MS = 1_000;
 
-/** How long the connection of a program without a role lasts. */
+/** A connection without a role is closed after this time. */
 const STRANGER_MS = 2_000;
 
 export interface ServerTls {
@@ -35,20 +39,19 @@ export interface ServerTls {
 }
 
 export interface EtcdServerOptions extends Omit<ServiceOptions, 'time'> {
-  /** The places to listen on. W14: all except loopback addresses must be secure. */
+  /** W14: all endpoints except loopback addresses must use TLS. */
   readonly listen: readonly Place[];
-  /** TLS for secure places. */
   readonly tls?: ServerTls | null;
 }
 
 export interface EtcdServer {
-  /** `host:port` of each place, with its true port. */
+  /** `host:port` of each endpoint. Port 0 is replaced by the assigned port. */
   readonly addresses: readonly string[];
   /** Checks again which roles clients have. It ends the connections of clients whose role has changed or ended. */
   checkRoles(): void;
   /**
-   * W20: takes no new calls, and resolves when the present ones are answered, or have ended after `answerMs`. The node and
-   * the client must work until then.
+   * W20: stops accepting calls, and resolves when those in progress are answered. It ends them after `answerMs`. The
+   * node and the client must keep running until then.
    */
   finish(answerMs?: number): Promise<void>;
   /** Ends all connections at once. The caller closes the node and the client. */
@@ -94,7 +97,8 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   const http2 = new Http2({ grpc, gateway, log });
   const enter = (socket: Socket): void => {
     if (access.enter(socket) !== null || hasAuthority) return;
-    // Its calls are denied. If the connection ended at once, programs would try again and report a timeout.
+    // The connection stays open briefly, and its calls are denied. If it closed at once, clients would retry and report
+    // a timeout.
     const timer = setTimeout(() => socket.destroy(), STRANGER_MS);
     socket.once('close', () => clearTimeout(timer));
     const text = `refused a program at ${socket.remoteAddress}: no listed key of a client has signed its certificate`;

@@ -12,11 +12,12 @@ import { REAL_TIME, TIMEOUT_MS, type Time } from './state/times.ts';
 const IDLE_MS = 3_000;
 const LOOK_MS = 250;
 /**
- * The server must also have looked this often. So after a pause of the server, callers first get the time to be heard.
+ * A caller only counts as idle after this many checks, too. So if the server itself was paused, it first gets time to
+ * read what callers have sent.
  */
 const IDLE_LOOKS = 3;
 
-/** Answers up to this size usually come from a single question to the state. */
+/** Responses up to this size usually need only one query to the state. */
 export const SHORT_BYTES_MAX: number = limits.answerBytesMax / 2;
 /**
  * The memory that a longer answer needs while it is sent: the parts that are being read, encoded and sent, of a megabyte
@@ -26,7 +27,7 @@ const LONG_BYTES = 4_194_304;
 /** The part of the memory that long answers may use. */
 const LONG_SHARE = 0.75;
 
-/** The terms on which a call gets memory: how much may be used before, and how long it waits. */
+/** A call gets memory once less than `below` bytes are in use, and waits at most `waitMs` for that. */
 interface Terms {
   readonly below: number;
   readonly waitMs: number;
@@ -37,7 +38,7 @@ const TOO_SLOW = 'etcdserver: the connection is too slow, and other calls need t
 
 interface Waiting {
   readonly bytes: number;
-  /** The call goes on once less than this is used. */
+  /** The call continues once fewer bytes than this are in use. */
   readonly below: number;
   readonly untilMs: number;
   readonly resolve: () => void;
@@ -47,7 +48,6 @@ interface Waiting {
 /** The memory that a call holds. */
 export class Share {
   readonly #pool: Pool;
-  /** Ends the call. */
   readonly end: (error: EtcdError) => void;
   #bytes = 0;
   #idleSinceMs = Infinity;
@@ -63,7 +63,7 @@ export class Share {
     return this.#bytes;
   }
 
-  /** When the caller last sent or took something; `Infinity` unless the call waits for it. */
+  /** When the caller last sent or read something; `Infinity` unless the call is waiting for the caller. */
   get idleSinceMs(): number {
     return this.#idleSinceMs;
   }
@@ -74,15 +74,16 @@ export class Share {
   }
 
   /**
-   * Takes the memory for a long answer, or resolves once there is room. Long answers leave a part of the memory to other
-   * calls, which would otherwise wait for the slowest callers. A call may wait for as long as its caller does, because it
-   * holds no memory meanwhile.
+   * Reserves memory for a long response, like `take`. Long responses may use only a part of the pool, or other calls
+   * would have to wait for the slowest callers. There is no timeout, because a waiting call holds no memory.
    */
   takeLong(): Promise<void> | null {
     return this.take(LONG_BYTES, { below: LONG_SHARE * this.#pool.bytesMax, waitMs: Infinity });
   }
 
-  /** Resolves once there is room; null if there is. @throws EtcdError after `TIMEOUT_MS` */
+  /**
+   * Reserves memory. Returns null if it is free now, and otherwise a promise. @throws EtcdError after `CALL_TIMEOUT_MS`
+   */
   take(bytes: number, terms?: Terms): Promise<void> | null {
     const taken = (): void => {
       if (this.#isClosed) this.#pool.add(-bytes);
@@ -105,7 +106,10 @@ export class Share {
     this.add(-bytes);
   }
 
-  /** Called when the call begins to wait for its caller, and whenever the caller has sent or taken something. */
+  /**
+   * Restarts the idle timer. Called when the call begins to wait for its caller, and whenever the caller has sent or
+   * read something.
+   */
   awaitCaller(): void {
     this.#idleSinceMs = this.#pool.time.now();
     this.#movedAtLook = this.#pool.looks;
@@ -116,12 +120,12 @@ export class Share {
     return nowMs - this.#idleSinceMs >= IDLE_MS && looks >= IDLE_LOOKS;
   }
 
-  /** The call no longer waits for its caller. */
+  /** Stops the idle timer, because the call no longer waits for its caller. */
   proceed(): void {
     this.#idleSinceMs = Infinity;
   }
 
-  /** Releases everything, and counts nothing more. */
+  /** Releases all memory, and ignores later charges. */
   close(): void {
     this.proceed();
     this.give(this.#bytes);
@@ -139,7 +143,7 @@ export class Pool {
   readonly time: Time;
   /** The calls that hold memory. */
   readonly shares: Set<Share> = new Set();
-  /** How often the pool has looked for idle callers. It only does so while calls wait. */
+  /** How often the pool has checked for idle callers. It only checks while calls are waiting. */
   looks = 0;
   #waiting: Waiting[] = [];
   #ticker: (() => void) | null = null;
@@ -158,7 +162,7 @@ export class Pool {
     return new Share(this, end);
   }
 
-  /** Resolves once there is room; null if there is. @throws EtcdError after `waitMs` */
+  /** Reserves memory. Returns null if it is free now, and otherwise a promise. @throws EtcdError after `waitMs` */
   take(
     bytes: number,
     { below, waitMs }: Terms = { below: this.bytesMax, waitMs: TIMEOUT_MS },
@@ -192,13 +196,12 @@ export class Pool {
     if (this.#waiting.length === 0) this.#rest();
   }
 
-  /** Stops looking for idle callers, because no call waits any more. */
   #rest(): void {
     this.#ticker?.();
     this.#ticker = null;
   }
 
-  /** Ends idle callers until there is room for all waiting calls, and refuses calls that have waited too long. */
+  /** Ends the calls of idle callers until all waiting calls fit, and rejects calls that have waited too long. */
   #look(): void {
     this.looks++;
     const nowMs = this.time.now();

@@ -4,10 +4,7 @@
  */
 import type { Message } from './messages/schema.ts';
 
-/**
- * A message in parts. Each reading must yield the same parts, because gRPC needs the length of a message before its
- * first byte.
- */
+/** Each call of `read` must yield the same parts, because gRPC needs the length of a message before its first byte. */
 export class Portions {
   readonly read: () => AsyncIterable<Part>;
 
@@ -50,7 +47,6 @@ function isList(response: Sendable<Message>): response is readonly (Message | Sh
   return Array.isArray(response);
 }
 
-/** Joins the parts of a message. */
 export function wholeOf(response: Sendable<Message>): Message {
   if (!isList(response)) return response;
   const whole: Record<string, unknown> = {};

@@ -1,4 +1,4 @@
-/** The ports to the node that the server needs (W9). */
+/** The interfaces through which the etcd server uses its node (W9). */
 import type { Answer as Reply } from '../../client/api.ts';
 import type { CallOptions } from '../../client/ports.ts';
 import type { Answer, Question } from '../machine/query.ts';
@@ -9,7 +9,7 @@ export interface Progress {
   /** The leader, as far as this node knows. */
   readonly leader: string | null;
   readonly term: number;
-  /** How often the node has replaced its state by one from its peers. Earlier answers may have been wrong (W13). */
+  /** How often the node has installed a snapshot from its peers. Answers from before may have been wrong (W13). */
   readonly statesInstalled: number;
 }
 
@@ -37,7 +37,7 @@ export interface OwnNode {
    * @throws Rejected, Exhausted, TangaroaError
    */
   newest?(query: Question): Promise<Answer>;
-  /** The cluster has executed a command of this server, at this log index and revision. */
+  /** Called when the cluster has executed a command of this server, at this log index and revision. */
   wrote?(index: number, revision: number): void;
   /**
    * Queries the machine in a state that contains at least the entry `applied`. Queries that need not wait are answered
@@ -47,7 +47,7 @@ export interface OwnNode {
    */
   ask(query: Question): Answer | Promise<Answer>;
   readonly progress: Progress;
-  /** The same number as in `progress`. */
+  /** Equal to `progress.applied`. */
   readonly applied: number;
   status(): Promise<NodeStatus>;
   /**
@@ -62,7 +62,7 @@ export interface OwnNode {
 export interface ClusterClient {
   propose(command: Uint8Array, options?: CallOptions): Promise<Reply>;
   read(query: Uint8Array, options?: CallOptions): Promise<Reply>;
-  /** Q4: what the configuration says of values. */
+  /** Q4: the configuration's prefixes that accept only sealed values. */
   readonly known?: { readonly sealed: readonly string[] };
 }
 
@@ -84,7 +84,6 @@ export interface ClusterMember {
   readonly clientUrls: readonly string[];
 }
 
-/** Writes log lines for operators. */
 export type Log = (
   level: 'debug' | 'info' | 'warn' | 'error',
   code: string,

@@ -22,7 +22,7 @@ import { WatchHub } from './watch/hub.ts';
 export interface ServiceOptions {
   readonly node: OwnNode;
   readonly client: ClusterClient;
-  /** Returns the present role of that client; null if the cluster does not list it. */
+  /** Returns the current role of `client`; null if the cluster does not list it. */
   readonly ownRole: () => Role | null;
   /** Identifies the cluster, for example the digest of its genesis document. */
   readonly cluster: string;
@@ -40,7 +40,7 @@ export interface OpenServices {
   readonly state: OwnState;
   readonly committed: Committed;
   readonly pools: Pools;
-  /** Starts the server's own work: it ends leases, and compacts the history. */
+  /** Starts the background work: lease expiry and compaction. */
   start(): void;
   close(): void;
 }

@@ -19,7 +19,7 @@ export const STATUS = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** The HTTP statuses that etcd's gateway returns for them. */
+/** The HTTP status that etcd's JSON gateway returns for each gRPC status. */
 export const HTTP_STATUS: Readonly<Record<keyof typeof STATUS, number>> = {
   OK: 200,
   CANCELLED: 499,

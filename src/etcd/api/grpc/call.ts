@@ -41,7 +41,7 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
   #isCounted = false;
   #isDone = false;
   #controller: AbortController | null = null;
-  /** Ends the stream, if the call is one. */
+  /** Null unless the call streams its responses. */
   #streaming: AbortController | null = null;
   #deadline: NodeJS.Timeout | undefined;
 
@@ -72,8 +72,8 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
   }
 
   /**
-   * A call counts until the caller has taken its answer. A cancelled call counts until its work is done
-   * (CVE-2023-44487).
+   * A call counts against the limit until the caller has received its response. A cancelled call counts until its work
+   * is done (CVE-2023-44487).
    */
   #leave(): void {
     if (!this.#isCounted || !this.#isDone || !this.#stream.isClosed) return;
@@ -111,15 +111,17 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
     this.#streaming.abort(etcdError('stopped'));
   }
 
-  /** Ends the call with an error. Messages that were written before stay in memory until the caller has taken them. */
+  /**
+   * Ends the call with an error. Messages that were already written stay buffered until the caller has received them.
+   */
   end(error: EtcdError): void {
     this.#reply.fail(endOf(error, this));
     this.#finish();
   }
 
   /**
-   * Ends a call whose caller does not read its answer. W18: client libraries repeat a refused call, so this code is only
-   * sent if nothing was executed.
+   * Resets a call whose caller does not read the response. W18: client libraries retry after REFUSED_STREAM, so that
+   * code is only sent if nothing was executed.
    */
   #cut(): void {
     this.#reply.reset(this.writes === 0 ? CODE.refusedStream : CODE.internal);
@@ -144,7 +146,7 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
         this.#reply.end();
       }
     } catch (error) {
-      // Errors after the caller has left do not count as failures.
+      // Errors after the caller has disconnected do not count as failures.
       if (!this.isOver) this.end(toFailure(error, method.name, log));
     }
     this.#isDone = true;
@@ -169,8 +171,8 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
   }
 
   /**
-   * Reads an answer to learn its length. W17: a long one needs memory for itself. If there is none now, what was read is
-   * dropped, and read again later.
+   * Reads a response to learn its length. W17: a long response must reserve memory. If none is free, the call drops
+   * what it has read, and reads it again later.
    */
   async #measure({ response }: Method, portions: Portions): Promise<Measured> {
     let room: Promise<void> | null = null;
@@ -216,8 +218,8 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
         await this.#reply.write({ buffers: [part], ownBytes: part.length });
       }
     } catch (error) {
-      // The answer ends in the middle of a message. No status is sent, because some clients would take the half message
-      // for a complete one.
+      // The response breaks off within a message. No status is sent, because some clients would treat the partial
+      // message as complete.
       toFailure(error, method.name, this.#deps.log);
     }
     if (left === 0) this.#reply.end();

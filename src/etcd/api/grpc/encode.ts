@@ -1,4 +1,4 @@
-/** Encodes messages with their prefix, as a whole or in portions. */
+/** Encodes gRPC messages with their length prefix, whole or in chunks. */
 import protobuf from 'protobufjs';
 import type { Message } from '../messages/schema.ts';
 import { Nested, Shared, type Portions } from '../portions.ts';
@@ -9,7 +9,7 @@ import { PREFIX_BYTES } from './requests.ts';
 const KEPT_BYTES_MAX = 16_777_216;
 /** Smaller pieces are copied into one array, because each array costs a write. */
 const COPIED_BYTES_MAX = 16_384;
-/** The wire type of nested messages and bytes. */
+/** The protobuf wire type of nested messages and bytes. */
 const WITH_LENGTH = 2;
 
 export function prefix(length: number): Buffer {
@@ -23,14 +23,13 @@ function encode(type: protobuf.Type, message: Message | Shared): Uint8Array {
   return type.encode(message).finish();
 }
 
-/** Encoded messages, or parts of them. */
 export interface Encoded {
   readonly buffers: readonly Uint8Array[];
   /** The size without the parts that many messages share, because those are counted elsewhere. */
   readonly ownBytes: number;
 }
 
-/** A message with its prefix, from its parts. */
+/** Encodes the parts as one message with its length prefix. */
 export function encodeParts(type: protobuf.Type, parts: readonly (Message | Shared)[]): Encoded {
   let length = 0;
   let sharedBytes = 0;
@@ -49,7 +48,7 @@ function joined(length: number, encoded: readonly Uint8Array[]): Encoded {
   return { buffers: length <= COPIED_BYTES_MAX ? [Buffer.concat(all)] : all, ownBytes: length };
 }
 
-/** The bytes before a nested message of this length. */
+/** The tag and length that precede a nested message. */
 function headOf(type: protobuf.Type, field: string, length: number): Uint8Array {
   const id = type.fields[field]?.id ?? 0;
   return protobuf.Writer.create()
@@ -62,7 +61,7 @@ function typeOf(type: protobuf.Type, field: string): protobuf.Type {
   return type.fields[field]?.resolvedType as protobuf.Type;
 }
 
-/** Measures a message that is read in portions, and encodes it once its length is known. */
+/** Measures a chunked message, and encodes it once its length is known. */
 export class Measured {
   readonly #type: protobuf.Type;
   readonly #portions: Portions;
@@ -76,7 +75,7 @@ export class Measured {
   readonly #keptBytesMax: number;
   length = 0;
 
-  /** `share`: counts the bytes that are kept. */
+  /** The bytes that are kept in memory are charged to `share`. */
   constructor(
     type: protobuf.Type,
     portions: Portions,
@@ -89,7 +88,7 @@ export class Measured {
     this.#share = share;
   }
 
-  /** Stops when `isOver` says so, which gets the number of bytes read so far. */
+  /** Stops early when `isOver` returns true for the number of bytes read so far. */
   async measure(isOver: (bytes: number) => boolean): Promise<void> {
     this.length = await this.#measure(this.#type, this.#portions, isOver);
   }
@@ -128,7 +127,7 @@ export class Measured {
     if (this.#keptBytes > this.#keptBytesMax || this.#share.isScarce) this.drop();
   }
 
-  /** Releases what is kept. */
+  /** Releases the buffered bytes. */
   drop(): void {
     if (this.#kept !== null) this.#share.give(this.#keptBytes);
     this.#kept = null;

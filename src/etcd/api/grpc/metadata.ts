@@ -1,4 +1,4 @@
-/** Reads and writes the headers of gRPC calls that have a format of their own. */
+/** Parses `grpc-timeout` and encodes `grpc-message`. */
 import { EtcdError } from '../errors.ts';
 
 export const MILLISECONDS: Readonly<Record<string, number>> = {
@@ -9,10 +9,10 @@ export const MILLISECONDS: Readonly<Record<string, number>> = {
   u: 0.001,
   n: 0.000_001,
 };
-/** The longest delay of a timer. A later deadline counts as none. */
+/** The longest delay that a timer supports. Later deadlines are ignored. */
 export const DELAY_MS_MAX = 2_147_483_647;
 
-/** The time that `grpc-timeout` leaves; null if it sets no deadline. @throws EtcdError */
+/** The timeout in milliseconds; null if the header sets no deadline. @throws EtcdError */
 export function readTimeout(header: string | undefined): number | null {
   if (header === undefined) return null;
   const [, digits, unit = ''] = /^(\d{1,8})([HMSmun])$/u.exec(header) ?? [];

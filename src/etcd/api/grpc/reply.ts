@@ -14,7 +14,7 @@ export class Reply {
   readonly #stream: ServerStream;
   readonly #share: Share;
   #hasBegun = false;
-  /** The number of writes that the caller has not taken yet. */
+  /** The number of writes that flow control still holds back. */
   #untaken = 0;
   #isOver = false;
 
@@ -27,7 +27,7 @@ export class Reply {
     return this.#isOver || this.#stream.isClosed;
   }
 
-  /** Sends a message, or a part of one. Resolves once the caller has taken it, or the call has ended. */
+  /** Sends a message, or a part of one. Resolves once it is flushed, or the call has ended. */
   write({ buffers, ownBytes }: Encoded): Promise<void> {
     if (this.#isGone) return Promise.resolve();
     this.#begin();
@@ -39,7 +39,7 @@ export class Reply {
     this.#hasBegun = true;
   }
 
-  /** Resolves when the caller has taken enough, and counts the bytes until then. */
+  /** Resolves when the pending writes are flushed. Until then, `bytes` count against the call's memory. */
   #taken(bytes: number): Promise<void> {
     this.#share.add(bytes);
     if (this.#untaken++ === 0) this.#share.awaitCaller();
@@ -74,9 +74,7 @@ export class Reply {
     this.#stream.end(this.#hasBegun ? status : null);
   }
 
-  /**
-   * Ends a call whose caller does not read. A status would have to wait behind the bytes that the caller has not taken.
-   */
+  /** Resets a call whose caller does not read. A status would be queued behind the unsent bytes. */
   reset(code: number): void {
     this.#isOver = true;
     this.#stream.reset(code);

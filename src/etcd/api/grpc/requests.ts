@@ -38,7 +38,8 @@ export class Requests {
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;
     this.#advance();
-    // Bytes that have to wait are copied, because the chunk is a part of everything that the connection read at once.
+    // A chunk that stays buffered is copied, because it would otherwise keep the connection's whole read buffer in
+    // memory.
     if (this.#chunks.at(-1) === chunk) this.#chunks[this.#chunks.length - 1] = Buffer.from(chunk);
   }
 
@@ -49,13 +50,16 @@ export class Requests {
     this.#advance();
   }
 
-  /** W20: takes no further requests than those that have arrived. */
+  /** W20: accepts no requests beyond those that have already arrived. */
   stop(): void {
     this.#isStopped = true;
     this.#advance();
   }
 
-  /** Returns the next message, or null after the last one. Releases the room of the one before. @throws EtcdError */
+  /**
+   * Returns the next message, or null after the last one. Releases the memory of the previous message. @throws
+   * EtcdError
+   */
   next(): Promise<Buffer | null> {
     if (this.#length > 0) this.#share.give(this.#length);
     this.#length = 0;
@@ -103,7 +107,7 @@ export class Requests {
     return null;
   }
 
-  /** Reads the prefix. A message that has not arrived completely waits until there is room for it. */
+  /** Reads the length prefix. If the message is still incomplete, the stream pauses until memory is reserved for it. */
   #begin(): void {
     const first = this.#joined();
     if (first[0] !== 0)

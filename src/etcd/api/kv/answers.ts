@@ -35,7 +35,7 @@ export class Answers {
     return { header };
   }
 
-  /** The values that the write `at` and those after it replaced. @throws EtcdError */
+  /** Yields the values that were overwritten by the write `at` and the writes after it. @throws EtcdError */
   async *before(
     keys: Keys,
     at: WriteId,
@@ -46,9 +46,9 @@ export class Answers {
   }
 
   /**
-   * Reads the answers to the operations of a transaction. The machine only says which branches ran and how many keys
-   * were deleted. This shows which writes came before each operation, and so which state it saw. That state is read
-   * only once all writes are counted, because a transaction without writes has no revision of its own.
+   * Builds the responses to the operations of a transaction. The machine only reports which branches ran and how many
+   * keys were deleted. From that follows which writes preceded each operation, and so which state it saw. That state is
+   * read only once all writes are counted, because a transaction without writes has no revision of its own.
    */
   transaction(
     request: Received<'TxnRequest'>,

@@ -1,4 +1,4 @@
-/** The service KV. */
+/** etcd's KV service. */
 import type { Done } from '../../machine/command.ts';
 import type { Keys, WriteId } from '../../machine/write.ts';
 import type { Caller } from '../calls.ts';
@@ -43,7 +43,7 @@ export class KeyValueService {
     return new Answers(view, new Ranges(view, this.#counts));
   }
 
-  /** For the answer to a write: the state contains it (W10). */
+  /** Builds responses from a state that contains the caller's write (W10). */
   #answersAfter(caller: Caller): Answers {
     return this.#answersFrom(this.#deps.state.view('known', caller));
   }
@@ -88,7 +88,7 @@ export class KeyValueService {
     return { ...(await this.#answersAfter(caller).put(request, { revision, place: 0 })), header };
   }
 
-  /** Deletes in as many portions as necessary, even if the program stops waiting (W5). */
+  /** Deletes in as many batches as necessary, even if the caller stops waiting (W5). */
   async deleteRange(request: Received<'DeleteRangeRequest'>, caller: Caller): Promise<Portions> {
     checkKeys(request);
     const { cluster, headers } = this.#deps;

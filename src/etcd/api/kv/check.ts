@@ -1,4 +1,4 @@
-/** Finds requests that etcd refuses without asking the cluster. The errors and their order are those of etcd. */
+/** Validates requests before they reach the cluster. The errors and their order are those of etcd. */
 import { limits } from '../../../base/limits.ts';
 import { OPERATIONS_MAX } from '../../machine/transaction-layout.ts';
 import { etcdError } from '../errors.ts';
@@ -47,7 +47,7 @@ export function checkTransaction(request: Received<'TxnRequest'>): void {
   if (countOf(request) > OPERATIONS_MAX) throw etcdError('too-many-operations');
 }
 
-/** Counts like the machine: the compares, and the operations of both branches (W5). */
+/** Counts as the state machine does: all compares, and the operations of both branches (W5). */
 function countOf({ compare, success, failure }: Received<'TxnRequest'>): number {
   const within = [...success, ...failure].map(({ request_txn }) =>
     request_txn === null ? 1 : countOf(request_txn),
@@ -55,7 +55,7 @@ function countOf({ compare, success, failure }: Received<'TxnRequest'>): number 
   return within.reduce((sum, count) => sum + count, 1 + compare.length);
 }
 
-/** A nested transaction may only have as many operations as the longest list of the outer one leaves. */
+/** As in etcd, the limit for a nested transaction is `max` minus the length of the outer transaction's longest list. */
 function checkOperations(request: Received<'TxnRequest'>, max: number): void {
   const { compare, success, failure } = request;
   const longest = Math.max(compare.length, success.length, failure.length);

@@ -1,4 +1,7 @@
-/** Converts requests to commands of the machine, without their reads (W10). */
+/**
+ * Converts requests to commands of the state machine. Range operations are left out, because the server answers them
+ * (W10).
+ */
 import type {
   Compare,
   Operation,
@@ -10,7 +13,7 @@ import { EtcdError } from '../errors.ts';
 import type { Received } from '../messages/types.ts';
 import { keysOf } from './keys.ts';
 
-/** The relations in the order of etcd's numbers. */
+/** Indexed by etcd's enum values. */
 const RELATIONS: readonly Relation[] = ['equal', 'greater', 'less', 'not-equal'];
 const TARGETS: readonly Compare['target'][] = ['version', 'created', 'modified', 'value', 'lease'];
 
@@ -61,8 +64,8 @@ export function toTransaction(request: Received<'TxnRequest'>): Transaction {
 }
 
 /**
- * All operations of both branches. A nested transaction is replaced by its operations. If it has none, it stays,
- * because it only compares.
+ * Flattens the operations of both branches, including nested ones. A nested transaction without operations is kept,
+ * because it still compares.
  */
 export function operationsOf(request: Received<'TxnRequest'>): readonly Received<'RequestOp'>[] {
   return [...request.success, ...request.failure].flatMap((operation) => {
@@ -77,7 +80,7 @@ export function isReadOnly(request: Received<'TxnRequest'>): boolean {
   );
 }
 
-/** Whether an older state suffices. A transaction that only compares needs the newest state. */
+/** Whether a stale state suffices. A transaction that only compares needs the newest state. */
 export function isSerializable(request: Received<'TxnRequest'>): boolean {
   const operations = operationsOf(request);
   const isStale = operations.every(({ request_range }) => request_range?.serializable === true);

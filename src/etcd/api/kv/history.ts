@@ -1,4 +1,4 @@
-/** Reads ranges in portions, at the revision of a view or at an earlier one (W11). */
+/** Reads ranges page by page, at the revision of a view or at an earlier one (W11). */
 import type { Keys, Write, WriteId } from '../../machine/write.ts';
 import type { AnswerTo, View } from '../state/view.ts';
 import { keysFrom } from './keys.ts';
@@ -8,9 +8,8 @@ const LIMIT_MAX = 0xffff_ffff;
 
 export interface Wanted {
   readonly keys: Keys;
-  /** The state before this write; null for that of the view. */
+  /** Reads the state before this write; null for the view's revision. */
   readonly at: WriteId | null;
-  /** The most writes to return. */
   readonly limit: number;
   readonly withValues: boolean;
   /** Whether to count all keys beyond the limit. */

@@ -1,4 +1,4 @@
-/** Converts the keys that a request names to bounds of the machine. */
+/** Converts the `key` and `range_end` of a request to the state machine's key ranges. */
 import { prefixRange } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
 import type { Keys } from '../../machine/write.ts';
@@ -14,22 +14,21 @@ export function keysOf(key: Uint8Array, end: Uint8Array): Keys {
 }
 
 /**
- * Converts a bound that may be one byte longer than any key. Programs add a byte to the last key to continue a list
- * behind it. Such a bound stands for the next possible key; null if there is none.
+ * A bound may be longer than any key, because clients append a byte to the last key to get the next page. Such a bound
+ * is converted to the next possible key, or to null if there is none.
  */
 function boundOf(bytes: Uint8Array): Uint8Array | null {
   const { keyBytesMax } = limits;
   return bytes.length <= keyBytesMax ? bytes : prefixRange(bytes.subarray(0, keyBytesMax)).end;
 }
 
-/** The next possible key. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;
 }
 
-/** The same keys from `start` on. */
+/** Narrows a range so that it begins at `start`. */
 export function keysFrom(keys: Keys, start: Uint8Array): Keys {
   return keys.isRange ? { ...keys, start } : keys;
 }

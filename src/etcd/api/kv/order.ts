@@ -8,7 +8,7 @@ export const TARGET = { key: 0, version: 1, created: 2, modified: 3, value: 4 } 
 
 const NO_VALUE = new Uint8Array();
 
-/** Comparisons in the order of `TARGET`. */
+/** Comparators, indexed by `SORT_TARGET`. */
 const COMPARE: readonly ((a: Write, b: Write) => number)[] = [
   (a, b) => compareBytes(a.key, b.key),
   (a, b) => a.version - b.version,
@@ -21,7 +21,7 @@ export function isValidSort({ sort_order, sort_target }: Received<'RangeRequest'
   return sort_order in Object.values(ORDER) && sort_target in COMPARE;
 }
 
-/** Whether the result is sorted. This is so for any target except the key, even if the request names no order. */
+/** As in etcd, any target except the key causes a sort, even if the request names no order. */
 export function isSorted({ sort_order, sort_target }: Received<'RangeRequest'>): boolean {
   return sort_target !== TARGET.key || sort_order === ORDER.descending;
 }
@@ -30,7 +30,6 @@ export function isFiltered(request: Received<'RangeRequest'>): boolean {
   return boundsOf(request).some((bound) => bound !== 0);
 }
 
-/** Whether all keys must be read to sort them, and not only those up to the limit. */
 export function readsAll(request: Received<'RangeRequest'>): boolean {
   return request.sort_order !== ORDER.none || isFiltered(request);
 }
@@ -44,7 +43,6 @@ function boundsOf(request: Received<'RangeRequest'>): readonly number[] {
   ].map((revision) => revision.toNumber());
 }
 
-/** The writes within the revisions that the request names. */
 export function filter(writes: readonly Write[], request: Received<'RangeRequest'>): Write[] {
   const [minModified = 0, maxModified = 0, minCreated = 0, maxCreated = 0] = boundsOf(request);
   const isWithin = (revision: number, min: number, max: number): boolean =>
@@ -55,7 +53,7 @@ export function filter(writes: readonly Write[], request: Received<'RangeRequest
   );
 }
 
-/** Sorts in place; the writes come in the order of their keys. */
+/** Sorts in place. The input is in key order. */
 export function sort(writes: Write[], { sort_order, sort_target }: Received<'RangeRequest'>): void {
   const compare = COMPARE[sort_target];
   if (compare === undefined) return;

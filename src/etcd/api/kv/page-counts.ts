@@ -1,14 +1,13 @@
 /**
- * Remembers how many keys follow the end of a page: the count of the previous page without its items (W11). Otherwise
- * the rest of the range would have to be counted again for each page.
+ * Caches how many keys follow the end of a page (W11). Otherwise each page would have to count the rest of the range
+ * again.
  */
 import type { Keys, WriteId } from '../../machine/write.ts';
 import { keyAfter } from './keys.ts';
 
-/** How many ranges are remembered while programs page through them. Beyond this number, keys are counted again. */
+/** The size of the cache. After an eviction, the keys are counted again. */
 const LISTS_MAX = 1_024;
 
-/** The state in which keys were counted. */
 export interface Counted {
   readonly at: WriteId;
   /** How often the node had replaced its state (K6). Counts from before may be wrong. */
@@ -26,7 +25,7 @@ function nameOf(
 }
 
 export class PageCounts {
-  /** The remembered counts, the most recently used last. */
+  /** Ordered by insertion, oldest first. */
   readonly #counts = new Map<string, number>();
 
   /** `last`: the last key of a page of `keys`. `count`: how many keys follow it. */
@@ -39,7 +38,7 @@ export class PageCounts {
     this.#counts.set(nameOf(keyAfter(last), keys.end, state), count);
   }
 
-  /** Takes the count for a page that begins here; null if no page ended there. */
+  /** Returns the cached count for a page that begins at the start of `keys`; null if there is none. */
   take(keys: Keys, state: Counted): number | null {
     return keys.isRange ? (this.#counts.get(nameOf(keys.start, keys.end, state)) ?? null) : null;
   }

@@ -1,4 +1,4 @@
-/** Answers range requests in portions, both single ones and those in transactions. */
+/** Answers range requests in chunks, both standalone ones and those in transactions. */
 import type { RangeQuery } from '../../machine/query.ts';
 import { after, type Write, type WriteId } from '../../machine/write.ts';
 import type { Received, Sent } from '../messages/types.ts';
@@ -31,8 +31,8 @@ export class Ranges {
   }
 
   /**
-   * `at`: the state that the request sees if it names no revision; null for that of the view. There is at least one
-   * part.
+   * Yields at least one part. If the request names no revision, it sees the state before `at`, or the view's if `at` is
+   * null.
    */
   read(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
     const revision = request.revision.toNumber();
@@ -56,7 +56,7 @@ export class Ranges {
   }
 
   /**
-   * Reads keys in their order, and their total count. For a next page, the count follows from that of the previous
+   * Lists keys in key order, with their total count. For a later page, the count is derived from that of the previous
    * page.
    */
   async *#list(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
@@ -65,7 +65,7 @@ export class Ranges {
     const { statesInstalled } = this.#view;
     const known = at === null ? null : this.#counts.take(keys, { at, statesInstalled });
     const withValues = !request.keys_only;
-    // One more key than the program wants shows if there are further ones.
+    // Reads one key beyond the limit, to learn whether there are more.
     const wanted = { keys, at, limit: limit + 1, withValues, isCounting: known === null };
     let left = limit;
     let more = false;
@@ -161,7 +161,10 @@ export class Ranges {
   }
 }
 
-/** The query for the present state of a single key, which is the most common request; null for all other requests. */
+/**
+ * The fast path for the most common request, which reads the current state of a single key. Returns null for all other
+ * requests.
+ */
 export function queryOfOne(request: Received<'RangeRequest'>): RangeQuery | null {
   const { key, range_end, revision, count_only, keys_only } = request;
   if (range_end.length > 0 || count_only || revision.toNumber() > 0) return null;

@@ -31,7 +31,10 @@ function withoutWrites(transaction: Transaction): Transaction {
   return { ...transaction, then: within(transaction.then), else: within(transaction.else) };
 }
 
-/** `steps`: whether the compares of this transaction held, and then of those within the branch that runs. */
+/**
+ * `steps` yields 1 or 0 for whether the compares succeeded: first for this transaction, then for those nested in the
+ * chosen branch.
+ */
 function* revisionsIn(
   { success, failure }: Received<'TxnRequest'>,
   steps: Iterator<number>,

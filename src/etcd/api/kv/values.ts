@@ -1,4 +1,4 @@
-/** Reads writes by their ids, in as many portions as necessary. */
+/** Reads writes by their ids, in as many pages as necessary. */
 import { IDS_MAX } from '../../machine/query.ts';
 import type { Write, WriteId } from '../../machine/write.ts';
 import { etcdError, ViewLost } from '../errors.ts';
@@ -18,7 +18,7 @@ export async function readWrites(
   return found;
 }
 
-/** The same writes with their values, one portion after another. @throws EtcdError if one was compacted */
+/** Reads the values of these writes, page by page. @throws EtcdError if one was compacted */
 export async function* readValues(
   view: View,
   writes: readonly Write[],

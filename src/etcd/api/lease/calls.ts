@@ -1,4 +1,4 @@
-/** The service Lease. */
+/** etcd's Lease service. */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { mayAccess, onlyKey } from '../../../base/role.ts';
@@ -17,9 +17,7 @@ import type { Time } from '../state/times.ts';
 import type { Countdown } from './countdown.ts';
 import { grantLease } from './rights.ts';
 
-/** In seconds. */
 const TTL_MIN = 2;
-/** The most renewals of a stream that run at the same time. */
 const RENEWALS_MAX = 64;
 
 type KeepAliveRequest = Received<'LeaseKeepAliveRequest'>;
@@ -74,8 +72,8 @@ export class LeaseService {
   }
 
   /**
-   * Renews a lease by a command. The answer names the TTL without the whole seconds that the command took (W6), but at
-   * least 1. A TTL of 0 would mean that the lease does not exist, and the program would stop renewing it.
+   * Renews a lease through the log. The response gives the TTL minus the whole seconds that the command took (W6), but
+   * at least 1. A TTL of 0 would mean that the lease does not exist, and the client would stop renewing it.
    */
   async #renew({ ID }: KeepAliveRequest, caller: Caller): Promise<KeepAliveResponse> {
     const { state, cluster, headers, time } = this.#deps;
@@ -111,8 +109,8 @@ export class LeaseService {
       for (const key of more.keys) keys.push(key);
       from = more.next;
     }
-    // A program that may write the lease's prefix need not be allowed to read all keys of the lease, because another
-    // program may have attached some.
+    // The right to the lease's prefix does not imply the right to read all its keys, because another client may have
+    // attached some.
     if (!keys.every((key) => mayAccess(role, 'read', onlyKey(key)))) throw etcdError('forbidden');
     return { ...left, keys };
   }

@@ -1,7 +1,7 @@
 /**
- * Measures the remaining time of leases (W6), because the machine has no clock. Each server reads all leases once a
- * second, and counts how many successive readings showed the same last renewal. So no clock that jumps, faulty leader
- * or missing quorum ends a lease early.
+ * Expires leases (W6), because the state machine has no clock. Each server reads all leases once a second, and counts
+ * how many successive readings showed the same last renewal. So a clock jump, a faulty leader or a lost quorum cannot
+ * end a lease early.
  */
 import { mayUseLease } from '../../machine/permission.ts';
 import type { Lease } from '../../machine/query.ts';
@@ -15,7 +15,7 @@ import type { Log } from '../ports.ts';
 
 /** The pause between the end of a reading and the next one. So two readings are never closer together. */
 const SECOND_MS = 1_000;
-/** The server beside the leader ends leases. All other servers wait for this many further readings. */
+/** The leader's server ends expired leases. Other servers step in after this many further readings. */
 const PATIENCE = 2;
 
 interface Counted {
@@ -38,7 +38,6 @@ export class Countdown {
   readonly #deps: CountdownDeps;
   readonly #closing = new AbortController();
   #counted: ReadonlyMap<bigint, Counted> = new Map();
-  /** Leases that are being ended. */
   readonly #ending = new Map<bigint, Promise<void>>();
 
   constructor(deps: CountdownDeps) {
@@ -51,7 +50,6 @@ export class Countdown {
     return counted?.renewed === renewed ? Math.max(0, ttl - counted.readings) : ttl;
   }
 
-  /** Runs until it is closed. */
   async run(): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
@@ -62,7 +60,8 @@ export class Countdown {
 
   /** Makes one reading. A lease ends if its last renewal has stayed the same for longer than its TTL. */
   async look(): Promise<void> {
-    // A cluster without leases rests. The first one is counted a second later.
+    // While there are no leases, the server sends no query to the cluster. So counting for the first lease may begin a
+    // second late.
     if (this.#counted.size === 0 && (await this.all('known')).leases.length === 0) return;
     const { leases } = await this.all('newest');
     const isFirst = this.#deps.state.progress.leader === this.#deps.own;
@@ -81,7 +80,7 @@ export class Countdown {
     this.#counted = counted;
   }
 
-  /** All leases, and the revision that contains at least them. */
+  /** Returns all leases, and the revision of their first page. */
   async all(freshness: Freshness): Promise<Pick<AnswerTo<'leases'>, 'revision' | 'leases'>> {
     const { state } = this.#deps;
     const { revision, leases, next } = await state.ask({ type: 'leases', from: 0n }, freshness);
@@ -109,8 +108,8 @@ export class Countdown {
   }
 
   /**
-   * Ends a lease and deletes its keys, in as many portions as necessary (W5). With `renewed`, only if it was not
-   * renewed since. Returns the newest revision.
+   * Ends a lease and deletes its keys, in as many batches as necessary (W5). If `renewed` is given, the lease only ends
+   * if that is still its last renewal. Returns the newest revision.
    */
   async end(lease: bigint, renewed: number | null, caller?: Caller): Promise<number> {
     const { cluster, state } = this.#deps;

@@ -9,7 +9,7 @@ import { etcdError } from '../errors.ts';
 import type { Cluster } from '../state/cluster.ts';
 import type { OwnState } from '../state/own-state.ts';
 
-/** A bound behind all keys of a lease, for questions about the lease alone. */
+/** A start key after all keys of a lease, for queries that need only the lease itself. */
 const NO_KEYS = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
 /** The first prefix that the role may write; undefined for all keys. @throws EtcdError if there is none */
@@ -31,7 +31,7 @@ export async function grantLease(
   try {
     return await cluster.execute({ type: 'grant', lease, ttl, prefix }, caller);
   } catch (error) {
-    // In a cluster that an earlier release made, leases belong to all keys.
+    // In a cluster that an earlier release created, leases cannot be limited to a prefix.
     const isUnknown = error instanceof TangaroaError && error.code === 'incompatible';
     throw isUnknown && prefix !== undefined ? etcdError('forbidden') : error;
   }

@@ -1,6 +1,6 @@
 /**
- * The messages and calls of etcd 3.6, as far as programs use them. Names, numbers and types are facts of its API.
- * `http` is a call's path in the JSON gateway (W15), and `also` an older one.
+ * The protobuf definitions of etcd 3.6, as far as clients use them. Names, numbers and types must match etcd's API. The
+ * option `http` is a method's path in the JSON API (W15), and `also` is an older path.
  */
 
 export const KEYS_AND_VALUES = `

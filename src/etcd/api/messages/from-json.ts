@@ -1,6 +1,6 @@
 /**
- * Converts JSON to messages. It refuses what etcd's gateway refuses, and otherwise gives each text the same meaning
- * (W15).
+ * Converts JSON to protobuf messages. It rejects what etcd's JSON gateway rejects, and interprets the rest in the same
+ * way (W15).
  */
 import protobuf from 'protobufjs';
 import { EtcdError } from '../errors.ts';
@@ -9,7 +9,7 @@ import { JsonFields, parseJson, shownJson, type Json } from './json-text.ts';
 import { int64, uint64 } from './numbers.ts';
 import type { Message } from './schema.ts';
 
-/** The message in a text, with defaults for missing fields. @throws EtcdError */
+/** Missing fields get their defaults. @throws EtcdError */
 export function fromJson(type: protobuf.Type, text: string): Message {
   try {
     return messageOf(type, parseJson(text));
@@ -22,7 +22,7 @@ export function fromJson(type: protobuf.Type, text: string): Message {
 function messageOf(type: protobuf.Type, json: Json): Message {
   if (!(json instanceof JsonFields)) throw invalid('message', type.name, json);
   const fields: Record<string, unknown> = {};
-  /** The fields that the text has named, and the groups of which it has set a field. */
+  /** The fields and `oneof` groups that are already set. */
   const named = new Set<protobuf.ReflectionObject>();
   const name = (one: protobuf.ReflectionObject): void => {
     if (named.has(one)) throw new EtcdError('INVALID_ARGUMENT', `${one.name} is set twice`);
@@ -62,7 +62,7 @@ function valueOf(field: protobuf.Field, value: Json): unknown {
   return found;
 }
 
-/** Undefined for a name of a newer version, which is ignored. */
+/** Returns undefined for an unknown name, which may come from a newer version and is ignored. */
 function enumOf({ values }: protobuf.Enum, value: Json): number | null | undefined {
   if (typeof value === 'string') return Object.hasOwn(values, value) ? values[value] : undefined;
   const number = integerOf(value);

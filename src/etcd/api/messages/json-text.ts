@@ -24,7 +24,7 @@ export class JsonFields {
 
 export type Json = JsonFields | JsonNumber | readonly Json[] | string | boolean | null;
 
-/** No executed transaction is nested this deeply. The limit bounds the stack. */
+/** Bounds the stack. No valid transaction is nested this deeply. */
 const DEPTH_MAX = 1_000;
 
 const SPACE = /[ \t\n\r]*/y;
@@ -33,7 +33,7 @@ const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const WORD = /true|false|null/y;
 const WORDS: Readonly<Record<string, Json>> = { true: true, false: false, null: null };
 
-/** The beginning of a value, for messages. */
+/** The first 100 characters of a value, for error messages. */
 export function shownJson(value: Json): string {
   const shown = JSON.stringify(value, (_, each: unknown) => {
     if (each instanceof JsonNumber) return Number(each.text);
@@ -86,7 +86,7 @@ class Parser {
   /** Reads the items up to the closing bracket. The opening one was read already. */
   #items<T>(end: string, read: () => T): readonly T[] {
     if (++this.#depth > DEPTH_MAX)
-      throw new SyntaxError(`more than ${DEPTH_MAX} values within each other`);
+      throw new SyntaxError(`more than ${DEPTH_MAX} levels of nesting`);
     const items: T[] = [];
     this.#take(SPACE);
     if (!this.#skip(end)) {

@@ -19,7 +19,7 @@ export function toJson(type: protobuf.Type, message: Message): Json {
       if (items.length > 0) json[field.name] = items;
     } else {
       const shown = valueToJson(field, value);
-      // In a `oneof`, a field with its default says which one it is, so it is written.
+      // A field of a `oneof` is written even with its default value, because its presence selects the variant.
       if (field.partOf !== null || !isDefault(shown, field)) json[field.name] = shown;
     }
   }

@@ -1,4 +1,4 @@
-/** The described messages, ready to be decoded and encoded, and their calls. */
+/** Loads the protobuf definitions, and lists their RPC methods. */
 import protobuf from 'protobufjs';
 import { DESCRIPTIONS } from './descriptions.ts';
 
@@ -6,13 +6,13 @@ import { DESCRIPTIONS } from './descriptions.ts';
 export type Message = Readonly<Record<string, unknown>>;
 
 export interface Method {
-  /** `etcdserverpb.KV.Range`. */
+  /** For example `etcdserverpb.KV.Range`. */
   readonly name: string;
-  /** `KV`. */
+  /** For example `KV`. */
   readonly service: string;
-  /** `range`. */
+  /** The name of the handler, for example `range`. */
   readonly call: string;
-  /** `/etcdserverpb.KV/Range`. */
+  /** The gRPC path, for example `/etcdserverpb.KV/Range`. */
   readonly path: string;
   readonly request: protobuf.Type;
   readonly response: protobuf.Type;
@@ -38,7 +38,7 @@ function* within(space: protobuf.NamespaceBase): Generator<protobuf.ReflectionOb
   }
 }
 
-/** Makes a missing field of bytes an empty Buffer, not the empty array of protobufjs. */
+/** Makes an empty Buffer the default of `bytes` fields. The default of protobufjs is an empty array. */
 function giveBytes(type: protobuf.Type): void {
   const defaults = type.ctor.prototype as Record<string, unknown>;
   for (const field of type.fieldsArray)

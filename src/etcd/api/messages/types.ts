@@ -1,6 +1,6 @@
 /**
- * The types of messages, which TypeScript reads from their descriptions. `Received<'PutRequest'>` has every field, as
- * protobufjs gives it, and `Sent<'PutResponse'>` those that are set.
+ * Derives TypeScript types from the protobuf definitions. `InboundProto<'PutRequest'>` has every field, as protobufjs
+ * decodes it. In `OutboundProto<'PutResponse'>`, all fields are optional.
  */
 import type { ELECTION, HEALTH, KEYS_AND_VALUES, LOCK, SERVER } from './descriptions.ts';
 import type { Int64 } from './numbers.ts';
@@ -16,7 +16,7 @@ interface Scalars {
   readonly uint64: Int64;
 }
 
-/** The description of a message, without its name and the next message. */
+/** The text of a message's definition, from its opening brace up to the next message. */
 type Body<
   Name extends string,
   Text extends string = Descriptions,

@@ -11,13 +11,13 @@ import { mayCompact, mayTouch, touchesAll } from '../../machine/permission.ts';
 import { etcdError } from '../errors.ts';
 import { namedBy } from './named.ts';
 
-/** The present role of a certificate's owner; null if it has none. */
+/** Returns the current role of a certificate's owner; null if it has none. */
 export type RoleOf = (certificate: X509Certificate) => Role | null;
 
 export interface AccessDeps {
-  /** The present role of the node's own client. */
+  /** Returns the current role of the node's own client. */
   readonly ownRole: () => Role | null;
-  /** For secure connections; null if there are none. */
+  /** Null if the server has no TLS listener. */
   readonly roleOf: RoleOf | null;
   /** Whether a role allows this access to a lease. */
   readonly mayUseLease: (
@@ -26,10 +26,7 @@ export interface AccessDeps {
   ) => Promise<boolean>;
 }
 
-/**
- * The certificate that a program has shown: undefined for a plain connection, and null for a secure one without a
- * certificate.
- */
+/** Undefined for a plaintext connection, and null for a TLS connection without a client certificate. */
 type Shown = X509Certificate | null | undefined;
 
 interface Entered {
@@ -51,7 +48,7 @@ export class Access {
     return shown === null ? null : (roleOf?.(shown) ?? null);
   }
 
-  /** Returns the role of the program; null if it has none. */
+  /** Registers a connection, and returns its role; null if it has none. */
   enter(socket: Socket): Role | null {
     const isSecure = socket instanceof TLSSocket;
     const shown = isSecure ? (socket.getPeerX509Certificate() ?? null) : undefined;

@@ -9,5 +9,5 @@ export function toFailure(error: unknown, method: string, log: Log): EtcdError {
   if (known !== null) return known;
   const text = isError(error) ? (error.stack ?? error.message) : String(error);
   log('error', 'etcd-call-failed', `${method}: ${text}`);
-  return new EtcdError('INTERNAL', 'etcdserver: internal error: the log of the node says which');
+  return new EtcdError('INTERNAL', 'etcdserver: internal error: see the log of the node');
 }

@@ -1,4 +1,7 @@
-/** Etcd's gateway: it accepts calls as JSON, and serves pages, over HTTP/1 and HTTP/2 (W15). */
+/**
+ * The equivalent of etcd's JSON gateway. It serves JSON calls and the health, version and metrics pages over HTTP/1 and
+ * HTTP/2 (W15).
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -15,12 +18,11 @@ const VERSIONS = ['/v3', '/v3beta', '/v3alpha'];
 
 export interface GatewayDeps extends JsonCallDeps {
   readonly pages: ReadonlyMap<string, Page>;
-  /** False if TLS lets programs with any certificate in. */
+  /** False if TLS accepts any client certificate. */
   readonly hasAuthority?: boolean;
   readonly log: Log;
 }
 
-/** The parts of a request that say who asks for what. */
 export interface Asked {
   readonly url?: string | undefined;
   readonly headers: IncomingHttpHeaders;
@@ -28,8 +30,8 @@ export interface Asked {
 }
 
 /**
- * Refuses requests of web pages. Any page could otherwise use this port with the rights of the person who opens it.
- * @throws EtcdError
+ * Refuses cross-origin requests. Any web page could otherwise use this port with the rights of its visitor. @throws
+ * EtcdError
  */
 function refusePages({ headers: { origin, host }, socket }: Asked): void {
   if (origin === undefined || isOwn(origin, host, socket instanceof TLSSocket)) return;
@@ -38,9 +40,9 @@ function refusePages({ headers: { origin, host }, socket }: Asked): void {
 }
 
 /**
- * Whether an origin is the address that the client has dialled. Some libraries for WebSockets send this. No web page
- * has this origin, because this port serves none. Without TLS, the owner of a page could let a name point to this
- * address (DNS rebinding), so only an address or localhost counts.
+ * Whether the origin is the address to which the client connected, as some WebSocket libraries send it. No web page has
+ * this origin, because this port serves none. Without TLS, a page's owner could point a host name at this address (DNS
+ * rebinding), so only an IP address or localhost counts.
  */
 function isOwn(origin: string, host: string | undefined, isSecure: boolean): boolean {
   if (isSecure) return origin === `https://${host}`;
@@ -104,7 +106,8 @@ export class Gateway {
       refusePages(request);
       if (request.method === 'OPTIONS') reply(request, 200, '');
       else if (page !== undefined) {
-        // W14: without an authority, strangers get as far as this.
+        // W14: without a certificate authority, unauthenticated peers pass the TLS handshake, so their role is checked
+        // here.
         if (this.#deps.hasAuthority === false) this.#deps.access.roleOf(request.socket);
         const { status, body } = await page(new URLSearchParams(query));
         reply(request, status, body);
@@ -116,14 +119,14 @@ export class Gateway {
         throw new EtcdError('UNIMPLEMENTED', 'Method Not Allowed');
       else await this.#call(method, request);
     } catch (error) {
-      // Errors after the caller has left do not count as failures.
+      // Errors after the caller has disconnected do not count as failures.
       if (request.isGone) return;
       const failure = toFailure(error, path, this.#deps.log);
       if (!request.hasBegun) reply(request, failure.httpStatus, bodyOf(failure));
       else request.end(`${lineOf(failure)}\n`);
     } finally {
-      // Some programs read the answer only after they have sent everything. The next request also follows behind the
-      // rest of this one.
+      // Drains the request body. Some clients read the response only after they have sent everything, and the next
+      // request follows the body.
       request.body.resume();
     }
   }

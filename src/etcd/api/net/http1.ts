@@ -8,8 +8,8 @@ import type { WebRequest } from './web-request.ts';
 import type { WebSockets } from './web-sockets.ts';
 
 /**
- * A request that never leaves HTTP/1 because of an offer. Node's server looks at `upgrade` to decide whether the
- * connection leaves HTTP. But programs in Java offer HTTP/2 with each request, and also accept an answer in HTTP/1.
+ * Ignores all upgrade offers except WebSocket. Node's server reads `upgrade` to decide whether to hand the connection
+ * over. Java clients offer HTTP/2 with each request, but also accept a response in HTTP/1.
  */
 class Message extends IncomingMessage {
   get upgrade(): boolean {
@@ -110,7 +110,7 @@ export class Http1 implements Protocol {
     // Keeps connections open, as etcd does, because programs reuse them. If this server closed a connection, the next
     // request on it would fail.
     this.#server.keepAliveTimeout = 0;
-    // Some programs end their side of the connection once they have sent a request.
+    // Some clients half-close the connection once they have sent a request.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.on('upgrade', (request, socket, head) =>
       this.#upgrade(request, socket as Socket, head),
@@ -144,7 +144,7 @@ export class Http1 implements Protocol {
     const { socket } = request;
     this.#count(socket, 1);
     response.once('close', () => this.#count(socket, -1));
-    // Requests that have arrived behind this one are answered, too.
+    // Pipelined requests that have already arrived are answered, too.
     const isLast = (): boolean => this.#isLeaving && this.#connections.get(socket) === 1;
     void this.#gateway.answer(new Http1Request(request, response, isLast));
   }

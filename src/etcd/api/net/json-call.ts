@@ -17,20 +17,19 @@ import { placeOf } from './listener.ts';
 /** An answer is sent in pieces of this size. */
 const PART_CHARACTERS = 65_536;
 
-/** The program at the other end. */
+/** The client's side of a JSON call. */
 export interface JsonPeer extends RequestSource {
   readonly socket: Socket;
-  /** Whether the connection has no other calls at the same time. */
+  /** Whether the connection carries only one call at a time. */
   readonly isAlone: boolean;
-  /** The time that the program gives the call; null for a call without a deadline. */
+  /** Null for a call without a deadline. */
   readonly timeoutMs: number | null;
   /** Whether the call fails when this node has no leader. */
   readonly wantsLeader: boolean;
-  /** Calls back when the network has taken the text. */
+  /** Calls `taken` when the text is flushed. */
   write(text: string, taken: () => void): void;
-  /** Sends the end of the answer. */
   end(text: string): void;
-  /** Ends the answer in the middle. */
+  /** Aborts an incomplete response. */
   cut(): void;
 }
 
@@ -66,11 +65,11 @@ class JsonCall implements Caller, LiveCall {
   readonly reached: Place;
   writes = 0;
   /**
-   * Aborted when the program closes its side of the connection. The program still accepts an answer, but a call that
-   * waits for the action of another program, such as a lock, ends.
+   * Aborted when the client half-closes the connection. The client can still receive a response, but a call that waits
+   * for another client, such as a lock request, ends.
    */
   readonly #patience = new AbortController();
-  /** Ends the stream, if the call is one. */
+  /** Ends the call if it streams its responses. */
   readonly #streaming = new AbortController();
   #deadline: NodeJS.Timeout | undefined;
   readonly #failed: Promise<never>;
@@ -130,7 +129,7 @@ class JsonCall implements Caller, LiveCall {
       ]);
     } catch (error) {
       const known = asEtcdError(error);
-      // No program repeats a JSON request after the status of a deadline, so the original error can be sent.
+      // Clients do not retry a JSON request after a deadline error, so that error can be sent unchanged.
       throw known === null || known.status === 'DEADLINE_EXCEEDED' ? error : endOf(known, this);
     } finally {
       clearTimeout(this.#deadline);
@@ -138,7 +137,7 @@ class JsonCall implements Caller, LiveCall {
       controller.abort();
       this.#received.close();
       this.#sent.close();
-      // Work that goes on after the call, such as leaving a queue, counts until it is done.
+      // The call counts against the limit until its remaining work, such as leaving a lock's queue, is done.
       answered.catch(() => undefined).finally(() => calls.leave(this));
     }
   }
@@ -180,7 +179,7 @@ class JsonCall implements Caller, LiveCall {
 
   #write(text: string): Promise<void> {
     if (this.isOver) return Promise.resolve();
-    // After the beginning of an answer, only its rest can follow, so the deadline does not apply any more.
+    // Once a response has begun, no error can be sent, so the deadline no longer applies.
     if (!this.#method.responseStream) clearTimeout(this.#deadline);
     return new Promise((resolve) => {
       this.#sent.add(text.length);
@@ -198,8 +197,8 @@ class JsonCall implements Caller, LiveCall {
   }
 
   /**
-   * Sends an answer in pieces. W17: a long one needs memory for itself. If there is none now, what was read is dropped, and
-   * read again later.
+   * Sends a response in chunks. W17: a long response must reserve memory. If none is free, the call drops what it has
+   * read, and reads it again later.
    */
   async #send(portions: Portions): Promise<void> {
     const { wait } = await this.#stream(portions, false);
@@ -208,7 +207,10 @@ class JsonCall implements Caller, LiveCall {
     if (!this.isOver) await this.#stream(portions, true);
   }
 
-  /** `hasRoom`: whether the call has the memory for a long answer. Without it, nothing is sent, and `wait` tells when. */
+  /**
+   * `isReserved` says that the call has reserved memory for a long response. If it needs that memory and none is free,
+   * nothing is sent, and `wait` resolves once it is reserved.
+   */
   async #stream(
     portions: Portions,
     hasRoom: boolean,

@@ -1,4 +1,4 @@
-/** Writes the text of a JSON object that is read in portions (see `portions.ts`). */
+/** Serialises a chunked message as JSON (see `chunked-message.ts`). */
 import type protobuf from 'protobufjs';
 import { toJson } from '../messages/json.ts';
 import { Nested, type Portions } from '../portions.ts';

@@ -8,7 +8,7 @@ import type { Message, Method } from '../messages/schema.ts';
 import type { Share } from '../pool.ts';
 import { splitValues } from './json-values.ts';
 
-/** Requests up to this size are not counted, because most requests are small. */
+/** Requests up to this size are not charged to the memory pool. Most requests are this small. */
 const SMALL_BYTES = 65_536;
 /** The memory for a request, which is held as text and as a message. */
 const REQUEST_BYTES = 2 * MESSAGE_BYTES_MAX;
@@ -29,13 +29,13 @@ export class JsonRequests {
   /** Whether the requests ended because the server stops, and not because the program had no more. */
   isCut = false;
 
-  /** `share`: counts the memory of large requests. */
+  /** Large requests are charged to `share`. */
   constructor(source: RequestSource, share: Share) {
     this.#source = source;
     this.#share = share;
   }
 
-  /** W20: takes no further requests than those that have arrived. */
+  /** W20: accepts no requests beyond those that have already arrived. */
   stop(): void {
     const { requests } = this.#source;
     this.isCut = !requests.readableEnded;

@@ -1,4 +1,4 @@
-/** Splits a stream of JSON values, as the gateway gets requests. */
+/** Splits a byte stream into the JSON values that it contains. */
 
 /** The characters after which an object may begin inside of another one. */
 const BEFORE_OBJECT = ':,[';

@@ -6,7 +6,7 @@ import { etcdError, type EtcdError } from '../errors.ts';
 import type { Committed } from '../state/committed.ts';
 
 const LOOK_MS = 1_000;
-/** Elections take less time, so they end no call. */
+/** Longer than an election takes, so that an election ends no call. */
 const PATIENCE_MS = 5_000;
 
 export class LeaderGuard {
@@ -24,12 +24,12 @@ export class LeaderGuard {
     return this.#committed.silentMs < PATIENCE_MS;
   }
 
-  /** Fails if this node has no leader. @throws EtcdError */
+  /** @throws EtcdError if this node has no leader */
   require(): void {
     if (!this.#isLed) throw etcdError('no-leader');
   }
 
-  /** Like `call`, but rejects when there is no leader. */
+  /** Settles like `call`, but rejects early if the node loses its leader. */
   async whileLed<T>(call: Promise<T>): Promise<T> {
     let end: (error: EtcdError) => void = () => undefined;
     const lost = new Promise<never>((_, reject) => (end = reject));

@@ -9,7 +9,7 @@ import type { Log, Place } from '../ports.ts';
 /** Every HTTP/2 connection begins with these bytes, and no request of HTTP/1 does. */
 const HTTP2 = Buffer.from('PRI');
 const SILENCE_MS = 10_000;
-/** How long programs may still send requests on connections that will end. A request on its way would be lost. */
+/** How long a draining connection still accepts requests. Closing it at once would lose requests in flight. */
 const LINGER_MS = 1_000;
 const KEEPALIVE_MS = 15_000;
 
@@ -22,7 +22,7 @@ const OVER_TLS: TlsOptions = {
 export interface Protocol {
   /** Serves a connection from its first byte on. */
   accept(connection: Socket): void;
-  /** W20: asks programs to use other connections from now on, and answers what they still send. */
+  /** W20: starts draining. It asks clients to use other connections, and answers what they still send. */
   leave(): void;
   /** Ends each connection as soon as it has no unanswered request. */
   close(): void;
@@ -40,22 +40,21 @@ export interface ListenerDeps {
 
 export interface ListenOptions {
   readonly places: readonly Place[];
-  /** Sets a server's certificates, now and whenever they change. Only needed for secure places. */
+  /** Sets a server's certificates, now and whenever they change. Only TLS endpoints need it. */
   readonly secure: ((server: TlsServer) => void) | null;
   /** Whether TLS refuses certificates that no trusted authority has signed; default: true. */
   readonly hasAuthority?: boolean;
 }
 
 export interface Listener {
-  /** `host:port` of each place, with the port that was chosen for 0. */
+  /** `host:port` of each endpoint. Port 0 is replaced by the assigned port. */
   readonly addresses: readonly string[];
-  /** W20: takes no new connections, and resolves when programs have got their answers and the present ones have ended. */
+  /** W20: stops accepting connections, and resolves when the open ones are answered and closed. */
   leave(): Promise<void>;
   /** Ends all connections at once. */
   close(): Promise<void>;
 }
 
-/** The address of this server that the program at the other end has dialled. */
 export function placeOf(socket: Socket): Place {
   const { localAddress = '', localPort = 0 } = socket;
   const host = localAddress.replace(/^::ffff:(?=\d+\.)/iu, '');
@@ -67,7 +66,7 @@ export async function listen(
   { places, secure, hasAuthority = true }: ListenOptions,
   deps: ListenerDeps,
 ): Promise<Listener> {
-  /** All connections, also those without TLS yet. */
+  /** All connections, including those whose TLS handshake is not complete. */
   const open = new Set<Socket>();
   /** Connections on which nothing was sent yet. */
   const silent = new Set<Socket>();
@@ -90,7 +89,7 @@ export async function listen(
     }
     socket.on('error', ({ message }) => deps.log('debug', 'etcd-connection-failed', message));
     socket.setNoDelay(true);
-    // Detects that the machine at the other end has disappeared, as etcd does.
+    // Detects dead peers, as etcd does.
     socket.setKeepAlive(true, KEEPALIVE_MS);
     deps.enter(socket);
     silent.add(socket);
@@ -117,13 +116,13 @@ export async function listen(
     return server;
   };
   const servers: Server[] = [];
-  /** Takes no new connections, and resolves when all present ones have ended. */
+  /** Stops accepting connections, and resolves when all open ones have closed. */
   const end = async (): Promise<void> => {
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   };
   /**
-   * Resolves after a turn of the event loop without new connections. The system accepts them before this server sees
-   * them, and would reset those if the port closed.
+   * Resolves after a turn of the event loop without new connections. Closing the port earlier would reset the
+   * connections in the kernel's accept queue.
    */
   const seeAll = async (): Promise<void> => {
     const untilMs = performance.now() + LINGER_MS;
@@ -136,7 +135,8 @@ export async function listen(
     const protocols = [deps.http1, deps.http2];
     await seeAll();
     const ended = end();
-    // The port closes first: a program may connect again at once, and a closing port would reset that connection.
+    // The port closes before clients are asked to leave. They may reconnect at once, and a closing port would reset
+    // those connections.
     for (const protocol of protocols) protocol.leave();
     const timer = setTimeout(() => {
       for (const protocol of protocols) protocol.close();
@@ -165,7 +165,6 @@ export async function listen(
   return { addresses, leave, close };
 }
 
-/** `host:port`. */
 function formatPlace({ host, port }: Omit<Place, 'isSecure'>): string {
   return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }
@@ -175,9 +174,7 @@ async function resolveName(host: string): Promise<readonly string[]> {
   return found.map(({ address }) => address);
 }
 
-/**
- * W14: the addresses of a place. A plain place must only have loopback addresses, whatever its host name stands for.
- */
+/** W14: resolves an endpoint's host. A plaintext endpoint gets only the loopback addresses of its host name. */
 async function hostsOf(
   { host, isSecure }: Place,
   { resolve = resolveName }: Pick<ListenerDeps, 'resolve'>,
@@ -188,8 +185,8 @@ async function hostsOf(
 }
 
 /**
- * Listens on all addresses of a place. A name such as localhost has an IPv4 and an IPv6 address, and programs may dial
- * either. Addresses that this machine does not have are skipped, unless none is left.
+ * Listens on all addresses of an endpoint. A name such as localhost has an IPv4 and an IPv6 address, and clients may
+ * dial either. Addresses that this machine does not have are skipped, unless none is left.
  */
 async function bind(
   place: Place,

@@ -48,7 +48,7 @@ function transaction(request: Received<'TxnRequest'>): Named {
   };
 }
 
-/** The place of a client in a queue is a key below the queue's name. A waiting client reads all of these keys. */
+/** A client's position in a queue is a key below the queue's name. A waiting client reads all of these keys. */
 function queue({ name, lease }: { readonly name: Uint8Array; readonly lease: Int64 }): Named {
   return {
     keys: [touches('write', placesIn(name))],
@@ -107,7 +107,7 @@ const CALLS: Readonly<Record<string, (request: never) => Named>> = {
   'grpc.health.v1.Health.Watch': nothing,
 };
 
-/** The keys and leases that a call names. Calls that are not listed require the right to write everything. */
+/** Methods that are not listed above require the right to write all keys. */
 export function namedBy(method: string, request: object): Named {
   const named = CALLS[method];
   return named === undefined ? { keys: [touchesAll('write')] } : named(request as never);

@@ -4,7 +4,7 @@ import { EtcdError, reasonOf } from '../errors.ts';
 import type { OwnNode } from '../ports.ts';
 import type { OwnState } from '../state/own-state.ts';
 
-/** The answer to a GET: an object for JSON, or a text. */
+/** Answers a GET request. An object body is sent as JSON. */
 export type Page = (
   query: URLSearchParams,
 ) => Promise<{ readonly status: number; readonly body: object | string }>;
@@ -15,7 +15,7 @@ export interface PagesDeps {
   readonly own: string;
 }
 
-/** Resolves if all is well, and fails with the reason otherwise. */
+/** Resolves if the check passes, and otherwise rejects with the reason. */
 type Check = () => Promise<unknown>;
 
 export function pagesOf(deps: PagesDeps): ReadonlyMap<string, Page> {
@@ -31,7 +31,7 @@ export function pagesOf(deps: PagesDeps): ReadonlyMap<string, Page> {
     const { isWrong } = await deps.node.status();
     if (isWrong) throw new EtcdError('DATA_LOSS', 'the state differs from that of a quorum');
   };
-  // Always succeeds, because nodes without a vote serve programs like all other nodes.
+  // Always passes, because learners serve clients like all other nodes.
   const well: Check = () => Promise.resolve();
   return new Map<string, Page>([
     ['/version', () => Promise.resolve({ status: 200, body: version })],
@@ -67,7 +67,7 @@ async function problemOf(check: Check): Promise<string> {
   }
 }
 
-/** A page for all checks, and one for each below it. */
+/** Returns one page that runs all checks, and a page below it for each single check. */
 function probes(path: string, checks: Readonly<Record<string, Check>>): [string, Page][] {
   const page =
     (names: readonly string[]): Page =>
@@ -99,7 +99,7 @@ async function metricsOf({ state, node, own }: PagesDeps): Promise<string> {
   const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
     [
       'etcd_server_has_leader',
-      'Whether this node hears a leader and a quorum',
+      'Whether this node is in contact with a leader and a quorum',
       leader === null ? 0 : 1,
     ],
     ['etcd_server_is_leader', 'Whether this node leads', leader === own ? 1 : 0],

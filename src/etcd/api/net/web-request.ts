@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 
 export interface WebRequest {
   readonly socket: Socket;
-  /** Whether the connection has no other requests at the same time. */
+  /** Whether the connection carries only one request at a time. */
   readonly isAlone: boolean;
   readonly method: string;
   /** The path and the query. */
@@ -14,15 +14,15 @@ export interface WebRequest {
   readonly body: Readable;
   /** Whether a part of the answer was sent. */
   readonly hasBegun: boolean;
-  /** Whether the program waits no longer for the answer. */
+  /** Whether the client has stopped waiting for the response. */
   readonly isGone: boolean;
-  /** Sets the head of the answer, which is sent with its first part. */
+  /** Sets the status and headers, which are sent with the first part of the body. */
   begin(status: number, headers: Readonly<Record<string, string>>): void;
-  /** Calls back when the network has taken the text. */
+  /** Calls `taken` when the text is flushed. */
   write(text: string, taken: () => void): void;
   end(text: string): void;
-  /** Ends the answer in the middle, so that the program does not take it for a complete one. */
+  /** Aborts the response, so that the client does not mistake it for a complete one. */
   cut(): void;
-  /** Calls back when the answer is sent, or the program waits no longer. */
+  /** Calls back when the response is sent, or the client stops waiting. */
   whenClosed(callback: () => void): void;
 }

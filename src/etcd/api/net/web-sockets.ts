@@ -10,8 +10,8 @@ import { bodyOf, lineOf, type Gateway } from './gateway.ts';
 import { callInJson, type JsonCallDeps } from './json-call.ts';
 
 /**
- * Each fragment of a message stays in memory until the last one arrives, with the whole buffer that it came in. Go's
- * clients send fragments of 4 KiB, so their longest message has fewer.
+ * Each fragment keeps its whole read buffer in memory until the message is complete. Go clients send fragments of 4
+ * KiB, so their longest message stays below this limit.
  */
 const FRAGMENTS_MAX = MESSAGE_BYTES_MAX / 2_048;
 
@@ -32,7 +32,7 @@ export class WebSockets {
     this.#deps = deps;
   }
 
-  /** Accepts or refuses a request for a WebSocket. `head`: the first bytes behind it. */
+  /** Accepts or refuses a WebSocket upgrade. `head` holds the bytes that arrived after the request. */
   accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const { gateway, log } = this.#deps;
     try {

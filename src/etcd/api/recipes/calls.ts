@@ -1,4 +1,4 @@
-/** The services Lock and Election, whose methods have different names. */
+/** etcd's Lock and Election services. One class implements both, because their method names do not overlap. */
 import type { Write } from '../../machine/write.ts';
 import { checkEnd, type Caller, type Exchange } from '../calls.ts';
 import { EtcdError } from '../errors.ts';

@@ -1,4 +1,4 @@
-/** Waits for a write, as a watch of one event. */
+/** Waits for a write, using a watch that ends after one event. */
 import { EtcdError } from '../errors.ts';
 import type { WatchHub } from '../watch/hub.ts';
 import { Outbox } from '../watch/outbox.ts';

@@ -1,6 +1,6 @@
 /**
- * Locks and elections are queues: keys with a common prefix, each with a lease, where the oldest key has its turn.
- * Etcd's client libraries do the same, so both can use one queue.
+ * Locks and elections are queues of leased keys with a common prefix. The owner of the oldest key holds the lock, or
+ * leads. etcd's client libraries use the same layout, so they can share a queue with this service.
  */
 import { concatBytes, equalBytes, prefixRange, utf8 } from '../../../base/bytes.ts';
 import type { Operation } from '../../machine/transaction-layout.ts';
@@ -30,7 +30,7 @@ export interface QueueDeps {
 /** A client's key in a queue. */
 export interface Place {
   readonly key: Uint8Array;
-  /** The revision in which it was created. Keys with lower ones come first. */
+  /** The key's create revision, which orders the queue. */
   readonly created: number;
   readonly lease: bigint;
 }
@@ -73,8 +73,8 @@ export class Queues {
   }
 
   /**
-   * Changes a key that is still in the queue. If `created` is 0, the key must not exist. Returns whether it did, and the
-   * revision after that.
+   * Runs `operation` if the key's create revision is still `created`; 0 means that the key must not exist. Returns
+   * whether it ran, and the resulting revision.
    */
   async write(
     place: Pick<Place, 'key' | 'created'>,
@@ -94,9 +94,8 @@ export class Queues {
   }
 
   /**
-   * Resolves with the newest revision once this key is the first. A client that stops waiting loses its place.
-   *
-   * @throws EtcdError
+   * Resolves with the newest revision once this key is first in the queue. A client that stops waiting is removed from
+   * the queue. @throws EtcdError
    */
   async wait(name: Uint8Array, place: Place, caller: Caller): Promise<number> {
     try {
@@ -117,7 +116,7 @@ export class Queues {
     }
   }
 
-  /** The first key in the queue, which has its turn. */
+  /** The oldest key in the queue, whose owner holds the lock or leads. */
   async first(
     name: Uint8Array,
   ): Promise<{ readonly revision: number; readonly first: Write | null }> {

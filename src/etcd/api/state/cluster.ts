@@ -1,4 +1,4 @@
-/** Has the cluster execute the commands of programs (W10). */
+/** Proposes the commands of etcd clients to the cluster (W10). */
 import { TangaroaError } from '../../../client/errors.ts';
 import { decodeDone, encodeCommand, type Done, type Small } from '../../machine/command.ts';
 import type { Transaction } from '../../machine/transaction-layout.ts';
@@ -12,7 +12,7 @@ import { Pieces } from './pieces.ts';
 import { guarded } from './sealed-compares.ts';
 import { pause, REAL_TIME, TIMEOUT_MS, type Time } from './times.ts';
 
-/** The delay before a command is repeated that had no room in its entry, and was not executed. */
+/** The base delay before a command is retried that was not executed. */
 const RETRY_MS = 20;
 const TRIES_MAX = 10;
 
@@ -20,10 +20,7 @@ function wasNotApplied(error: unknown): error is TangaroaError {
   return error instanceof TangaroaError && error.outcome === 'not-applied';
 }
 
-/**
- * Whether a command had no room. The client bundles commands, so other commands may have used up the budget of the
- * request or entry.
- */
+/** The client batches commands, so other commands may have used up the budget of the request or entry. */
 function hadNoRoom(error: unknown): boolean {
   return wasNotApplied(error) && (error.code === 'overloaded' || error.code === 'command-failed');
 }
@@ -45,10 +42,8 @@ export class Cluster {
   }
 
   /**
-   * Has the cluster execute a command. Later reads of this node wait until it has applied the command, so that programs
-   * read what they wrote (W10). `caller`: the call to which the command belongs; none for the server's own work.
-   *
-   * @throws EtcdError or TangaroaError
+   * Executes a command through the log. Later reads wait until this node has applied it, so that clients read their own
+   * writes (W10). The server's background work passes no `caller`. @throws EtcdError or TangaroaError
    */
   execute(command: Small, caller: Partial<Caller> = {}): Promise<Done> {
     const isHidden = command.type === 'transaction' && this.#state.sealing.hidesFrom(command);
@@ -57,7 +52,7 @@ export class Cluster {
 
   /** W21: executes a transaction that compares sealed values. */
   async #compareHere(transaction: Transaction, caller: Partial<Caller>): Promise<Done> {
-    // The nodes see only the chosen branches, and check those by their own edition.
+    // The nodes receive only the chosen branches, so the server checks both for duplicate keys.
     if (writesTwice([transaction.then, transaction.else], 3)) throw etcdError('duplicate-key');
     const until = this.#time.now() + TIMEOUT_MS;
     for (let tries = 1; this.#time.now() < until; tries++) {
@@ -68,7 +63,7 @@ export class Cluster {
       if (steps !== null) return { ...done, steps };
       // W18: nothing was written.
       caller.writes = (caller.writes ?? 1) - 1;
-      // Of transactions that race, only one succeeds, so they spread out.
+      // Only one of several racing transactions succeeds, so the others back off with jitter.
       if (tries > 1) await pause(this.#time, RETRY_MS * tries * this.#time.random());
     }
     throw etcdError('busy');
@@ -78,11 +73,12 @@ export class Cluster {
     const { sealed = [] } = this.#client.known ?? {};
     const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
     const { writes = 0 } = caller;
-    // W18: the program may have been told that nothing was executed, so nothing may begin now. Work that has already
-    // begun continues (W5).
+    // W18: the caller may already have received an error which means that nothing was executed, so no first write may
+    // begin now. Work that has already begun continues (W5).
     if (writes === 0 && caller.isOver === true)
       throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
-    // Q4: the value never leaves this process, because nodes would store the log entry that they refuse.
+    // Q4: a plaintext value must not leave this process, because nodes would store its log entry even though they
+    // reject the command.
     if (command.type === 'transaction' && hasPlain(command, sealed)) throw etcdError('not-sealed');
     caller.writes = writes + 1;
     const until = this.#time.now() + TIMEOUT_MS;

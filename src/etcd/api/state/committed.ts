@@ -8,11 +8,11 @@ const NOTHING = encodeQuery({ type: 'nothing' });
 export class Committed {
   readonly #client: Pick<ClusterClient, 'read'>;
   readonly #time: Time;
-  /** The question that is under way, and the next one. */
+  /** The query in flight. `#next` is the one that follows it. */
   #asked: Promise<number> | null = null;
   #next: Promise<number> | null = null;
   #answeredMs: number;
-  /** When the client sent the first of the questions that are still unanswered; null if there is none. */
+  /** When the oldest unanswered query was sent; null if there is none. */
   #unansweredMs: number | null = null;
   #endedMs = -Infinity;
 
@@ -22,7 +22,7 @@ export class Committed {
     this.#answeredMs = time.now();
   }
 
-  /** How long the cluster has not answered any question. */
+  /** How long queries to the cluster have gone unanswered. */
   get silentMs(): number {
     return this.#unansweredMs === null ? 0 : this.#time.now() - this.#unansweredMs;
   }
@@ -35,14 +35,17 @@ export class Committed {
   }
 
   /**
-   * Returns a log index that covers everything committed before this call. The question under way may have been
-   * answered earlier, so all calls that arrive in the meantime share the next one.
+   * Returns a log index that covers everything committed before this call. The answer to a query in flight may predate
+   * the call, so all calls that arrive meanwhile share the next query.
    */
   index(): Promise<number> {
     return (this.#next ??= this.#askNext());
   }
 
-  /** A question costs every voter a signature. So the server first reads the calls that have arrived, which share it. */
+  /**
+   * Each query costs every voter a signature. So the server first handles the calls that have arrived, and they share
+   * one query.
+   */
   async #askNext(): Promise<number> {
     if (this.#asked !== null) await this.#asked.catch(() => undefined);
     await new Promise<void>((resolve) => this.#time.defer(resolve));
@@ -52,7 +55,7 @@ export class Committed {
 
   #ask(): Promise<number> {
     const nowMs = this.#time.now();
-    // Nobody knows whether the cluster was silent while nobody asked.
+    // After a long time without queries, earlier failures say nothing about the cluster.
     if (nowMs - this.#endedMs > TIMEOUT_MS) this.#unansweredMs = null;
     this.#unansweredMs ??= nowMs;
     const asked = this.#client

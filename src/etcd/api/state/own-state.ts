@@ -1,6 +1,6 @@
 /**
- * The state that this server shows: that of its node (W9), or what the nodes of the cluster say (W19). Calls see it
- * through views.
+ * Reads the state that this server serves: its node's state (W9), or in a gateway the state on which the nodes agree
+ * (W19). Calls read it through views.
  */
 import { limits } from '../../../base/limits.ts';
 import type { Transaction } from '../../machine/transaction-layout.ts';
@@ -28,17 +28,17 @@ function refusalOf(error: unknown): unknown {
   return error instanceof Rejected ? refused(error.code) : error;
 }
 
-/** The most questions for a single key that are under way at once. */
+/** The most single-key queries in flight. */
 const KEYS_ASKED_MAX = 32;
-/** The same for all others. Each answer may have a megabyte, and would delay those for single keys. */
+/** The most other queries in flight. Each answer may be a megabyte long, and would delay single-key queries. */
 const LISTS_ASKED_MAX = 8;
-/** Questions with small answers, which are not counted. */
+/** Queries with small answers, which are not limited. */
 const SMALL: ReadonlySet<Question['type']> = new Set(['state', 'judge']);
 
-/** For the server's own work, which never ends early. */
+/** The caller for the server's background work, which is never cancelled. */
 const SERVER: Pick<Caller, 'isOver'> = { isOver: false };
 
-/** Questions of one kind, of which some are under way, and the others wait. */
+/** Limits the number of queries in flight. Further queries wait in order. */
 class Line {
   readonly #most: number;
   #asked = 0;
@@ -53,7 +53,7 @@ class Line {
     else await new Promise<void>((resolve) => this.#queue.push(resolve));
   }
 
-  /** Gives the place to the next waiting question, if there is one. */
+  /** Hands the slot to the next waiting query, if there is one. */
   leave(): void {
     const next = this.#queue.shift();
     if (next === undefined) this.#asked--;
@@ -64,17 +64,17 @@ class Line {
 export class OwnState {
   readonly #node: OwnNode;
   readonly #committed: Pick<Committed, 'index'>;
-  /** Counts the bytes that were read until programs have taken them. */
+  /** Accounts for the bytes that were read until clients have received them. */
   readonly pool: Pool;
   readonly #time: Time;
-  /** W21 */
+  /** Seals and opens values (W21). */
   readonly sealing: Sealing;
   readonly #stop: () => void;
   /** Calls that wait until the node has applied an entry, in no particular order. */
   #waiting: Waiting[] = [];
   /**
-   * A question how far the log is committed, and the moment when the node has applied that much. Calls that share the
-   * question also share this wait.
+   * A query for the commit index, and a promise that the node has applied that index. Calls that share the query also
+   * share the promise.
    */
   #shared: { readonly query: Promise<number>; readonly reached: Promise<void> } | null = null;
   #lowest = Infinity;
@@ -124,15 +124,14 @@ export class OwnState {
     this.#node.await(this.#isFollowed || this.#waiting.length > 0);
   }
 
-  /** What a call sees that asks several questions. */
+  /** Opens a consistent view for a call that needs several queries. */
   view(freshness: Freshness, caller?: Pick<Caller, 'isOver'>): View {
     return new View(this, freshness, caller);
   }
 
   /**
-   * Answers a question. If it has to wait, it is dropped once the caller has gone.
-   *
-   * @throws EtcdError, also if there is no memory for the answer
+   * Answers a query. A queued query is dropped if its caller has disconnected. @throws EtcdError, also if there is no
+   * memory for the answer
    */
   async ask<Q extends Question>(
     query: Q,
@@ -168,7 +167,7 @@ export class OwnState {
     return { ...state, type: 'judge', ...(await branchesIn(view, transaction)) };
   }
 
-  /** Null if the question need not wait. A node answers at once for a single key, which is the most common question. */
+  /** Returns null if the query need not queue. A node answers the most common query, for a single key, at once. */
   #lineOf(query: Question): Line | null {
     if (SMALL.has(query.type)) return null;
     if (query.type !== 'range' || query.keys.isRange) return this.#listsAsked;
@@ -177,8 +176,8 @@ export class OwnState {
   }
 
   /**
-   * Resolves once this server knows everything that was committed before this call. A call that shares a question may
-   * first have to wait for the previous question, but not longer than other calls.
+   * Resolves once this server knows everything that was committed before this call. Calls that share a query also share
+   * its timeout, which includes the wait for the previous query.
    */
   catchUp(): Promise<unknown> {
     if (this.#node.newest !== undefined) return this.ask({ type: 'state' }, 'newest');
@@ -191,14 +190,14 @@ export class OwnState {
     return this.#shared.reached;
   }
 
-  /** Resolves when few enough questions are under way, and there is memory for an answer. @throws EtcdError */
+  /** Resolves when a slot is free and there is memory for an answer. @throws EtcdError */
   async #enter(line: Line): Promise<void> {
     for (;;) {
       if (!this.pool.hasRoom) await this.pool.take(0);
       await line.enter();
       if (this.pool.hasRoom) return;
-      // Answers that arrived in the meantime have filled the memory. This call gives back its place, so that it does
-      // not block other questions.
+      // Answers that arrived meanwhile have filled the memory. The call releases its slot, so that it does not block
+      // other queries.
       line.leave();
     }
   }

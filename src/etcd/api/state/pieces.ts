@@ -16,7 +16,7 @@ const TRANSACTION_BYTES_MAX = 1_572_864;
 
 export class Pieces {
   /**
-   * The end of the transaction that is being sent. The machine keeps the pieces of only one transaction for each
+   * Settles when the current transaction has been sent. The machine stores the pieces of only one transaction per
    * client.
    */
   #last: Promise<unknown> = Promise.resolve();
@@ -41,7 +41,7 @@ async function sendAll(command: Uint8Array, propose: Propose): Answer {
     }
     return await propose(encodeCommand({ type: 'assemble', of, pieces }));
   } catch (error) {
-    // A cluster that an earlier release made does not support pieces.
+    // A cluster that an earlier release created does not support pieces.
     const isUnknown = error instanceof TangaroaError && error.code === 'incompatible';
     throw isUnknown ? etcdError('too-large') : error;
   }

@@ -45,7 +45,7 @@ async function judgeIn(view: View, transaction: Transaction): Promise<JudgedHere
   return { judged, revision, found };
 }
 
-/** Which branches a transaction would take now, as the machine answers it. */
+/** Which branches a transaction would take now, in the form of the machine's answer to a `judge` query. */
 export async function branchesIn(
   view: View,
   transaction: Transaction,
@@ -54,7 +54,7 @@ export async function branchesIn(
   return { steps: branchesOf(judged), revision };
 }
 
-/** Holds as long as nobody has changed these keys, or added one to the range. */
+/** Returns compares that succeed only if none of these keys has changed, and no key was added to the range. */
 function guardsOf(keys: Keys, writes: readonly Write[], revision: number): readonly Compare[] {
   const modified = { target: 'modified', relation: 'equal' } as const;
   const each = writes.map(({ key, revision: own }): Compare => ({
@@ -89,7 +89,7 @@ export async function guarded(view: View, transaction: Transaction): Promise<Gua
   const { judged, revision, found } = await judgeIn(view, transaction);
   const guards = [...found].flatMap(([keys, writes]) => guardsOf(keys, writes, revision));
   if (guards.length > OPERATIONS_MAX) throw etcdError('too-many-operations');
-  // A range may have more keys than a transaction has compares. So the others surround it.
+  // There may be more guards than one transaction can have compares, so they are spread over nested transactions.
   const most = limits.operationsPerTransactionMax;
   let then = chosenIn(judged);
   let levels = 0;

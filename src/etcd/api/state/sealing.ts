@@ -1,6 +1,6 @@
 /**
- * W21: seals values before a command leaves this server, and opens them when the state comes back. Everything above works
- * with plain values, whether the state is that of a node or of a gateway.
+ * W21: seals values before a command leaves this server, and opens the values in answers. The layers above see only
+ * plaintext, both on a node and in a gateway.
  */
 import { MissingKeyError, SealError } from '../../../client/sealing/seal-error.ts';
 import type { Sealer } from '../../../client/sealing/sealer.ts';
@@ -10,7 +10,7 @@ import type { Keys, Write } from '../../machine/write.ts';
 import { EtcdError } from '../errors.ts';
 import { checkValue } from '../kv/check.ts';
 
-/** A value that cannot be opened here. Lists and deletions go on with its sealed bytes. */
+/** A sealed value that this server cannot open. Range reads and deletions continue with its sealed bytes. */
 class Unopened extends Uint8Array {
   readonly error: SealError;
 
@@ -26,7 +26,7 @@ export function unopenedIn({ value }: Pick<Write, 'value'>): EtcdError | null {
   return new EtcdError('FAILED_PRECONDITION', `etcdserver: ${value.error.message}`);
 }
 
-/** Whether the value of a write can be opened once a sealing key has arrived. */
+/** Whether the value could not be opened only because its sealing key is missing. */
 export function lacksKey({ value }: Pick<Write, 'value'>): boolean {
   return value instanceof Unopened && value.error instanceof MissingKeyError;
 }
@@ -57,7 +57,6 @@ export class Sealing {
     return { ...transaction, then: then.map(within), else: otherwise.map(within) };
   }
 
-  /** The same answer with opened values. */
   open<A extends Answer>(answer: A): A {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true || !('writes' in answer)) return answer;

@@ -1,11 +1,11 @@
-/** Time and chance of a server, timeouts and waiting. */
+/** The clock, timers and randomness of an etcd server. */
 import { once } from 'node:events';
 
-/** The clock and the chance of a server. The simulator has its own. */
+/** The simulator has its own implementation. */
 export interface Time {
   /** Monotonic milliseconds. */
   now(): number;
-  /** Calls `callback` when the input that has arrived is handled. */
+  /** Calls `callback` after pending I/O has been handled. */
   defer(callback: () => void): void;
   /** Calls `callback` once after `ms`, unless the returned function is called first. */
   after(ms: number, callback: () => void): () => void;
@@ -29,10 +29,9 @@ export const REAL_TIME: Time = {
   random: () => Math.random(),
 };
 
-/** A call fails after this time. */
 export const TIMEOUT_MS = 7_000;
 
-/** Runs `late` if `wait` has not settled by then. */
+/** Rejects with the error from `late` if `wait` has not settled within the timeout. */
 export async function within<T>(
   time: Time,
   timeoutMs: number,
@@ -64,7 +63,6 @@ export function pause(time: Time, ms: number, signal?: AbortSignal): Promise<voi
   });
 }
 
-/** Resolves when `signal` fires. */
 export async function ended(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }

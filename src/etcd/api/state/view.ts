@@ -1,4 +1,4 @@
-/** What a call of a program sees: the state at one revision (W11). */
+/** A call's consistent view of the state, at one revision (W11). */
 import type { Answer, Question } from '../../machine/query.ts';
 import { after, revisionAt } from '../../machine/write.ts';
 import type { Caller } from '../calls.ts';
@@ -8,11 +8,11 @@ import type { Progress } from '../ports.ts';
 
 export type AnswerTo<T extends Answer['type']> = Extract<Answer, { readonly type: T }>;
 
-/** How new the state must be that a call sees. */
+/** How recent the state must be that a call reads. */
 export type Freshness =
-  /** It contains everything that was committed before the call. */
+  /** Linearizable: the state contains everything that was committed before the call. */
   | 'newest'
-  /** It contains everything that this server has told its programs, and needs no quorum. */
+  /** Serializable: the state contains everything that this server has returned to its clients. No quorum is needed. */
   | 'known';
 
 /** The state behind a view. */
@@ -33,7 +33,7 @@ export class View {
   readonly #caller: Pick<Caller, 'isOver'> | undefined;
   /** How often the node had replaced its state (K6) when the view was opened. */
   readonly statesInstalled: number;
-  /** 0 until the first question is answered. */
+  /** 0 until the first query is answered. */
   #revision = 0;
 
   constructor(state: ViewSource, freshness: Freshness, caller?: Pick<Caller, 'isOver'>) {
@@ -48,10 +48,8 @@ export class View {
   }
 
   /**
-   * The first question determines the revision. Later ones read ranges at this revision. What has no history is as new
-   * as that, or newer.
-   *
-   * @throws EtcdError, also if there is no memory for the answer
+   * The first query fixes the revision, and later range queries read at it. Data without a history, such as leases, may
+   * be newer. @throws EtcdError, also if there is no memory for the answer
    */
   async ask<Q extends Question>(query: Q): Promise<AnswerTo<Q['type']>> {
     try {

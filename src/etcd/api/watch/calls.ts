@@ -1,4 +1,4 @@
-/** The service Watch. A stream has any number of watches, whose ids the client or the server chooses. */
+/** etcd's Watch service. A stream has any number of watches, whose ids the client or the server chooses. */
 import { compareBytes } from '../../../base/bytes.ts';
 import { mayTouch, touches } from '../../machine/permission.ts';
 import { FIRST_REVISION, type Keys } from '../../machine/write.ts';
@@ -14,9 +14,9 @@ import { NO_WATCH, type WatchHub } from './hub.ts';
 import { Outbox, type WatchExchange } from './outbox.ts';
 import { Watch } from './watch.ts';
 
-/** The filters by etcd's numbers. */
+/** etcd's numbers for the event filters. */
 const FILTER = { noPut: 0, noDelete: 1 } as const;
-/** Etcd uses this form of the error only here. */
+/** etcd uses this form of the permission error only when it refuses a watch. */
 const NOT_ALLOWED = `rpc error: code = PermissionDenied desc = ${etcdError('forbidden').message}`;
 /** An empty key stands for the lowest one. */
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);

@@ -8,7 +8,7 @@ import { Shared } from '../portions.ts';
 import type { Previous } from './history.ts';
 import type { Watch } from './watch.ts';
 
-/** For clients that ask for it, larger responses are divided. This is etcd's limit for a request. */
+/** Larger responses are fragmented if the client allows it. The size is etcd's limit for a request. */
 const FRAGMENT_BYTES_MAX = 1_572_864;
 const EVENT_BYTES = 64;
 
@@ -40,7 +40,7 @@ export class Events {
 
   constructor(previous: Previous, pool: Pool) {
     this.#previous = previous;
-    // The pool may end watches that do not read, but not the events that other watches share with them.
+    // The pool may end a watch whose client does not read, but it must not drop events that other watches share.
     this.#share = pool.open(() => undefined);
   }
 
@@ -60,7 +60,7 @@ export class Events {
     return event;
   }
 
-  /** Sends a watch its writes, of which there must be at least one. */
+  /** Sends events to a watch. `writes` must not be empty. */
   send(watch: Watch, writes: readonly Write[], header: Sent<'ResponseHeader'>): void {
     const { id, withPrevious, mayFragment } = watch.options;
     const events = writes.map((write) => this.#of(write, withPrevious));

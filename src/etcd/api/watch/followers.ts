@@ -1,5 +1,5 @@
 /**
- * Watches that have received all events so far. They are indexed by their keys, so that the watches for a write are
+ * Synced watches, which have received all events so far. They are indexed by key, so that the watches for a write are
  * found quickly.
  */
 import type { Write } from '../../machine/write.ts';

@@ -16,7 +16,7 @@ export interface Batch {
   readonly newest: number;
 }
 
-/** All writes from a revision on that fit into an answer. A revision is never divided. */
+/** Reads the writes from revision `from` on, as many as fit into an answer. A revision is never split. */
 export async function readBatch(state: OwnState, from: number): Promise<Batch> {
   const writes: Write[] = [];
   let at = { revision: from, place: 0 };
@@ -37,7 +37,6 @@ function upTo(to: number, writes: readonly Write[]): Pick<Batch, 'writes' | 'to'
 /** The previous values of writes, without compacted ones. */
 export type Previous = ReadonlyMap<Write, Write>;
 
-/** Whether the write replaced a value. */
 function hasReplaced({ value, created, revision, previous }: Write): boolean {
   return previous !== null && (value === null || created !== revision);
 }
@@ -50,7 +49,7 @@ export async function readPrevious(
   const previous = new Map<Write, Write>();
   const replaced = [...writes].filter(hasReplaced);
   if (replaced.length === 0) return { previous, to: Infinity };
-  // As in etcd, they are those of the revision before, even if a sweep has not deleted them yet.
+  // As in etcd, a previous value counts as gone once its revision is compacted, even if no sweep has deleted it yet.
   const view = state.view('known');
   const { compacted } = await view.ask({ type: 'state' });
   const replacing = replaced

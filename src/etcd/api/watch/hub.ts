@@ -1,7 +1,7 @@
 /**
- * Serves all watches (W12). Most watches follow the newest writes, which are read once for all of them. Some watches
- * are behind, because they begin at an earlier revision or their stream is slow. They read the history until they have
- * caught up.
+ * Serves all watches (W12). Most watches are synced: they follow the newest writes, which are read once for all of
+ * them. Others are behind, because they begin at an earlier revision or their stream is slow. These read the history
+ * until they have caught up.
  */
 import { limits } from '../../../base/limits.ts';
 import type { Write } from '../../machine/write.ts';
@@ -44,16 +44,17 @@ interface ProgressRequest {
 
 export class WatchHub {
   readonly #deps: HubDeps;
-  /** The first revision that the following watches have not received. */
+  /** The first revision that the synced watches have not received. */
   #head = 0;
   /**
-   * While the history at `#head` is read and sent: the first revision that a new follower would still get. Otherwise 0.
+   * While the batch at `#head` is being read and sent, this is the first revision that a newly synced watch would still
+   * get. Otherwise it is 0.
    */
   #reading = 0;
   readonly #followers = new Followers();
   /** The watches that are behind. The watch that has waited longest comes first. */
   readonly #behind = new Set<Watch>();
-  /** W21: those of them that wait for a sealing key, each with the function that cancels its timer. */
+  /** W21: the watches that wait for a sealing key, each with the function that cancels its retry timer. */
   readonly #held = new Map<Watch, () => void>();
   readonly #wantProgress = new Set<Watch>();
   /** Streams that asked for progress. */
@@ -95,7 +96,7 @@ export class WatchHub {
       this.#wantProgress.add(watch);
       this.#ticker ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#tellIdle());
     }
-    // A watch may begin with a future revision. Then it follows, and receives nothing until that revision.
+    // A watch may begin at a future revision. It then counts as synced, and receives nothing until that revision.
     if (watch.next < Math.max(this.#head, this.#reading)) this.#behind.add(watch);
     else this.#followers.add(watch);
     this.kick();
@@ -130,7 +131,7 @@ export class WatchHub {
     this.#asked.delete(outbox);
   }
 
-  /** Starts the loop, if it is not running. */
+  /** Wakes the dispatch loop. */
   kick(): void {
     this.#isDue = true;
     this.#wake();
@@ -233,8 +234,8 @@ export class WatchHub {
   }
 
   /**
-   * Sends each watch its events up to the revision `to`. It may stop at an earlier revision, because previous values
-   * take much room. Watches are skipped if their streams are slow, or if there is no more memory.
+   * Sends each watch its events before the revision `to`. It may stop earlier if the previous values need too much
+   * memory. A watch is skipped if its stream is slow, or if the pool is full.
    */
   async #serve(
     wanted: ReadonlyMap<Watch, readonly Write[]>,
@@ -294,7 +295,7 @@ export class WatchHub {
     void watch.outbox.send({ header, watch_id, canceled: true, cancel_reason });
   }
 
-  /** The history from `watch.next` on was compacted. */
+  /** Cancels a watch whose history was compacted. */
   #cancel(watch: Watch, compacted: number): void {
     this.remove(watch);
     const header = this.#deps.headers.of(Math.max(this.#head - 1, compacted));
@@ -310,8 +311,8 @@ export class WatchHub {
   }
 
   /**
-   * Whether progress may name the revision before `#head`. Programs resume a watch after the named revision. So the
-   * watch must have all events up to it, and must neither have later ones nor begin later.
+   * Whether a progress notification may name the revision before `#head`. Clients resume a watch after that revision.
+   * So the watch must have received all events up to it and no later ones, and must not begin later.
    */
   #isAtHead(watch: Watch): boolean {
     return watch.next <= this.#head && !this.#behind.has(watch);

@@ -9,7 +9,7 @@ export type WatchExchange = Exchange<Received<'WatchRequest'>, Sent<'WatchRespon
 
 export interface OutboxDeps {
   readonly send: WatchExchange['send'];
-  /** Called when there is room again. */
+  /** Called when the outbox is no longer full. */
   readonly taken: () => void;
 }
 

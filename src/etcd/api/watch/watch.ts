@@ -3,7 +3,7 @@ import { includes, type Keys, type Write } from '../../machine/write.ts';
 import type { Outbox } from './outbox.ts';
 
 export interface WatchOptions {
-  /** The number by which the stream identifies it, chosen by the client or the server. */
+  /** Identifies the watch within its stream. The client or the server chooses it. */
   readonly id: bigint;
   readonly keys: Keys;
   readonly skipsPuts: boolean;
@@ -16,11 +16,11 @@ export interface WatchOptions {
 export class Watch {
   readonly options: WatchOptions;
   readonly outbox: Outbox;
-  /** The first revision whose events it may still need. */
+  /** The first revision whose events the watch may still need. */
   next: number;
   /** Whether the watch was cancelled or its stream has ended. */
   isOver = false;
-  /** The last revision at which it has waited for a sealing key. */
+  /** The last revision at which the watch waited for a sealing key. */
   heldAt = 0;
   /** When the watch last received a response. */
   toldMs: number;
