@@ -1,7 +1,7 @@
 /**
- * W19: finds out what the answers of several nodes prove. Each node answers from the state that it has at that moment,
- * and up to f nodes lie. An answer counts for a revision only if it alone says what held there. So nothing is put
- * together from several states.
+ * W19: determines what the answers of several nodes prove. Each node answers from its current state, and up to f nodes
+ * may lie. An answer counts for a revision only if it shows that revision's data on its own. So no result mixes several
+ * states.
  */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import type { Said } from '../../client/reads/polls.ts';
@@ -10,15 +10,14 @@ import { contentOf, type Answer, type RangeQuery, type State } from '../machine/
 import { after, isBefore, revisionAt, type WriteId } from '../machine/write.ts';
 import { claimsIn, reachedIn, sharedIn, type AnswerOf, type Claim } from './claims.ts';
 
-/** A state that the cluster has reached. */
 export interface Known extends State {
   /** The index of an entry that an honest node has applied. Nodes that have applied it usually have this state, too. */
   readonly index: number;
 }
 
 /**
- * The newest state that is proven, and that is not too old. At least f+1 nodes claim to have reached it, so an honest
- * one has. At least f+1 claim no more, so it is not older than the oldest honest answer.
+ * The newest state that is both proven and fresh. At least f+1 nodes claim to have reached it, so an honest node has.
+ * At least f+1 claim no later one, so it is not older than the oldest honest answer.
  */
 export function stateIn(said: readonly Said[], faults: number): Known | null {
   const claims = claimsIn(said);
@@ -34,7 +33,7 @@ export function stateIn(said: readonly Said[], faults: number): Known | null {
   return { revision, compacted, swept, index: reached('applied') };
 }
 
-/** The same, for those who need `compacted` and `swept`: one liar must not make these too low either. */
+/** Like `agreedState`, but faulty nodes cannot make `compacted` or `swept` too low either. */
 export function wholeStateIn(said: readonly Said[], faults: number): Known | null {
   const state = stateIn(said, faults);
   if (state === null) return null;
@@ -47,13 +46,16 @@ function countUpTo(most: number, claims: readonly State[], of: keyof State): num
   return claims.filter((claim) => claim[of] <= most).length;
 }
 
-/** The answer that f+1 nodes gave in the same state. Only this proves what has no history. */
+/**
+ * The answer that f+1 nodes gave in the same state. Data without a history, such as leases, can only be proven this
+ * way.
+ */
 export function presentIn(said: readonly Said[], faults: number): Answer | null {
   const [same] = agreeingAnswers(claimsIn(said), faults, (a, b) => equalBytes(a.bytes, b.bytes));
   return same?.answer ?? null;
 }
 
-/** Writes by their ids. They never change, so only nodes that have not made them yet do not count. */
+/** The writes with these ids. A write never changes, so every node that has reached its revision counts. */
 export function writesIn(
   ids: readonly WriteId[],
   said: readonly Said[],
@@ -68,7 +70,7 @@ function hasSameContent(a: Claim, b: Claim): boolean {
   return a.bytes[0] === b.bytes[0] && equalBytes(contentOf(a.bytes), contentOf(b.bytes));
 }
 
-/** A single key, at the latest revision at which f+1 answers show it alike. */
+/** A single key, at the latest revision for which f+1 answers agree on it. */
 export function keyIn(said: readonly Said[], faults: number): AnswerOf<'range'> | null {
   const claims = claimsIn(said);
   for (const { revision } of claims.toSorted((a, b) => b.revision - a.revision)) {
@@ -80,17 +82,17 @@ export function keyIn(said: readonly Said[], faults: number): AnswerOf<'range'> 
   return null;
 }
 
-/** The last write to a key also shows what held at all revisions since then. */
+/** The last write to a key also gives the key's value at all later revisions that the node has reached. */
 function showsKeyAt(revision: number, { revision: newest, answer }: Claim): boolean {
   if (newest <= revision) return newest === revision;
   return answer?.type === 'range' && answer.writes.some((write) => write.revision <= revision);
 }
 
 /**
- * The keys of a range before the write `at`, which the query names. Nodes end a portion after some amount of work,
- * which includes that for later writes. So their portions may end at different keys. Then the answer is the part that
- * they share, or `apart` if they counted keys that they did not list. This takes 2f+1 answers, because a liar that
- * always ends at the first key must not make the list endless.
+ * The keys of a range before the query's write `at`. A node ends a page after a certain amount of work, which includes
+ * skipping later writes. So pages may end at different keys. The result is then their common prefix, or `apart` if the
+ * nodes counted keys that they did not list. This needs 2f+1 answers, so that a faulty node that always ends at the
+ * first key cannot stall the listing.
  */
 export function rangeIn(
   { at, keys, withValues, isCounting }: RangeQuery & { readonly at: WriteId },
@@ -103,7 +105,7 @@ export function rangeIn(
   if (claims.length <= 2 * faults) return null;
   const answers = claims.flatMap(({ answer }) => {
     if (answer?.type !== 'range') return [];
-    // Without values, only writes that are not the newest ones name the write before them.
+    // Without values, a node fills in `previous` only for writes that are not its newest, so the field is ignored.
     const writes = withValues
       ? answer.writes
       : answer.writes.map((one) => ({ ...one, previous: null }));
@@ -124,7 +126,7 @@ function byEnd(a: Uint8Array | null, b: Uint8Array | null): number {
   return compareBytes(b, a);
 }
 
-/** Cuts a portion off before the key `end`. */
+/** Truncates a page before the key `end`. */
 function keysUpTo(answer: AnswerOf<'range'>, end: Uint8Array | null): AnswerOf<'range'> | null {
   const order = byEnd(answer.next, end);
   if (order === 0) return answer;
@@ -133,22 +135,22 @@ function keysUpTo(answer: AnswerOf<'range'>, end: Uint8Array | null): AnswerOf<'
   return { ...answer, writes, count: writes.length, next: end };
 }
 
-/** A part of the history that f+1 nodes show alike. */
+/** A part of the history on which f+1 nodes agree. */
 export interface Following {
   readonly history: AnswerOf<'history'>;
   /**
-   * The last log entry of which the history has all writes, and of all entries before it. Null if the answers do not
-   * prove any, because some nodes are ahead.
+   * The log index up to which the history contains all writes. Null if the answers prove no such index, because some
+   * nodes are ahead.
    */
   readonly followed: number | null;
 }
 
-/** Honest nodes that answer at the same time have usually made the same writes, except for the last ones. */
+/** Honest nodes that answer at the same time usually differ by at most this many revisions or entries. */
 const NEARBY = 16;
 
 /**
- * The history up to the latest end that f+1 answers share. None of them says anything about later revisions than its
- * own. If some go much further, 2f+1 have to answer, because a liar must not hold the others up.
+ * The history up to the latest end that f+1 answers share. An answer proves nothing beyond its own revision. If some
+ * answers go much further, 2f+1 are required, so that a faulty node cannot delay the result.
  */
 export function followingIn(said: readonly Said[], faults: number): Following | null {
   const claims = claimsIn(said);
@@ -163,8 +165,8 @@ export function followingIn(said: readonly Said[], faults: number): Following | 
   const applied = claims
     .filter((claim) => claim.revision <= revision)
     .map((claim) => claim.applied);
-  // If this number is too high, the gateway waits for the next entry although it lacks writes. If it is too low, the
-  // gateway asks many times in vain. So here, too, one liar must not determine it.
+  // If this index is too high, the gateway waits for the next entry although it lacks writes. If it is too low, the
+  // gateway sends useless queries. So a faulty node must not determine it.
   const followed = reachedIn(applied, faults);
   const isSure = isEnough || Math.max(...applied) - followed <= NEARBY;
   return {
@@ -178,7 +180,7 @@ export function endOf({ next, revision }: AnswerOf<'history'>): WriteId {
   return next !== null && next.revision <= revision ? next : after(revision);
 }
 
-/** Cuts a history off before the write `end`. */
+/** Truncates a history before the write `end`. */
 function historyUpTo(answer: AnswerOf<'history'>, end: WriteId): AnswerOf<'history'> | null {
   if (isBefore(endOf(answer), end)) return null;
   const isWhole = end.place === 0;

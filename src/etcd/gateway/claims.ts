@@ -1,4 +1,4 @@
-/** The answers of single nodes, up to f of which are lies, and what f+1 of them have in common. */
+/** The answers of single nodes, up to f of which may be false, and what f+1 of them have in common. */
 import { equalBytes } from '../../base/bytes.ts';
 import { Writer } from '../../base/writer.ts';
 import type { Said } from '../../client/reads/polls.ts';
@@ -30,7 +30,7 @@ export class Claim implements State {
     this.swept = swept;
   }
 
-  /** Decoded only when it is needed, because an answer may have a megabyte; null if it is none. */
+  /** Decoded lazily, because an answer may be a megabyte long; null if it is malformed. */
   get answer(): Answer | null {
     if (this.#answer === undefined) {
       const decoded = decodeAnswer(this.bytes);
@@ -70,8 +70,8 @@ export function reachedIn(claimed: readonly number[], faults: number): number {
 }
 
 /**
- * The longest beginning that f+1 answers share. Each answer is cut off by itself, at one of the `ends`. `cut` returns
- * null if the answer does not reach that far.
+ * The longest prefix that f+1 answers share. `truncate` shortens one answer to one of the `ends`, and returns null if
+ * the answer does not reach that far.
  */
 export function sharedIn<A extends Answer, End>(
   answers: readonly A[],

@@ -1,4 +1,4 @@
-/** W19: answers questions about the state of the cluster, with what f+1 nodes say of one revision. */
+/** W19: answers queries about the cluster's state with what f+1 nodes report for one revision. */
 import type { TangaroaClient } from '../../client/client.ts';
 import { TangaroaError } from '../../client/errors.ts';
 import { failed } from '../../client/explain.ts';
@@ -37,7 +37,7 @@ type PinnedQuery = RangeQuery & { readonly at: WriteId };
 
 export interface ClusterStateDeps {
   readonly polls: TangaroaClient['polls'];
-  /** Called when `known` has a later log index. */
+  /** Called when the log index in `known` advances. */
   readonly onLearned: () => void;
 }
 
@@ -139,7 +139,8 @@ export class ClusterState {
   /** Reads a range at a revision that the program did not name. */
   async #newest(query: RangeQuery, since: number | null): Promise<Answer> {
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
-      // A list is expensive, and nodes that differ would read it in vain. So a small question finds its revision.
+      // A range read is expensive, and is wasted if the nodes are at different revisions. So a small query first
+      // chooses the revision.
       const found = query.keys.isRange
         ? await this.poll({ type: 'state' }, since, this.#notOlder(stateIn))
         : await this.poll(query, since, this.#notOlder(keyOrStateIn));
@@ -150,7 +151,7 @@ export class ClusterState {
         const answer = await this.#at({ ...query, at: after(revision) }, this.#known.index);
         return { ...answer, revision };
       } catch (error) {
-        // The program did not name this revision, so it must not learn that it was compacted in the meantime.
+        // The client did not choose this revision, so its compaction causes a retry and not an error.
         if (!isCompacted(error)) throw error;
       }
     }
@@ -166,7 +167,10 @@ export class ClusterState {
     return found ?? ((await this.#ordered(query)) as AnswerOf<'range'>);
   }
 
-  /** Nodes counted up to different keys, so their counts cannot be compared. They list the keys instead. */
+  /**
+   * The nodes counted up to different keys, so their counts cannot be compared. This asks them to list the keys
+   * instead.
+   */
   async #counted(query: PinnedQuery): Promise<AnswerOf<'range'>> {
     const { index } = this.#known;
     if (query.limit > 0) return this.#at({ ...query, isCounting: false }, index);
@@ -174,7 +178,7 @@ export class ClusterState {
     return { ...(await this.#at({ ...query, ...all }, index)), writes: [] };
   }
 
-  /** Reads the history from a write on that the cluster has made. */
+  /** Reads the history, starting at a write that the cluster has already made. */
   async #history(query: Question & { readonly type: 'history' }): Promise<Answer> {
     const judge: Judge<AnswerOf<'history'>> = (...said) => {
       const history = followingIn(...said)?.history ?? null;
@@ -185,10 +189,11 @@ export class ClusterState {
       if (found === null) return await this.#ordered(query);
       this.learn({ revision: found.revision });
       const { revision } = this.#known;
-      // W12: the shared part may end early. The answer says so, or watches would wait for the rest until the next write.
+      // W12: the agreed prefix may end early. The answer must say so, or watches would not get the rest until the next
+      // write.
       return found.revision < revision ? { ...found, revision, next: endOf(found) } : found;
     } catch (error) {
-      // The server asks next from where on there is a history.
+      // Refreshes the compacted revision, because the server will ask for it next.
       if (isCompacted(error)) await this.ask({ type: 'state' }, null);
       throw error;
     }
@@ -215,7 +220,7 @@ function stateOf({ revision, compacted, swept }: State): State {
   return { revision, compacted, swept };
 }
 
-/** A key that changes all the time has no common answer, but there is a revision at which to ask for it. */
+/** Nodes may never agree on a key that changes constantly, but they do agree on a revision at which to read it. */
 const keyOrStateIn: Judge<Answer | Known> = (said, faults) =>
   keyIn(said, faults) ?? stateIn(said, faults);
 

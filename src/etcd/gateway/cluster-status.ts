@@ -13,7 +13,7 @@ import {
   reachedBy,
 } from '../../monitoring/health/cluster-view.ts';
 
-/** Calls within this time share an answer, because each node collects its report anew for each question. */
+/** Calls within this time share a result, because each node builds a new report for each query. */
 const KEPT_MS = 1_000;
 const TIMEOUT_MS = 1_000;
 

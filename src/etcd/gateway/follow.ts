@@ -7,7 +7,7 @@ import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Log } from '../../replica/ports.ts';
 import { openGateway, type Gateway, type GatewayOptions } from './open.ts';
 
-/** How often the gateway looks for another cluster while no quorum serves it. */
+/** How often the gateway checks for a new genesis document while no quorum serves it. */
 const LOOK_MS = 2_000;
 
 /** What a gateway reads from the folder of its cluster. */
@@ -57,12 +57,12 @@ export class GatewayRun {
     });
   }
 
-  /** A cluster that serves the gateway stays, whatever the files say. */
+  /** While a quorum serves the gateway, it keeps its cluster even if the files change. */
   async #look(): Promise<void> {
     if (this.#gateway.isServed) return;
     const files = await this.#deps.read().catch((error: unknown) => {
       const text = messageOf(error);
-      // The files may be copied just now, one after another.
+      // The error may be temporary, because the files may be in the middle of being copied.
       if (text !== this.#told) this.#deps.log('warn', 'gateway-files', text);
       this.#told = text;
       return null;

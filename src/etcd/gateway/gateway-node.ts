@@ -1,6 +1,5 @@
 /**
- * W19: takes the place of the node for an etcd server that runs without one. While programs watch, it follows the
- * history.
+ * W19: the backend of an etcd server that runs without a node. While clients watch, it follows the cluster's history.
  */
 import type { TangaroaClient } from '../../client/client.ts';
 import type { Answer, Question } from '../machine/query.ts';
@@ -11,9 +10,11 @@ import { followingIn, type Following } from './agreement.ts';
 import { ClusterState } from './cluster-state.ts';
 import { RecentHistory } from './recent-history.ts';
 
-/** The least time between two questions for the next entry. Under constant writes there is always a next one (L2). */
+/**
+ * The minimum interval between queries for the next entry. Under constant writes, each would be answered at once (L2).
+ */
 const PACE_MS = 5;
-/** The pause after a question that the cluster did not answer. */
+/** The delay after a query that the cluster did not answer. */
 const PAUSE_MS = 250;
 
 export interface GatewayNodeDeps {
@@ -32,7 +33,7 @@ export class GatewayNode implements OwnNode {
   #recent: RecentHistory | null = null;
   /** The last log entry whose writes `#recent` contains. */
   #followed = 0;
-  /** The epoch in which nodes showed these writes. */
+  /** The epoch in which the nodes returned the writes in `#recent`. */
   #epoch = 0;
   #isAwaited = false;
   #isFollowing = false;
@@ -85,8 +86,8 @@ export class GatewayNode implements OwnNode {
   }
 
   /**
-   * P2: nodes show only writes that the client's role allows it to read, and a new epoch may have changed that role. So
-   * this uses only what the nodes have shown in the present epoch. Otherwise a watch would miss what was hidden before.
+   * P2: nodes return only writes that the client's role may read, and a new epoch may change that role. So this uses
+   * only answers from the current epoch. Otherwise a watch would miss writes that were hidden before.
    */
   #history(query: Question & { readonly type: 'history' }): Answer | Promise<Answer> {
     const { known } = this.#state;

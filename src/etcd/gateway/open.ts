@@ -45,7 +45,7 @@ export interface Gateway {
   readonly addresses: readonly string[];
   /** Rejects with a TangaroaError once the cluster does not list the client any more. */
   readonly removed: Promise<never>;
-  /** Whether a quorum of nodes serves it. */
+  /** Whether a quorum of nodes serves the gateway. */
   readonly isServed: boolean;
   close(): Promise<void>;
 }
@@ -55,7 +55,7 @@ function checkCluster({ document }: Genesis): void {
   if (document.protocol === 'raft')
     throw failed(
       'invalid-argument',
-      'this cluster runs plain Raft, whose nodes sign nothing, so a gateway would have to believe a single node. Let programs connect to a node',
+      'this cluster runs plain Raft, whose nodes sign nothing, so a gateway would have to trust a single node. Let programs connect to a node',
     );
   if (document.service !== 'etcd')
     throw failed(
@@ -160,7 +160,7 @@ export async function openGateway(
     },
     close: async () => {
       for (const timer of timers) clearInterval(timer);
-      // Without a quorum, no call can end as its program wants.
+      // Without a quorum, calls in progress cannot succeed, so the server does not wait for them.
       await server.finish(isServed(client) ? undefined : 0);
       await server.close();
       await close();

@@ -1,4 +1,4 @@
-/** Tells operators whether the cluster serves a gateway. */
+/** Logs whether a quorum of nodes serves a gateway. */
 import type { TangaroaClient } from '../../client/client.ts';
 import { describeMissing, TangaroaError } from '../../client/errors.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
@@ -10,7 +10,6 @@ const TIMEOUT_MS = 1_000;
 
 type Client = Pick<TangaroaClient, 'known' | 'missing' | 'read'>;
 
-/** Whether a quorum of nodes serves this client. */
 export function isServed({
   known: { voters },
   missing,

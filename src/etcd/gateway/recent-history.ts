@@ -1,6 +1,6 @@
 /**
- * The newest part of the history. A gateway receives it with each new moment, so watches of the newest writes cause no
- * further questions.
+ * Caches the newest part of the history. A gateway receives it with each new log entry, so synced watches cause no
+ * further queries.
  */
 import type { Answer, State } from '../machine/query.ts';
 import { after, isBefore, type Write, type WriteId } from '../machine/write.ts';
@@ -34,7 +34,8 @@ export class RecentHistory {
 
   /** Adds the writes from `next` on, up to a later state. */
   add({ writes, revision, compacted, swept }: History): void {
-    // Answers may prove a later log entry than those before, but only an earlier revision. They bring no new writes.
+    // An answer may prove a later log entry but an earlier revision than previous answers. It then brings no new
+    // writes.
     if (revision < this.#state.revision) return;
     this.#state = { revision, compacted, swept };
     for (const { key, value, ...write } of writes) {
@@ -46,7 +47,6 @@ export class RecentHistory {
     while (this.#bytes > BYTES_MAX) this.#forget();
   }
 
-  /** Forgets the oldest revision. */
   #forget(): void {
     const [oldest] = this.#writes;
     if (oldest === undefined) return;
@@ -56,7 +56,7 @@ export class RecentHistory {
     for (const write of forgotten) this.#bytes -= bytesOf(write);
   }
 
-  /** Returns the writes from a place on; null if some of them were forgotten. */
+  /** Returns the writes from `from` on; null if some of them were evicted. */
   read(from: WriteId): History | null {
     if (isBefore(from, this.#from) || from.revision < this.#state.compacted) return null;
     const last = this.#writes.findLastIndex((write) => isBefore(write, from));

@@ -6,7 +6,7 @@ import { Connection, type ConnectionOptions } from './connection.ts';
 const LINGER_MS = 1_000;
 
 export interface AcceptOptions extends ConnectionOptions {
-  /** Called with the reason when a client's failure ends the connection. */
+  /** Called when a client's protocol error ends the connection. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -28,7 +28,7 @@ export function accept(socket: Socket, options: AcceptOptions): Connection {
     end: () => {
       flush();
       socket.end();
-      // The client may still be sending. If this side closed at once, answers on their way could be lost.
+      // The client may still be sending. If this side closed at once, responses in flight could be lost.
       const timer = setTimeout(() => socket.destroy(), LINGER_MS);
       socket.once('close', () => clearTimeout(timer));
     },

@@ -20,8 +20,8 @@ const CONNECTION_WINDOW_BYTES = 1_048_576;
  */
 const WINDOW_STEP_BYTES = 1_024;
 /**
- * Honest clients fill their frames before they continue headers in the next one. A smaller frame costs as much as many,
- * because the server copies a header that is not complete yet.
+ * Honest clients fill a frame before they continue the headers in the next one. A smaller frame is charged as many
+ * frames, because the server must copy the incomplete header.
  */
 const HEADERS_STEP_BYTES = 1_024;
 const HEADERS_STEP_COST = 16;
@@ -35,12 +35,9 @@ export interface ConnectionOptions {
 }
 
 export interface Transport {
-  /**
-   * How many bytes the transport has accepted that the client has not taken. When none are left, the transport calls
-   * `drained`.
-   */
+  /** The number of bytes in the transport's write buffer. The transport calls `drained` when the buffer is empty. */
   backlog(): number;
-  /** Tells the transport that `take` has bytes to send. */
+  /** Notifies the transport that `take` has bytes to send. */
   wake(): void;
   /** Sends the bytes from `take`, and closes the connection. */
   end(): void;
@@ -129,8 +126,8 @@ export class Connection {
   }
 
   /**
-   * Asks the client to use another connection, and closes this one once the client has heard that. So no request is
-   * refused that was already on its way (RFC 9113, section 6.8).
+   * Sends GOAWAY, and closes the connection once the client has acknowledged the PING after it. So no request in flight
+   * is refused (RFC 9113, section 6.8).
    */
   leave(): void {
     if (this.#isLeaving || this.#isClosing || this.#isOver) return;
@@ -140,7 +137,7 @@ export class Connection {
     this.#wake();
   }
 
-  /** Accepts no new requests, and ends the connection when the present ones are answered. */
+  /** Accepts no new requests, and ends the connection when the open ones are answered. */
   close(): void {
     if (this.#isClosing || this.#isOver) return;
     this.#isClosing = true;
@@ -149,7 +146,7 @@ export class Connection {
     this.#endIfDone();
   }
 
-  // The functions that streams call.
+  // This method, `reset` and `refill` are called by streams.
 
   send({ outgoing }: ServerStream): void {
     this.#sender.send(outgoing);
@@ -189,7 +186,7 @@ export class Connection {
 
   #onSent(id: number): void {
     const stream = this.#streams.get(id) as ServerStream;
-    // Tells the client that nobody reads the rest of its request.
+    // Notifies the client that the server will not read the rest of the request.
     if (!stream.hasEnded) this.#abandon(id, CODE.noError);
     this.#close(stream);
   }
@@ -335,7 +332,7 @@ export class Connection {
     else this.#sender.advance();
   }
 
-  /** Handles frames that bring neither a request nor data. */
+  /** Handles control frames, which carry neither a request nor data. */
   #onIdle({ type, flags, stream: id, payload }: Frame): void {
     this.#spend(1);
     const isAck = (flags & FLAG.ack) !== 0;
@@ -357,7 +354,7 @@ export class Connection {
     } else if (type === TYPE.ping) {
       mustHave(id === 0, CODE.protocol);
       mustHave(payload.length === 8, CODE.frameSize);
-      // The client has heard that it should leave. The server sends no other pings.
+      // The client has received the GOAWAY, because the server sends no other PING.
       if (isAck && this.#isLeaving) this.close();
       if (isAck) return;
       this.#writer.begin(TYPE.ping, FLAG.ack, 0, payload.length);
@@ -376,7 +373,7 @@ export class Connection {
     this.#writer.begin(TYPE.settings, FLAG.ack, 0, 0);
     if (settings.has(SETTING.headerTableBytes)) this.#writer.owesTableSize = true;
     if (window === undefined) return;
-    // This setting changes the window of each stream, so the frame costs as much as one for each.
+    // This setting changes the window of every stream, so it is charged as one frame per stream.
     this.#spend(this.#streams.size);
     this.#sender.initialWindow = window;
     for (const { outgoing } of this.#streams.values()) {

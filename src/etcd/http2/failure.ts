@@ -12,11 +12,10 @@ export const CODE = {
   enhanceYourCalm: 11,
 } as const;
 
-/** The peer broke the protocol. It loses the stream, or the connection if the failure names no stream. */
+/** A protocol violation by the peer. It ends the stream, or the whole connection if `stream` is 0. */
 export class Http2Failure extends Error {
   override readonly name = 'Http2Failure';
   readonly code: number;
-  /** The id of the stream; 0 for the connection. */
   readonly stream: number;
 
   constructor(code: number, message: string, stream = 0) {

@@ -54,7 +54,7 @@ export function contentOf({ type, flags, payload }: Frame): Buffer {
   return payload.subarray(from, end);
 }
 
-/** Splits a peer's bytes into frames, however they are cut. */
+/** Splits a peer's bytes into frames, regardless of chunk boundaries. */
 export class FrameReader {
   /** The beginning of the next frame. */
   #begun: Buffer = NO_BYTES;
@@ -97,7 +97,10 @@ export class FrameWriter {
   #bytes: Buffer = NO_BYTES;
   /** How many bytes were written since the last `take`. */
   length = 0;
-  /** Whether the peer has set the size of its table of headers since the last block, which then has to answer that. */
+  /**
+   * Whether the peer has set SETTINGS_HEADER_TABLE_SIZE since the last header block. The next block must then begin
+   * with a table size update.
+   */
   owesTableSize = false;
 
   take(): Buffer {

@@ -24,7 +24,7 @@ const STATIC: readonly Header[] = [
   return [name, value.join(' ')];
 });
 
-/** The size that each entry of a table counts besides its text. */
+/** The overhead that RFC 7541 adds to the size of each table entry. */
 const ENTRY_BYTES = 32;
 /** The size of the table that a peer may use by default. This server never sets another one. */
 const TABLE_BYTES_MAX = 4_096;
@@ -37,7 +37,6 @@ function corrupt(text: string): Http2Failure {
   return new Http2Failure(CODE.compression, text);
 }
 
-/** The headers of a request, an answer or its end. */
 export interface HeaderBlock {
   readonly headers: readonly Header[];
   /** Whether the block has more than `limits.http2HeadersBytesMax`, so that some of its headers are missing. */
@@ -60,24 +59,24 @@ class EndsEarly extends Http2Failure {
 }
 
 /**
- * Reads headers, and remembers those to which the peer may refer. It must read every block, and in order. So it also
- * reads a block that is too long, but keeps only the headers for which there is room.
+ * Decodes header blocks, and maintains the dynamic table. That requires reading every block, in order. So it also reads
+ * a block that is too long, but keeps only the headers that fit the limit.
  */
 export class HeaderReader {
   /** The newest entry is the first. */
   readonly #table: Header[] = [];
   #tableBytes = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
-  /** The present part of a block, after the beginning of a header that the last part left unfinished. */
+  /** The current fragment of the block, preceded by any header that the previous fragment left unfinished. */
   #part: Buffer = NO_BYTES;
   #at = 0;
   #literal: Literal | null = null;
-  /** The bytes of a text that is too long, as far as they have not arrived yet. */
+  /** The bytes of an oversized string that have yet to arrive, and will be skipped. */
   #skipped = 0;
   #headers: Header[] = [];
   /**
-   * The room for further headers of this block. They are counted after decoding, because a block of one-byte references
-   * to a long header would grow four thousand times.
+   * How many more bytes of headers this block may have. They are counted after decoding, because a block of one-byte
+   * references to a long header would grow four thousand times.
    */
   #room: number = limits.http2HeadersBytesMax;
   #hasHeader = false;
@@ -200,7 +199,7 @@ export class HeaderReader {
     return byte;
   }
 
-  /** Returns null for a text that is longer than all headers may be. */
+  /** Returns null for a string that alone exceeds the limit for all headers. */
   #text(): string | null {
     const isHuffman = (this.#part[this.#at] ?? 0) >= 0x80;
     const length = this.#number(7);
@@ -221,10 +220,10 @@ function sizeOf([name, value]: Header): number {
   return name.length + value.length + ENTRY_BYTES;
 }
 
-/** The beginning of a block which says that this side keeps no table (RFC 7541, section 4.2). */
+/** A dynamic table size update to 0, because this side's encoder uses no table (RFC 7541, section 4.2). */
 export const NO_TABLE: Buffer = Buffer.of(0x20);
 
-/** Encodes headers without using a table that changes. So a block can be encoded once and sent on any connection. */
+/** Encodes headers without a dynamic table. So a block can be encoded once and sent on any connection. */
 export function encodeHeaders(headers: Readonly<Record<string, string>>): Buffer {
   return Buffer.concat(
     Object.entries(headers).flatMap(([name, value]) => {

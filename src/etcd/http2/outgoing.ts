@@ -1,4 +1,4 @@
-/** Sends the answers of streams, as far as the windows of the peer and its connection allow. */
+/** Sends the responses of streams, as far as flow control and the transport allow. */
 import { limits } from '../../base/limits.ts';
 import { FLAG, PAYLOAD_BYTES_MAX, TYPE, type FrameWriter } from './frames.ts';
 
@@ -10,7 +10,7 @@ export class Outgoing {
   readonly id: number;
   headers: Buffer | null = null;
   trailers: Buffer | null = null;
-  /** Whether the answer ends with the content that is here. */
+  /** Whether the response ends with the buffered content. */
   isLast = false;
   /** The difference between the stream's window and the initial window. Sending data makes it negative. */
   windowChange = 0;
@@ -71,7 +71,7 @@ export class Outgoing {
     while ((this.#taken[0]?.left ?? 1) <= 0) this.#taken.shift()?.taken();
   }
 
-  /** Drops the rest of the answer, because the peer takes nothing more. */
+  /** Drops the rest of the response, because the stream has closed. */
   drop(): void {
     this.#pieces.length = this.bytes = 0;
     for (const { taken } of this.#taken.splice(0)) taken();
@@ -80,13 +80,13 @@ export class Outgoing {
 
 export class Sender {
   readonly writer: FrameWriter;
-  /** How many bytes the transport has accepted that the peer has not taken. */
+  /** Returns the number of bytes in the transport's write buffer. */
   readonly #backlog: () => number;
   readonly #onSent: (stream: Outgoing) => void;
   /** How much the peer accepts on all streams together. */
   window: number = WINDOW_BYTES;
   initialWindow: number = WINDOW_BYTES;
-  /** Streams that can send at once, in the order of their turns. */
+  /** Streams that can send now, in round-robin order. */
   readonly #ready = new Set<Outgoing>();
   /** Streams that only the window of the connection holds back. */
   readonly #starved = new Set<Outgoing>();

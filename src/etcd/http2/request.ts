@@ -6,7 +6,7 @@ export type Headers = ReadonlyMap<string, string>;
 const NAME = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/u;
 const ENDS_LINE = /[\0\r\n]/u;
 const PSEUDO: ReadonlySet<string> = new Set([':method', ':scheme', ':path', ':authority']);
-/** Headers that belong to a connection of HTTP/1. */
+/** Connection-specific headers of HTTP/1, which HTTP/2 forbids. */
 const OF_CONNECTIONS: ReadonlySet<string> = new Set([
   ...['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade'],
 ]);

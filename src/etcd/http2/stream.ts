@@ -2,7 +2,6 @@
 import { CODE } from './failure.ts';
 import type { Outgoing } from './outgoing.ts';
 
-/** Receives the client's data. */
 export interface Receiver {
   onData(chunk: Buffer): void;
   /** The request is complete. */
@@ -11,11 +10,10 @@ export interface Receiver {
   onClose(): void;
 }
 
-/** The functions of the connection that a stream needs. */
 export interface Link {
   send(stream: ServerStream): void;
   reset(stream: ServerStream, code: number): void;
-  /** Permits the client to send as much again as it sent while the stream was paused. */
+  /** Reopens the client's flow control window by the bytes that it has sent. */
   refill(stream: ServerStream): void;
 }
 
@@ -38,7 +36,7 @@ export class ServerStream {
   isPaused = false;
   /** Bytes that have arrived since the client's window was last opened. */
   received = 0;
-  /** How many bytes are missing that `content-length` promised; null if the request does not have this header. */
+  /** How many of the bytes that `content-length` announced are still missing; null without that header. */
   promised: number | null = null;
 
   constructor(outgoing: Outgoing, link: Link) {
@@ -47,7 +45,7 @@ export class ServerStream {
     this.#link = link;
   }
 
-  /** Stops a client that sends more than the server can use. Up to a window of data still arrives. */
+  /** Applies backpressure. Up to one window of data may still arrive. */
   pause(): void {
     this.isPaused = true;
   }

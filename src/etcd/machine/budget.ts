@@ -52,8 +52,8 @@ export function beginQuery(
 }
 
 /**
- * How many scans a query may need. A query that is ordered in the log always counts a scan, because all releases have
- * to count alike (W7).
+ * How many scans a query may need. A query that is ordered in the log always counts one, because all releases must
+ * charge the same (W7).
  */
 function scansOf(query: Query, { findMark }: RawQueryContext): number {
   const isLookup =

@@ -27,7 +27,7 @@ export class Change {
     return this.#before.revision + (this.#place === 0 ? 0 : 1);
   }
 
-  /** `valueOf` returns the present value of a key. A put that keeps the value needs it. */
+  /** `valueOf` returns the current value of a key, for a put with `ignore_value`. */
   put({ key, value: given, lease: wanted }: Put, valueOf: (present: Newest) => Uint8Array): void {
     const before = findNewest(this.#state, key);
     const present = before === null || before.isDeleted ? null : before;

@@ -34,7 +34,7 @@ export interface Grant {
   readonly prefix?: string | undefined;
 }
 
-/** All commands but the two that carry a large transaction. */
+/** All commands except the two that carry a large transaction. */
 export type Small =
   | Transaction
   /** Deletes as many of the keys as one command may (W5). */
@@ -47,7 +47,7 @@ export type Small =
    */
   | { readonly type: 'end'; readonly lease: bigint; readonly renewed: number | null }
   | { readonly type: 'compact'; readonly revision: number }
-  /** Deletes a portion of what compaction has made unreadable, if `from` is still the end of the last portion. */
+  /** Deletes a batch of compacted records, if `from` is still where the last sweep ended. */
   | { readonly type: 'sweep'; readonly from: number };
 
 export type Command =
@@ -85,14 +85,17 @@ const ttl: Codec<number> = checked(u53, (seconds) =>
   seconds < 1 || seconds > TTL_MAX ? `a TTL of ${seconds} s` : null,
 );
 
-/** The prefix of a lease, after the other fields. It is only written if there is one, and edition 1 knows none. */
+/**
+ * The prefix of a lease follows the other fields. It is only written if there is one, and edition 1 does not support
+ * it.
+ */
 const ownedBy: Codec<string | undefined, Edition> = {
   write: (writer, name) => name && prefix.write(writer, name),
   read: (reader, edition) =>
     edition === 1 || reader.remaining === 0 ? undefined : prefix.read(reader, null),
 };
 
-/** A command that edition 1 does not know. */
+/** The codec of a command that edition 1 does not support. */
 function later<T extends object>(
   fields: Parameters<typeof struct<T, Edition>>[0],
 ): Codec<T, Edition> {
@@ -173,21 +176,19 @@ export function decodeDone(result: Uint8Array): Decoded<Done> {
   return decode(result, (reader) => done.read(reader, null));
 }
 
-/**
- * Codes of refused commands, which changed nothing. If etcd's error message contains a number, the text is that number.
- */
+/** Codes of rejected commands, which changed nothing. Some rejections also carry a revision as their text. */
 export type Refusal =
   | 'lease-not-found'
-  /** The role does not permit what the command does with a lease, or the assembled transaction. */
+  /** The role does not permit the operation on the lease, or the assembled transaction. */
   | 'forbidden'
   | 'lease-exists'
-  /** Q4: a value is plain, and the prefix of its key accepts only sealed ones. */
+  /** Q4: a value is plaintext, but its key's prefix accepts only sealed values. */
   | 'not-sealed'
   | 'key-not-found'
   /** A key is written twice in one transaction. */
   | 'duplicate-key'
   | 'too-many-operations'
-  /** The text is the compacted revision. */
+  /** The rejection's text is the compacted revision. */
   | 'compacted'
-  /** The text is the newest revision. */
+  /** The rejection's text is the newest revision. */
   | 'future-revision';

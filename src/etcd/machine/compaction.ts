@@ -32,7 +32,7 @@ const PORTION = 1_024;
 const PORTION_BYTES = 4_194_304;
 
 /**
- * Deletes a portion, and returns whether there is more to sweep. If `from` is not the end of the last sweep, another
+ * Deletes a batch, and returns whether there is more to sweep. If `from` is not the end of the last sweep, another
  * server has continued it, and this command deletes nothing.
  */
 export async function sweep(from: number, state: State, store: RawStore): Promise<boolean> {
@@ -58,9 +58,8 @@ export async function sweep(from: number, state: State, store: RawStore): Promis
 }
 
 /**
- * Deletes the writes that one write made unreadable. A write that was replaced up to the compacted revision cannot be
- * read any more. Deletions are removed as well, except those in the compacted revision, because a watch may begin
- * there. The next sweep begins with those.
+ * Deletes the write that this write replaced, which compaction has made unreadable. Tombstones are deleted as well,
+ * except those in the compacted revision, because a watch may begin there. The next sweep begins with those.
  */
 function sweepOne(write: Write, { compacted, swept }: State, store: RawStore): void {
   const { revision, place, previous, key } = write;

@@ -9,7 +9,7 @@ export interface StoredLease {
   readonly renewed: number;
   /** The lease has ended and accepts neither renewals nor keys, but still has keys. */
   readonly hasEnded: boolean;
-  /** P4: the prefix of the keys for which the lease is; undefined for all keys. */
+  /** P4: the key prefix to which the lease belongs; undefined for all keys. */
   readonly prefix?: string | undefined;
 }
 
@@ -20,7 +20,7 @@ export const prefix: Codec<string> = checked(text(limits.roleBytesMax), (name) =
 const HAS_ENDED = 1;
 const HAS_PREFIX = 2;
 
-/** A lease for all keys ends with a byte that is 0 or 1, as in all releases. */
+/** A lease without a prefix ends with a byte that is 0 or 1, which is the encoding that earlier releases use. */
 export const storedLease: Codec<StoredLease> = {
   write: (writer, { ttl, renewed, hasEnded, prefix: name }) => {
     const kind = (hasEnded ? HAS_ENDED : 0) | (name === undefined ? 0 : HAS_PREFIX);

@@ -30,7 +30,7 @@ export function renew({ lease }: Of<'renew'>, { state, index, client }: RawConte
   return found.ttl;
 }
 
-/** Returns the steps for `Done`. */
+/** Returns the `steps` of the `CommandResult`. */
 export async function endLease(
   { lease, renewed }: Of<'end'>,
   { state, client }: RawContext,
@@ -43,7 +43,7 @@ export async function endLease(
   if (found === null || (renewed !== null && renewed !== found.renewed)) return [];
   const { keys, isMore } = await keysOf(lease, state);
   for (const key of keys) change.delete(key);
-  // The lease ends in portions, and accepts no new keys meanwhile.
+  // The keys are deleted in batches, and the lease accepts no new keys meanwhile.
   if (isMore) state.put(at, recordOf(LEASE, { ...found, hasEnded: true }));
   else state.delete(at);
   return [keys.length, isMore ? 1 : 0];

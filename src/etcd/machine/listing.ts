@@ -1,4 +1,4 @@
-/** Lists a portion of the keys in a range, as they are now or were at an old revision (W3). */
+/** Lists one page of the keys in a range, at the current or an earlier revision (W3). */
 import type { RawQueryContext, RawReader } from '../../machine/raw.ts';
 import { findBefore, type Past } from './past.ts';
 import { Portion } from './portion.ts';
@@ -10,13 +10,12 @@ import type { Keys, Write, WriteId } from './write.ts';
 type Result<T> = T | Promise<T>;
 type RangeAnswer = Extract<Answer, { readonly type: 'range' }>;
 
-/** Where the next portion continues. */
+/** Where the next page begins. */
 interface End {
   readonly next: Uint8Array;
   readonly resume: WriteId | null;
 }
 
-/** A portion of the keys of a range. */
 export class Listing {
   readonly #query: RangeQuery;
   readonly #at: WriteId;
@@ -51,7 +50,7 @@ export class Listing {
 
   async readRange({ start, end }: Keys & { readonly isRange: true }): Promise<End | null> {
     const range = newestRange(start, end);
-    /** Keys whose old versions are being searched at the same time, because each search waits for a thread. */
+    /** Searches for old versions run concurrently, because each of them waits for a storage thread. */
     const searching: Searching[] = [];
     try {
       for await (const [at, record] of this.#context.state.scan(range.start, range.end)) {
@@ -67,7 +66,7 @@ export class Listing {
       }
       return await this.#addAll(searching);
     } finally {
-      // The searches need the state that is kept for this query, so it must not end before them.
+      // The searches read the state that is held for this query, so the query must not end before them.
       await Promise.allSettled(searching.map(({ past }) => past));
     }
   }
@@ -107,7 +106,7 @@ export class Listing {
     return null;
   }
 
-  /** Adds a key. Returns null if there is room for more, otherwise where to continue. */
+  /** Adds a key. Returns where to continue if the page is full, and otherwise null. */
   #add(key: Uint8Array, newest: Newest, past: Past): End | null {
     if (!this.#isWanted && !this.#query.isCounting) return { next: key, resume: null };
     if (past.type === 'more') return { next: key, resume: past.from };

@@ -1,6 +1,6 @@
 /**
- * The etcd machine: keys with their history, transactions and leases. It depends neither on the server nor on time, so
- * servers of different releases can run together (W7). It checks everything that clients order.
+ * The etcd state machine: keys with their history, transactions and leases. It depends neither on the server nor on
+ * time, so servers of different releases can run together (W7). It validates every command of a client.
  */
 import { utf8 } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
@@ -48,9 +48,7 @@ class EtcdMachine implements RawMachine {
   readonly name = ETCD_RECORDS;
   readonly sizeOf = sizeOf;
   readonly #edition: Edition;
-  /**
-   * The state record that was read last, and its content. Usually the next command of an entry finds this record again.
-   */
+  /** Caches the last decoded state record, because the next command of an entry usually reads the same record. */
   #record: Uint8Array | null = null;
   #state: State = EMPTY;
 
@@ -70,7 +68,7 @@ class EtcdMachine implements RawMachine {
     if (framed.ok && framed.value.type === 'query') return this.query(bytes, context);
     const command = framed.ok ? decodeCommand(framed.value.body, this.#edition) : framed;
     if (!command.ok) return encodeError('invalid-command');
-    // P2: checks the role.
+    // P2: the client's role must permit the command.
     if (!mayOrder(context.client.role, command.value)) return encodeError('forbidden');
     const refusal = begin(command.value, context, this.#edition);
     if (refusal !== null) return encodeError(refusal);
@@ -193,7 +191,10 @@ export function stateIn({ state }: Pick<RawQueryContext, 'state'>): State {
   return stateFrom(state.find(atState));
 }
 
-/** Answers a query of this process, which needs no encoding. `state`: from `stateIn`. @throws Rejected, Exhausted */
+/**
+ * Answers a query from this process, without encoding. `state` comes from `readRevisionState`. @throws Rejected,
+ * Exhausted
+ */
 export function answerTo(
   query: Question,
   context: RawQueryContext,
@@ -232,9 +233,9 @@ export function etcdMachine(edition: Edition): RawMachine {
 }
 
 /**
- * Q1: the size that a record counts. Each write with a value counts until compaction has removed it. Deletions do not
- * count, and neither do the records that only help to find a key. So a client that has no space left can still delete.
- * Pieces are bounded for each client (W5).
+ * Q1: how much a record counts against the quota. Each write with a value counts until compaction has removed it.
+ * Deletions and index records do not count, so a client that has no space left can still delete. Pieces are bounded for
+ * each client (W5).
  */
 function sizeOf(at: Uint8Array, record: Uint8Array): RecordSize | null {
   if (at[0] === SPACE.write) {

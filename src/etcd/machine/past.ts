@@ -1,6 +1,7 @@
 /**
  * W3: finds keys as they were at an old revision. The writes to a key form a chain, in which each write names the one
- * before. Some writes have marks, by key and revision, so that a node can enter a long chain near the wanted revision.
+ * before. Marks form a sparse index by key and revision, so that a node can enter a long chain near the wanted
+ * revision.
  */
 import { equalBytes } from '../../base/bytes.ts';
 import { Writer } from '../../base/writer.ts';
@@ -15,14 +16,14 @@ const SPACING = 8;
 /** How many steps along the chain a search takes before it uses marks. */
 const STEPS = 4;
 
-/** Whether a write is marked depends on its id alone, so that nobody has to look it up. */
+/** Whether a write is marked depends on its id alone, so no lookup is needed. */
 function isMarked({ revision, place }: WriteId): boolean {
   let mixed = Math.imul((revision % 0x1_0000_0000) ^ (place << 16), 0x85eb_ca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2_ae35);
   return ((mixed ^ (mixed >>> 16)) >>> 0) % SPACING === 0;
 }
 
-/** A mark: the key after its length, and then the key of the write's record. */
+/** A mark consists of the key's length, the key, and the record key of the write. */
 function markOf(key: Uint8Array, id: WriteId): Uint8Array {
   const named = writeKey(id);
   return new Writer(2 + key.length + named.length).u16(key.length).raw(key).raw(named).finish();
@@ -38,7 +39,7 @@ export type Past =
   | { readonly type: 'none' }
   /** `write` is null if the newest write to the key is the answer. */
   | { readonly type: 'found'; readonly write: Write | null }
-  /** This portion has read enough. The next one continues from that write. */
+  /** The page's read budget is used up. The next page continues at the write `from`. */
   | { readonly type: 'more'; readonly from: WriteId };
 
 interface Search {
@@ -46,7 +47,7 @@ interface Search {
   readonly portion: Portion;
 }
 
-/** Finds a key as it was before `at`. `resume` is the write from which the last portion wanted to continue. */
+/** Finds a key as it was before `at`. `resume` is the write at which the previous page stopped. */
 export function findBefore(
   at: WriteId,
   key: Uint8Array,
@@ -66,8 +67,8 @@ export function findBefore(
 }
 
 /**
- * The first marked write to the key from `at` on. Returns `from` if there is none, for example after the node took a
- * state from its peers. A mark proves nothing: its write is used only if it really is a write to this key.
+ * The first marked write to the key from `at` on. Returns `from` if there is none, for example after the node installed
+ * a snapshot. Marks are not trusted: the write is used only if it really belongs to this key.
  */
 async function nearest(
   at: WriteId,

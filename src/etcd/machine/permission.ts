@@ -40,7 +40,7 @@ export function touchedBy(transaction: Transaction): readonly Touched[] {
   ];
 }
 
-/** Q4: whether a transaction may write a plain value below a sealed prefix. */
+/** Q4: whether a transaction may write a plaintext value below a sealed prefix. */
 export function hasPlain(transaction: Transaction, sealed: readonly string[]): boolean {
   return plainIn(() => writtenBy(transaction), sealed) !== null;
 }
@@ -64,7 +64,7 @@ export function mayTouch(role: string, touched: readonly Touched[]): boolean {
   return touched.every((keys) => mayAccess(role, keys.access, keys));
 }
 
-/** P4: compaction removes the old values of all keys, and changes no present one. */
+/** P4: compaction removes the old values of all keys, and changes no current value. */
 export function mayCompact(role: string): boolean {
   return hasDuty(role, 'compactor') || mayTouch(role, [touchesAll('write')]);
 }
@@ -72,7 +72,7 @@ export function mayCompact(role: string): boolean {
 /** Whether a role permits a command. The rights to leases are checked where the leases are looked up. */
 export function mayOrder(role: string, command: Command): boolean {
   if (role === 'writer' || role === 'admin') return true;
-  // Nodes of all releases have to answer plain readers alike.
+  // Nodes of all releases must give the same result for the role `reader`.
   if (role === 'reader' || !isRole(role)) return false;
   switch (command.type) {
     case 'transaction':
@@ -93,8 +93,9 @@ export function mayOrder(role: string, command: Command): boolean {
 }
 
 /**
- * Whether a role permits a query. `isOrdered` says that the query is ordered in the log. Nodes of all releases have to
- * answer such queries alike (W7), and earlier releases show the history only to clients that may read all keys.
+ * Whether a role permits a query. `isOrdered` says that the query is ordered in the log. Nodes of all releases must
+ * give the same answer to such queries (W7), and earlier releases show the history only to clients that may read all
+ * keys.
  */
 export function mayAsk(role: string, query: Query, isOrdered: boolean): boolean {
   if (isPlainRole(role)) return true;

@@ -1,6 +1,6 @@
 /**
- * Transactions that are larger than a request. Each client has room for the pieces of a single one. So the pieces of
- * senders that died stay few.
+ * Stores the pieces of transactions that are larger than a request. Each client can store the pieces of only one
+ * transaction, which bounds what crashed senders leave behind.
  */
 import { concatBytes } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';

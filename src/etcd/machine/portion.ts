@@ -1,10 +1,13 @@
-/** Answers come in portions, so that other clients do not wait long. */
+/** Bounds the work and size of one page of an answer, so that other clients do not wait long. */
 import { limits } from '../../base/limits.ts';
 import type { RawQueryContext } from '../../machine/raw.ts';
 import { countLookup, READS_MAX, readsOf } from './ranges.ts';
 import type { Write } from './write.ts';
 
-/** The bytes that each write counts besides its key and value, and those of an answer with the key to continue from. */
+/**
+ * The overhead of each write besides its key and value. The next constant is the overhead of an answer, including its
+ * continuation key.
+ */
 export const WRITE_BYTES = 64;
 const ANSWER_BYTES = 64 + limits.keyBytesMax;
 /**
@@ -47,7 +50,7 @@ export class Portion {
     countLookup(scanReads, this.#context);
   }
 
-  /** Returns false if there is no room. */
+  /** Returns false if the bytes do not fit into the page. */
   take(bytes: number): boolean {
     const hasRoom = this.#isEmpty || bytes <= this.#bytes;
     if (hasRoom) {

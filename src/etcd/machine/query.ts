@@ -20,7 +20,7 @@ import { type Transaction, anyTransaction, type Edition } from './transaction-la
 import { storedLease, type StoredLease } from './lease.ts';
 import { key, keys, write, writeId, type Keys, type Write, type WriteId } from './write.ts';
 
-/** Long answers come in portions, with the place from which to continue. */
+/** Long answers are paginated. Each page says where the next one begins. */
 export type Query =
   /** Asks only for the index up to which a quorum has applied the log (W11). */
   | { readonly type: 'nothing' }
@@ -40,7 +40,7 @@ export type Query =
 export interface RangeQuery {
   readonly type: 'range';
   readonly keys: Keys;
-  /** The state before this write; null for the newest. The pages after the first one name it. */
+  /** Reads the state before this write; null for the newest state. Every page after the first sets it. */
   readonly at: WriteId | null;
   /** The most writes in the answer. Further keys are only counted. */
   readonly limit: number;
@@ -62,7 +62,7 @@ export interface Lease extends StoredLease {
   readonly lease: bigint;
 }
 
-/** A query with an answer. */
+/** Every query except `nothing`. */
 export type Question = Exclude<Query, { readonly type: 'nothing' }>;
 
 /** The answer to `nothing` is empty, so that it is equal on all nodes, however much they have applied. */
@@ -81,8 +81,8 @@ export type Answer = State &
       }
     | { readonly type: 'history'; readonly writes: readonly Write[]; readonly next: WriteId | null }
     /**
-     * The writes in the order of the query, with null for compacted ones. There are fewer if the answer has no room for
-     * all.
+     * The writes in the order of the query, with null for compacted ones. There are fewer if not all fit into the
+     * answer.
      */
     | { readonly type: 'writes'; readonly writes: readonly (Write | null)[] }
     | { readonly type: 'judge'; readonly steps: readonly number[] }
@@ -204,7 +204,6 @@ export function decodeState(encoded: Uint8Array): Decoded<State> {
   return decode(encoded.subarray(1, STATE_BYTES), (reader) => stateLayout.read(reader, null));
 }
 
-/** The rest of an encoded answer, after its state. */
 export function contentOf(encoded: Uint8Array): Uint8Array {
   return encoded.subarray(STATE_BYTES);
 }

@@ -1,7 +1,7 @@
 /**
- * The ranges that a transaction needs. They are read before the command runs, because only reading them waits for the
- * disk. So all other commands run without a pause. Before a transaction deletes a range, it adds the keys that it has
- * put itself.
+ * The ranges that a transaction needs. They are read before the command runs, because only range scans wait for the
+ * disk. So everything else runs synchronously. When a transaction deletes a range, it includes the keys that it has put
+ * itself.
  */
 import { Rejected } from '../../machine/api.ts';
 import { Exhausted, type RawQueryContext } from '../../machine/raw.ts';
@@ -34,7 +34,6 @@ export function countLookup(reads: number, { budget }: Pick<RawQueryContext, 'bu
   if (budget.begin(0, reads) !== null) throw new Exhausted(STATE_KEY);
 }
 
-/** A key that exists. */
 export interface Found {
   readonly key: Uint8Array;
   readonly newest: Newest;

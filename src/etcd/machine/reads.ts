@@ -1,6 +1,5 @@
 /**
- * Answers queries from the keys and their history. Long answers come in portions, so that other clients do not wait
- * long.
+ * Answers queries from the keys and their history. Long answers are paginated, so that other clients do not wait long.
  */
 import { mayAccess, onlyKey } from '../../base/role.ts';
 import { Rejected } from '../../machine/api.ts';
@@ -44,7 +43,7 @@ export function readKeys(
   const { keys } = query;
   const listing = new Listing(query, at, context);
   if (keys.isRange) return listing.readRange(keys).then((end) => listing.answer(state, end));
-  // A single key is read synchronously, so that nobody has to keep a snapshot of the database.
+  // A single key is read synchronously, so no database snapshot is needed.
   const newest = findNewest(context.state, keys.key);
   const end = newest === null ? null : listing.readOne(keys.key, newest);
   return end instanceof Promise

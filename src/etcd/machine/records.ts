@@ -42,7 +42,6 @@ export const STATE: Layout<State> = {
   codec: struct({ revision: u53, compacted: u53, swept: u53 }),
 };
 
-/** The state before the first write. */
 export const EMPTY: State = { revision: FIRST_REVISION, compacted: 0, swept: 0 };
 
 /** The newest write to a key, without its value. */
@@ -101,7 +100,7 @@ export function pieceKey(client: string, place: number): Uint8Array {
   return new Writer(34).u8(SPACE.piece).hex(client).u8(place).finish();
 }
 
-/** The value for an attached key. It is empty, because the record's key contains everything. */
+/** The record of an attached key has an empty value, because its record key contains everything. */
 export const NOTHING: Uint8Array = new Uint8Array();
 
 export const STATE_KEY: Uint8Array = Uint8Array.of(SPACE.state);
@@ -116,7 +115,7 @@ export const atWrite =
   (writer) =>
     writer.u8(SPACE.write).u53(revision).u32(place);
 
-/** The key of the record about a key. For the empty key this is where these records begin. */
+/** The record key for the newest write to `of`. The empty key gives the start of these records. */
 export function newestKey(of: Uint8Array): Uint8Array {
   return Writer.written(atNewest(of));
 }

@@ -1,5 +1,5 @@
 /**
- * Reads and writes the records that every put needs. They are written directly to their final place, and without
+ * Reads and writes the records that every put needs. The code encodes them directly into the store, and avoids object
  * spreads, which take a microsecond each.
  */
 import { DamagedState, type RawReader, type RawStore } from '../../machine/raw.ts';

@@ -35,7 +35,7 @@ export type Compare =
 export interface Put {
   readonly type: 'put';
   readonly key: Uint8Array;
-  /** Null keeps the present value, and fails if the key does not exist; the same holds for a null lease. */
+  /** Null keeps the current value, and fails if the key does not exist. A null lease works in the same way. */
   readonly value: Uint8Array | null;
   readonly lease: bigint | null;
 }
@@ -46,9 +46,9 @@ export interface Delete {
 }
 
 /**
- * Runs `then` if every compare holds, otherwise `else`. It has its whole effect or none. All compares, also those of
- * nested transactions, are evaluated before the first write (W2). There are no reads here: the server answers them from
- * the history (W10).
+ * Runs `then` if every compare holds, otherwise `else`, atomically. All compares, including those of nested
+ * transactions, are evaluated before the first write (W2). There are no reads here: the server answers them from the
+ * history (W10).
  */
 export interface Transaction {
   readonly type: 'transaction';
@@ -60,9 +60,9 @@ export interface Transaction {
 export type Operation = Put | Delete | Transaction;
 
 /**
- * The edition determines which commands a machine executes. The genesis names it, because all nodes have to execute the
- * same, and nodes of the first release know only edition 1. Edition 3 differs from 2 in which of its own puts a
- * transaction may delete (`overlap.ts`).
+ * The format version, or edition, determines which commands a machine executes. The genesis names it, because all nodes
+ * must execute the same commands, and nodes of the first release know only edition 1. Edition 3 differs from 2 in which
+ * of its own puts a transaction may delete (`overlap.ts`).
  */
 export type Edition = 1 | 2 | 3;
 
@@ -124,7 +124,7 @@ const body: Codec<Transaction, number> = struct<Transaction, number>({
   else: operations,
 });
 
-/** A transaction by itself, for queries. */
+/** The codec of a top-level transaction. */
 export const anyTransaction: Codec<Transaction, Edition> = {
   write: (writer, one) => transaction.write(writer, one),
   read: (reader, edition) => transaction.read(reader, DEPTH_MAX[edition]),

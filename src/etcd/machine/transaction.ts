@@ -84,10 +84,7 @@ function isOrdered(order: number, relation: Relation): boolean {
   }
 }
 
-/**
- * Runs a transaction, and returns the steps for `Done`. W5: a transaction that is too large is refused, and not
- * divided.
- */
+/** Returns the `steps` of the `CommandResult`. W5: a transaction that is too large is rejected, and not split. */
 export function run(
   judged: Judged,
   ranges: Ranges,

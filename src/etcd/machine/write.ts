@@ -1,4 +1,7 @@
-/** The history of keys. The id of a write is its command's revision and its place among that command's writes. */
+/**
+ * The history of keys. A write is identified by its command's revision and its `place` within that command, which etcd
+ * calls the sub-revision.
+ */
 import { DecodeError } from '../../base/binary.ts';
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import {
@@ -44,18 +47,18 @@ export function isBefore(a: WriteId, b: WriteId): boolean {
   return a.revision === b.revision ? a.place < b.place : a.revision < b.revision;
 }
 
-/** The state after all writes of a revision. */
+/** The bound that stands for the state after all writes of a revision. */
 export function after(revision: number): WriteId {
   return { revision: revision + 1, place: 0 };
 }
 
-/** The revision that a state must have to show what held before this write. */
+/** The revision that a state must have reached to contain everything before this write. */
 export function revisionAt({ revision, place }: WriteId): number {
   return place === 0 ? revision - 1 : revision;
 }
 
 const anyKey: Codec<Uint8Array> = {
-  write: (writer, key) => writer.u16(key.length).raw(key),
+  write: (writer, one) => writer.u16(one.length).raw(one),
   read: (reader) => {
     const length = reader.u16();
     if (length > limits.keyBytesMax) throw new DecodeError(`a key of ${length} bytes`);
