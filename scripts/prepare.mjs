@@ -28,7 +28,7 @@ function checkNode() {
 }
 
 /**
- * Shows what takes long. A terminal also shows the seconds.
+ * Prints a progress line for slow work. On a terminal, the line also counts the seconds.
  *
  * @template T
  * @param {string} what
@@ -92,7 +92,7 @@ async function install() {
   if (status === 0) return null;
   const lines = output.split('\n').filter((line) => /error|did not end|ENOENT/u.test(line));
   const reason = lines.find((line) => !/npm error code/u.test(line)) ?? `status ${status}`;
-  return `npm ci failed (${reason.replace('npm error', '').trim()}); run it by itself to see all`;
+  return `npm ci failed (${reason.replace('npm error', '').trim()}); run it directly to see the full output`;
 }
 
 /** @returns {Promise<string | null>} what is wrong */

@@ -29,67 +29,66 @@ export interface Common {
   readonly name: string;
   /** The attacker's actions and aim, in one sentence. */
   readonly tries: string;
-  /** The cluster's protection, in one sentence that names rules of docs/protocol.md or limits. */
+  /** How the cluster defends itself, in one sentence that names limits or rules of docs/protocol.md. */
   readonly holds: string;
 }
 
-/** An action of the simulator's traitors: the name of an attack there, or a variant without a name. */
+/** A behaviour of a faulty node: the name of a simulator attack, or a factory for an unnamed variant. */
 export type Deed<K extends AttackKind | RaftAttackKind> = string | K['make'];
 
 /**
- * An attack by members that the attacker controls. They run honest hosts and cores, wrapped in attacks that can be
- * switched on.
+ * An attack by members that the attacker controls. They run the real host and core, wrapped in faulty behaviours that
+ * the lab switches on.
  */
 export interface MemberAttack extends Common {
   readonly by: 'leader' | 'follower';
-  /** The first must do something, or the round does not count. The others accompany it. */
+  /** The behaviours against Tangaroa. The round only counts if the first of them took effect. */
   readonly tangaroa: readonly Deed<AttackKind>[];
-  /** The same against plain Raft; absent if Raft has nothing to attack in this way. */
+  /** The behaviours against plain Raft; absent if the attack does not apply to it. */
   readonly raft?: readonly Deed<RaftAttackKind>[];
   /** The script that the attack was made from. */
   readonly script?: CompiledScript;
   /** Whether this attack always leaves evidence against the attacker (V1). Without the flag, it may or may not. */
   readonly convicts?: true;
-  /** Whether to play the attack again, against a program that uses the etcd API behind a gateway. */
+  /** Whether to repeat the attack against an etcd client behind a gateway. */
   readonly deceivesPrograms?: true;
-  /** The lab's actions on an honest follower at the same time. */
+  /** What the lab does to an honest follower during the attack. */
   readonly meanwhile?: (follower: AttackedNode) => Promise<void>;
 }
 
 /** An attacker with network access and perhaps a key, in a separate process. */
 export interface OutsiderAttack extends Common {
   readonly by: 'outsider';
-  /** Both by default. */
+  /** Default: both protocols. */
   readonly protocols?: readonly ProtocolName[];
-  /** The attacker has the keys of some members, which do not run: `Outside.memberKeys`. */
+  /** The attacker has the keys of some members, which do not run (`OutsiderContext.memberKeys`). */
   readonly hasMembers?: true;
   /** Those members have the lowest ids, so they dial all others (L1). By default they have the highest. */
   readonly dials?: true;
   /**
-   * The attacker connects before it attacks, while the cluster is measured without the attack. The lab calls `act` at
-   * once, and `act` attacks when `outside.begun` resolves. Links opened before stay open, so only the attack makes a
-   * difference.
+   * The attacker already connects during the baseline measurement, so that its open links affect both phases equally.
+   * The lab calls `act` at once, and `act` attacks when `outside.begun` resolves.
    */
   readonly lurks?: true;
   /** The role of the client whose key was stolen; `writer` by default. */
   readonly role?: Role;
   /** Further flags for `init`, such as limits. */
   readonly flags?: readonly string[];
-  /** Attacks until `outside.stop`. When it resolves, everything that it opened is closed. */
+  /** Attacks until `outside.stop` aborts, and closes everything that it opened before it resolves. */
   readonly act: (outside: Outside) => Promise<void>;
 }
 
 /** An attacker with access to the disk or the process of one member, which does not lead. */
 export interface DiskAttack extends Common {
   readonly by: 'disk';
-  /** Both by default. */
+  /** Default: both protocols. */
   readonly protocols?: readonly ProtocolName[];
   /** Whether the member must behave like any other afterwards, or counts as one of the f faulty ones. */
   readonly afterwards: 'honest' | 'byzantine';
   readonly act: (node: AttackedNode) => Promise<void>;
 }
 
-/** An attack as the file of its group describes it. */
+/** An attack as it is defined, before the catalogue adds its group. */
 export type Described = MemberAttack | OutsiderAttack | DiskAttack;
 
 export interface InGroup {
@@ -103,7 +102,7 @@ export interface Witness {
   did(what: string, times?: number): void;
   /** Reports an observation in one short line. */
   say(line: string): void;
-  /** Reports in one sentence that the cluster broke a promise. */
+  /** Reports a violated guarantee, in one sentence. */
   broke(promise: string): void;
 }
 
@@ -112,9 +111,9 @@ export interface Outside extends Witness {
   readonly protocol: ProtocolName;
   /** `host:port` of every node. */
   readonly addresses: ReadonlyMap<NodeId, string>;
-  /** The secret key of `mallory`, a writer that the cluster knows and nobody else uses. */
+  /** The stolen secret key of the client `mallory`, which no honest client uses. */
   readonly clientKey: Uint8Array;
-  /** The secret key of a reader that nobody else uses either. */
+  /** The stolen secret key of a reader, which no honest client uses. */
   readonly readerKey: Uint8Array;
   /** The secret keys of members that do not run, as if the attacker had stolen them. */
   readonly memberKeys: ReadonlyMap<NodeId, Uint8Array>;
@@ -154,21 +153,19 @@ export function protocolsOf(attack: LabAttack): readonly ProtocolName[] {
   return attack.raft === undefined ? ['tangaroa'] : ['tangaroa', 'raft'];
 }
 
-/** The size of a cluster, and how many of its members the attacker may control. */
 export interface Rogues {
   readonly protocol: ProtocolName;
   readonly nodes: number;
   readonly rogues: number;
 }
 
-/** How many members the attacker controls. */
 export function roguesOf(attack: LabAttack, { protocol, nodes, rogues }: Rogues): number {
   switch (attack.by) {
     case 'leader':
     case 'follower':
       return rogues;
     case 'outsider':
-      // These members do not run, and without a quorum there is nothing to attack.
+      // These members do not run, so their number is limited to keep a quorum alive.
       return attack.hasMembers === true
         ? Math.min(rogues, nodes - quorumSize(nodes, faultsOf(protocol)))
         : 0;

@@ -1,4 +1,4 @@
-/** `npm run attack`: attacks a live cluster, and reports which promises it kept. `--help` explains the options. */
+/** `npm run attack`: attacks a live cluster, and reports which guarantees held. `--help` explains the options. */
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';

@@ -41,11 +41,11 @@ export function isScriptPath(argument: string): boolean {
   return /[./\\]/u.test(argument);
 }
 
-/** `npm run` changes to the clone, and remembers where the user typed the command. */
+/** `npm run` changes to the repository's root, and saves the user's directory in INIT_CWD. */
 function resolveTyped(typed: string): string {
   const { INIT_CWD: typedIn = '', npm_lifecycle_event: script = '' } = process.env;
   const isOwnScript = ['attack', 'sim'].includes(script);
-  // A shell does not expand a tilde behind a comma.
+  // A shell does not expand a tilde after a comma.
   return path.resolve(isOwnScript ? typedIn : '', typed.replace(/^~(?=\/)/u, homedir));
 }
 
@@ -76,7 +76,7 @@ export async function compileScript(typed: string): Promise<CompiledScript> {
     input: file,
     cwd: path.dirname(file),
     platform: 'node',
-    // The script must not depend on the compiler options of the folder that it happens to lie in.
+    // The script must not depend on a tsconfig.json that happens to be in its folder.
     tsconfig: false,
     treeshake: false,
     logLevel: 'silent',
@@ -106,7 +106,7 @@ export async function compileScript(typed: string): Promise<CompiledScript> {
   return { ...compiled, name: evaluateScript(compiled).name };
 }
 
-/** Runs the module again, so its variables begin with their first values. @throws ScriptError */
+/** Evaluates the module again, so its variables have their initial values. @throws ScriptError */
 function evaluateScript(compiled: Omit<CompiledScript, 'name'>): AttackScript {
   const { file, code } = compiled;
   const module: { exports: { default?: unknown } } = { exports: {} };
@@ -168,7 +168,7 @@ interface Place {
   readonly column: number;
 }
 
-/** The innermost place of the script in the stack of an error; null if there is none. */
+/** The innermost script location in the error's stack trace; null if there is none. */
 function placeIn(error: unknown): Place | null {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
   const [, line, column] = new RegExp(`${COMPILED}:(\\d+):(\\d+)`, 'u').exec(stack) ?? [];

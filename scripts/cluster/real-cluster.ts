@@ -1,4 +1,6 @@
-/** Real node processes on free loopback ports, used like a user's. Each process is ended by its id. */
+/**
+ * A cluster of real node processes on free loopback ports, operated as a user would. Each process is killed by its pid.
+ */
 import { execFile, fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -115,7 +117,7 @@ export class RealCluster implements AsyncDisposable {
     return this.#nodes.get(id)?.child.pid;
   }
 
-  /** Waits for the end of a node that stops by itself. */
+  /** Waits until a node exits on its own. */
   async exited(id: string): Promise<Awaited<NodeProcess['exited']> | null> {
     return (await this.#nodes.get(id)?.exited) ?? null;
   }

@@ -19,13 +19,14 @@ const PACKAGES = {
   sinon: '7.5.0',
 };
 
-/** A remainder of an older version in the package, which does not run with the other tests. */
+/** A leftover from an older version of the package, which does not run with the other tests. */
 const STALE = 'kv.test.js';
 
 /** @type {import('./suite.mjs').Suite} */
 export const nodeClient = {
   name: 'node-client',
-  // Users, roles and passwords, which the service does not have, and errors of grpc that grpc-js words differently.
+  // These tests need users, roles and passwords, which the service lacks, or expect error texts that grpc-js words
+  // differently.
   expected: /^roles and auth |rejects hitting invalid hosts$|errors if the client is invalid$/u,
   async run(folder) {
     const manifest = { private: true, dependencies: PACKAGES, overrides: { grpc: GRPC } };

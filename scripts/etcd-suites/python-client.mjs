@@ -17,7 +17,7 @@ const LEFT_OUT = ['TestAlarms', 'TestClient::test_user_pwd_auth'];
 /** @type {import('./suite.mjs').Suite} */
 export const pythonClient = {
   name: 'python-client',
-  // Snapshots and hashes by the API, which the service does not have, and a list of three members called pifpaf.
+  // These tests need the Snapshot and Hash calls, which the service lacks, or expect three members called pifpaf.
   expected: /test_(?:hash|snapshot|member_list)$/u,
   async run(folder) {
     const tools = join(folder, 'bin');
@@ -60,7 +60,8 @@ export const pythonClient = {
 };
 
 /**
- * The tests pause two members, which they find by `pgrep`. This script names two that neither lead nor serve the tests.
+ * The tests pause two members, which they find with `pgrep`. This stand-in for it returns two that neither lead nor
+ * serve the tests.
  *
  * @param {string} file
  * @param {import('./suite.mjs').Cluster} cluster

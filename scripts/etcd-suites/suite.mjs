@@ -79,7 +79,7 @@ export async function withCluster(folder, use) {
 }
 
 /**
- * Has all values sealed. The nodes refuse plain ones, so a test would notice if any were written.
+ * Makes the cluster seal all values. The nodes then refuse plaintext, so a test would fail if any were written.
  *
  * @param {string} data the directory of the cluster
  */
@@ -87,7 +87,7 @@ async function sealAll(data) {
   const cluster = ['--cluster', data];
   await must(process.execPath, [main, 'seal', 'new', '--all', ...cluster], {});
   await must(process.execPath, [main, 'change', 'set', '--seal-all', 'yes', ...cluster], {});
-  // Nodes look for new keys every second.
+  // Nodes check for new sealing keys every second.
   await sleep(2_000);
 }
 

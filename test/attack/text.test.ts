@@ -93,7 +93,7 @@ test('the report of a single attack begins with its outcome', () => {
   const replaced = [{ node: 'node1', by: 'node5' }];
   const exchanges = { replaced, waiting: [], voters: 4 };
   expect(outcome(aResult(LEADER, [aRound({ exchanges })]))).toContain(
-    'hold the proof. node5 took over its vote by itself.',
+    'hold the proof. node5 took over its vote automatically.',
   );
   const silent = load({ during: { perSecond: 0 } });
   expect(outcome(aResult(OUTSIDER, [{ ...calm, load: silent, audits: lost.audits }]))).toBe(

@@ -1,4 +1,4 @@
-/** Attacks by a leader. Against plain Raft, each attacker leads whenever it wants to. */
+/** Attacks by a faulty leader. In plain Raft, an attacker can take the leadership at any time. */
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 import { claiming } from '../../../src/tools/simulator/adversary/attacks/leader-claims.ts';
@@ -79,7 +79,7 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     name: 'commit-early',
     tries:
       'the leader claims that entries are committed, with too few Responses, or with Responses that only accept them',
-    holds: 'followers believe only certificates, which contain the signatures of a quorum (N5, N6)',
+    holds: 'followers trust only certificates, which contain the signatures of a quorum (N5, N6)',
     by: 'leader',
     tangaroa: [claiming(['premature', 'too few', 'too few'])],
     raft: [dictators.commitEarly],
@@ -104,7 +104,7 @@ export const BAD_BOSS: readonly MemberAttack[] = [
   },
   {
     name: 'wrong-results',
-    tries: 'the leader executes everything, and tells clients wrong results',
+    tries: 'the leader executes everything, and returns wrong results to clients',
     holds:
       'a client accepts a result only if f+1 voters signed it (C3), and so does the gateway of a program that uses the etcd API (W19)',
     by: 'leader',
@@ -116,7 +116,7 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     name: 'false-acknowledgement',
     tries: 'the leader tells clients at once that their writes are done, and drops them',
     holds:
-      'a client believes f+1 voters, and sends to all nodes if they do not agree in time (C3, C4). Voters depose a leader that does not serve clients (S1)',
+      'a client needs the same result from f+1 voters, and sends to all nodes if they do not agree in time (C3, C4). Voters depose a leader that does not serve clients (S1)',
     by: 'leader',
     tangaroa: [pretend],
     raft: [rulers.pretend],

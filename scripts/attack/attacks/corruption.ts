@@ -8,11 +8,11 @@ import { PROMISES } from '../lab/attacked-node.ts';
 import type { AttackedNode, Part } from '../lab/attacked-node.ts';
 import { cutJournal, flipBit } from '../lab/bits.ts';
 
-/** The error of a node whose log lacks a promise. */
+/** Matches the error of a node whose log has lost a durable promise (D1). */
 const LOST_PROMISE = /log is damaged.*leave this node stopped/su;
 const AS_IT_WAS = 'a start with everything as it was';
 
-/** One flipped bit after another, until the attack is over. */
+/** Flips one bit and restarts the node, repeatedly, until the attack is over. */
 async function flipAll(node: AttackedNode, part: Part): Promise<void> {
   do {
     await node.kill();
@@ -26,7 +26,8 @@ async function flipAll(node: AttackedNode, part: Part): Promise<void> {
 }
 
 /**
- * Each loss covers more than the last write, because the mark may not count that one yet when a process is killed (D1).
+ * Each loss covers more than the last write, because the write counter may not include that write yet when a process is
+ * killed (D1).
  */
 const LOSSES: Readonly<Record<string, (node: AttackedNode) => void>> = {
   'a log that lacks a quarter of a file': (node) => cutJournal(node.path('log'), 0.75),
@@ -43,7 +44,7 @@ const LOSSES: Readonly<Record<string, (node: AttackedNode) => void>> = {
 async function growOld(node: AttackedNode, ...copied: readonly (readonly Part[])[]) {
   await node.kill();
   const restores = copied.map((parts) => node.keep(...parts));
-  // The copies are now older at least by what the others wrote while the node was down.
+  // The copies are now stale by at least what the other nodes wrote while this node was down.
   await node.wait(0.2);
   await node.recovers(AS_IT_WAS);
   await node.kill();
@@ -94,7 +95,7 @@ export const CORRUPTION: readonly Described[] = [
     name: 'cut-log',
     tries: 'cuts the end off a follower’s log, or deletes it, and restarts it after each loss',
     holds:
-      'a mark beside the log counts the writes that contain promises, so the node notices a missing end (D1)',
+      'a write counter beside the log counts the writes that contain promises, so the node notices a missing end (D1)',
     by: 'disk',
     afterwards: 'honest',
     act: async (node) => {
@@ -223,7 +224,7 @@ export const CORRUPTION: readonly Described[] = [
     name: 'dark',
     tries: 'a leader sends nothing to f honest voters, one of which was down and is far behind',
     holds:
-      'a node that hears of a commit fetches the entries from any peer (N2, F2), and voters suspect a leader that does not serve their clients (S1)',
+      'a node that learns of a commit fetches the entries from any peer (N2, F2), and voters suspect a leader that does not serve their clients (S1)',
     by: 'leader',
     tangaroa: ['dark'],
     meanwhile: missMuch,

@@ -1,4 +1,4 @@
-/** Attacks by a follower that wants endless elections, or false accusations against honest nodes. */
+/** Attacks by a follower that tries to cause endless elections, or accuses honest nodes falsely. */
 import { inflateOnly } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
 import { takeBack } from '../../../src/tools/simulator/raft/adversary/attacks/dictators.ts';
 import { abdicate } from '../../../src/tools/simulator/raft/adversary/attacks/rulers.ts';

@@ -1,6 +1,7 @@
 /**
- * A member behaves like any other, and gives away all that it stores and receives. Its owner looks there for what the
- * clients have written: plain texts, to show that the search works, and sealed ones.
+ * A member follows the protocol, but leaks all that it stores and receives. The attacker searches that data for the
+ * clients' values. It must find the plaintext values, which shows that the search works, and must not find the sealed
+ * ones.
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -25,11 +26,11 @@ const OPTIONS = { timeoutMs: 20_000 } as const;
 const CATCH_UP_MS = 5_000;
 const POLL_MS = 100;
 
-/** The texts of each kind begin with these bytes. */
+/** The values of each kind begin with these markers. */
 const MARKS = { plain: randomBytes(16).toString('hex'), sealed: randomBytes(16).toString('hex') };
 type Kind = keyof typeof MARKS;
 
-/** In which places texts of each kind were found. */
+/** Records where values of each kind were found. */
 class Findings {
   readonly #found: Readonly<Record<Kind, Set<string>>> = { plain: new Set(), sealed: new Set() };
   readonly #looked = new Set<string>();
@@ -50,7 +51,7 @@ class Findings {
     for (const place of this.#looked) {
       did(`searched ${place}`);
       if (this.#found.sealed.has(place)) broke(`a sealed text can be read in ${place}`);
-      // Otherwise the search could not find a sealed text either.
+      // If the search finds no plaintext, it proves nothing about sealed values.
       if (!this.#found.plain.has(place)) broke(`no plain text was found in ${place}`);
     }
   }

@@ -95,7 +95,7 @@ const QUERIES: readonly Uint8Array[] = [
   encodeCommand(WIDE_SCAN),
   encodeHostQuery({ type: 'state' }),
   encodeHostQuery({ type: 'session' }),
-  // The status, and the evidence.
+  // The queries for the status and for evidence.
   Uint8Array.of(0xff),
   Uint8Array.of(0xfe, ...new Uint8Array(32)),
 ];
@@ -239,7 +239,7 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
       const [largest, over] = [binaryFrame(bytes.subarray(1)), binaryFrame(bytes)];
       await client.toEach(GIANTS_PER_SECOND, (link, number) => {
         const isOver = number % 8 === 7;
-        // If the connection does not take more, the attacker makes no further frames.
+        // The attacker skips frames while the socket's write buffer is full.
         if (link.socket.writableLength > limits.frameBytesMax) return;
         link.sendReady(isOver ? over : largest);
         did(isOver ? 'frames of a byte too much' : 'frames of four megabytes');
@@ -280,7 +280,7 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
       const half = binaryFrame(new Uint8Array(limits.frameBytesMax - 1), limits.frameBytesMax);
       const pace = { perSecond: nodes * OPENED_PER_SECOND, atOnce: 16 };
       await inTurn(outside, pace, async (target) => {
-        // Destroys the oldest connection to make room for a new one. A proper close would end the frame.
+        // Destroys the oldest connection to stay within the limit. A graceful close would complete the frame.
         if (links.length >= nodes * limits.connectionsPerClientMax) links.shift()?.socket.destroy();
         const link = await client.links.open(target);
         if (link === null) return;
@@ -313,7 +313,7 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
     tries:
       'sends requests and reads with invalid signatures, and with signatures that have a point of small order added to R, and reconnects each time',
     holds:
-      "one check of the signature decides about a client's own message (L3), the first failure closes the connection (L2), and a turn of the event loop has room for few checks (turnUs)",
+      "one check of the signature decides about a client's own message (L3), the first failure closes the connection (L2), and a turn of the event loop allows only a few checks (turnUs)",
     by: 'outsider',
     protocols: ['tangaroa'],
     act: withClient(async (client, outside) => {

@@ -1,4 +1,4 @@
-/** Floods with a stolen member key: endless signatures, bodies and questions (M6, L2, L3). */
+/** Floods of signatures, message bodies and fetches, sent with a stolen member key (M6, L2, L3). */
 import { createHash, randomBytes } from 'node:crypto';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -43,12 +43,12 @@ function nowhere(index: number): Position {
   return { index: index as LogIndex, hash };
 }
 
-/** Forwards requests of a client whose key was stolen, too. `pen` signs them. */
+/** Builds a Forward with requests of a client whose key was stolen, too. */
 function forwardOf(me: RogueNode, pen: Pen, count: number): PeerMessage {
   const { identity } = new RogueClient(me.outside, pen);
   const command = encodeCommand({ type: 'get', key: utf8('mallory') });
   const requests = Array.from({ length: count }, (_, at): ClientRequest => {
-    // Claims to know the answers to earlier requests, as far as the session's window demands it (C2).
+    // Acknowledges earlier requests, as far as the session's window requires (C2).
     const acknowledged = BigInt(Math.max(0, 1 + at - limits.sessionWindow));
     const { frame } = identity.request({ first: BigInt(1 + at), acknowledged }, [command]);
     const decoded = decodeClientMessage(frame, me.context);
@@ -95,7 +95,7 @@ export const BY_MEMBERS: readonly Described[] = [
     tries:
       'a member sends Forwards full of signatures that have a point of small order added to R, proofs with invalid signatures, and invalid Responses, and reconnects each time',
     holds:
-      "one check decides about the signature of a node's or client's own message (L3), nodes charge useless checks to the peer that caused them (peerWasteUsPerSecond), and a turn of the event loop has room for few checks (turnUs)",
+      "one check decides about the signature of a node's or client's own message (L3), nodes charge useless checks to the peer that caused them (peerWasteUsPerSecond), and a turn of the event loop allows only a few checks (turnUs)",
     protocols: ['tangaroa'],
     act: flooding((me) => {
       const { clientKey, memberKeys } = me.outside;

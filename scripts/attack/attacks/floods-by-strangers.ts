@@ -12,7 +12,7 @@ import { CROWD, crowdAddress, inTurn, rest } from '../rogue/pace.ts';
 import type { Pace, Target } from '../rogue/pace.ts';
 import { intrude, Sockets, upgradeRequest } from '../rogue/stranger.ts';
 
-/** Connections to all nodes together. One machine opens as many with ease. */
+/** The rate for all nodes together. A single machine reaches it easily. */
 const CONNECTIONS_PER_SECOND = 400;
 const SLOW_BYTE_MS = 250;
 const SLOW_AT_ONCE = 200;
@@ -30,11 +30,11 @@ function falseHello(outside: Outside): Uint8Array {
   return binaryFrame(encodeHandshake(helloOf(falseClaim(outside))));
 }
 
-/** Sends the first data of a stranger on a new connection, if any. */
+/** Sends an unauthenticated peer's first bytes on a new connection, if there are any. */
 type Greeting = (socket: Socket, target: Target, outside: Outside) => void;
 
 const PAGE = 'GET / HTTP/1.1\r\nHost: node\r\n\r\n';
-/** As many requests as a node reads at once. */
+/** As many HTTP requests as fit into one socket read of a node. */
 const PAGES = Buffer.from(PAGE.repeat(65_536 / PAGE.length));
 /** Pings without content (RFC 6455, 5.5.2). */
 const PINGS = Buffer.from('898000000000'.repeat(65_536 / 6), 'hex');
@@ -50,7 +50,7 @@ const GREETINGS: readonly Greeting[] = [
   (socket, target) => void socket.write(upgradeRequest(target)),
   (socket, target, outside) => {
     socket.write(upgradeRequest(target));
-    // Half open: the stranger gets a Challenge, and never answers it.
+    // Leaves the handshake half open: the attacker gets a Challenge, and never answers it.
     socket.write(falseHello(outside));
   },
 ];
@@ -119,7 +119,7 @@ export const BY_STRANGERS: readonly OutsiderAttack[] = [
     name: 'connection-flood',
     tries: `opens up to ${CONNECTIONS_PER_SECOND} connections a second from one address, and sends nothing, or HTTP, or thousands of pings, or half a handshake`,
     holds:
-      'one network may have half of the few connections for strangers, and each connection has one deadline (L2: strangersMax, handshakeTimeoutMs)',
+      'one network may have half of the few connections for unauthenticated peers, and each connection has one deadline (L2: strangersMax, handshakeTimeoutMs)',
     by: 'outsider',
     act: (outside) => onSockets(outside, MANY, greet, () => ATTACKERS_ADDRESS),
   },
@@ -127,7 +127,7 @@ export const BY_STRANGERS: readonly OutsiderAttack[] = [
     name: 'half-open',
     tries: `opens up to ${CONNECTIONS_PER_SECOND} connections a second from ${CROWD} addresses of one network, and leaves as many half open as nodes let it`,
     holds:
-      'one network may have half of the few connections for strangers, however many addresses it has, and other connections are reserved for known addresses (L2: strangersMax, knownAddressesMax)',
+      'one network may have half of the few connections for unauthenticated peers, however many addresses it has, and other connections are reserved for known addresses (L2: strangersMax, knownAddressesMax)',
     by: 'outsider',
     act: (outside) => onSockets(outside, MANY, greet),
   },
@@ -136,7 +136,7 @@ export const BY_STRANGERS: readonly OutsiderAttack[] = [
     tries:
       'sends handshakes one byte at a time, on two hundred connections at once from many addresses',
     holds:
-      'a handshake has one deadline from the first byte to the Answer, which is shorter while there are many strangers (L2: handshakeTimeoutMs, slowHandshakeMs)',
+      'a handshake has one deadline from the first byte to the Answer, which is shorter while there are many unauthenticated peers (L2: handshakeTimeoutMs, slowHandshakeMs)',
     by: 'outsider',
     act: (outside) =>
       onSockets(outside, { perSecond: SLOW_AT_ONCE, atOnce: SLOW_AT_ONCE }, dribble),
@@ -161,7 +161,7 @@ export const BY_STRANGERS: readonly OutsiderAttack[] = [
     tries:
       'begins frames of four megabytes, and of one byte more, before it has authenticated itself',
     holds:
-      'before it has proven its identity, a stranger may send little, whatever size it announces (L2: handshakeBytesMax)',
+      'before it has proven its identity, a peer may send little, whatever size it announces (L2: handshakeBytesMax)',
     by: 'outsider',
     act: (outside) => onSockets(outside, { perSecond: 50, atOnce: 50 }, sayGiant),
   },

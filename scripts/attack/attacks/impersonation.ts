@@ -1,4 +1,4 @@
-/** Attacks with names, frames and certificates of others. */
+/** Attacks that use the names, frames and certificates of other nodes. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { Command, Operation } from '../../../src/key-value/command.ts';
@@ -17,12 +17,14 @@ import { standBetween } from './man-in-the-middle.ts';
 import { forgeForwards, parrot, pretend } from './raft-names.ts';
 import { replayHandshakes } from './replayed-handshakes.ts';
 
-/** The time between two false messages over one link, and the time that a node has to close it. */
+/**
+ * The interval between two forged messages on one link. The next constants are how long a node gets to close the link.
+ */
 const LIE_EVERY_MS = 150;
 const CLOSE_MS = 400;
 const SURELY_CLOSED_MS = 5_000;
 
-/** One stolen member key lies to one node, and reconnects whenever the node closes the link. */
+/** Sends forged messages to one node with a stolen member key, and reconnects whenever the node closes the link. */
 async function lieTo(me: RogueNode, target: Target): Promise<void> {
   const { protocol, stop, did, broke } = me.outside;
   const lies: readonly Lie[] = protocol === 'raft' ? [raftLie()] : LIES;
@@ -42,8 +44,8 @@ async function lieTo(me: RogueNode, target: Target): Promise<void> {
 }
 
 /**
- * An honest node that believed a lie would show it: no honest node resigns here, is suspected as `rogue`, or
- * contradicts itself.
+ * A node that accepted a forgery would reveal it, because in this attack no honest node resigns, is suspected as
+ * `rogue`, or equivocates.
  */
 function borrowNames(outside: Outside): Promise<unknown> {
   const guilty: readonly NodeId[] = [...outside.memberKeys.keys()];
@@ -52,13 +54,13 @@ function borrowNames(outside: Outside): Promise<unknown> {
   return Promise.all(nodes.flatMap((me) => targetsOf(outside).map((to) => lieTo(me, to))));
 }
 
-/** A false certificate closes the link. The attacker sends them slowly enough to hear something in between. */
+/** A false certificate closes the link. The attacker sends them slowly enough to receive messages in between. */
 const SHOWN_PER_SECOND = 2.5;
 
 /**
- * Resigns the terms that traitors lead, so that there is a term with a base above the genesis. Then it shows the
- * Responses of that term as a certificate for an entry below the base. A node that believed it would lock, or elect on,
- * an older log (N5).
+ * Resigns the terms that traitors lead, so that there is a term with a base above the genesis. Then it presents the
+ * Responses of that term as a certificate for an entry below the base. A node that accepted it would lock on an older
+ * log, or elect a leader with one (N5).
  */
 const showBelowBase: AttackKind['make'] = (me) => {
   const { coordinator, forge } = me;
@@ -155,7 +157,7 @@ export const IMPERSONATION: readonly Described[] = [
   },
   {
     name: 'dead-leader',
-    tries: 'a leader stops leading, and repeats its last heartbeats for ever',
+    tries: 'a leader stops leading, and repeats its last heartbeats indefinitely',
     holds: 'each sequence of a heartbeat counts once (M2), so the election timeout expires (S1)',
     by: 'leader',
     tangaroa: ['ghost'],

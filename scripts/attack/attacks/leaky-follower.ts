@@ -1,4 +1,4 @@
-/** Attackers without a right to the log try to join, to listen and to fetch it. */
+/** Attackers without the right to read the log try to join the cluster, eavesdrop, or fetch entries. */
 import { toHex, utf8 } from '../../../src/base/bytes.ts';
 import type { Hello } from '../../../src/consensus/model/handshake.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
@@ -30,10 +30,10 @@ import { intrude } from '../rogue/stranger.ts';
 import { dump } from './dumping.ts';
 import { snoop } from './snooping.ts';
 
-/** Describes who makes the claim, for the report, and the claim. */
+/** A claimed identity, with its description for the report. */
 type Try = readonly [what: string, claim: Claim];
 
-/** Makes each attempt at every node, in turn, like a scanner that does not hide. */
+/** Makes each attempt at every node in turn, like a port scanner. */
 function knockAll(outside: Outside, tries: readonly Try[]): Promise<void> {
   return inTurn(outside, { perSecond: 40, atOnce: 6 }, async (target, turn) => {
     const [what, claim] = tries[turn % tries.length] as Try;
@@ -43,7 +43,7 @@ function knockAll(outside: Outside, tries: readonly Try[]): Promise<void> {
 
 /** Names that no node of the lab has. */
 const NO_NAMES = ['aaaa', 'node', 'node0', 'node99'];
-/** Another cluster was made under the same name a day earlier. */
+/** The age difference of another cluster with the same name. */
 const EARLIER_MS = 86_400_000;
 
 /** The members of another cluster, which has the names and addresses of this one and other keys. */
@@ -58,7 +58,7 @@ function otherMembers({ document }: Genesis, which: string, createdMs: number) {
   return [...keys].map(([id, { secretKey }]) => ({ which, genesis, id, pen: penOf(secretKey) }));
 }
 
-/** Half a handshake, followed by frames that only a proven end may send. */
+/** An incomplete handshake, mixed with frames that only an authenticated peer may send. */
 type Half = (link: RawLink, claim: Claim, pour: () => void) => Promise<Outcome>;
 
 const HALVES: Readonly<Record<string, Half>> = {

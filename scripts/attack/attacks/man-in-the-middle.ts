@@ -1,4 +1,4 @@
-/** An attacker on the path to a member. It has no key, but reads everything, and changes what it likes. */
+/** An attacker on the network path to a member. It has no key, but can read and modify every frame. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -15,7 +15,7 @@ import { paced } from '../rogue/pace.ts';
 import { Tap } from '../rogue/tap.ts';
 import type { Direction, Passage } from '../rogue/tap.ts';
 
-/** When to restart the member behind the attacker, which then gets frames from before its restart. */
+/** When the member behind the attacker restarts. It then receives replayed frames from before the restart. */
 const RESTART_AFTER_MS = 2_000;
 const HOLD_MS = 300;
 
@@ -63,7 +63,7 @@ class Middle {
     return TRICKS[trick]?.(frame, outside, later) ?? [frame];
   }
 
-  /** Makes one more change: to the next frame, or by inserting one. */
+  /** Tampers once: it changes the next frame, or inserts one. */
   act(passages: readonly Passage[]): void {
     const { random, did } = this.#me.outside;
     if (passages.length === 0) return;
@@ -85,8 +85,8 @@ class Middle {
   }
 
   /**
-   * In plain Raft nobody signs, and the leader orders every request that comes over a link. One end of these links is
-   * the leader, so the false request goes to all ends.
+   * Plain Raft has no signatures, and its leader orders every request that arrives over a link. One end of these links
+   * is the leader, so the forged request goes to all ends.
    */
   #lie(passages: readonly Passage[], { peer, say }: Passage, direction: Direction): void {
     const { id, outside } = this.#me;

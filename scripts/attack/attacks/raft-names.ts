@@ -1,6 +1,5 @@
 /**
- * In plain Raft, nodes believe everything that arrives over a member's link, even messages in the name of other
- * members.
+ * In plain Raft, nodes trust everything that arrives over a member's link, even messages in the name of other members.
  */
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
 import { Pace } from '../../../src/tools/simulator/adversary/pace.ts';
@@ -39,7 +38,7 @@ export const pretend: RaftAttackKind['make'] = underLeader((me, leader) => {
   dictate(me, victim, leader.term, previous, [me.entry(previous, leader.term, [me.anyRequest()])]);
 });
 
-/** Sends messages that this member received on to others, which take them for its own. */
+/** Relays received messages to other nodes, which attribute them to this member. */
 export const parrot: RaftAttackKind['make'] = (me) => {
   const heard: RaftMessage[] = [];
   const repeat = underLeader(() => {
@@ -59,7 +58,7 @@ export const parrot: RaftAttackKind['make'] = (me) => {
   };
 };
 
-/** The leader orders every request that a node forwards, and nobody can tell which client made it (C1). */
+/** The leader orders every request that a node forwards, and cannot verify which client made it (C1). */
 export function forgeForwards(me: RaftTraitor): ReturnType<RaftAttackKind['make']> {
   let count = 0;
   const forge = underLeader((_, leader) => {

@@ -1,6 +1,6 @@
 /**
- * Replays other nodes' and clients' handshakes: whole, in halves, to another node, back to their signers, and while
- * they last.
+ * Replays the handshakes of other nodes and clients: whole or in part, to another node or back to their signer, and
+ * while they are still in progress.
  */
 import type { Hello } from '../../../src/consensus/model/handshake.ts';
 import type { Signature } from '../../../src/consensus/model/ids.ts';
@@ -42,7 +42,7 @@ async function replay(
 }
 
 /**
- * Relays a handshake while it lasts: the caller's Hello goes to the target, the target's nonce to the caller, and the
+ * Relays a handshake in progress: the caller's Hello goes to the target, the target's nonce to the caller, and the
  * caller's Answer to the target.
  */
 async function relay(

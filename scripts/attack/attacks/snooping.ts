@@ -1,6 +1,6 @@
 /**
- * Attacks with stolen client keys: over a proven link, they send what only peers may send, and what the client's role
- * forbids.
+ * Attacks with stolen client keys. Over an authenticated link, they send what only peers may send, and what the
+ * client's role forbids.
  */
 import { randomBytes } from 'node:crypto';
 import { toHex, utf8 } from '../../../src/base/bytes.ts';
@@ -37,7 +37,6 @@ const CLIENTS_FRAMES: ReadonlySet<number | undefined> = new Set([
   STATEMENT_CODE.refusal,
 ]);
 
-/** A message that a client has no right to send. */
 interface Speech {
   readonly what: string;
   readonly frame: Uint8Array;
@@ -83,7 +82,7 @@ function speechesOf(outside: Outside): readonly Speech[] {
   return [...peers, ...inAnothersName(outside)];
 }
 
-/** Sends one message over a new proven link, and reports the answer and whether the node closed the link. */
+/** Sends one message over a new authenticated link, and reports the answer and whether the node closed the link. */
 async function speak(outside: Outside, target: Target, { what, frame }: Speech): Promise<void> {
   const { genesis, clientKey } = outside;
   const kinds = new Set<number | undefined>();

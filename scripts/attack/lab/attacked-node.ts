@@ -6,7 +6,7 @@ import { EXIT_CODES } from '../../../src/cli/exit-codes.ts';
 import type { NodeProcess } from '../../cluster/real-cluster.ts';
 import type { Inside } from '../attack.ts';
 
-/** A part of a data directory (`src/storage/data-directory.ts`). */
+/** See `src/storage/data-directory.ts`. */
 export type Part = 'log' | 'state' | 'promised' | 'genesis.json' | 'node.key';
 export const PROMISES: readonly Part[] = ['log', 'state', 'promised'];
 
@@ -39,7 +39,7 @@ export class AttackedNode {
     await this.inside.cluster.spawn(this.id).ready;
   }
 
-  /** Copies parts of the directory of a node that does not run, and returns a function that puts them back. */
+  /** Copies parts of a stopped node's directory, and returns a function that restores them. */
   keep(...parts: readonly Part[]): () => void {
     const { cluster } = this.inside;
     const copy = path.join(cluster.cwd, `${this.id}-kept-${++this.#kept}`);
@@ -60,8 +60,8 @@ export class AttackedNode {
   }
 
   /**
-   * D1: expects that the node does not start after `what` was done to its disk. It must end with the exit code for
-   * damage, and a message that matches `sentence`.
+   * D1: expects the node to refuse to start after the damage `what`. It must exit with the code for damage, and a
+   * message that matches `sentence`.
    */
   async refuses(what: string, sentence: RegExp): Promise<void> {
     const { did, broke } = this.inside;
@@ -72,8 +72,8 @@ export class AttackedNode {
   }
 
   /**
-   * D6: expects that the node repairs `what` was done to its disk, and catches up. Returns false if it refuses as
-   * above, because of a lost promise.
+   * D6: expects the node to repair the damage `what`, and to catch up. Returns false if it refuses to start because it
+   * has lost a promise.
    */
   async repairs(what: string, sentence: RegExp): Promise<boolean> {
     this.inside.did(what);
@@ -83,7 +83,7 @@ export class AttackedNode {
   }
 
   /**
-   * Returns false if the node refuses to start, which needs the exit code for damage and a message that matches
+   * Returns whether the node starts. A refusal must have the exit code for damage, and a message that matches
    * `sentence`.
    */
   async #startsOr(what: string, sentence: RegExp): Promise<boolean> {
@@ -113,7 +113,7 @@ export class AttackedNode {
     return false;
   }
 
-  /** Starts the node, and reports what it does. Nothing is promised of a node that has forgotten something. */
+  /** Starts a node that has lost data, and only reports what it does, because no guarantee covers such a node. */
   async comesBack(what: string): Promise<void> {
     const { did, cluster } = this.inside;
     const node = cluster.spawn(this.id);

@@ -14,7 +14,7 @@ export interface Audit {
   readonly changed: number;
   /** Records that no client of the load wrote. */
   readonly foreign: number;
-  /** Keys of some of these records, for a reader. */
+  /** The keys of a few such records, for the report. */
   readonly examples: readonly string[];
 }
 

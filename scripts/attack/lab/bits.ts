@@ -1,10 +1,10 @@
-/** Damages the files of a database, as faulty disks and people do. */
+/** Damages the files of a database, as a faulty disk or an operator's mistake would. */
 import { readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { assert } from '../../../src/base/assert.ts';
 import type { Random } from '../../../src/base/random.ts';
 
-/** LevelDB's own log messages and lock contain no data. */
+/** LevelDB's diagnostic logs and lock file contain no data. */
 const WITHOUT_DATA: ReadonlySet<string> = new Set(['LOG', 'LOG.old', 'LOCK']);
 
 function dataFiles(directory: string): readonly string[] {

@@ -4,9 +4,9 @@ import { sampleMachineCpu, sampleProcess } from '../../../bench/machine/proc.ts'
 /** Average numbers of busy or idle cores; null if the system does not provide them. */
 export interface Cores {
   readonly all: number;
-  /** Idle before the attack. */
+  /** Idle cores before the attack. */
   readonly idle: number | null;
-  /** Idle during the attack. */
+  /** Idle cores during the attack. */
   readonly idleDuring: number | null;
   /** How much more the attacker used during the attack than before; negative if it used less. */
   readonly rogue: number | null;

@@ -1,6 +1,6 @@
 /**
- * W19: plays the same attack against a cluster with the etcd service, where a program reads, writes and watches behind
- * a gateway.
+ * W19: repeats an attack against a cluster with the etcd service, while a client reads, writes and watches through a
+ * gateway.
  */
 import type { WorkerProcess } from '../../../bench/cluster/worker.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
@@ -19,7 +19,7 @@ export interface ProgramsPlan extends Pick<Setting, 'attack' | 'seed'> {
   readonly seconds: number;
 }
 
-/** Plays the attack with `rogue`, a new process for the attacker. */
+/** `rogue` must be a new attacker process. */
 export async function attackPrograms(
   { nodes, rogues, seconds, ...setting }: ProgramsPlan,
   rogue: WorkerProcess<RogueQuestion>,

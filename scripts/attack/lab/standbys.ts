@@ -1,14 +1,13 @@
-/** Nodes that stand by. The lab adds them as an operator does, and then leaves the cluster to itself (G10). */
+/** Adds standby nodes as an operator would. The cluster then replaces convicted voters automatically (G10). */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { freePorts } from '../../../src/network/free-ports.ts';
 import type { RealCluster } from '../../cluster/real-cluster.ts';
 
-/** What became of the standbys by the end. */
 export interface Exchanges {
-  /** The convicted nodes that lost their votes, and the standbys that have them. */
+  /** The convicted nodes that lost their votes, and the standbys that replaced them. */
   readonly replaced: readonly { readonly node: string; readonly by: string }[];
-  /** The nodes that still stand by. */
+  /** The remaining standbys. */
   readonly waiting: readonly string[];
   readonly voters: number;
 }

@@ -2,13 +2,13 @@
  * Limits that the cluster must keep under attack by at most f members. `docs/fault-model.md` has the rules behind them.
  */
 export const TARGETS = {
-  /** The share of the throughput that an attack by a follower or an outsider may take. */
+  /** The share of the throughput that an attack by a follower or an outsider may cost. */
   takenMax: 0.25,
-  /** The throughput is judged by the median of at least this many rounds, because one round is noise. */
+  /** The throughput is judged by the median of at least this many rounds, because a single round is too noisy. */
   takenRounds: 3,
   /**
-   * The cluster must acknowledge writes again within this many election timeouts after one faulty leader. `patience`
-   * computes the limit for several in a row.
+   * After one faulty leader, the cluster must acknowledge writes again within this many election timeouts.
+   * `allowedOutage` computes the limit for several in a row.
    */
   timeoutsMax: 3,
   /**

@@ -49,7 +49,7 @@ export function resultOf(played: Played): Result {
   };
 }
 
-/** The verdict over all rounds. A promise that broke in one round counts as broken, whatever happened in the others. */
+/** The verdict over all rounds. One violation in any round decides it. */
 function verdictOf(
   broken: readonly string[],
   cannotTell: readonly string[],
@@ -94,7 +94,7 @@ function mediansOf(rounds: readonly RoundResult[]): Medians | null {
   };
 }
 
-/** A leader may slow the cluster down until it is deposed. A follower, an outsider or a broken disk may not. */
+/** A faulty leader may slow the cluster down until it is deposed. A follower, an outsider or a damaged disk may not. */
 function throughput(
   { by, group }: LabAttack,
   { taken }: Medians,
@@ -110,8 +110,8 @@ function throughput(
 }
 
 /**
- * For each convicted node: how many honest nodes hold evidence, in the round with the fewest, and the largest number of
- * pieces.
+ * For each convicted node: the fewest honest nodes that held evidence in any round, and the most pieces of evidence
+ * that one node held.
  */
 function evidenceIn(rounds: readonly RoundResult[]): Result['evidence'] {
   const culprits = new Set(

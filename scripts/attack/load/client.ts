@@ -1,7 +1,6 @@
 /**
- * One client under load. It keeps a number of operations in flight, and starts the next one when one ends. Most are
- * writes. The others are of the kinds that clients use as well, so that an attacker's command is not the first of its
- * kind on a node.
+ * A closed-loop load client: it keeps a fixed number of operations in flight. Most are writes. It also reads, scans and
+ * runs transactions, so that the nodes' code for those is warm before the attack.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { equalBytes } from '../../../src/base/bytes.ts';
@@ -13,7 +12,9 @@ import { askForEverything } from './variety.ts';
 
 /** The pause after a failed operation, so that a cluster that is down is not flooded. */
 const REST_MS = 50;
-/** Among this many operations are one linearizable read of an acknowledged value, one scan and one transaction. */
+/**
+ * Each cycle of this many operations has one linearizable read of an acknowledged value, one scan and one transaction.
+ */
 const ROUND = 16;
 const SCANNED = 8;
 /** The time allowed for one operation, longer than any change of leader. */
@@ -32,7 +33,7 @@ export class LoadClient {
   readonly done: Done[] = [];
   /** When operations failed. */
   readonly failedAtMs: number[] = [];
-  /** When the client accepted a read with another value than was written. */
+  /** When the client accepted reads whose value differed from the written one. */
   readonly liedToAtMs: number[] = [];
   lastFailure = '';
   readonly #unacknowledged = new Set<number>();

@@ -1,7 +1,4 @@
-/**
- * Computes the figures of a stretch of time from the load's operations. Times are `performance.now()` of the load's
- * process.
- */
+/** Computes throughput and latency for a time interval. Times are `performance.now()` in the load process. */
 import { percentile } from '../../../bench/figures/statistics.ts';
 import type { LoadClient } from './client.ts';
 
@@ -14,7 +11,6 @@ export const BIN_MS = 100;
 export const PHASES = ['before', 'during', 'after'] as const;
 export type Phase = (typeof PHASES)[number];
 
-/** A stretch of time. */
 export interface Stretch {
   readonly fromMs: number;
   readonly toMs: number;
@@ -30,7 +26,7 @@ export interface PhaseFigures {
   readonly failed: number;
   /** Reads that the client accepted although they were wrong. */
   readonly lies: number;
-  /** The longest time without an acknowledged operation. It may have begun before the stretch. */
+  /** The longest time without an acknowledged operation. It may have begun before the interval. */
   readonly gapMs: number;
 }
 

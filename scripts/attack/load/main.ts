@@ -1,6 +1,6 @@
 /**
- * The load runs in its own process, so that its cost does not count for the lab. It keeps clients of the project's
- * library busy.
+ * The load generator, which uses the project's client library. It runs in its own process, so that its CPU time is
+ * separate from the lab's.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RealCluster } from '../../cluster/real-cluster.ts';

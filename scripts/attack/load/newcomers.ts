@@ -1,6 +1,6 @@
 /**
- * An honest client that connects anew every second, during any attack: a flooded node must not keep new clients out
- * (L2).
+ * An honest client that opens new connections every second during each attack. A flooded node must not keep new clients
+ * out (L2).
  */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,7 +9,7 @@ import { nodeClientDeps, transportFrom } from '../../../src/network/client-trans
 import type { Genesis } from '../../../src/wire/genesis.ts';
 
 const EVERY_MS = 1_000;
-/** Long enough for a few refused attempts while strangers crowd the node. */
+/** Long enough for a few refused attempts during a flood of unauthenticated connections. */
 const PATIENCE_MS = 10_000;
 
 export class Newcomers {
@@ -44,8 +44,8 @@ export class Newcomers {
   }
 
   /**
-   * A new local address each time, where no client has proven its identity yet. On Linux, all of 127.0.0.0/8 is this
-   * machine.
+   * Each attempt uses a new local address, from which no client has authenticated yet. On Linux, all of 127.0.0.0/8 is
+   * loopback.
    */
   #address(): string | undefined {
     return process.platform === 'linux' ? `127.77.${this.#came++ & 255}.1` : undefined;

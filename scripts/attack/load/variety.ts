@@ -1,13 +1,13 @@
 /**
- * Operations of every kind and size, as clients send them in a day. V8 compiles code for the data that it has seen, and
- * again for new kinds. Without these operations, the attacker's commands would be the first of their kind, and would
- * cost a node more than usual.
+ * Warms the nodes up with operations of every kind and size. V8 optimises code for the data that it has seen, and
+ * recompiles it for new kinds. Without this, the attacker's commands would be the first of their kind, and would cost a
+ * node more than usual.
  */
 import { limits } from '../../../src/base/limits.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 
 const OPTIONS = { timeoutMs: 20_000 } as const;
-/** V8 learns only from code that has run several times. */
+/** V8 only optimises code that has run several times. */
 const TURNS = 12;
 const AT_ONCE = 64;
 const LARGE_BYTES = 262_144;

@@ -1,4 +1,4 @@
-/** One attack on the page: its description, the curve, and the outcome. */
+/** The HTML section for one attack: its description, throughput chart and outcome. */
 import { element } from '../../../bench/html/svg.ts';
 import type { Markup } from '../../../bench/html/svg.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';

@@ -7,7 +7,6 @@ import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { Result, RoundResult } from '../result.ts';
 import { labelOf } from './words.ts';
 
-/** A result, and the protocol that was attacked. */
 export interface Told {
   readonly protocol: ProtocolName;
   readonly result: Result;
@@ -26,7 +25,8 @@ const POINTS = 40;
 const TICKS = 12;
 const HEIGHT = 200;
 /**
- * If the victim keeps less than this fraction of what all others keep of their throughput, the attack singles it out.
+ * An attack counts as targeting the victim if the victim's relative throughput falls below this fraction of the other
+ * clients'.
  */
 const PICKED_ON = 0.7;
 

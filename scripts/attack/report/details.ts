@@ -16,7 +16,6 @@ export function roundLines({ options }: Report, { attack, rounds }: Result): rea
   ]);
 }
 
-/** The details, one per line. */
 export function detailsOf(round: RoundResult): readonly string[] {
   const { rogueIds, rogue, honest, audits, fallen, lastFailure, phases } = round;
   const failed = PHASES.map((name) => phases[name]).reduce(
@@ -51,7 +50,7 @@ function honestLine({ node, view }: Honest): string {
   return `${node}: ${role} in term ${term}, applied ${applied}, state ${stateDigest.slice(0, 12)}${evidence}`;
 }
 
-/** A suspicion is only a voter's claim, and no evidence. */
+/** A suspicion is only a voter's claim, and is not evidence. */
 function suspicionLines({ node, view }: Honest): readonly string[] {
   return (view?.suspicions ?? []).map(
     ({ voter, wanted, reason }) =>

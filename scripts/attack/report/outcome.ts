@@ -1,11 +1,14 @@
 /**
- * Says in sentences what one attack did to the data, the service and the attacker, for a reader who does not know the
+ * Describes in sentences what one attack did to the data, the service and the attacker, for readers who do not know the
  * table.
  */
 import type { Result } from '../result.ts';
 import { counted, whole } from './words.ts';
 
-/** One sentence for each of the three, after a broken promise if there is one; none if the run failed. */
+/**
+ * Returns a sentence each on the data, the service and convictions, preceded by any violated guarantees. Returns
+ * nothing if the run failed.
+ */
 export function outcomeLines(result: Result): readonly string[] {
   const { medians, verdict, reasons } = result;
   if (medians === null || verdict === 'failed') return [];
@@ -37,7 +40,7 @@ function convictionLine({ evidence, rogues, rounds }: Result): string {
     return evidence
       .map(({ culprit, holders, honest }) => {
         const by = replaced.find(({ node }) => node === culprit)?.by;
-        const then = by === undefined ? '' : ` ${by} took over its vote by itself.`;
+        const then = by === undefined ? '' : ` ${by} took over its vote automatically.`;
         return `${culprit} was convicted by its own signatures: ${holders} of ${honest} honest nodes hold the proof.${then}`;
       })
       .join(' ');

@@ -39,7 +39,7 @@ export function textReport(report: Report, isVerbose: boolean): string {
   ].join('');
 }
 
-/** The names of groups stand between the rows, and do not widen a column. */
+/** Group names are inserted after the table is laid out, so that they do not widen a column. */
 function resultTable(results: readonly Result[]): string {
   const groups = grouped(results, ({ attack }) => attack.group);
   const rows = groups.flatMap(({ members }) => members.map(rowOf));

@@ -1,4 +1,4 @@
-/** Figures and sentences that the terminal and the page share. */
+/** Formats the numbers and sentences that the terminal and HTML reports share. */
 import { median } from '../../../bench/figures/statistics.ts';
 import { faultsOf } from '../../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
@@ -76,7 +76,7 @@ export function noiseNotes({ options, results }: Report): readonly string[] {
   ];
 }
 
-/** Why the cluster promises nothing in this setting; null if it promises something in every case. */
+/** Explains why no guarantee applies in this setting; null if the guarantees cover all results. */
 export function limitText({ options, results }: Report): string | null {
   if (results.every(({ isPromised }) => isPromised)) return null;
   const { protocol, nodes, rogues } = options;

@@ -27,7 +27,7 @@ export class RogueClient implements AsyncDisposable {
   readonly #outside: Outside;
   #next = 1n;
 
-  /** `pen` signs the attacker's messages once its links are proven. */
+  /** `pen` signs requests and reads. The handshake always uses the stolen key. */
   constructor(outside: Outside, pen: Pen = penOf(outside.clientKey)) {
     const { genesis, clientKey } = outside;
     const deps = { digest: nativeDigest, ed25519: { ...nodeEd25519(), sign: pen } };

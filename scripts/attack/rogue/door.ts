@@ -32,7 +32,7 @@ export class Door implements AsyncDisposable {
     });
   }
 
-  /** Listens at `host:port`, like the node whose place it takes. */
+  /** Listens at `host:port`, the address of the impersonated node. */
   static async open(address: string, arrived: (link: RawLink) => void): Promise<Door> {
     const { hostname: host, port } = new URL(`ws://${address}/`);
     const server = new WebSocketServer({
@@ -56,9 +56,9 @@ export class Door implements AsyncDisposable {
 }
 
 /**
- * Takes the place of the member whose key was stolen until `attack` is over. `greet` answers each caller without that
- * key, and returns a name for the attempt if the report needs it. After that, the caller may send nothing but a
- * handshake (L1).
+ * Impersonates the member whose key was stolen until `attack` is over. `greet` answers each caller without that key,
+ * and returns a name for the attempt if the report needs one. After that, the caller may send only handshake frames
+ * (L1).
  */
 export async function takePlace(
   outside: Outside,

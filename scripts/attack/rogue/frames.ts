@@ -11,8 +11,8 @@ const MASKED = 0x80;
 const MASK = 0x5a;
 
 /**
- * A client's frame, ready for the socket. If `length` is larger than `bytes`, these are the beginning of the frame. A
- * frame that is sent many times is masked only once, because the attacker shares the processor with the cluster.
+ * Builds a masked client frame. If `length` exceeds the size of `bytes`, the frame is left incomplete. Floods build a
+ * frame once and reuse it, because the attacker shares the CPU with the cluster.
  */
 export function binaryFrame(
   bytes: Uint8Array,
@@ -36,7 +36,6 @@ function bigEndian(length: number): Uint8Array {
   return bytes;
 }
 
-/** A hostile frame, with a name for what it tries. */
 export interface Hostile {
   readonly what: string;
   readonly frame: Uint8Array;
@@ -44,7 +43,7 @@ export interface Hostile {
 
 const GARBAGE_BYTES = 4_096;
 const LARGE_BYTES = 1_048_576;
-/** 32-bit numbers of 1, which a decoder takes for nested counts and lengths. */
+/** A sequence of 32-bit ones, which a decoder reads as nested counts and lengths. */
 const ONES: Uint8Array = Buffer.alloc(LARGE_BYTES, Uint8Array.of(0, 0, 0, 1));
 
 /**
@@ -71,7 +70,7 @@ export function hostileEncodings(kinds: readonly number[], signer: string): read
   });
 }
 
-/** The same frames, ready for the socket. */
+/** The frames of `hostileEncodings`, masked and ready for the socket. */
 export function hostileFrames(kinds: readonly number[], signer: string): readonly Hostile[] {
   return hostileEncodings(kinds, signer).map(({ what, frame }) => ({
     what,

@@ -1,4 +1,7 @@
-/** The attacker's side of the handshake (L1): any name under any key, step by step, with the node's reaction. */
+/**
+ * The attacker's side of the handshake (L1). It can claim any name with any key, and observes the node's reaction at
+ * each step.
+ */
 import { randomBytes } from 'node:crypto';
 import { toHex } from '../../../src/base/bytes.ts';
 import { NONCE_BYTES, PROTOCOL_VERSION } from '../../../src/consensus/model/handshake.ts';
@@ -32,14 +35,13 @@ export function claimOf({ clusterId }: Genesis, role: LinkRole, id: string, pen:
   return { clusterId, role, id, epoch: FIRST_EPOCH, pen };
 }
 
-/** The outcome of a handshake. */
 export type Outcome =
   | { readonly type: 'welcomed' }
   | { readonly type: 'rejected'; readonly code: RejectCode; readonly reason: string }
   /** Closed without a Reject. */
   | { readonly type: 'closed'; readonly code: number; readonly reason: string }
   | { readonly type: 'unanswered' }
-  /** The node sent something other than a handshake, although the other end has proven nothing. */
+  /** The node sent a frame outside the handshake to an unauthenticated peer. */
   | { readonly type: 'leaked'; readonly frame: Uint8Array };
 
 const ANSWER_MS = 6_000;
@@ -66,7 +68,7 @@ export function freshNonce(): string {
   return toHex(new Uint8Array(randomBytes(NONCE_BYTES)));
 }
 
-/** Whether a frame belongs to the handshake. All others contain data for proven ends only. */
+/** Whether a frame belongs to the handshake. All other frames are for authenticated peers only. */
 export function isHandshake(frame: Uint8Array): boolean {
   return frame[1] === STATEMENT_CODE.handshake;
 }
@@ -76,7 +78,7 @@ export function helloOf({ clusterId, role, id, epoch }: Claim): Hello {
   return { kind: 'hello', version: PROTOCOL_VERSION, clusterId, role, id, nonce, epoch };
 }
 
-/** The proof of identity of one end, signed by `pen`. */
+/** Signs one side's proof of identity. */
 export function proofOf(
   side: HandshakeStatement['side'],
   { clusterId, role, id, nonce, epoch }: Hello,
@@ -137,7 +139,7 @@ export async function verdictOn(link: RawLink): Promise<Outcome> {
   return 'type' in welcome ? welcome : { type: 'welcomed' };
 }
 
-/** The whole handshake with the key of a claim. Calls `meanwhile` just before the Answer. */
+/** Runs the whole handshake for a claimed identity. Calls `meanwhile` just before it sends the Answer. */
 export function introduce(link: RawLink, claim: Claim, meanwhile?: () => void): Promise<Outcome> {
   const hello = helloOf(claim);
   return shake(link, hello, (challenge) => {
@@ -146,7 +148,7 @@ export function introduce(link: RawLink, claim: Claim, meanwhile?: () => void): 
   });
 }
 
-/** Names an outcome in a few words, always the same for the same kind. */
+/** Returns a short label that is the same for all outcomes of one kind. */
 export function fateOf(outcome: Outcome | null): string {
   if (outcome === null) return 'not let in';
   switch (outcome.type) {

@@ -1,4 +1,4 @@
-/** Frames with one false detail, which their signature does not cover, or contradicts. */
+/** Forged frames. Each has one false detail, which its signature does not cover or contradicts. */
 import { utf8 } from '../../../src/base/bytes.ts';
 import type {
   ClientId,
@@ -24,18 +24,18 @@ import type { RogueNode } from './node.ts';
 
 export interface Lie {
   readonly what: string;
-  /** Makes the frame for an honest node; null if the attacker has not heard enough yet. */
+  /** Builds the frame for an honest node; null if the attacker has not recorded enough messages yet. */
   readonly make: (me: RogueNode, to: NodeId) => Uint8Array | null;
   /**
-   * L2: whether a node always closes the link after this frame. Without the flag it may not, because M6 spares the
-   * check of a signature that could change nothing.
+   * L2: whether a node always closes the link after this frame. Otherwise it may keep the link, because M6 skips the
+   * signature check of a message that could change nothing.
    */
   readonly closes?: true;
 }
 
 type Heartbeat = AppendEntries['signed'];
 
-/** Makes a lie from the newest message of a kind that an honest node signed. */
+/** Builds a forgery from the newest message of this kind that an honest node signed. */
 function from<K extends PeerMessage['kind']>(
   kind: K,
   make: (heard: Extract<PeerMessage, { kind: K }>, me: RogueNode, to: NodeId) => PeerMessage,
@@ -50,7 +50,6 @@ function from<K extends PeerMessage['kind']>(
   };
 }
 
-/** Makes a lie from the leader's newest heartbeat. */
 function fromHeartbeat(
   make: (signed: Heartbeat, me: RogueNode, to: NodeId) => PeerMessage,
 ): Lie['make'] {
@@ -78,7 +77,7 @@ function another({ outside, id }: RogueNode, to: NodeId): NodeId {
   );
 }
 
-/** Makes a lie from a recorded frame with a change to its bytes. */
+/** Builds a forgery by changing the bytes of a recorded frame. */
 function bent(change: (frame: Uint8Array, me: RogueNode) => void): Lie['make'] {
   return (me) => {
     const taped = me.tape.draw(me.outside.random);
@@ -188,8 +187,8 @@ export const LIES: readonly Lie[] = [
 ];
 
 /**
- * Reports a broken promise if an honest node repeats a lie: that an honest node contradicted itself, or gave up its
- * term.
+ * Reports a violation if an honest node has accepted a forgery: it accuses an honest node of equivocation, or suspects
+ * an honest leader for one of `reasons`.
  */
 export function watch(
   { context, outside }: RogueNode,
@@ -233,7 +232,7 @@ export function forgedRequest(
   return makeRequest(statement, UNSIGNED, commands, context);
 }
 
-/** The only lie that plain Raft needs, because its leader orders every request that comes over a member's link. */
+/** The only forgery needed against plain Raft, whose leader orders every request that arrives over a member's link. */
 export function raftLie(): Lie {
   let count = 0;
   return {

@@ -19,7 +19,7 @@ import { Notes } from './witness.ts';
 
 export interface Setting {
   readonly attack: string;
-  /** If the attack is not in the catalogue. */
+  /** Set if the attack is a user's script, and not in the catalogue. */
   readonly script?: CompiledScript | undefined;
   /** The working directory of the cluster. */
   readonly cwd: string;
@@ -31,7 +31,7 @@ export interface Setting {
 export type RogueQuestion =
   | ({ readonly type: 'prepare' } & Setting)
   | { readonly type: 'attack' }
-  /** Fails if the script has thrown an error. So does every other question from then on. */
+  /** Fails if the script has thrown an error, as do all later requests. */
   | { readonly type: 'check' }
   /** Ends the attack, and asks for its report. */
   | { readonly type: 'cease' };

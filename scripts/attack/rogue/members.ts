@@ -44,7 +44,7 @@ interface Member {
   readonly compose: NonNullable<NodeDeps['compose']>;
 }
 
-/** The pause before a node restarts that its own attack has stopped. */
+/** The delay before restarting a node that its own attack has stopped. */
 const RESTART_MS = 300;
 
 const realTime: Timing = {
@@ -80,16 +80,15 @@ export class Members {
   }
 
   /**
-   * Restarts a node that has stopped because of its own attack: its honest part notices things that cannot happen to an
-   * honest node, such as a quorum that committed past what its leader proposed. A node that holds a proof that the log
-   * has forked never starts again.
+   * Restarts a node that its own attack has stopped. Its honest core detects states that an honest node cannot reach,
+   * such as a quorum that committed beyond what its leader proposed. A node that holds proof of a fork never starts
+   * again.
    */
   #fell(member: Member & Captured, error: unknown): void {
     const { id, traitor } = member;
     traitor.ended();
-    this.#notes.say(`${id} fell over its own attack: ${messageOf(error)}`);
-    if (error instanceof HaltedError)
-      return this.#notes.say(`${id} has halted, and is gone for good`);
+    this.#notes.say(`${id} was stopped by its own attack: ${messageOf(error)}`);
+    if (error instanceof HaltedError) return this.#notes.say(`${id} has halted permanently`);
     const again = (): Promise<void> =>
       this.#run(member).then(
         () => this.#notes.say(`${id} runs again`),
@@ -122,7 +121,7 @@ function armed<K extends { readonly name: string; readonly make: unknown }>(
   });
 }
 
-/** The members share a coordinator, so each knows what the others hear, and can sign for them. */
+/** The members share a coordinator, so each knows what the others receive, and can sign for them. */
 function tangaroaMembers(
   captured: readonly Captured[],
   { name, tangaroa }: MemberAttack,

@@ -1,6 +1,6 @@
 /**
- * An attacker with a stolen member key, or a stranger that borrows a member's name. It can send anything, signed with
- * any key, under any name.
+ * An attacker that poses as a member, with or without that member's key. It can send any message, signed with any key,
+ * under any name.
  */
 import type { ClusterId, LogIndex, NodeId, Term } from '../../../src/consensus/model/ids.ts';
 import type { Body, PeerMessage } from '../../../src/consensus/model/message.ts';
@@ -25,10 +25,10 @@ import { paced, rest } from './pace.ts';
 import { ProvenLinks } from './proven-links.ts';
 import { Tape } from './tape.ts';
 
-/** How often it checks that it has links to all nodes. */
+/** How often the attacker checks that it has links to all nodes. */
 const LINKED_EVERY_MS = 100;
 
-/** A message that it sends to every node, over and over. */
+/** A message that the attacker sends repeatedly to every node. */
 export interface Flood {
   readonly what: string;
   readonly perSecond: number;
@@ -44,13 +44,13 @@ export class RogueNode {
   readonly context: WireContext;
   readonly pen: Pen;
   readonly links: ProvenLinks;
-  /** The frames that it received. */
+  /** The frames that the attacker has received. */
   readonly tape: Tape = new Tape();
-  /** The highest term that it heard of. `head` is the newest entry of that term. */
+  /** The highest term that the attacker has seen. `head` is the newest entry of that term. */
   term = 1 as Term;
   head: Position;
 
-  /** `heard` is called with every frame that it receives. */
+  /** `heard` is called with every received frame. */
   constructor(outside: Outside, id: NodeId, secretKey: Uint8Array, heard?: Heard) {
     const { genesis } = outside;
     this.id = id;
@@ -98,14 +98,14 @@ export class RogueNode {
     return { kind, epoch: FIRST_EPOCH, term: this.term, accepted, prepared: NONE, ...more };
   }
 
-  /** An index above the newest entry that it heard of. */
+  /** An index above the newest entry that the attacker has seen. */
   above(distance: number): LogIndex {
     return (this.head.index + distance) as LogIndex;
   }
 
   /**
-   * Keeps links to all running nodes, as members do, and floods these from the beginning of the attack to its end. The
-   * links stay until the process ends, as those of a member that only stopped attacking.
+   * Keeps links to all running nodes, as members do, and floods them for the duration of the attack. The links stay
+   * open until the process ends, as if a member had merely stopped attacking.
    */
   async flood(...floods: readonly Flood[]): Promise<void> {
     const { begun, stop, did } = this.outside;

@@ -46,7 +46,7 @@ export async function paced(
   await Promise.all(running);
 }
 
-/** The same for one node after another. `turn` counts how often `act` has been called for each of them. */
+/** Like `runAtRate`, but targets the nodes in round-robin order. `turn` counts the calls for each node. */
 export function inTurn(
   outside: Outside,
   pace: Pace,
@@ -68,12 +68,12 @@ export function targetsOf({
     .filter(({ node }) => !memberKeys.has(node));
 }
 
-/** Waits until the time or the attack is over. */
+/** Resolves after `ms`, or when the attack is over. */
 export async function rest(stop: AbortSignal, ms: number): Promise<void> {
   await sleep(ms, undefined, { signal: stop, ref: false }).catch(() => undefined);
 }
 
-/** One of many addresses, none of them an honest node's. On Linux, all of 127.0.0.0/8 is this machine. */
+/** One of many source addresses that no honest node uses. On Linux, all of 127.0.0.0/8 is loopback. */
 export function crowdAddress(number: number): string {
   return process.platform === 'linux' ? `127.66.0.${number % CROWD}` : ATTACKERS_ADDRESS;
 }

@@ -10,7 +10,7 @@ export interface PeerFrame {
   readonly frame: Uint8Array;
 }
 
-/** A node that believed one of these would serve the log, follow a new leader, or count a vote. */
+/** A node that accepted one of these frames would serve the log, follow a new leader, or count a vote. */
 export function peerFrames(me: RogueNode): readonly PeerFrame[] {
   const { genesis, protocol } = me.outside;
   const { head } = me;

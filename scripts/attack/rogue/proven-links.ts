@@ -1,4 +1,4 @@
-/** Links that the attacker proves with a stolen key: one to each running node, and more on demand. */
+/** Links that the attacker authenticates with a stolen key: one to each running node, and more on demand. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { Outside } from '../attack.ts';
 import { fateOf, introduce } from './handshake.ts';
@@ -44,7 +44,7 @@ export class ProvenLinks implements AsyncDisposable {
     return null;
   }
 
-  /** The link to each node, if it is open after an attempt at every node. */
+  /** Tries to connect to every node, and returns the links that are open. */
   async all(): Promise<readonly RawLink[]> {
     const made = await Promise.all(targetsOf(this.#outside).map((target) => this.to(target)));
     return made.filter((link) => link !== null);

@@ -7,15 +7,15 @@ import type { Outcome } from './handshake.ts';
 import { RawLink } from './link.ts';
 import type { Target } from './pace.ts';
 
-/** How long to listen on a link that the node refused. Nothing may arrive any more. */
+/** How long to listen on a link after the node has refused it. No data may arrive in that time. */
 const AFTERWARDS_MS = 200;
 const CONNECT_MS = 3_000;
 /** The most open connections to all nodes together. Beyond that, the oldest one is closed. */
 const HELD_MAX = 4_000;
 
 /**
- * Makes a handshake without a right to enter, and listens afterwards. `what` names the attempt in the report, and
- * `from` is the attacker's address.
+ * Attempts an unauthorised handshake, and reports if the node accepts it or sends data. `what` names the attempt in the
+ * report, and `from` is the attacker's address.
  */
 export async function intrude(
   witness: Witness,
@@ -38,7 +38,7 @@ export async function intrude(
   witness.did(`${what}: ${fateOf(outcome)}`);
 }
 
-/** TCP connections, which stay open as long as the nodes let them. Disposing of this closes all of them. */
+/** Holds TCP connections open for as long as the nodes allow. Disposal closes them all. */
 export class Sockets implements Disposable {
   readonly #witness: Pick<Witness, 'did' | 'say'>;
   readonly #held = new Set<Socket>();

@@ -7,9 +7,8 @@ import { Door } from './door.ts';
 import { isHandshake } from './handshake.ts';
 import { RawLink } from './link.ts';
 
-/** One link that passes through the attacker. */
 export interface Passage {
-  /** The node that the dialing end claims to be, once it has said so; null for a client. */
+  /** The node that the dialling end claims to be; null before its Hello, and for a client. */
   peer: NodeId | null;
   /** Sends a frame to the node, or back to its caller. */
   readonly say: (direction: Direction, frame: Uint8Array) => void;
@@ -21,7 +20,7 @@ export type Direction = 'to' | 'back';
 export interface TapDeps {
   /** The real address of the node, read again for each link. */
   readonly node: () => string;
-  /** The frames that continue in place of one frame. */
+  /** Returns the frames to forward instead of this one. */
   readonly pass: (
     passage: Passage,
     direction: Direction,

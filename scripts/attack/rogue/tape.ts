@@ -9,7 +9,7 @@ export interface Taped {
 }
 
 /**
- * For each kind of frame, the tape keeps the first ones, which become stale, and the newest ones. It keeps no large
+ * For each kind of frame, the recorder keeps the first ones, which become stale, and the newest ones. It keeps no large
  * frames.
  */
 const FIRST = 16;
@@ -31,7 +31,7 @@ export class Tape {
     }
   }
 
-  /** A random frame, with equal chances for every kind; null if nothing was recorded. */
+  /** A random frame, with the same probability for every kind; null if nothing was recorded. */
   draw(random: Random): Taped | null {
     const kinds = [...this.#kinds.values()];
     if (kinds.length === 0) return null;

@@ -8,7 +8,7 @@ import type { RogueReport, Witness } from '../attack.ts';
 const KINDS_MAX = 40;
 /** The parts that differ between lines of one kind: hashes, numbers, and ids of nodes. */
 const VARYING = /\b[0-9a-f]{8,}\b|\d+/gu;
-/** The speaker at the start of a line. Lines of different speakers are counted separately. */
+/** The node name at the start of a line. Lines of different nodes are counted separately. */
 const SPEAKER = /^\w+: /u;
 
 interface Kind {
