@@ -79,7 +79,7 @@ test('a damaged block is found through a compressed index', async () => {
 test('a table with a damaged index is set aside, and the log is repaired', async () => {
   const table = await makeTable(3);
   change(table, -60, 0x55);
-  await isolateDamage(dirname(table), basename(table));
+  writeFileSync(join(dirname(table), 'UNCLOSED'), '..');
   expect(await keys()).toEqual([]);
   expect(existsSync(join(dirname(table), 'DAMAGE'))).toBe(true);
 });
