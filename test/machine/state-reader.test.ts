@@ -73,7 +73,7 @@ test.each(Object.keys(ASKED))(
   },
 );
 
-test('queries of one state get the same position, and those of the next state another one', async () => {
+test('queries of one state get the same snapshot token, and those of the next state another one', async () => {
   const [state] = await twoStates();
   const reader = new StateReader(state, { id: ALICE, role: 'reader' });
   const ask = (index: number): unknown => reader.ask((_, moment) => moment, index);

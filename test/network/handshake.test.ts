@@ -38,7 +38,7 @@ describe('L1: a handshake', () => {
   ])('L1: with %s', (_, dials, accepts, outcome) => {
     const { said, ours, theirs } = shake(dialer(dials), acceptor(accepts));
     expect(ours.type === 'failed' ? ours.reason : ours.type).toContain(outcome);
-    // An end that is refused for its name has not received a signature before.
+    // An end that is refused for its name is rejected right after its Hello.
     if (theirs.type === 'rejected' && theirs.reject.code !== 'signature')
       expect(said).toEqual(['hello', '  reject']);
   });

@@ -83,7 +83,7 @@ test('R1: no node confirms a command that was not in the request', async () => {
   }
 });
 
-test('R1: the question is about the session that its nonce begins with', async () => {
+test('R1: the query is about the session that its nonce begins with', async () => {
   const session = '5e'.repeat(8);
   const ofProcess = requestOf(cluster, { first: 5n, session });
   const lookup = known(SECOND!.header.index);
@@ -99,7 +99,7 @@ describe('R2: a process that wants receipts', () => {
   const OTHER = 'fedcba9876543210';
   const request = requestOf(cluster, { session: SESSION });
 
-  /** The node's message about an entry with this request: the answer to R1's question, or a usual reply. */
+  /** The node's message about an entry with this request: the answer to R1's query, or an ordinary reply. */
   async function told(some: ClientRequest, adapt?: (rig: Rig) => void) {
     const rig = await ask(askFor('receipt'), new Rig(), sessionNonce(SESSION));
     rig.links.toClients.length = 0;
@@ -126,11 +126,11 @@ describe('R2: a process that wants receipts', () => {
       'for a request with several commands',
       requestOf(cluster, { session: SESSION }, [utf8('a'), utf8('b')]),
     ],
-  ])('gets a usual reply %s', async (_, some) => {
+  ])('gets an ordinary reply %s', async (_, some) => {
     expect((await told(some)).message.kind).toBe('client-reply');
   });
 
-  test('gets a usual reply if another entry has executed the request', async () => {
+  test('gets an ordinary reply if another entry has executed the request', async () => {
     const { message } = await told(request, (rig) => void (rig.machine.executedIn = 1));
     expect(message.kind).toBe('client-reply');
   });

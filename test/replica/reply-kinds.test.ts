@@ -1,4 +1,4 @@
-/** C7, C10, R2: tests how long a node remembers which kinds of replies processes want, and what they mean. */
+/** C7, C10, R2: tests how long a node remembers the reply modes of processes, and what each mode means. */
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { ReplyKinds } from '../../src/replica/reply-kinds.ts';
@@ -8,7 +8,7 @@ import { alice } from './harness.ts';
 const requestIn = (session: string) =>
   ({ statement: { client: alice.id, session } }) as ClientRequest;
 
-test('a process that repeats its wish is not forgotten in favour of ended ones', () => {
+test('a process that repeats its reply mode is not forgotten in favour of ended ones', () => {
   const kinds = new ReplyKinds();
   for (let i = 0; i < 2 * limits.connectionsPerClientMax; i++) {
     kinds.set(alice.id, 'lives on', 'receipt');
@@ -24,7 +24,7 @@ test.each([
   ['shared', 'shared', 'shared'],
   ['early', 'early', 'early'],
 ] as const)(
-  'C10: to a process that wants "%s" replies, an entry with few requests gets %s ones, and a crowded one %s ones',
+  'C10: in the reply mode "%s", an entry with few requests gets %s replies, and one with many gets %s ones',
   (wish, few, many) => {
     const kinds = new ReplyKinds();
     kinds.set(alice.id, 'a', wish);

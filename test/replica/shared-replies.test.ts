@@ -47,7 +47,7 @@ async function repliesTo(rig: Rig, ...entries: readonly Entry[]): Promise<readon
 
 const times = (count: number, kind: string) => Array.from({ length: count }, () => kind);
 
-describe('C10: the requests of a crowded entry', () => {
+describe('C10: the requests of an entry with many clients', () => {
   test('C10: get their results under one signature', async ({ rig }) => {
     await wanting(rig, 'early-shared');
     expect(await repliesTo(rig, first, crowded)).toEqual(
@@ -57,7 +57,7 @@ describe('C10: the requests of a crowded entry', () => {
     expect(new Set(signatures).size).toBe(1);
   });
 
-  test('C10: get nothing from a spared voter, unless their client has asked it', async ({
+  test('C10: get nothing from a voter that their client did not choose, unless the client has asked it', async ({
     rig,
   }) => {
     await wanting(rig, 'early-spared');
@@ -97,7 +97,7 @@ test('C10: a few requests get early replies from all voters', async ({ rig }) =>
   );
 });
 
-test('C10: to programs of earlier releases with the same key, it is an answer to somebody else', async ({
+test('C10: programs of earlier releases with the same key treat a shared reply as an answer to another request', async ({
   rig,
 }) => {
   await wanting(rig, 'early-shared');

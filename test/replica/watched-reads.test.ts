@@ -1,4 +1,4 @@
-/** C9: tests what a voter tells clients that watch keys. */
+/** C9: tests how a voter notifies clients that watch keys. */
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { compareBytes, concatBytes, prefixRange, utf8 } from '../../src/base/bytes.ts';
@@ -84,7 +84,7 @@ async function settled(): Promise<void> {
   for (let turns = 0; turns < 20; turns++) await Promise.resolve();
 }
 
-test('C9: a voter tells a client once when an answer differs from the one that the client has', async () => {
+test('C9: a voter notifies a client once when an answer differs from the one that the client has', async () => {
   const voter = new Voter();
   await voter.ask({ a: 'a,1', 'p/': '' });
   expect(voter.told).toEqual([]);
@@ -96,7 +96,7 @@ test('C9: a voter tells a client once when an answer differs from the one that t
   expect(voter.told.at(-1)).toEqual([0]);
 });
 
-test('C9: writes to other keys, and those that restore the same answer, cost or tell nothing', async () => {
+test('C9: writes to other keys cost nothing, and those that restore the same answer cause no notification', async () => {
   const voter = new Voter();
   await voter.ask({ a: 'a,1', 'p/': '' });
   const before = voter.queries.length;
@@ -118,7 +118,7 @@ test('C9: a voter that is behind the answer of the client waits until it has app
   expect(voter.told).toEqual([[0]]);
 });
 
-test('C9: a renewed question costs no reads, and misses no change', async () => {
+test('C9: a renewed subscription costs no reads, and misses no change', async () => {
   const voter = new Voter();
   await voter.ask({ a: 'a,1', 'p/': '' });
   await voter.ask({ a: 'a,1', 'p/': '' }, 1, 'renewed');
@@ -131,18 +131,18 @@ test('C9: a renewed question costs no reads, and misses no change', async () => 
   expect(voter.told).toEqual([[0]]);
   await voter.ask({ a: 'a,1' }, 1, 'renewed again');
   await voter.write('a', '2');
-  // Both questions that still wait.
+  // The voter notifies both subscriptions that still wait.
   expect(voter.told).toEqual([[0], [0], [0]]);
 });
 
-test('C9: the question of another client, which may have other rights, saves no read', async () => {
+test('C9: the subscription of another client, which may have other rights, saves no read', async () => {
   const voter = new Voter();
   await voter.ask({ a: 'a,1' });
   await voter.ask({ a: 'a,1' }, 1, 'n', 'another client');
   expect(voter.queries).toHaveLength(2);
 });
 
-test('X3: a voter tells when a value of the answer expires, also when nobody writes', async () => {
+test('X3: a voter notifies when a value of the answer expires, also when nobody writes', async () => {
   const voter = new Voter();
   voter.expiresMs = 300;
   await voter.ask({ a: 'a,1' });
@@ -157,7 +157,7 @@ test('X3: a voter tells when a value of the answer expires, also when nobody wri
   expect(voter.told).toEqual([[0]]);
 });
 
-test('X3: a voter tells of it although the question was renewed since it looked', async () => {
+test('X3: a voter notifies of an expiry although the subscription was renewed since its last read', async () => {
   const voter = new Voter();
   voter.expiresMs = 1.5 * limits.watchedMs;
   await voter.ask({ a: 'a,1' });
@@ -173,7 +173,7 @@ test('X3: a voter tells of it although the question was renewed since it looked'
   expect(voter.told).toEqual([[0], [0]]);
 });
 
-test('C9: a client with too many reads hears of a change later', async () => {
+test('C9: a client with too many reads is notified of a change later', async () => {
   const voter = new Voter();
   await voter.ask({ a: 'a,1' });
   voter.hasRoom = false;
@@ -184,14 +184,14 @@ test('C9: a client with too many reads hears of a change later', async () => {
   expect(voter.told).toEqual([[0]]);
 });
 
-test('C9: a question whose answers have all changed takes no room', async () => {
+test('C9: a subscription whose answers have all changed uses no capacity', async () => {
   const voter = new Voter();
   for (let at = 0; at < 2 * limits.watchQuestionsPerClientMax; at++)
     await voter.ask({ a: 'an old answer' }, 1, `n${at}`);
   expect(voter.told).not.toContainEqual([]);
 });
 
-test('C9: questions end after a while, and beyond the limit a voter says that it cannot tell', async () => {
+test('C9: subscriptions expire, and beyond the limit a voter reports that it cannot watch', async () => {
   const voter = new Voter();
   for (let at = 0; at < limits.watchQuestionsPerClientMax; at++)
     await voter.ask({ a: 'a,1' }, 1, `n${at}`);
@@ -204,7 +204,7 @@ test('C9: questions end after a while, and beyond the limit a voter says that it
   expect(voter.told).toEqual([[]]);
 });
 
-test('C9: a client that repeats its question hears again what has changed', async () => {
+test('C9: a client that repeats its subscription is notified again of what has changed', async () => {
   const voter = new Voter();
   const seen = { a: 'a,1', 'p/': '' };
   await voter.ask(seen);
@@ -213,7 +213,7 @@ test('C9: a client that repeats its question hears again what has changed', asyn
   expect(voter.told).toEqual([[1], [1]]);
 });
 
-test('C9: a repeated question ends in time, although reads for its first copy were still under way', async () => {
+test('C9: a repeated subscription expires in time, although reads for its first copy were still in flight', async () => {
   const voter = new Voter();
   const { query } = voter.machine;
   let answer = (): void => undefined;
@@ -235,7 +235,7 @@ test('C9: a repeated question ends in time, although reads for its first copy we
   expect(voter.told).toEqual([]);
 });
 
-test('C9: a voter looks again after each write in a range, and prefixes cost no search', async () => {
+test('C9: a voter reads again after each write in a range, and prefixes cost no search', async () => {
   const byte = fc.constantFrom(0, 1, 0xfe, 0xff);
   const key = fc.array(byte, { maxLength: 3 });
   await fc.assert(

@@ -41,7 +41,7 @@ describe('L2: in one turn of the event loop', () => {
   });
 });
 
-describe('room: the node refuses messages that no honest node sends', () => {
+describe('the node refuses messages that are larger than any honest node sends', () => {
   const reasonOf = (message: PeerMessage): string => {
     const decoded = decodePeerMessage(frameOf(message), cluster.context);
     return decoded.ok ? 'ok' : decoded.reason;
@@ -109,7 +109,8 @@ describe('L2: in a second', () => {
   test('Responses are free while the log grows, however fast it does', async ({
     counting: { library, rig },
   }) => {
-    // No time passes. The node reads two Responses for each voter and entry at once, far more than an account allows.
+    // No time passes. The node reads two Responses for each voter and entry at once, far more than a peer's rate limit
+    // allows.
     const entries = Math.ceil(limits.peerWasteUsMax / WORK_US.signature);
     for (let index = 1; index <= entries; index++) {
       rig.core.certifiedIndex = index as LogIndex;

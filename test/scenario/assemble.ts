@@ -51,7 +51,7 @@ export function assembleBundle(world: World, term: Term, base: Base): VoteBundle
   return { votes: quorumOf(world, given, statement, `votes in term ${term}`) };
 }
 
-/** S2: assembles a suspicion certificate from the Suspects that want this term or a later one. */
+/** S2: assembles a suspicion certificate from the Suspects that ask for this term or a later one. */
 export function assembleSuspicion(world: World, term: Term): SuspicionCertificate {
   const given = world.book.suspects.filter(({ statement }) => statement.wanted >= term);
   const own = { kind: 'suspect', epoch: EPOCH, wanted: term, reason: 'silent' } as const;

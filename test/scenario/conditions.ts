@@ -25,7 +25,7 @@ const CONDITIONS: Readonly<Record<string, (words: Words) => OfNode>> = {
     const term = words.term();
     return ({ core }, world) => core.basicStatus().term === term(world);
   },
-  /** The node has signed that it wants this term. */
+  /** The node has signed a request for this term. */
   wants: (words) => {
     const term = words.term();
     return ({ id, core }, world) =>
@@ -62,7 +62,7 @@ const CONDITIONS: Readonly<Record<string, (words: Words) => OfNode>> = {
   },
 };
 
-/** No node holds an entry that does not exist yet. But in a line with `not` it must exist. */
+/** An entry that does not exist yet is held by no node. In a line with `not`, however, the entry must exist. */
 function standing(words: Words, phase: 'accepted' | 'prepared'): OfNode {
   const name = words.word('an entry');
   return ({ core }, { book }, not) =>

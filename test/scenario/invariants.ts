@@ -1,4 +1,4 @@
-/** The invariants, which must hold whatever the traitors do. The simulator's checkers throw a `Violation`. */
+/** The invariants, which must hold whatever the traitors do. The simulator's checkers throw an `InvariantViolation`. */
 import type { Effect } from '../../src/consensus/core.ts';
 import { candidateOrder } from '../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';

@@ -2,13 +2,13 @@
  * The language of scenarios: one verb per line, `#` begins a comment. What it says of the cluster is explained here, what
  * traitors do in `traitors.ts`, what can be asked of nodes in `conditions.ts`, and kinds of messages in `selection.ts`.
  *
- * - The lines below a command that begin with four spaces say what came of it. They are no part of the script: the test
+ * - The lines below a command that begin with four spaces show its outcome. They are not part of the script: the test
  *   writes and compares them.
  * - Entries are named by index and term: `3/1`, and `3/1b` for a second one with the same index and term. The first is
  *   `genesis`, the most recent one `newest`. The script names requests, certificates, and the entries that traitors make.
  * - A term is a number, `now` (the highest of any honest node), or `now+1`.
  * - Where a line may end in `to n2 n3`, it means all other nodes without it.
- * - A file begins with its story in a comment, the mutants that it breaks (`breaks: no-rotation`) and the number of
+ * - A file begins with a description in a comment, the mutants that it breaks (`breaks: no-rotation`) and the number of
  *   `nodes` and `standbys`, and ends with `live`. With the mutant some line must fail, and without it none.
  */
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
@@ -50,7 +50,7 @@ export interface Scenario {
   readonly lines: readonly Line[];
 }
 
-/** Begins a line with the outcome of the command above it. */
+/** The indentation of a line that shows the outcome of the command above it. */
 export const OUTCOME = '    ';
 
 type Act = (world: World) => void;
@@ -84,7 +84,7 @@ const VERBS: Readonly<Record<string, (words: Words) => Act>> = {
     const what = readSelection(words);
     return (world) => void world.drop(what);
   },
-  /** `block response`: the same, now and until `heal`. */
+  /** `block response`: these messages are lost, now and until `heal`. */
   block: (words) => {
     const what = readSelection(words);
     return (world) => world.block(what);
@@ -100,7 +100,7 @@ const VERBS: Readonly<Record<string, (words: Words) => Act>> = {
     return (world) => world.partition(...sides);
   },
   /**
-   * `heal`: restores the network, with new links in place of those that were cut. The file does not show repeated
+   * `heal`: restores the network, and replaces the links that were cut by new ones. The file does not show repeated
    * messages.
    */
   heal: () => (world) => {
@@ -146,9 +146,9 @@ const VERBS: Readonly<Record<string, (words: Words) => Act>> = {
     return (world) => world.until(condition);
   },
   /**
-   * `live within 3000`: the network is whole, all nodes are up, and clients send their requests to all nodes again,
-   * with a new one. All honest nodes must execute all of them in time. The default is the time that f traitors in a row
-   * can waste.
+   * `live within 3000`: the network heals, all nodes are up, and clients send their requests and a new one to all
+   * nodes. All honest nodes must execute all of them in time. The default is the time that f traitors in a row can
+   * waste.
    */
   live: (words) => {
     const withinMs = words.take('within') ? words.number('milliseconds') : null;

@@ -1,4 +1,4 @@
-/** The end of every scenario: the network is whole, and all clients' requests must be executed. */
+/** The end of every scenario: the network heals, and all clients' requests must be executed. */
 import { limits } from '../../src/base/limits.ts';
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
 import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
@@ -7,7 +7,7 @@ import type { World } from './world.ts';
 
 /**
  * Connects and starts all nodes, and lets all disks write. Clients send their requests to all nodes (C4), and one of
- * them sends a new one. All honest nodes must execute them in time, while the traitors go on.
+ * them sends a new one. All honest nodes must execute them in time, while the traitors keep acting.
  */
 export function live(world: World, withinMs: number | null): void {
   world.loud = false;
@@ -35,8 +35,8 @@ export function live(world: World, withinMs: number | null): void {
 }
 
 /**
- * The time for the present term, those of f traitors in a row, one that fails because not all nodes are in it yet, and
- * one that serves. Each takes at most twice the longer timeout, which doubles from term to term (S3).
+ * The time for the present term, the terms of f traitors in a row, one term that fails because not all nodes are in it
+ * yet, and one that succeeds. Each takes at most twice the longer timeout, which doubles from term to term (S3).
  */
 function patienceMs({ honestNodes, ids, configuration }: World): number {
   const { electionTimeoutMs, requestTimeoutMs } = configuration.parameters;

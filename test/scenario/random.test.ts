@@ -1,6 +1,6 @@
 /**
- * Runs random scripts: no invariant may break, and all must end in liveness. A failure prints the shortest script that
- * still fails.
+ * Runs random scripts: no invariant may be violated, and each must pass its liveness check. A failure prints the
+ * shortest script that still fails.
  *
  * @module-tag long
  */

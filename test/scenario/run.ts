@@ -12,9 +12,9 @@ import { World } from './world.ts';
 const NEWS_MAX = 40;
 
 /**
- * Runs a script, and returns it with what happened below each line, as it stands in the file. Throws a `Violation` if an
- * invariant or an `assert` does not hold, or the cluster does not live; a `ScriptError` if the script is wrong. Both name
- * file and line.
+ * Runs a script, and returns it with the outcome below each line, in the format of the file. Throws an
+ * `InvariantViolation` if an invariant, an `assert` or the liveness check fails, and a `ScriptError` if the script is
+ * wrong. Both name file and line.
  */
 export function runScenario(text: string, name: string): string {
   const scenario = parseScenario(text, name);

@@ -66,7 +66,7 @@ test.each([
   },
 );
 
-test('a scenario begins with its nodes, has at most f traitors, and ends in liveness', () => {
+test('a scenario begins with its nodes, has at most f traitors, and ends with a liveness check', () => {
   const parse =
     (...lines: readonly string[]) =>
     () =>

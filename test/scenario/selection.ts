@@ -20,7 +20,7 @@ export const KINDS = {
   ready: 'ready',
 } as const satisfies Readonly<Record<string, PeerMessage['kind']>>;
 
-/** `append vote from n1 n2`. */
+/** Parses a selection without receivers, such as `append vote from n1 n2`. */
 export function readMessages(words: Words): Filter {
   const kinds: PeerMessage['kind'][] = [];
   while (words.next !== undefined && words.next !== 'from' && words.next !== 'to') {
@@ -33,7 +33,7 @@ export function readMessages(words: Words): Filter {
     (senders === 'all' || senders.includes(from));
 }
 
-/** `append vote from n1 n2 to n3`. */
+/** Parses a selection such as `append vote from n1 n2 to n3`. */
 export function readSelection(words: Words): Filter {
   const isMeant = readMessages(words);
   const receivers = words.to();

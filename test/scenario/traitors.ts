@@ -205,11 +205,11 @@ const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
       send(world, by, to, newest.message);
     };
   },
-  /** `n1 rests`: ends everything that the traitor repeats. */
+  /** `n1 rests`: stops all actions that the traitor repeats. */
   rests: () => (world, by) => world.rest(by),
 };
 
-/** `n4 suspects 2`. */
+/** Parses a traitor's line, such as `n4 suspects 2`. */
 export function readDeed(words: Words): { readonly by: NodeId; readonly deed: Deed } {
   const by = words.node();
   return { by, deed: DEEDS[words.oneOf(Object.keys(DEEDS), "a traitor's verb")]!(words) };
@@ -223,7 +223,7 @@ function withCertificate(words: Words): string | null {
   return words.take('with') ? words.word('a certificate') : null;
 }
 
-/** `with C`. */
+/** Parses `with C`. */
 function readCommit(words: Words): (world: World) => CommitCertificate | null {
   const name = withCertificate(words);
   return ({ book }) => (name === null ? null : commitOf(book.certificate(name)));
@@ -234,7 +234,7 @@ function commitOf(certificate: Certificate): CommitCertificate {
   throw new Impossible('expected a commit certificate');
 }
 
-/** `B after A`: the entries above A, up to B; B alone without `after`. */
+/** Parses `B after A`: the entries above A, up to B; B alone without `after`. */
 function readRange(words: Words) {
   const name = words.word('an entry');
   const after = words.take('after') ? words.word('an entry') : null;
@@ -245,7 +245,7 @@ function readRange(words: Words) {
   };
 }
 
-/** `2 on genesis to n1`. */
+/** Parses `2 on genesis to n1`. */
 function readElection(words: Words, before: 'on' | 'with') {
   const term = words.term();
   words.need(before);

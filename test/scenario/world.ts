@@ -49,7 +49,7 @@ export class World extends SignedCores {
   readonly book: Book;
   /** The events since the printer last took them. */
   readonly events: Event[] = [];
-  /** Whether every message is an event. It is not while time passes. */
+  /** Whether every message is recorded as an event. It is false while time passes. */
   loud = true;
   readonly #invariants: Invariants;
   readonly #traitors: readonly NodeId[];
@@ -92,14 +92,14 @@ export class World extends SignedCores {
     return this.honestIds.map((id) => this.honest(id));
   }
 
-  /** A node with a core: an honest one, or a traitor that has not turned yet. */
+  /** A node with a core: an honest one, or one that only later becomes a traitor. */
   honest(id: NodeId): TestNode {
     const node = this.nodes.find((one) => one.id === id);
     if (node === undefined) throw new ScriptError(`${id} is a traitor: only its own verbs move it`);
     return node;
   }
 
-  /** The traitors that have turned. */
+  /** The nodes that have become traitors so far. */
   get turned(): readonly NodeId[] {
     return this.keys.nodes.filter((id) => this.nodes.every((node) => node.id !== id));
   }

@@ -20,7 +20,7 @@ const start = (cluster: string): Promise<RunningNode> =>
 
 beforeAll(async () => {
   stage = await Stage.make(1);
-  // Each start leaves a table.
+  // Each start flushes the journal into a new table.
   for (const key of KEYS) {
     await using _ = await start('old');
     await using client = openClient(await readCluster(stage.path('old')));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { openEtcdApi } from '../../src/server/etcd/api.ts';
 
-test('the etcd API says which client the cluster must list before programs can connect', async () => {
+test('the etcd API says which client the cluster must list before etcd clients can connect', async () => {
   const codes: string[] = [];
   const parts = {
     epochs: { configuration: { clients: [{ name: 'n2' }] } },

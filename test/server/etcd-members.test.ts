@@ -13,14 +13,14 @@ const LOOPBACK = { address: '127.0.0.1:7102', isHere: true };
 const IPV6 = { address: '[fd00::2]:7101', isHere: false };
 
 test.each([
-  // A program on this machine, without a certificate.
+  // A client on this host, without a certificate.
   [plain, HERE, ['127.0.0.1:2380'], ['http://127.0.0.1:2380']],
   [plain, HERE, ['localhost:2380', '[::1]:2380'], ['http://localhost:2380', 'http://[::1]:2380']],
   [plain, HERE, ['10.0.0.1:2379', '127.0.0.1:2380'], ['http://127.0.0.1:2380']],
   [plain, LOOPBACK, ['127.0.0.1:2380'], ['http://127.0.0.1:2380']],
   [plain, ELSEWHERE, ['127.0.0.1:2379'], []],
   [plain, ELSEWHERE, ['10.0.0.2:2379', '0.0.0.0:2380'], []],
-  // A program with a certificate, on any machine.
+  // A client with a certificate, on any host.
   [secure, ELSEWHERE, ['10.0.0.2:2379', '127.0.0.1:2379'], ['https://10.0.0.2:2379']],
   [secure, ELSEWHERE, ['0.0.0.0:2379'], ['https://10.0.0.2:2379']],
   [secure, ELSEWHERE, ['[::]:2379'], ['https://10.0.0.2:2379']],
@@ -33,7 +33,7 @@ test.each([
   // A lying node may send invalid addresses, or an empty one.
   [plain, HERE, ['127.0.0.1', 'http://127.0.0.1:1', '127.0.0.1:99999', ''], []],
   [plain, HERE, [], []],
-])('for a program that reached %o, the URLs of %o at %j are %j', (reached, node, etcd, urls) => {
+])('for a client that reached %o, the URLs of %o at %j are %j', (reached, node, etcd, urls) => {
   expect(clientUrlsOf({ ...node, etcd }, reached)).toEqual(urls);
 });
 

@@ -38,7 +38,7 @@ test.each([
   ['n2', ['n2'], null],
   ['n1', ['n2'], null],
   [null, ['n2', 'n3', 'n4'], null],
-])('a node that follows %s and hears %j has the leader %s', (leader, heard, known) => {
+])('a node that follows %s and has links to %j reports the leader %s', (leader, heard, known) => {
   expect(statusOf(leader, heard).leader).toBe(known);
 });
 

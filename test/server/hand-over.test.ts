@@ -4,7 +4,7 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { HostStatus } from '../../src/replica/status.ts';
 import { handOver } from '../../src/server/hand-over.ts';
 
-/** n5 leads term 7, and has links to these nodes. Returns how often it looked for the end of the term. */
+/** n5 leads term 7, and has links to these nodes. Returns how often it polled for the end of the term. */
 async function looksWith(linked: readonly string[], voters: readonly string[]): Promise<number> {
   let looks = 0;
   const status = (): HostStatus => {
@@ -17,7 +17,7 @@ async function looksWith(linked: readonly string[], voters: readonly string[]): 
   return looks;
 }
 
-test('a leader that stops waits for the next one, as long as a quorum of the present voters is there', async () => {
+test('a leader that stops waits for the next one, as long as a quorum of the present voters is connected', async () => {
   const voters = ['n5', 'n6', 'n7', 'n8'];
   expect(await looksWith(['n6', 'n7'], voters)).toBe(6);
   expect(await looksWith(['n6'], voters)).toBe(2);

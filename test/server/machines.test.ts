@@ -1,4 +1,4 @@
-/** Tests machines of programs on real nodes, in memory and with data directories. */
+/** Tests users' state machines on real nodes, in memory and with data directories. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fromUtf8 } from '../../src/base/bytes.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
@@ -86,7 +86,7 @@ describe('a machine on four nodes in memory', () => {
     await expect(reader.propose('visits')).rejects.toMatchObject({ code: 'forbidden' });
   });
 
-  test('rejects with its own code, logs a failure on every node, and goes on', async () => {
+  test('rejects with its own code, logs a failure on every node, and continues', async () => {
     await expect(client.propose('full')).rejects.toMatchObject({
       code: 'rejected',
       outcome: 'not-applied',
@@ -112,14 +112,14 @@ describe('a machine on four nodes in memory', () => {
     await expect(failure).rejects.toThrow(call);
   });
 
-  test('A2: goes on after an error in a promise that it did not await, and every node logs it', async () => {
+  test('A2: continues after an error in a promise that it did not await, and every node logs it', async () => {
     expect(text((await client.propose('forgets')).result)).toBe('1');
     await expect
       .poll(() => lines.join('\n'))
       .toMatch(/warn unawaited-error: counter-1: .*: a bug/u);
   });
 
-  test('tells clients of another machine that they are wrong here', async () => {
+  test('returns an error to clients that expect another state machine', async () => {
     await expect(client.put('a', '1')).rejects.toThrow('knows no such command');
     await expect(client.get('a', { consistency: 'local' })).rejects.toThrow('no such query');
   });
@@ -168,7 +168,7 @@ test('a test log shows an error of a machine once, not for each node', () => {
 });
 
 describe('a program and the node that it runs', () => {
-  test('reads its own state, and is told of its progress', async () => {
+  test('reads its own state, and is notified of its progress', async () => {
     await using cluster = await startTestCluster({ machine: counter });
     const [node] = cluster.nodes as [RunningNode];
     const told: Progress[] = [];

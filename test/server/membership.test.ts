@@ -32,18 +32,18 @@ const without: Partial<Configuration> = {
 const why = (epochs: Epochs, settled: number | null): string | null =>
   whyRemoved({ ...own, epochs, settled: () => settled as Epoch | null });
 
-test('it names the administrator who removed it, and the epoch', () => {
+test('a removed node names the administrator who removed it, and the epoch', () => {
   expect(why(follow({}, without, {}, without), 4)).toBe(`${self} was removed in epoch 4 by carol`);
   expect(why(follow({}, {}), 2)).toBeNull();
 });
 
-test('G9: authors of the change to a standby are the voters that did not hear the dead node', () => {
+test('G9: the authors of a replacement by a standby are the voters that reported the dead node as silent', () => {
   const reason = { type: 'dead', silent: [{ statement: { node: 'n2' } }] };
   const entry = { content: { kind: 'configuration', reason } } as unknown as Entry;
   expect(authorsOf(entry, follow())).toBe('the voters, who heard nothing from n2');
 });
 
-test('it counts as a member until an entry is committed in the epoch that does not list it', () => {
+test('a node counts as a member until an entry is committed in the epoch that does not list it', () => {
   const epochs = follow({}, without);
   expect(why(epochs, null)).toBeNull();
   expect(why(epochs, 1)).toBeNull();
@@ -60,7 +60,7 @@ test('a node with the same name and another key is not a member', () => {
   expect(whyRemoved({ self: self!, keys, epochs, settled: () => 1 as Epoch })).toMatch(/removed/u);
 });
 
-test('its next key takes the place of the present one in the epoch that lists it', async () => {
+test("a node's next key replaces the present one in the epoch that lists it", async () => {
   const keys = new SimKeys(0, testSecretKey(0));
   const [present, next] = [keys.present, keys.next];
   await settleKey({ self: self!, keys }, cluster.genesis);

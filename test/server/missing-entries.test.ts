@@ -43,7 +43,7 @@ const honest =
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** The questions to peers and the entries found, in order. */
+/** The queries to peers and the entries found, in order. */
 async function find(
   peers: readonly Peer[],
 ): Promise<{ readonly asked: readonly NodeId[]; readonly stored: readonly Entry[] }> {
@@ -97,7 +97,7 @@ test.each([
   expect((await find([peer])).stored).toEqual(wanted);
 });
 
-test('a lying peer costs only one question', async () => {
+test('a lying peer costs only one query', async () => {
   const forged = siblingOn(item(entries, 3), 70n);
   const { stored, asked } = await find([
     () => ({ entries: [forged, siblingOn(forged, 71n)] }),
@@ -141,12 +141,12 @@ async function answerOf(from: number, to: number, isListed = true): Promise<Entr
   return decoded?.ok === true && decoded.value.kind === 'entries' ? decoded.value.body : null;
 }
 
-test('it sends entries up to the requested hash, without a certificate', async () => {
+test('a node sends entries up to the requested hash, without a certificate', async () => {
   expect(await answerOf(3, 5)).toMatchObject({ entries: entries.slice(2, 5), commit: null });
   expect((await answerOf(7, 8))?.entries).toEqual(entries.slice(6, 8));
 });
 
-test('it sends nothing if it lacks an entry itself, and nothing to a removed node (L1)', async () => {
+test('a node sends nothing if it lacks an entry itself, and nothing to a removed node (L1)', async () => {
   expect(await answerOf(5, 6)).toBeNull();
   expect(await answerOf(3, 5, false)).toBeNull();
 });

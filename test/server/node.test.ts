@@ -79,7 +79,7 @@ describe('the error of a stopped node', () => {
     ['our own bug', failure('internal', new Error('x')), { name: 'HostFailure', code: 'internal' }],
   ])('%s', (_, error, expected) => expect(error).toMatchObject(expected));
 
-  it('the core reports how many liars are too many, because plain Raft tolerates none', () => {
+  it('the core reports how many faulty nodes are too many, because plain Raft tolerates none', () => {
     const { message } = failure('halted') as Error;
     expect(message).toContain('does not start again');
     expect(message).not.toMatch(/voters|Byzantine/u);

@@ -1,4 +1,4 @@
-/** W1: tests what a node learns about the client with which it writes for programs. */
+/** W1: tests how a node monitors its own client, with which it writes for etcd clients. */
 import { expect, test, vi } from 'vitest';
 import { watchOwnClient } from '../../src/server/etcd/own-client.ts';
 import { renewingTls } from '../../src/network/tls/renewal.ts';
@@ -9,7 +9,7 @@ import { Certificates } from '../network/certificates.ts';
 const VOTERS = ['n1', 'n2', 'n3', 'n4'];
 const REASON = 'its certificate has expired';
 
-test('a client that a quorum refuses for some seconds is cut off, and the reasons are told once', () => {
+test('a client that a quorum refuses for some seconds counts as cut off, and the reasons are logged once', () => {
   const told: OwnClient[] = [];
   let [nowMs, refusing]: [number, readonly string[]] = [0, []];
   const client = {
@@ -49,7 +49,7 @@ test('a client that a quorum refuses for some seconds is cut off, and the reason
   expect(told.at(-1)).toEqual({ cutOff: null, certificateEndMs: null });
 });
 
-test('the certificate of such a client, or of a gateway, is announced 30 days before it ends, once a day', async () => {
+test('a node or gateway warns once a day, from 30 days before the certificate of its client expires', async () => {
   await using certificates = await Certificates.make();
   const { certificate: cert } = await certificates.holder('client/n1', 40);
   const log: string[] = [];

@@ -1,4 +1,4 @@
-/** K6: tests what programs read from their own node while the state of its peers replaces its own. */
+/** K6: tests what programs read from their own node while it installs a state from its peers. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { encodeCommand } from '../../src/etcd/machine/command.ts';
@@ -21,7 +21,7 @@ function partsOf(machine: unknown, isCatchingUp: boolean): Parts {
   return { machine, host: { isCatchingUp }, data: { self: 'n1' } } as unknown as Parts;
 }
 
-test('a question is answered from the whole former state, or refused', async () => {
+test('a query is answered from the complete former state, or refused', async () => {
   const database = memory();
   const machine = await open(database, etcdMachine(3));
   const write = (first: bigint, name: string): Promise<unknown> => {

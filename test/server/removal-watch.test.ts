@@ -38,7 +38,7 @@ function proofAfter({ current, configuration: { epoch } }: Epochs, change: Parti
   return epochProofOf({ ...cluster, epoch }, entry);
 }
 
-/** Runs the watch with a peer that answers each question like this. `null` is no answer. */
+/** Runs the detector with a peer that gives these answers to its queries. `null` is no answer. */
 function watch(
   newest: Epochs,
   answer: (epoch: Epoch) => Body | null,
@@ -101,26 +101,26 @@ function proofOf(epochs: Epochs, epoch: number): Body {
   return { kind: 'proof', body: { term: { type: 'genesis' }, commit } };
 }
 
-test('by a commit certificate of the epoch that does not list it', () => {
+test('a node learns of its removal from a commit certificate of the epoch that does not list it', () => {
   const epochs = epochsWithout();
   expect(watch(epochs, () => proofOf(epochs, 1))).toEqual({ asked: [1], reason: REMOVED });
 });
 
-test('by the proof of the epoch after that', () => {
+test('a node learns of its removal from the proof of the following epoch', () => {
   const epochs = epochsWithout();
   const body = proofAfter(epochs, without);
   const { asked, reason } = watch(epochs, () => ({ kind: 'succession', body }));
   expect({ asked, reason }).toEqual({ asked: [1], reason: REMOVED });
 });
 
-test('by equal Checkpoints of a quorum, or by a proof from its links, without any question', () => {
+test('a node learns of its removal from equal Checkpoints of a quorum, or a proof from its links, without any query', () => {
   expect(watch(epochsWithout(), () => null, 1 as Epoch)).toEqual({ asked: [], reason: REMOVED });
   const epochs = epochsWithout();
   epochs.add(proofAfter(epochs, without));
   expect(watch(epochs, () => null)).toEqual({ asked: [], reason: REMOVED });
 });
 
-test('it goes on waiting while no entry is committed there, whatever a liar sends, and while it is listed', () => {
+test('a node keeps waiting while no entry is committed there, whatever a faulty node sends, and while it is listed', () => {
   const epochs = epochsWithout();
   const genesis = { type: 'genesis' } as const;
   const empty: Body = { kind: 'proof', body: { term: genesis, commit: null } };

@@ -1,4 +1,4 @@
-/** P3: tests a change of a client's role while its requests are under way. */
+/** P3: tests a change of a client's role while its requests are in flight. */
 import { expect, test } from 'vitest';
 import { TangaroaError } from '../../src/client/errors.ts';
 import { startTestCluster } from '../../src/server/test-cluster.ts';

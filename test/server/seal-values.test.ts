@@ -1,4 +1,4 @@
-/** `tangaroa seal values`: seals what is there while programs write. */
+/** Tests `tangaroa seal values`, which seals existing values while programs write. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { formatSealed } from '../../src/base/sealed-value.ts';
@@ -34,7 +34,7 @@ test('seals plain and older values once, keeps expiry, and leaves counters and o
   const answer = await clock.until(reader.get('a1'));
   expect([answer.text(), answer.expiresAtMs]).toEqual(['x', expiresAtMs]);
   expect(cluster.machine.valueAt('b1')).toEqual(utf8('x'));
-  // A key that is missing here hides no other value.
+  // A value whose sealing key is missing does not keep other values from being sealed.
   await clock.until(client.put('a3', 'y'));
   const summary = await run(sealerOf(sealingKeys('a', 'three')));
   expect(summary).toMatchObject({ sealed: 1, unopened: 2 });
@@ -55,7 +55,7 @@ test('a value that somebody changes meanwhile stays as it was written', async ()
   expect(cluster.machine.valueAt('a')).toEqual(utf8('newer'));
 });
 
-test('the same for the etcd service, where values keep their leases', async () => {
+test('seals the values of the etcd service, which keep their leases', async () => {
   const node = await MemoryNode.open();
   const order = (command: Parameters<typeof encodeCommand>[0]) =>
     node.client.propose(encodeCommand(command));
@@ -86,7 +86,7 @@ test('the same for the etcd service, where values keep their leases', async () =
   expect(sealer.open(keys.key, write?.value as Uint8Array)).toEqual(utf8('x'));
 });
 
-test('a value that would be too large once it is sealed stays plain, and holds up no other', async () => {
+test('a value that would be too large once it is sealed stays plain, and blocks no other', async () => {
   const { cluster, client, clock } = await opened(new FakeCluster());
   const large = 'x'.repeat(2 ** 20 - 50);
   await clock.until(client.put('a1', large));

@@ -67,7 +67,7 @@ test('D8: the state is rebuilt once after each opening by an earlier release, an
   }
 });
 
-test('D8: /readyz shows the progress, and a rebuild goes on after a crash', async () => {
+test('D8: /readyz shows the progress, and a rebuild resumes after a crash', async () => {
   await openAsEarlierRelease();
   const [port = 0] = await freePorts('127.0.0.1', 1);
   let resume = (): void => undefined;
@@ -124,7 +124,7 @@ test.for<[string, () => Promise<void> | void, RegExp]>([
   }
 });
 
-test('D8: the state stays in its place if the log lacks an entry', async () => {
+test('D8: the state is kept if the log lacks an entry', async () => {
   await openAsEarlierRelease();
   {
     await using log = classic(inNode('log'));

@@ -51,7 +51,7 @@ async function start(id: string, ca?: string, plain = false): Promise<void> {
   nodes.set(id, await startNode({ directory, tls: { files, plain } }, { log: () => undefined }));
 }
 
-test('L1: a node does not start if its peers would refuse it, so that the next one cannot end the quorum', async () => {
+test('L1: a node does not start if its peers would refuse it, so that a rolling restart cannot lose the quorum', async () => {
   await init('--tls');
   await Promise.all(NODES.map((id) => start(id)));
   const root = path.join(company.directory, 'ca.pem');

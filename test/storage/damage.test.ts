@@ -1,6 +1,6 @@
 /**
- * D1, D6: damaged records. Damaged files have `level-repair.test.ts` for what is left of them, and `lost-promises.test.ts`
- * for whether the node may start.
+ * D1, D6: tests damaged records. For damaged files, `level-repair.test.ts` tests what can be recovered, and
+ * `lost-promises.test.ts` whether the node may start.
  */
 import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -102,7 +102,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
     );
   });
 
-  test.each(records)('%s: cut short', async (name, key) => {
+  test.each(records)('%s: truncated', async (name, key) => {
     const whole = Uint8Array.from((await database.get(key))!);
     for (const length of [0, 1, whole.length >> 1, whole.length - 1]) {
       await database.put(key, whole.subarray(0, length));
@@ -130,7 +130,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
   const promises = records.filter(([, key]) =>
     [TERM.key, ACCEPTED.key, PREPARED.key].includes(key),
   );
-  test.each(promises)('D6: damage that takes %s back to an older one', async (name, key) => {
+  test.each(promises)('D6: damage that rolls %s back to an older one', async (name, key) => {
     const { store } = await open(database);
     const older = Uint8Array.from((await database.get(key))!);
     await store.write([
@@ -191,7 +191,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
     await store.write([termRecord(1)]);
     expect(mark.writes).toBe(2);
     await openWhole(short, { ...OPTIONS, mark });
-    // The power failed before the mark was on the disk.
+    // The power failed before the write counter was on the disk.
     const older = { ...mark, writes: 1 };
     await openWhole(short, { ...OPTIONS, mark: older });
     expect(older.writes).toBe(2);

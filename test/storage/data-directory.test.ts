@@ -152,7 +152,7 @@ describe('the data directory', () => {
     }
   });
 
-  test('D4: a start uses only the synced part of the state', async () => {
+  test('D4: a starting node uses only the synced part of the state', async () => {
     {
       await using directory = await openDataDirectory(path);
       await put(directory.state, utf8('synced'), utf8('1'));
@@ -224,7 +224,7 @@ describe('errors of the disk', () => {
   });
 
   test('D6: a log that a file system cannot map into memory is not damaged, and is left alone', () => {
-    // Some file systems refuse this, such as network folders. A repair would take all tables for lost.
+    // Some file systems refuse this, such as network folders. A repair would treat all tables as lost.
     const error = withCode('LEVEL_IO_ERROR', 'IO error: /data/n1/log/000005.ldb: No such device');
     const codeIn = (part: 'log' | 'state'): string => databaseError(part, '/data/n1', error).code;
     expect([codeIn('log'), codeIn('state')]).toEqual(['disk-failed', 'data-damaged']);

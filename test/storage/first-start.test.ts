@@ -92,7 +92,7 @@ function unfinished(): readonly Files[] {
   );
 }
 
-test('before the databases are complete: the next start makes them', async () => {
+test('a power failure before the databases are complete: the next start creates them', async () => {
   for (const files of unfinished()) {
     await forget();
     await write(join(path, 'log'), files);
@@ -105,7 +105,7 @@ test('before the databases are complete: the next start makes them', async () =>
   await startAndStop();
 });
 
-test('afterwards, while the mark and the first record are written', async () => {
+test('a power failure while the write counter and the first record are written', async () => {
   await startAndStop();
   const log = join(path, 'log');
   const journal = (await readdir(log)).find((name) => name.endsWith('.log')) ?? '';
@@ -134,7 +134,7 @@ test("D6: a node's promises survive damage, or the node stays stopped", async ()
   expect(again.log.recovered.term).toEqual(termRecord(1).record);
   await forgetDamage(join(path, 'log'));
   await again.directory.close();
-  // Without the mark, nothing shows that these are the last promises.
+  // Without the write counter, nothing shows that these are the last promises.
   await damage();
   await rm(join(path, 'promised'));
   for (let starts = 0; starts < 2; starts++)

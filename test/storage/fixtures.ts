@@ -156,7 +156,7 @@ export function acceptedRecord(entry: Entry): {
   return { type: 'accepted', record };
 }
 
-/** Another entry beside `parent`'s child. */
+/** Another child of `parent`, which forks the chain. */
 export function siblingOn(parent: Entry, first: bigint): Entry {
   return entryOn(parent, batchOf(requestOf(cluster, { first, from: 1 })), { term: 1 });
 }

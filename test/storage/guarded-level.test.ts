@@ -34,7 +34,10 @@ async function contentOf(iterator: DatabaseIterator): Promise<readonly [number, 
 
 const sorted = (model: Model): readonly [number, number][] => [...model].sort(([a], [b]) => a - b);
 
-/** A key with which one table ends and the next one of its level begins. This shows long before a wrong read. */
+/**
+ * Finds a key with which one table ends and the next one of its level begins. Such a split appears long before a wrong
+ * read.
+ */
 function splitKey(level: Level): string | undefined {
   const [, , ...sortedLevels] = level.getProperty('leveldb.sstables').split(/--- level \d ---\n/u);
   return sortedLevels.flatMap((tables) => /\.\. '(\w+)'.*\n.*\['\1'/u.exec(tables)?.[1] ?? [])[0];
@@ -107,7 +110,7 @@ describe('D7: under the accesses of a node', () => {
   });
 
   // If this fails after an update, check whether classic-level has both fixes: 20fb601 and 13e3c4e of google/leveldb.
-  test('LevelDB alone splits a key', async () => {
+  test('LevelDB without the guard splits a key across tables', async () => {
     const runs = async (): Promise<void> => {
       // The timing of compactions is not seeded, so one run might miss the bug.
       for (let seed = 1; seed <= 5; seed++) {

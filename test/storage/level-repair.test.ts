@@ -1,4 +1,4 @@
-/** D6: tests that a start reads everything that is left of a log, whatever damaged its files. */
+/** D6: tests that a starting node recovers everything that is left of a log, whatever damaged its files. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {

@@ -77,7 +77,7 @@ test('K4: the error says if a log lost the record of where it begins', async () 
   await expect(open(database, applied)).rejects.toThrow(/where the log begins is missing/u);
 });
 
-test('D6: after a log was cut, only the entries above the cut are missed', async () => {
+test('D6: after a log was truncated, only the entries above its beginning count as missing', async () => {
   const database = await cutLog();
   const [first, second] = [item(entries, 7), item(entries, 8)];
   for (const entry of [first, second]) await database.del(entryKey(positionOf(entry)));
@@ -105,7 +105,7 @@ test('K4: a state below the beginning of the log does not stop the node, but is 
   expect(recovered.committed).toEqual(applied);
 });
 
-test('K4: entries that a crash left are deleted with the next cut', async () => {
+test('K4: entries that a crash left are deleted with the next truncation', async () => {
   const { database, store } = await written(commitRecord(entries.slice(-1)));
   const clear = vi.spyOn(database, 'clear').mockRejectedValueOnce(new Error('the process ended'));
   await expect(store.cut(base(item(entries, 3)))).rejects.toThrow('the process ended');
@@ -116,11 +116,11 @@ test('K4: entries that a crash left are deleted with the next cut', async () => 
   expect(await database.keys(entryRange(index + 1)).all()).toHaveLength(entries.length - index);
 });
 
-test('K4: a long log is deleted in pieces, because LevelDB blocks writes while it deletes tables', async () => {
+test('K4: a long log is deleted in batches, because LevelDB blocks writes while it deletes tables', async () => {
   const { database, store } = await written();
   const countIn = async (gte: Uint8Array, lt: Uint8Array): Promise<number> =>
     (await database.keys({ gte, lt }).all()).length;
-  // Two entries have the largest size of a piece.
+  // Two entries fill a batch.
   const approximateSize = async (gte: Uint8Array, lt: Uint8Array): Promise<number> =>
     ((await countIn(gte, lt)) * FREED_BYTES_MAX) / 2;
   const cleared: number[] = [];
@@ -134,12 +134,12 @@ test('K4: a long log is deleted in pieces, because LevelDB blocks writes while i
   Object.assign(database, { approximateSize, compactRange });
   await store.cut(base(last));
   expect(Math.max(...cleared)).toBe(2);
-  // Each piece is compacted before the next one is deleted.
+  // Each batch is compacted before the next one is deleted.
   expect(compactRange.mock.calls.length).toBeGreaterThanOrEqual(entries.length / 2 - 1);
   expect(await database.keys(entryRange(0)).all()).toEqual([]);
 });
 
-test('K4: if the log is cut while an answer for a peer is read, the peer gets none, and the node goes on', async () => {
+test('K4: if the log is truncated while an answer for a peer is read, the peer gets none, and the node continues', async () => {
   const { store } = await written();
   const commit = certificateOf(cluster, 'commit', entries.slice(-1));
   const readCommitted: typeof store.readCommitted = async (from, to) => {
@@ -158,7 +158,7 @@ test('K4: if the log is cut while an answer for a peer is read, the peer gets no
   });
 });
 
-test('habit 10: after a failed write, nothing is written, whichever part of the node tries', async () => {
+test('convention 10: after a failed write, nothing is written, whichever part of the node tries', async () => {
   const { database, store } = await written();
   const batch = database.batch.bind(database);
   const full = new Error('no space left on device');

@@ -18,7 +18,7 @@ function opened(): number {
   return mark.writes;
 }
 
-test('D1: a mark can be read again', async () => {
+test('D1: a write counter can be read again', async () => {
   expect(opened()).toBe(0);
   const mark = new FileMark(path);
   for (const writes of [1, 2, 1_000, Number.MAX_SAFE_INTEGER]) {
@@ -28,7 +28,7 @@ test('D1: a mark can be read again', async () => {
   mark.close();
 });
 
-test('D1: a damaged mark counts as missing, and never as a sign of missing writes', async () => {
+test('D1: a damaged write counter counts as missing, and never as a sign of missing writes', async () => {
   const mark = new FileMark(path);
   await mark.advance(17);
   mark.close();
@@ -43,7 +43,7 @@ test('D1: a damaged mark counts as missing, and never as a sign of missing write
   }
 });
 
-test('D1: a write that ends after the mark was closed does not overwrite another file', async () => {
+test('D1: a write that ends after the counter was closed does not overwrite another file', async () => {
   const mark = new FileMark(path);
   mark.close();
   const other = join(parent, 'CURRENT');

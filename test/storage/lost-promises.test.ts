@@ -101,7 +101,7 @@ test('nothing is lost', async () => {
   expect(accepted).toEqual(acceptedRecord(tip).record);
 });
 
-test('the end of the journal, or all of it: the mark counts more writes', async () => {
+test('the end of the journal, or all of it: the write counter shows more writes', async () => {
   const { length } = await readFile(await file(JOURNAL));
   for (const rest of [length - 2 * BLOCK, 0]) {
     await truncate(await file(JOURNAL), rest);
@@ -119,7 +119,7 @@ test.each<[string, (bytes: Buffer) => void]>([
   expect(accepted).toEqual(acceptedRecord(tip).record);
 });
 
-test('a bit of the journal, and the mark: nothing shows which promises are the newest', async () => {
+test('a bit of the journal, and the write counter: nothing shows which promises are the newest', async () => {
   await change(JOURNAL, (bytes) => void (bytes[BLOCK + 100]! ^= 4));
   await forget();
   for (let starts = 0; starts < 2; starts++)

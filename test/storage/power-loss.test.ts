@@ -1,6 +1,6 @@
 /**
- * D1: tests that the next start does not need what a start has deleted, although its state machine may be further back
- * (it is not synced).
+ * D1: tests that a restart does not need what the previous start has deleted, although the state machine may have lost
+ * unsynced writes.
  */
 import { expect, test } from 'vitest';
 import { positionOf } from '../../src/consensus/model/entry.ts';

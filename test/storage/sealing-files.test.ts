@@ -47,7 +47,7 @@ test('each key has a private file with its id in the name, which rotation leaves
   expect(sealingId()).toBe(second.keys[0]?.id);
 });
 
-test('a key that seals at once supersedes one that waits, under any names', async () => {
+test('a key that is active at once supersedes one that is not active yet, under any names', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
   const first = await createSealingFile(directory, 'acme/');
   const waiting = await createSealingFile(directory, 'acme/', Date.now() + HOUR_MS);
@@ -74,7 +74,7 @@ test('a file of release 0.3.0 with several keys keeps its order, and can be rota
   expect(openSealer(directory).open(key, old)).toEqual(utf8('x'));
 });
 
-test('a new key lies beside the target of a linked one', async () => {
+test('a new key is stored beside the target of a linked one', async () => {
   const { path } = await createSealingFile(directory, 'acme/');
   const volume = join(directory, 'volume', 'sealing');
   await mkdir(volume, { recursive: true });
@@ -113,7 +113,7 @@ test.for<readonly [string, (path: string) => Promise<unknown>, boolean]>([
   expect(isSealed(sealer.seal(key, utf8('x')))).toBe(true);
 });
 
-test('a folder that is a broken link, or a file, is not taken for an empty one', async () => {
+test('a folder that is a broken link, or a file, is not mistaken for an empty one', async () => {
   const folder = join(directory, 'sealing');
   await symlink('volume', folder);
   expect(() => openSealer(directory)).toThrow('is a link whose target does not exist');
@@ -121,7 +121,7 @@ test('a folder that is a broken link, or a file, is not taken for an empty one',
   expect(() => openSealer(directory)).toThrow('ENOTDIR');
 });
 
-test('prefixes whose names are alike get files of their own', async () => {
+test('prefixes with similar names get files of their own', async () => {
   for (const prefix of ['a/', 'a-', '', '../a', '/', 'x'.repeat(300)])
     await createSealingFile(directory, prefix);
   expect(
@@ -132,7 +132,7 @@ test('prefixes whose names are alike get files of their own', async () => {
   expect(await readdir(directory)).toEqual(['sealing']);
 });
 
-test('a running process finds new keys, opens values beside a damaged copy, and forgets nothing', async () => {
+test('a running process finds new keys, unseals values despite a damaged copy, and forgets nothing', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   try {
     const sealer = openSealer(directory);

@@ -1,4 +1,4 @@
-/** Tests that deleted and overwritten records do not slow down scans for ever. */
+/** Tests that deleted and overwritten records do not slow down scans permanently. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -62,7 +62,7 @@ function slowed(ms: { readonly round: number; readonly probe: number }): Machine
   return compactingDatabase(database, () => nowMs);
 }
 
-/** Scans a state machine, in two rounds, of whose items all but the last were deleted. */
+/** Scans, in two rounds, a state machine in which all items but the last were deleted. */
 async function scan(ms: Parameters<typeof slowed>[0]): Promise<void> {
   const machine = await open(slowed(ms));
   const name = (at: number): string => `key ${String(at).padStart(4, '0')}`;
@@ -87,12 +87,12 @@ async function scan(ms: Parameters<typeof slowed>[0]): Promise<void> {
   await machine.close();
 }
 
-test('L2: a range in which scans lose their time is compacted', async () => {
+test('L2: a range in which scans are slow is compacted', async () => {
   await scan({ round: 60, probe: 60 });
   expect(merged).toContainEqual([ALL.gte, ALL.lt]);
 });
 
-test('L2: it is not compacted if they only waited for a thread or the disk', async () => {
+test('L2: a range is not compacted if its scans only waited for a thread or the disk', async () => {
   await scan({ round: 60, probe: 0 });
   expect(merged).toEqual([]);
 });

@@ -39,7 +39,7 @@ describe('the document as JSON', () => {
     expect(parseGenesis(text, portableDigest)).toEqual({ ok: true, genesis: raft });
   });
 
-  test('a cluster of the etcd service keeps the edition of the release that created it', () => {
+  test('a cluster of the etcd service keeps the format version of the release that created it', () => {
     const of = (edition?: number) =>
       makeGenesis({ ...document, service: 'etcd', edition }, portableDigest);
     expect(of().clusterId).toBe(of(1).clusterId);
@@ -51,7 +51,7 @@ describe('the document as JSON', () => {
       });
   });
 
-  test('X4: a cluster of the key-value service does so, too', () => {
+  test('X4: a cluster of the key-value service keeps its format version, too', () => {
     const of = (edition?: number) => makeGenesis({ ...document, edition }, portableDigest);
     expect(of(1)).toEqual(genesis);
     expect(of(2).clusterId).not.toBe(genesis.clusterId);
@@ -112,7 +112,7 @@ describe('the document as JSON', () => {
     ['parameters.heartbeatIntervalMs', 0, '0 is not a whole number from 1 to 3600000'],
     // The minimum is two heartbeats.
     ['parameters.electionTimeoutMs', 199, '199 is not a whole number from 200 to 3600000'],
-    // S4: each client's share must have room for the largest request.
+    // S4: each client's quota must hold the largest request.
     ['parameters.capacityBytes', 4 * limits.requestBytesMax - 1, 'whole number from 5242880 to'],
     ['parameters.clockDriftMs', 0.5, '0.5 is not a whole number from 1 to 86400000'],
   ];

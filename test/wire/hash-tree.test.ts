@@ -1,4 +1,4 @@
-/** C10: tests the hash tree under shared replies. */
+/** C10: tests the Merkle tree of shared replies. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromHex, utf8 } from '../../src/base/bytes.ts';
@@ -28,7 +28,7 @@ describe('a path from a leaf to the root', () => {
   const leavesOf = (count: number): readonly Hash[] =>
     Array.from({ length: count }, (_, at) => hashLeaf(utf8(`leaf ${at}`), digest));
 
-  test('C10: proves its leaf at its place in a tree of this size, and no other', () => {
+  test('C10: proves its leaf at its index in a tree of this size, and no other', () => {
     fc.assert(
       fc.property(places, places, ({ count, place }, other) => {
         const leaves = leavesOf(count);

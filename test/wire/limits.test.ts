@@ -107,7 +107,7 @@ describe('frames', () => {
 });
 
 describe('counts', () => {
-  test('a count without its items is an early end, and allocates no memory for them', () => {
+  test('a count without its items is reported as truncated input, and allocates no memory for them', () => {
     const bytes = encodePeerMessage(appendEntries([]));
     const many = Uint8Array.from(bytes);
     const at = bytes.length - 5; // The count is before the absent certificate.

@@ -52,7 +52,7 @@ test('D1: damage and another type have different reasons', () => {
     ok: false,
     reason: 'damaged: its bytes are not those that were written',
   });
-  // A damaged byte is not taken for the version of a later release.
+  // A damaged byte is not mistaken for the version of a later release.
   expect(decodeAcceptedRecord(changed(0, 9), context)).toEqual({
     ok: false,
     reason: 'damaged: its bytes are not those that were written',

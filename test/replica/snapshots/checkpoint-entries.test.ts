@@ -31,7 +31,7 @@ test('K4: the log names a snapshot only once the disk proves its checkpoint entr
   expect(node.cuts).toMatchObject([{ commit: { index: 18, certificate: { phase: 'commit' } } }]);
 });
 
-test('K4: the end of the epoch takes the place of a certificate', async () => {
+test('K4: the end of the epoch serves as a certificate', async () => {
   const net = new Net();
   const [node] = net.nodes as Four;
   node.certifiedUpTo = 0;

@@ -19,7 +19,7 @@ export const sizes: SnapshotSizes = {
   partBytesMax: 240,
 };
 
-/** A state, and a node that makes snapshots of it. */
+/** A state, and a node that takes snapshots of it. */
 export class Cutting {
   readonly state = new Map<string, string>();
   readonly lastCut = new LastCut();
@@ -75,7 +75,7 @@ export class Cutting {
     else this.state.set(key, value);
   }
 
-  /** Makes a snapshot for a backup, or one that is due. */
+  /** Takes a snapshot for a backup, or one that is due. */
   async cut(isOrdered = true): Promise<Hash | undefined> {
     const cut = new Promise<Hash | undefined>((resolve) => (this.#onCut = resolve));
     this.apply(isOrdered);
@@ -88,7 +88,7 @@ export class Cutting {
     this.#cutter.applied({ ...genesis, header }, ZERO_HASH, isOrdered);
   }
 
-  /** The snapshot that a node would make if it had just started. */
+  /** The snapshot that a node would take if it had just started. */
   async cutAnew(): Promise<Hash | undefined> {
     const other = new Cutting();
     for (const [key, value] of this.state) other.state.set(key, value);

@@ -57,7 +57,7 @@ function makeHost(own: Partial<HostDeps> = {}) {
     peerFrame: vi.fn<() => void>(),
     settled: null as Epoch | null,
   };
-  /** Ends the present catching up with a result, or null to wait for more. */
+  /** Ends the current catch-up with a result, or with null to wait for more. */
   let waiting: (result: Recovered | null) => void = () => undefined;
   const take = vi.fn<HostDeps['catchUp']['take']>();
   const caughtUp = (result: Recovered | null): void => waiting(result);

@@ -1,4 +1,4 @@
-/** K4: tests truncations that an installed state overtakes. */
+/** K4: tests truncations of the log that complete after a later state was installed. */
 import { expect, test } from 'vitest';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { BaseRecord } from '../../../src/consensus/model/record.ts';
@@ -30,7 +30,7 @@ test.each([16, 32])(
   },
 );
 
-test('K4: a cut that had to wait never moves the beginning of the log back', async () => {
+test('K4: a delayed truncation never moves the beginning of the log back', async () => {
   const net = new Net();
   const [late] = net.nodes as Four;
   await net.run(1, 34);

@@ -18,7 +18,7 @@ import { entryOn } from '../../fixtures-crypto.ts';
 import { certificateFor, cluster, context, Net } from './nodes-with-states.ts';
 import type { Four, Node } from './nodes-with-states.ts';
 
-/** The liar offers this, and shows the headers of these entries. */
+/** The faulty node sends this offer, and the headers of these entries. */
 function offer(liar: Node, to: Node, offered: Offer, entries: readonly Entry[]): void {
   const receive = liar.snapshots.peerFrame.bind(liar.snapshots);
   liar.snapshots.peerFrame = (from, frame) => {
@@ -34,13 +34,13 @@ function offer(liar: Node, to: Node, offered: Offer, entries: readonly Entry[]):
     to.snapshots.peerFrame(liar.id, encodeSnapshotFrame({ kind: 'offer', ...offered }));
 }
 
-/** What the node's log lets it offer. */
+/** The snapshot that the node can offer, according to its log. */
 function offerOf({ cuts, deleted }: Node): Offer {
   const { checkpoints, commit } = cuts.at(-1) as BaseRecord;
   return { keepsFrom: (deleted + 1) as LogIndex, checkpoints, commit: commit! };
 }
 
-/** Three nodes apply entries while the third of four is away. */
+/** Three nodes apply entries while the third of four is offline. */
 async function withoutC(entries: number): Promise<[Net, ...Four]> {
   const net = new Net();
   const four = net.nodes as Four;
@@ -64,7 +64,7 @@ test.each([
   await net.run(66, 68);
   for (const node of [a, b]) node.ignore(liar);
   for (const node of net.nodes) node.enterNextEpoch();
-  // Only the liar learns that the snapshot at 80 is stable.
+  // Only the faulty node learns that the snapshot at 80 is stable.
   net.ordersCheckpoints = false;
   await net.run(69, 82);
   expect([a.named, b.named]).toEqual([48, 64]);
@@ -79,7 +79,7 @@ test.each([
 
 test('K6: a node gets another state if no peer serves the newest that is offered', async () => {
   const [net, a, b, c, liar] = await withoutC(65);
-  // Only the liar names the snapshot at 64.
+  // Only the faulty node names the snapshot at 64.
   for (const node of [a, b]) node.restart();
   await net.run(66, 68);
   expect([a.named, b.named, liar.named]).toEqual([48, 48, 64]);
@@ -121,7 +121,7 @@ test('K6: a node that has installed a state can prove it, although it has commit
   expect(late.took).toEqual([48]);
 });
 
-test('K6: the offer of a single peer counts only while the log brings nothing', async () => {
+test('K6: the offer of a single peer counts only while the node gets no new entries', async () => {
   const [net, a, , c] = await withoutC(50);
   only(net, a, c);
   for (let index = 1; index <= 8; index++) {
@@ -133,7 +133,7 @@ test('K6: the offer of a single peer counts only while the log brings nothing', 
   expect(c.took).toEqual([48]);
 });
 
-test('K6: a download goes on while each part takes longer than the node’s patience', async () => {
+test('K6: a download continues although each part takes longer than the node’s timeout', async () => {
   const [net, , , c] = await withoutC(50);
   net.partMs = 4_000;
   await net.meet(c);
@@ -270,7 +270,7 @@ test('K6: logs of an earlier release offer the snapshot that f+1 voters have sig
   expect(c.arrived).toMatchObject([{ manifest: { header: { index: 48 } }, commit: undefined }]);
 });
 
-test('L2: a peer walks down the log once for free, and then pays for the bytes of the entries', async () => {
+test('L2: a peer may walk down the log once for free, and is then charged for the bytes of the entries', async () => {
   const [net, server, peer] = await withoutC(50);
   const usOf = async (from: number, to: number): Promise<number> => {
     const before = server.charged.get(peer.id) ?? 0;

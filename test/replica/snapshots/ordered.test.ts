@@ -79,7 +79,7 @@ test('B1: the state machine does not see the order, and the answer is always the
   expect(results[0]).toEqual(results[1]);
 });
 
-test('B1: an ordered snapshot replaces one that is under way', async () => {
+test('B1: an ordered snapshot replaces one that is in progress', async () => {
   const net = new Net();
   for (const node of net.nodes) node.parts.stands = true;
   await net.run(1, 16);

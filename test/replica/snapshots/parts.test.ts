@@ -73,7 +73,7 @@ describe('K1: a state in parts', () => {
   });
 });
 
-describe('K2: a snapshot has ended', () => {
+describe('K2: a snapshot is complete', () => {
   const of = { header: makeTestCluster().genesis.header, stateDigest: ZERO_HASH };
 
   test('once its manifest and all parts are durable, and few parts are written at once', async () => {

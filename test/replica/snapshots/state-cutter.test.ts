@@ -22,7 +22,7 @@ test('K1: while entries are applied, a snapshot takes a tenth of the time', asyn
   expect(await restsOf(node, [1])).toEqual([5, 18, 5]);
 });
 
-test('after a round that took hours because the machine was asleep, the pause is one second', async () => {
+test('after a round that took hours because the host was suspended, the pause is one second', async () => {
   const node = new Cutting();
   node.roundMs = 3_600_000;
   for (const key of KEYS) node.write(key, 'a value');

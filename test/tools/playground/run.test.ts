@@ -1,6 +1,6 @@
 /**
- * Tests that a run depends only on its seed and actions: if it is repeated, taken back to an earlier moment, or has a
- * lie that begins late.
+ * Tests that a run depends only on its seed and actions, even if it is repeated, rewound, or has an attack that begins
+ * late.
  */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
@@ -47,7 +47,7 @@ test('the same actions at the same times look the same, even with many stops on 
   expect(shownOf(often, 1_200)).toEqual(shownOf(once, 1_200));
 });
 
-test('a lie changes nothing before it begins', async () => {
+test('an attack changes nothing before it begins', async () => {
   const run = begin();
   await run.advance(700);
   await run.act(WRITE);
@@ -104,7 +104,7 @@ test('a node replaces another one', async () => {
   ]);
 });
 
-test('a standby takes the place of a node that contradicts itself', async () => {
+test('a standby replaces a node that contradicts itself', async () => {
   const run = begin(['tangaroa']);
   await run.advance(300);
   await run.act({ type: 'standby', node: N5 });

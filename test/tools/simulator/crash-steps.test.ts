@@ -60,7 +60,7 @@ async function completes(world: World, change?: NextChange): Promise<void> {
 
 type Who = 'the leader' | 'the joining node';
 /**
- * Plays a change with a crash after a number of writes and messages. Returns false if the change was complete before.
+ * Runs a change with a crash after a number of writes and messages. Returns false if the change was complete before.
  */
 type Play = (steps: number) => Promise<boolean>;
 
@@ -134,7 +134,7 @@ const exchange: Play = async (steps) => {
   return hasCrashed();
 };
 
-/** G10: a voter begins to contradict itself, and a standby takes its place. */
+/** G10: a voter begins to contradict itself, and a standby replaces it. */
 const conviction: Play = async (steps) => {
   const lying = { name: 'contradict', trigger: { type: 'always' } } as const;
   const liar = { node: 3, attacks: [lying], twin: false, rollsBack: false };
@@ -143,7 +143,7 @@ const conviction: Play = async (steps) => {
   world.clients.administrator?.conclude(addStandby);
   await world.run(world.scheduler.nowMs + 30_000, () => isVoter(world, JOINING));
   expect(world.history.configuration).toMatchObject({ suspended: ['n4'], standbys: [] });
-  // The liar keeps the leader busy, so later steps are left out.
+  // The faulty node keeps the leader busy, so later steps are skipped.
   const isInTime = hasCrashed();
   await completes(world, addClient);
   world.checkers.finished();
@@ -176,12 +176,12 @@ test.each(KINDS)('a crash of %s', async (_, play) => {
   expect(await play(17)).toBe(true);
 });
 
-test('B6: a crash of the leader, while a disk goes back to an old copy', async () => {
+test('B6: a crash of the leader, while a disk is rolled back to an old copy', async () => {
   expect(await goesBack(17)).toBe(true);
 });
 
 /**
- * Each change has hundreds of steps, and a run takes a second. So each test plays only every seventh step, beginning at
+ * Each change has hundreds of steps, and a run takes a second. So each test runs only every seventh step, beginning at
  * a different one.
  */
 const STRIDE = 7;

@@ -12,7 +12,7 @@ import { changesWith, faultlessCluster, FREQUENT_SNAPSHOTS } from './faultless-c
 
 const BOUND_MS = 60_000;
 
-/** Starts the nodes with their damaged disks, and expects that the cluster goes on. */
+/** Starts the nodes with their damaged disks, and expects that the cluster makes progress. */
 async function goOn(world: World): Promise<void> {
   const { nodes, scheduler, checkers, clients } = world;
   scheduler.after(100, () => nodes.forEach((node) => node.start()));
@@ -25,7 +25,7 @@ async function goOn(world: World): Promise<void> {
 }
 
 test(
-  'nodes whose logs lack different entries serve these to each other, and go on',
+  'nodes whose logs lack different entries serve these to each other, and continue',
   { tags: 'long' },
   async () => {
     const world = await faultlessCluster(changesWith());
@@ -46,7 +46,7 @@ async function beginningOf({ directory }: SimNode): Promise<number> {
 }
 
 test(
-  'nodes also go on if two lack an entry that both others have deleted (K4)',
+  'nodes also continue if two lack an entry that both others have deleted (K4)',
   { tags: 'long' },
   async () => {
     const world = await faultlessCluster(changesWith(), 2, FREQUENT_SNAPSHOTS);

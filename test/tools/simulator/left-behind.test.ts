@@ -46,7 +46,7 @@ test('K6, execution 25: three ready nodes catch up, although four of seven voter
   clients.administrator?.conclude(aim(0, 3));
   await runUntil(world, () => joining.every(({ status }) => status.epoch === 1));
 
-  // They get nothing more, while the voters go on for several snapshots.
+  // They get nothing more, while the voters continue for several snapshots.
   network.splits = (_from, to, frame) => JOINING.includes(to) || isReady(frame);
   await commitMore(world, 40);
 
@@ -106,9 +106,9 @@ test.each([
   expect(await ending.demandProgress()).toBe(true);
 });
 
-// Seeds often end with too few voters for the directed ending. These clusters always play it.
+// Random seeds often end with too few voters for the scenario with a lagging voter. These clusters always run it.
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'K4, K6: the cluster commits again after directed ending %i',
+  'K4, K6: the cluster commits again after the scenario with a lagging voter, seed %i',
   async (seed) => {
     const world = await faultlessCluster(changesWith(), 2, FREQUENT_SNAPSHOTS);
     expect(await playEnding(world, new Random(seed))).toBe(true);

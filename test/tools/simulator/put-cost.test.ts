@@ -61,7 +61,7 @@ async function costOf(clients: number, seconds: number) {
   };
 }
 
-test('N3, C7: a put alone costs at most 17 frames, and every voter replies early', async () => {
+test('N3, C7: a single put costs at most 17 frames, and every voter replies early', async () => {
   const { frames, requests, reads, replies } = await costOf(1, 1);
   expect(frames).toBeLessThanOrEqual(17);
   expect(requests).toBeCloseTo(1, 1);

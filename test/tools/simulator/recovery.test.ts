@@ -1,6 +1,6 @@
 /**
- * B4: tests a cluster that permanently loses all but a few nodes during a storm. The chain that the remaining logs
- * prove must contain every acknowledged write, if an honest one of these nodes knows that a quorum had it.
+ * B4: tests a cluster that permanently loses all but a few nodes during random faults. The chain that the remaining
+ * logs prove must contain every acknowledged write, if an honest one of these nodes knows that a quorum had it.
  */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
@@ -90,7 +90,10 @@ test(
   },
 );
 
-/** Whether the error is about entries that a disk has lost, and that no log here has. This is no lie of a node. */
+/**
+ * Whether the error is about entries that a disk has lost, and that no remaining log has. Such an error accuses no
+ * node.
+ */
 function isLoss(error: unknown): boolean {
   return (
     error instanceof LostEntries || (error instanceof BackupError && error.code === 'unreadable')
@@ -102,8 +105,8 @@ test(
   { tags: 'long' },
   async () => {
     let [judged, cut] = [0, 0];
-    // In the first seed, voters of an epoch that a log has not reached have signed the state above which the log
-    // begins.
+    // In the first seed, a log begins above a state that was signed by voters of an epoch which that log has not
+    // reached.
     for (const seed of [521, 502, 503, 506, 507, 509]) {
       const random = new Random(seed);
       const fixed = {

@@ -15,7 +15,7 @@ const WORK_MS = 500;
 const answeredIn = ({ clients }: World): number =>
   clients.honest.reduce((sum, { answered }) => sum + answered, 0);
 
-/** Makes a change while clients go on, and expects that they get answers. */
+/** Makes a change while clients keep writing, and expects that they get answers. */
 async function change(world: World, next: NextChange): Promise<void> {
   const { scheduler, clients } = world;
   const before = answeredIn(world);

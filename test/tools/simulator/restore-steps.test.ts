@@ -1,4 +1,4 @@
-/** K6: tests what a crash leaves, and what readers see, while a state is replaced. */
+/** K6: tests what remains after a crash, and what readers see, while a state is replaced. */
 import { expect, test } from 'vitest';
 import type { Random } from '../../../src/base/random.ts';
 import { Writer } from '../../../src/base/writer.ts';

@@ -34,7 +34,7 @@ export async function runScripted(
   return running;
 }
 
-/** A sentence for each script, after all seeds have passed. */
+/** Describes the result of each script in a sentence, after all seeds have passed. */
 export function scriptVerdicts(
   scripts: readonly CompiledScript[],
   outcomes: readonly Outcome[],

@@ -17,7 +17,7 @@ test.for(REGRESSIONS)('regression: seed $seed, $cause', async ({ seed, fixed }) 
 
 test('the same seed gives the same run of plain Raft', async () => {
   for (const fixed of [RAFT, { ...RAFT, nodes: 5, traitors: 1, attacks: ['yes-man'] }]) {
-    // With a liar, the run may only repeat the same failure.
+    // With a traitor, plain Raft may fail, but it must fail in the same way each time.
     const run = (): Promise<unknown> => runSeed(7, NODE_RUNTIME, fixed).catch(String);
     expect(await run()).toEqual(await run());
   }
@@ -27,11 +27,11 @@ function areMet(sums: ReadonlyMap<string, number>): boolean {
   return sums.size > 0 && [...sums.values()].every((sum) => sum > 0);
 }
 
-/** Tallies of quorum reads (C5) and of watches (C9), which seeds of plain Raft do not have. */
+/** Counters of quorum reads (C5) and of watches (C9), which seeds of plain Raft do not have. */
 const NOT_IN_RAFT = ['reads without the log', 'values shown'];
 
 /** Few seeds have all of these events, so their numbers are added up. */
-test('seeds of plain Raft have forked logs, old entries, and leaders that give up or hand over', async () => {
+test('seeds of plain Raft have forked logs, old entries, and leaders that step down or hand over', async () => {
   const sums = new Map<string, number>();
   for (let seed = 1; seed <= 30 && !areMet(sums); seed++)
     for (const [name, count] of Object.entries((await runSeed(seed, NODE_RUNTIME, RAFT)).tallies))
@@ -91,7 +91,7 @@ async function breaksAgreement(fixed: Fixed, seedsMax: number): Promise<number |
   return null;
 }
 
-test('negative control: with one traitor more than promised, agreement breaks', async () => {
+test('negative control: with more than f traitors, agreement breaks', async () => {
   const fixed: Fixed = {
     ...NOTHING_FIXED,
     nodes: 4,

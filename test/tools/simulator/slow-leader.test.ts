@@ -51,7 +51,7 @@ describe.each([
       const tookMs = await cluster.run(boundMs, () => cluster.elections > 0);
       const findings = cluster.findings;
       await cluster.run(300);
-      // C4, C10: clients that rely on the old leader's replies need a few of its delays to give it up.
+      // C4, C10: clients that rely on the old leader's replies need a few of its delays to switch to another voter.
       let after = await cluster.measure(windowMs);
       const untilMs = cluster.nowMs + 2_000;
       while (after.perSecond < 0.8 * before.perSecond && cluster.nowMs < untilMs)
@@ -91,7 +91,7 @@ describe('S5, C11: malicious leaders', () => {
   }
 
   test.for([1, 8])(
-    'one that serves only shown requests gains little against %i clients',
+    'one that serves only broadcast requests gains little against %i clients',
     LONG,
     async (clients) => {
       const hiddenLate = orderingLate([N1], ({ kind }) => (kind === 'request' ? 200 : 0));
@@ -145,16 +145,21 @@ describe('S5: honest leaders stay', () => {
   const acrossRegions: Delay = ({ from, to }) =>
     HOP_MS + (REGIONS[regionOf(from)]?.[regionOf(to)] ?? 0);
 
-  test('across regions, for a minute, and the client shows no request (C11)', LONG, async () => {
-    const cluster = new TimedCluster();
-    cluster.delay = acrossRegions;
-    await cluster.start();
-    await cluster.run(3_000);
-    const shown = (): number => cluster.world.node('n4' as NodeId).look()?.counters.requests ?? NaN;
-    const before = shown();
-    await expectStable(cluster, 60_000);
-    expect(shown() - before).toBe(0);
-  });
+  test(
+    'across regions, for a minute, and the client broadcasts no request (C11)',
+    LONG,
+    async () => {
+      const cluster = new TimedCluster();
+      cluster.delay = acrossRegions;
+      await cluster.start();
+      await cluster.run(3_000);
+      const shown = (): number =>
+        cluster.world.node('n4' as NodeId).look()?.counters.requests ?? NaN;
+      const before = shown();
+      await expectStable(cluster, 60_000);
+      expect(shown() - before).toBe(0);
+    },
+  );
 
   test.for([
     ['a leader that pauses for 200 ms every 2 s', by(() => throttled(() => N1, 2_000, 1_800))],
@@ -253,7 +258,7 @@ describe('S5: honest leaders stay', () => {
     },
   );
 
-  test('a mistaken suspicion lets a liar force one election, and no second one', async () => {
+  test('a mistaken suspicion lets a faulty node force one election, and no second one', async () => {
     let lies = false;
     const trigger = { type: 'switch', isOn: () => lies } as const;
     const liar: TraitorPlan = {

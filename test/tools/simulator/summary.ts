@@ -50,7 +50,7 @@ export function summary(outcomes: readonly Outcome[], seconds: number): string {
   ].join('');
 }
 
-/** The longest name of a rogue client's trick, and a gap. */
+/** The length of the longest name of a rogue client's attack, plus padding. */
 const NAME_WIDTH = 40;
 
 function row(name: string, value: string | number): string {

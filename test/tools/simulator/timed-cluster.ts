@@ -35,7 +35,7 @@ export class TimedCluster implements Shaper {
   readonly world: World;
   readonly clientIds: readonly string[];
   delay: Delay = () => HOP_MS;
-  /** The highest debt of a leader at any honest voter (S5). */
+  /** The highest accumulated delay of a leader at any honest voter (S5). */
   debtMsMax = 0;
   readonly #timers = new Map<string, RoundTripTimer>();
   #libraries: readonly TangaroaClient[] = [];
@@ -91,7 +91,7 @@ export class TimedCluster implements Shaper {
     return this.world.nodes.find((node) => node.up && node.status.role === 'leader')?.id;
   }
 
-  /** What the voters found slow about leaders that were replaced, such as `n1 disk`. */
+  /** The causes for which voters replaced slow leaders, such as `n1 disk`. */
   get findings(): readonly string[] {
     const all = this.world.nodes.flatMap((node) => node.look()?.slowLeaders ?? []);
     return [...new Set(all.map(({ leader, cause }) => `${leader} ${cause}`))].sort();

@@ -9,7 +9,7 @@ function every(stepMs: number, untilMs: number): readonly number[] {
   return Array.from({ length: Math.floor(untilMs / stepMs) + 1 }, (_, at) => at * stepMs);
 }
 
-test('a pace allows the same number per second, however often it is asked', () => {
+test('a pacer allows the same number of actions per second, however often it is polled', () => {
   for (const stepMs of [1, 25, 40, 250])
     expect(sum(new Pace(50), every(stepMs, 2_000)), `every ${stepMs} ms`).toBe(101);
   expect(sum(new Pace(2), every(25, 2_000))).toBe(5);
@@ -19,7 +19,7 @@ test('the first action is due at once, at any time', () => {
   expect(new Pace(1).due(123_456)).toBe(1);
 });
 
-test('a pace does not make up for a long pause', () => {
+test('a pacer does not make up for a long pause', () => {
   const pace = new Pace(10);
   expect(pace.due(0)).toBe(1);
   expect(pace.due(60_000)).toBe(11);

@@ -1,4 +1,4 @@
-/** C5, C8: tests what the checker demands of the answers on which a read rests. */
+/** C5, C8: tests what the checker demands of the answers on which a read is based. */
 import { expect, test } from 'vitest';
 import type { CountedAnswers } from '../../../../src/client/ports.ts';
 import type { Configuration } from '../../../../src/consensus/model/configuration.ts';
@@ -22,7 +22,7 @@ const CLUSTER: Parameters<CountedReads['served']>[1] = {
 const answer = (signer: string, epoch: number, applied: number, prepared = applied) =>
   ({ signed: { signer, statement: { epoch, applied, prepared } } }) as unknown as ReadReply;
 
-/** Returns the broken rule, or null. */
+/** Returns the violated rule, or null. */
 function broken(counted: CountedAnswers['counted'], lowest = counted, since: number | null = null) {
   try {
     new CountedReads().served({ since, counted, lowest }, CLUSTER);
@@ -32,7 +32,7 @@ function broken(counted: CountedAnswers['counted'], lowest = counted, since: num
   }
 }
 
-test('a read rests on f+1 voters of one epoch, whose states are late enough', () => {
+test('a read is based on f+1 voters of one epoch, whose states are recent enough', () => {
   const three = [answer('n1', 1, 7), answer('n2', 1, 7), answer('n3', 1, 8)];
   expect(broken(three.slice(0, 2), three)).toBe('C5 (bound)');
   expect(broken(three.slice(0, 2), [...three, answer('n4', 1, 6)])).toBe(null);

@@ -1,4 +1,4 @@
-/** Tests that the checkers of what programs of etcd are told can fail. */
+/** Tests that the checkers of the responses to etcd clients can fail. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
 import { encodeCommand, type Command } from '../../../../src/etcd/machine/command.ts';
@@ -61,7 +61,7 @@ test('an answer shows the state that its header names', () => {
   expect(() => run.put('3')).toThrow('the header names revision 4');
 });
 
-test('an answer is not older than what any program was told before the call', () => {
+test('an answer is not older than any answer that a client received before the call', () => {
   const run = new Run();
   run.put('1');
   run.put('2');
@@ -74,7 +74,7 @@ test('an answer is not older than what any program was told before the call', ()
   old.answered(2, showing(item('1', 2, 1)));
 });
 
-test('a write is executed once, and never after its program was told otherwise', () => {
+test('a write is executed once, and never after its client was notified that it was not executed', () => {
   const run = new Run();
   run.put('1');
   expect(() => run.put('1')).toThrow('written at revision 2, and again at 3');
@@ -99,7 +99,7 @@ test('a known revision is neither a future one nor a compacted one', () => {
     expect(() => at.failed({ message, mayHaveWritten: false })).toThrow(message);
 });
 
-test('C7: a program may hear of a compaction that is prepared, if it takes place', () => {
+test('C7: a client may learn of a compaction that is prepared, if it takes place', () => {
   const run = new Run();
   for (const value of ['1', '2']) run.put(value);
   const at = run.answers.begin({ who: 'p', at: run.server, step: GET, revision: 2 });
@@ -113,7 +113,7 @@ test('C7: a program may hear of a compaction that is prepared, if it takes place
   expect(() => run.history.finished()).not.toThrow();
 });
 
-test('a watch hears each event once and in order', () => {
+test('a watch receives each event once and in order', () => {
   const run = new Run();
   for (const value of ['1', '2', '3']) run.put(value);
   const [first, second, third] = run.history.model.events.flat() as [Item, Item, Item];
@@ -130,7 +130,7 @@ test('a watch hears each event once and in order', () => {
   expect(() => watch().ends(4)).toThrow('misses revision 2');
 });
 
-test('a lease ends when its time is over, or when a program revokes it', () => {
+test('a lease ends when it expires, or when a client revokes it', () => {
   const run = new Run();
   run.execute({ type: 'grant', lease: 1n, ttl: 2 });
   run.execute({ type: 'grant', lease: 2n, ttl: 2 });

@@ -1,6 +1,6 @@
 /**
- * Tests that the checker notices wrong answers: if a node executes a request wrongly, misreports it, or a client
- * believes too much.
+ * Tests that the checker detects wrong answers: if a node executes a request wrongly or misreports it, or a client
+ * accepts a false result.
  */
 import { expect, test } from 'vitest';
 import type { ClientReply } from '../../../../src/consensus/model/message.ts';
@@ -47,7 +47,7 @@ test('each request is executed once, with the result of a simple model', () => {
   );
 });
 
-test('an answer names the executed result and its place', () => {
+test('an answer names the executed result and its position in the log', () => {
   const told = (answer: Outcome) => (): void => {
     const checker = executing([write, written], [read, found]);
     checker.answered(read.digest, made(answer));

@@ -1,6 +1,5 @@
 /**
- * Tests that the checker of surviving entries can fail. Of four voters, one is a traitor, so two honest ones must hold
- * an entry.
+ * Tests that the durability checker can fail. Of four voters, one is a traitor, so two honest ones must hold an entry.
  */
 import { expect, test } from 'vitest';
 import type { Recovered } from '../../../../src/consensus/model/record.ts';

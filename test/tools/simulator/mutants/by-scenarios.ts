@@ -1,4 +1,4 @@
-/** Mutants that a scenario tells from the protocol. Each scenario names those that it breaks. */
+/** Mutants that a scenario detects. Each scenario names the mutants that it detects. */
 import type { Mutant } from './mutant.ts';
 
 export const BY_SCENARIOS: readonly Mutant[] = [

@@ -1,4 +1,4 @@
-/** Mutants that storms tell from the protocol: bugs that only they found, and one for what each checker looks at. */
+/** Mutants that random seeds detect: bugs that only seeds have found, and one mutant for each checker. */
 import type { Mutant } from './mutant.ts';
 
 const LIAR = { nodes: 4, traitors: 1 };
@@ -286,7 +286,7 @@ export const BY_SEEDS: readonly Mutant[] = [
   },
 ];
 
-/** Those that nothing tells from the protocol yet. */
+/** Mutants that nothing detects yet. */
 export const OPEN: readonly Mutant[] = [
   {
     name: 'responses-along-chains',

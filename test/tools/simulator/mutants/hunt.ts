@@ -28,7 +28,7 @@ export type Fate =
   /** The run threw an error, or hung. This proves nothing, because no checker failed. */
   | { readonly type: 'broke'; readonly text: string };
 
-/** A result, or the seed or scenario that comes next. */
+/** A result, or the seed or scenario that runs next. */
 export type Word = Fate | { readonly type: 'at'; readonly where: string };
 
 function say(word: Word): void {

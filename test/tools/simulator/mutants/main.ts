@@ -96,7 +96,7 @@ function chasesOf(values: Values): readonly Chase[] {
   }));
   if (values.scenarios !== true)
     return chases.filter(({ job }) => job.seeds + job.scenarios.length > 0);
-  // Each scenario must detect its mutants by itself.
+  // Each scenario must detect its mutants without the help of others.
   const plays = chases.flatMap(({ mutant, job }) =>
     job.scenarios.map((script) => ({ mutant, job: { ...job, scenarios: [script] } })),
   );

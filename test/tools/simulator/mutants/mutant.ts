@@ -7,7 +7,10 @@ import { join } from 'node:path';
 import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
 import { parseScenario } from '../../../scenario/language.ts';
 
-/** A text that occurs once in one file, and its replacement. Neither moves of the text nor other line breaks matter. */
+/**
+ * A text that occurs once in one file, and its replacement. The text may move to another file, or be wrapped
+ * differently.
+ */
 export type Edit = readonly [find: string, replace: string];
 
 export interface Mutant {
@@ -33,7 +36,7 @@ export class MutantError extends Error {
 /** The text of each file, by its path below src. */
 export type Sources = ReadonlyMap<string, string>;
 
-/** All sources except the simulator, which judges mutants, and the page that shows it. */
+/** All sources except the simulator, which detects mutants, and the playground. */
 export function readSources(src: string): Sources {
   const paths = readdirSync(src, { recursive: true, encoding: 'utf8' });
   const files = paths

@@ -81,7 +81,7 @@ test(
       wrong: 'return votes + 1;',
     }).map(([name, replace]): Mutant => {
       const edits = [[find, replace]] as const;
-      // With programs, the client library would give up first.
+      // With the feature `programs`, the client library would time out first.
       const fixed = { without: ['programs'] };
       return { name, rule: 'section 1', why: 'nothing', edits, seeds: 1, fixed };
     });

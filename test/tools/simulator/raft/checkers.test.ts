@@ -89,7 +89,7 @@ const [other] = entriesOf(3, [2], 1) as [Entry];
 /** An entry with the index and term of `second`, but with other content. */
 const [forged] = entriesOf(3, [1], 1, [nextRequest()]) as [Entry];
 
-test('Election Safety: one leader in a term, in one life', () => {
+test('Election Safety: one leader in a term, and not again after a restart', () => {
   const rig = new Rig(new ElectionSafety());
   rig.decides(1, ['leader', 1], [writes(first)]).decides(1, ['leader', 1], [writes(second)]);
   rig.decides(2, ['follower', 1], [writes(first)]).decides(2, ['leader', 2], [writes(other)]);

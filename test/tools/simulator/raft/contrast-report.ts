@@ -6,7 +6,7 @@ import type { Lie } from './contrast.ts';
 import { BROKEN, LIES, onRaft, onTangaroa } from './contrast.ts';
 import { NODE_RUNTIME } from '../node-runtime.ts';
 
-/** How many seeds with a traitor Tangaroa must pass for each lie. */
+/** How many seeds with a traitor Tangaroa must pass for each attack. */
 const TANGAROA_SEEDS = 5;
 
 /** The first seed with a failure that `counts`; null if there is none. */
@@ -26,7 +26,7 @@ async function firstFailure(
   return null;
 }
 
-/** Writes the report. Returns true if every lie breaks plain Raft, and none breaks Tangaroa. */
+/** Writes the report. Returns true if every attack breaks plain Raft, and none breaks Tangaroa. */
 export async function reportContrast(write: (text: string) => void): Promise<boolean> {
   write('One node lies, in clusters of a size at which Tangaroa stands one.\n');
   let isAsExpected = true;

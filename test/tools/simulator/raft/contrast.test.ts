@@ -38,7 +38,7 @@ test.for(LIES)(
   },
 );
 
-test('every lie and its counterparts are attacks of the catalogue', () => {
+test('every attack on plain Raft and its counterparts are in the catalogue', () => {
   const lies = RAFT_ATTACKS.map(({ name }) => name);
   const known = ATTACKS.map(({ name }) => name);
   for (const { name, counterparts } of LIES) {

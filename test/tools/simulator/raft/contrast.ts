@@ -1,6 +1,6 @@
 /**
- * Attacks of one traitor on plain Raft, in clusters whose size lets Tangaroa tolerate one. Each has the closest attacks
- * on Tangaroa, which tolerates them in the same storms.
+ * Attacks of one traitor on plain Raft, in clusters whose size lets Tangaroa tolerate one. Each names the closest
+ * attacks on Tangaroa, which tolerates them under the same random faults.
  */
 import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
 import { NOTHING_FIXED } from '../../../../src/tools/simulator/plan.ts';

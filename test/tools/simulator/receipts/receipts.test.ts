@@ -22,13 +22,13 @@ import { NODE_RUNTIME } from '../node-runtime.ts';
 import { clockOf, openLibrary } from '../../../../src/tools/simulator/clients/library.ts';
 
 const STORM_MS = 4_000;
-/** How many more receipts must come after the storm. */
+/** How many more receipts must arrive after the faults have ended. */
 const LATER = 15;
 const FORGERIES = 300;
 
-test('R2: in a storm, with a node that lies to clients', () => play(1));
+test('R2: under random faults, with a node that lies to clients', () => play(1));
 
-test.each([2, 3, 4, 5, 6, 7])('R2: in the storm of seed %i', { tags: 'long' }, play);
+test.each([2, 3, 4, 5, 6, 7])('R2: under the random faults of seed %i', { tags: 'long' }, play);
 
 async function play(seed: number): Promise<void> {
   const random = new Random(seed);

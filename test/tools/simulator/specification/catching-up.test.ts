@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 
-/** What allows a node to delete entries, and proves the snapshot to a peer. */
+/** The kind of proof that allows a node to delete entries, and that proves the snapshot to a peer. */
 type Proof = 'checkpoint entry' | 'Checkpoints';
 type Fault = 'new epoch' | 'half a commit' | 'lost parts';
 
@@ -128,7 +128,7 @@ const keyOf = ({ log, voters, faults }: World): string =>
     .sort((a, b) => a - b)
     .join()}`;
 
-/** The shortest way to a cluster that stops permanently, or null. */
+/** The shortest sequence of steps after which the cluster stops permanently, or null. */
 function stall(proof: Proof, faults: readonly Fault[]): string | null {
   const voter = { applied: 0, waits: false, base: 0, hasProof: false, kept: 0, signed: 0 };
   const start = { log: [], voters: [voter, voter, voter], faults };

@@ -1,4 +1,4 @@
-/** G10: the rules for the exchange of a convicted voter, each with an exchange that only this rule forbids. */
+/** G10: the rules for replacing a convicted voter, each with a replacement that only this rule forbids. */
 import { expect, test } from 'vitest';
 import type { Exchange } from '../../../../src/tools/simulator/specification/exchange-rules.ts';
 import { EXCHANGE_RULES } from '../../../../src/tools/simulator/specification/exchange-rules.ts';
@@ -21,7 +21,7 @@ const FORBIDDEN: Readonly<Record<string, Partial<Exchange>>> = {
 const brokenBy = (exchange: Exchange): readonly string[] =>
   EXCHANGE_RULES.filter(({ allows }) => !allows(exchange)).map(({ rule }) => rule);
 
-test('a standby takes the place of a convicted voter', () => {
+test('a standby replaces a convicted voter', () => {
   expect(brokenBy(ALLOWED)).toEqual([]);
 });
 

@@ -11,6 +11,9 @@ test.each(CHANGES)('no read is stale while $replaced of $voters voters are repla
   expect(states).toBeGreaterThan(100);
 });
 
-test.each([...READ_RULES, SHOW_RULE].map(({ rule }) => rule))('without %s, one is', (rule) => {
-  expect(CHANGES.some((change) => exploreReads(change, rule).stale !== null)).toBe(true);
-});
+test.each([...READ_RULES, SHOW_RULE].map(({ rule }) => rule))(
+  'without %s, a read is stale',
+  (rule) => {
+    expect(CHANGES.some((change) => exploreReads(change, rule).stale !== null)).toBe(true);
+  },
+);

@@ -1,6 +1,6 @@
 /**
- * Tests that agreement needs exactly nine rules, the size of a quorum, and voters that remember. With all of them, no
- * two honest nodes disagree, and without any one of them, two do.
+ * Tests that agreement needs exactly nine rules, the size of a quorum, and voters that remember what they signed. With
+ * all of them, no two honest nodes disagree, and without any one of them, two do.
  */
 import { expect, test } from 'vitest';
 import { explore } from '../../../../src/tools/simulator/specification/explore.ts';
@@ -32,7 +32,7 @@ const LARGER_SIZES = [
 ];
 
 test.each(LARGER_SIZES)(
-  'nor do they among $voters voters in $terms terms and $indexes indexes, for every state',
+  'no two honest nodes disagree among $voters voters in $terms terms and $indexes indexes, in any state',
   { tags: 'long', timeout: 1_000_000 },
   (size) => {
     expect(explore(size).fork).toBeNull();
@@ -41,17 +41,20 @@ test.each(LARGER_SIZES)(
 
 const needed = RULES.filter(({ isConduct = false }) => !isConduct).map(({ rule }) => rule);
 
-test.each(needed)('without %s, they do', (rule) => {
+test.each(needed)('without %s, two honest nodes disagree', (rule) => {
   const isForked = SIZES.some((size) => explore(size, rule, STATES_MAX).fork !== null);
   expect(isForked).toBe(true);
 });
 
-test.each([4, 5, 6, 7])('they do if a quorum of %i voters is smaller', (voters) => {
-  const size = { voters, terms: 1, indexes: 1, variants: 2 };
-  const quorum = Math.floor((voters + Math.floor((voters - 1) / 3)) / 2);
-  expect(explore(size).fork).toBeNull();
-  expect(explore({ ...size, quorum }).fork).not.toBeNull();
-});
+test.each([4, 5, 6, 7])(
+  'two honest nodes disagree if the quorum of %i voters is smaller',
+  (voters) => {
+    const size = { voters, terms: 1, indexes: 1, variants: 2 };
+    const quorum = Math.floor((voters + Math.floor((voters - 1) / 3)) / 2);
+    expect(explore(size).fork).toBeNull();
+    expect(explore({ ...size, quorum }).fork).not.toBeNull();
+  },
+);
 
 test('a voter that forgets what it signed counts as a further traitor', () => {
   const size = { voters: 4, terms: 1, indexes: 1, variants: 2 };
