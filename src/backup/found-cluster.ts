@@ -5,20 +5,24 @@
  */
 import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { equalBytes } from '../base/bytes.ts';
 import { ZERO_HASH } from '../consensus/model/ids.ts';
+import { STATE_KEY } from '../etcd/machine/records.ts';
+import { restoredState } from '../etcd/machine/restored.ts';
+import { isData, itemKey } from '../machine/layout.ts';
 import { nativeDigest as digest } from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
-import { PartWriter } from '../replica/snapshots/parts.ts';
+import { PartWriter, type StateRecord } from '../replica/snapshots/parts.ts';
 import type { NewCluster } from '../storage/cluster-files.ts';
 import { openDataDirectory, ownMachine, SNAPSHOTS } from '../storage/data-directory.ts';
 import { writeEpochs } from '../storage/epochs-file.ts';
 import { openLog } from '../storage/level-log.ts';
 import { PartFiles } from '../storage/part-files.ts';
 import { contextOf } from '../wire/context.ts';
+import type { ServiceName } from '../wire/service.ts';
 import { certify, consentTo, foundingEntry, foundingTime, signedReason } from './founding.ts';
 import type { Administrator, Founding } from './founding.ts';
 import type { Origin } from './origin.ts';
-import { restoredItems } from './restored-items.ts';
 
 export interface FoundOptions {
   readonly administrator: Administrator;
@@ -92,4 +96,35 @@ export async function beginLog(
   const context = contextOf(data.genesis, digest);
   const { store } = await openLog(data, { machine: NOTHING_APPLIED, context });
   await store.cut(base, [proof]);
+}
+
+type Portions = AsyncGenerator<readonly StateRecord[], void, undefined>;
+
+/** B3: the records with which a new cluster begins. `elapsedMs` is the time since the last entry of the old cluster. */
+export function restoredItems(
+  origin: Pick<Origin, 'records'>,
+  service: ServiceName | undefined,
+  elapsedMs: number,
+): Portions {
+  const items = itemsOf(origin);
+  return service === 'etcd' ? withNewRevision(items, elapsedMs) : items;
+}
+
+/** C2: drops the sessions, because clients have other ids in the new cluster. Expiry times stay in force (X2). */
+async function* itemsOf(origin: Pick<Origin, 'records'>): Portions {
+  for await (const records of origin.records()) yield records.filter(([key]) => isData(key));
+}
+
+/** W16: raises the revision of an etcd state. */
+async function* withNewRevision(items: Portions, elapsedMs: number): Portions {
+  const at = itemKey(STATE_KEY);
+  let isFound = false;
+  for await (const records of items)
+    yield records.map(([key, record]) => {
+      if (!equalBytes(key, at)) return [key, record];
+      isFound = true;
+      return [key, restoredState(record, elapsedMs)];
+    });
+  // The state record sorts before all others, so it is missing only if nothing was ever written.
+  if (!isFound) yield [[at, restoredState(null, elapsedMs)]];
 }

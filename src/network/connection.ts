@@ -3,12 +3,13 @@
  * any network, because the protocol repeats the messages that matter (M3, C4). Reading pauses for as long as the
  * handlers ask (L2).
  */
+import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
+import { equalBytes } from '../base/bytes.ts';
 import { messageOf } from '../base/text.ts';
 import { originOf } from './address.ts';
-import { RoundTripTimer } from './round-trip-timer.ts';
 import { plainBytes } from './web-socket.ts';
 
 /** Pings are answered only while no more than this is queued, so that pongs cannot fill the memory. */
@@ -268,5 +269,38 @@ export class Connection {
       this.#corked = false;
       this.#socket.uncork();
     });
+  }
+}
+
+/** Nodes distinguish the kinds of pongs by their length. The other kinds have one, two or six bytes. */
+const NONCE_BYTES = 8;
+/** A peer with a long send queue drops pongs (L2). So a ping counts as answered after this time. */
+const ANSWER_MS_MAX = 1_000;
+
+/** S5: measures the round trip of a link, with one ping at a time. */
+export class RoundTripTimer {
+  #unanswered: { readonly nonce: Uint8Array; readonly sentMs: number } | null = null;
+  #lastMs: number | undefined;
+
+  /** The last round trip, or the age of the unanswered ping if that is longer; undefined before the first pong. */
+  roundTripMs(nowMs: number): number | undefined {
+    if (this.#unanswered === null || this.#lastMs === undefined) return this.#lastMs;
+    return Math.max(this.#lastMs, nowMs - this.#unanswered.sentMs);
+  }
+
+  /** Returns the payload of a new ping, or null while one is under way. It is random, so nobody can answer early. */
+  ping(nowMs: number): Uint8Array | null {
+    if (this.#unanswered !== null) {
+      if (nowMs - this.#unanswered.sentMs < ANSWER_MS_MAX) return null;
+      this.#lastMs = ANSWER_MS_MAX;
+    }
+    this.#unanswered = { nonce: randomBytes(NONCE_BYTES), sentMs: nowMs };
+    return this.#unanswered.nonce;
+  }
+
+  pong(payload: Uint8Array, nowMs: number): void {
+    if (this.#unanswered === null || !equalBytes(payload, this.#unanswered.nonce)) return;
+    this.#lastMs = nowMs - this.#unanswered.sentMs;
+    this.#unanswered = null;
   }
 }

@@ -8,7 +8,6 @@ import { limits } from '../base/limits.ts';
 import { isError, messageOf, networkFault } from '../base/text.ts';
 import { connectTo, tlsFault } from './tls/channel.ts';
 import type { DialedOverTls } from './tls/channel.ts';
-import { Turns } from './turns.ts';
 
 export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number } = {
   perMessageDeflate: false,
@@ -23,6 +22,31 @@ const CONNECT_TIMEOUT_MS = 5_000;
 
 /** L1: the header by which the dialing end announces that it can switch to encrypted links. */
 export const ENCRYPTION_HEADER = 'tangaroa-encryption';
+
+const AT_ONCE = 4;
+
+/**
+ * Limits how many connections to one address are opened at the same time, so that each of them completes soon. If
+ * hundreds of handshakes run together on a slow machine, all of them are late. (RFC 6455, 4.1, asks for one at a time.
+ * That would make the clients of a distant cluster wait for many round trips.)
+ */
+export class Turns {
+  /** The queue for each address, in order of arrival. The first `AT_ONCE` connections in it have started. */
+  readonly #all = new Map<string, Set<() => void>>();
+
+  /** Calls `begin` when a slot is free. Returns a function that releases the slot, or cancels the wait. */
+  take(address: string, begin: () => void): () => void {
+    const queue = this.#all.get(address) ?? new Set();
+    this.#all.set(address, queue.add(begin));
+    if (queue.size <= AT_ONCE) begin();
+    return () => {
+      const before = [...queue];
+      if (!queue.delete(begin)) return;
+      if (before.indexOf(begin) < AT_ONCE) before[AT_ONCE]?.();
+      if (queue.size === 0) this.#all.delete(address);
+    };
+  }
+}
 
 /** Shared by all connections of this process. */
 const turns = new Turns();

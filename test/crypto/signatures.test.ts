@@ -20,7 +20,7 @@ import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { signingBytes } from '../../src/consensus/model/signing.ts';
 import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
 import { cofactoredPen } from '../../scripts/attack/rogue/cofactored-pen.ts';
-import { VerifiedSignatures } from '../../src/crypto/verified-signatures.ts';
+import { VerifiedSignatures } from '../../src/crypto/signatures.ts';
 import { Verifier } from '../../src/crypto/verify.ts';
 import {
   bundleOf,

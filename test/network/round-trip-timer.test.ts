@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RoundTripTimer } from '../../src/network/round-trip-timer.ts';
+import { RoundTripTimer } from '../../src/network/connection.ts';
 
 test('S5: only the echo of the ping ends its round trip, and the age of an unanswered ping counts meanwhile', () => {
   const timer = new RoundTripTimer();

@@ -1,7 +1,7 @@
 /** Tests that only a few connections to one address are opened at a time. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Turns } from '../../src/network/turns.ts';
+import { Turns } from '../../src/network/web-socket.ts';
 
 it('few dials begin at once, in the order of arrival, and one that is cancelled while it waits never begins', () => {
   fc.assert(

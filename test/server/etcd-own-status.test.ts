@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeParts } from '../../src/server/node-parts.ts';
-import { ownStatus } from '../../src/server/etcd/own-status.ts';
+import { ownStatus } from '../../src/server/etcd/api.ts';
 import { readReport } from '../../src/wire/report.ts';
 
 const NODES = ['n1', 'n2', 'n3', 'n4'];

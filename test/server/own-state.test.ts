@@ -5,7 +5,7 @@ import { encodeCommand } from '../../src/etcd/machine/command.ts';
 import { etcdMachine } from '../../src/etcd/machine/machine.ts';
 import { decodeAnswer, encodeQuery } from '../../src/etcd/machine/query.ts';
 import { decodeFramedResult, encodeFramed } from '../../src/machine/frame.ts';
-import { askOwnState } from '../../src/server/own-state.ts';
+import { askOwnState } from '../../src/server/node.ts';
 import { put, range, txn } from '../etcd/machine/support.ts';
 import { applyNext, memory, open, request } from '../machine/support.ts';
 

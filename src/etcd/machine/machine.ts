@@ -2,7 +2,7 @@
  * The etcd state machine: keys with their history, transactions and leases. It depends neither on the server nor on
  * time, so servers of different releases can run together (W7). It validates every command of a client.
  */
-import { utf8 } from '../../base/bytes.ts';
+import { concatBytes, utf8 } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import { decodeFramed, encodeFramedAnswer, encodeFramedResult } from '../../machine/frame.ts';
@@ -23,7 +23,6 @@ import { compact, sweep } from './compaction.ts';
 import { endLease, grant, renew } from './leases.ts';
 import { writesTwice } from './overlap.ts';
 import { hasPlain, mayAsk, mayOrder } from './permission.ts';
-import { assemble, keep } from './pieces.ts';
 import { decodeQuery, writtenAnswer, type Answer, type Question, type State } from './query.ts';
 import { Ranges, rangesOf, readRange, READS_MAX } from './ranges.ts';
 import { readHistory, readKeys, readLease, readLeases, readWrites } from './reads.ts';
@@ -31,8 +30,12 @@ import {
   atState,
   EMPTY,
   ETCD_RECORDS,
+  find,
   LEASE,
+  PIECE,
+  pieceKey,
   read,
+  recordOf,
   SPACE,
   STATE,
   STATE_KEY,
@@ -245,4 +248,30 @@ function sizeOf(at: Uint8Array, record: Uint8Array): RecordSize | null {
   if (at[0] !== SPACE.lease) return null;
   const { prefix = '' } = read(at, LEASE, record);
   return { key: utf8(prefix), bytes: RECORD_BYTES };
+}
+
+type Of<T extends Command['type']> = Extract<Command, { readonly type: T }>;
+
+/**
+ * Stores the pieces of transactions that are larger than a request. Each client can store the pieces of only one
+ * transaction, which bounds what crashed senders leave behind.
+ */
+function keep({ of, place, bytes }: Of<'piece'>, { state, client }: RawContext): void {
+  state.put(pieceKey(client.id, place), recordOf(PIECE, { of, bytes }));
+}
+
+/** Returns the transaction, and deletes its pieces. */
+function assemble({ of, pieces }: Of<'assemble'>, { state, client }: RawContext): Transaction {
+  const parts: Uint8Array[] = [];
+  for (let place = 0; place < pieces; place++) {
+    const at = pieceKey(client.id, place);
+    const piece = find(state, at, PIECE);
+    // Another process with the same client key has sent a piece of its own in the meantime.
+    if (piece?.of !== of) throw new Rejected('pieces-missing');
+    parts.push(piece.bytes);
+    state.delete(at);
+  }
+  const whole = decodeCommand(concatBytes(...parts), 2);
+  if (!whole.ok || whole.value.type !== 'transaction') throw new Rejected('no-transaction');
+  return whole.value;
 }

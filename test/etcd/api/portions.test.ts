@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { Measured } from '../../../src/etcd/api/grpc/encode.ts';
 import { toJson } from '../../../src/etcd/api/messages/json.ts';
 import { loadMethods, type Message } from '../../../src/etcd/api/messages/schema.ts';
-import { jsonText } from '../../../src/etcd/api/net/json-portions.ts';
+import { jsonText } from '../../../src/etcd/api/net/json-call.ts';
 import { Nested, Portions, type Part } from '../../../src/etcd/api/portions.ts';
 
 const TYPE = loadMethods().find(({ name }) => name.endsWith('.Txn'))?.response as NonNullable<

@@ -1,7 +1,7 @@
 /** Runs the etcd machine in memory, with commands and queries as objects. */
 import { Readable } from 'node:stream';
 import { assert } from '../../../src/base/assert.ts';
-import { restoredItems } from '../../../src/backup/restored-items.ts';
+import { restoredItems } from '../../../src/backup/found-cluster.ts';
 import { fromUtf8, utf8 } from '../../../src/base/bytes.ts';
 import type { SpaceLimit, UsedSpace } from '../../../src/base/space-limit.ts';
 import { decodeDone, encodeCommand, type Command } from '../../../src/etcd/machine/command.ts';

@@ -5,7 +5,7 @@ import { tickMsOf } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { State } from '../../../src/consensus/tangaroa/state.ts';
-import { RoundTripTimer } from '../../../src/network/round-trip-timer.ts';
+import { RoundTripTimer } from '../../../src/network/connection.ts';
 import { TICKS_PER_PING } from '../../../src/replica/replica.ts';
 import { openLibrary } from '../../../src/tools/simulator/clients/library.ts';
 import { CALM } from '../../../src/tools/simulator/network.ts';

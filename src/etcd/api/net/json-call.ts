@@ -1,4 +1,5 @@
 /** Runs a call in JSON, as an HTTP request or over a WebSocket (W15). */
+import type protobuf from 'protobufjs';
 import type { Socket } from 'node:net';
 import { answerWhole, callOf, type Caller, type Exchange, type Services } from '../calls.ts';
 import { asEtcdError, endOf, EtcdError, etcdError } from '../errors.ts';
@@ -7,9 +8,8 @@ import { toJson } from '../messages/json.ts';
 import type { Message, Method } from '../messages/schema.ts';
 import { SHORT_BYTES_MAX, type Pools, type Share } from '../pool.ts';
 import type { Place } from '../ports.ts';
-import { Portions, wholeOf } from '../portions.ts';
+import { Nested, Portions, wholeOf } from '../portions.ts';
 import type { Access } from './access.ts';
-import { jsonText } from './json-portions.ts';
 import { JsonRequests, type RequestSource } from './json-requests.ts';
 import type { LeaderGuard } from './leader-guard.ts';
 import { placeOf } from './listener.ts';
@@ -235,4 +235,50 @@ class JsonCall implements Caller, LiveCall {
     }
     return { wait: null };
   }
+}
+
+/** Writes the fields of an object. Items of a list may come in several parts, one after another. */
+class Fields {
+  #list: string | null = null;
+  #isEmpty = true;
+
+  /** The text before a value of this field, or before an item of its list. */
+  begin(name: string, isList: boolean): string {
+    if (isList && this.#list === name) return ',';
+    const before = `${this.end()}${this.#isEmpty ? '' : ','}`;
+    this.#isEmpty = false;
+    this.#list = isList ? name : null;
+    return `${before}${JSON.stringify(name)}:${isList ? '[' : ''}`;
+  }
+
+  end(): string {
+    const isOpen = this.#list !== null;
+    this.#list = null;
+    return isOpen ? ']' : '';
+  }
+}
+
+/** Serialises a chunked message as JSON (see `chunked-message.ts`). */
+export async function* jsonText(
+  type: protobuf.Type,
+  portions: Portions,
+): AsyncGenerator<string, void, undefined> {
+  const fields = new Fields();
+  yield '{';
+  for await (const part of portions.read()) {
+    if (part instanceof Nested) {
+      const field = type.fields[part.field];
+      yield fields.begin(part.field, field?.repeated === true);
+      yield* jsonText(field?.resolvedType as protobuf.Type, part);
+      continue;
+    }
+    let text = '';
+    for (const [name, value] of Object.entries(toJson(type, part))) {
+      const isList = Array.isArray(value);
+      text += fields.begin(name, isList);
+      text += isList ? JSON.stringify(value).slice(1, -1) : JSON.stringify(value);
+    }
+    yield text;
+  }
+  yield `${fields.end()}}`;
 }
