@@ -134,7 +134,8 @@ export class SimTangaroa implements SimProtocol {
       {
         digest: context.digest,
         encodeContent,
-        ...signer,
+        sign: signer.sign,
+        signBody: signer.signBody,
         proofOf: (epoch) => epochs.proofOf(epoch),
         awaitedBy: (entries) => replyKinds.awaitedBy(entries, nodes),
         keySince: (node) => epochs.keySince(node),

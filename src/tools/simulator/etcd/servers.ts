@@ -28,12 +28,18 @@ function libraryOf(name: string, world: World): TangaroaClient {
 
 function servicesOf(
   own: string,
-  parts: { readonly node: OwnNode; readonly client: ClusterClient; readonly time: Time },
+  {
+    node,
+    client,
+    time,
+  }: { readonly node: OwnNode; readonly client: ClusterClient; readonly time: Time },
   { genesis, trace, scheduler }: World,
   sealer: Sealer | null,
 ): OpenServices {
   return openServices({
-    ...parts,
+    node,
+    client,
+    time,
     own,
     sealer,
     cluster: genesis.clusterId,
