@@ -7,7 +7,7 @@ import { RawLink } from './link.ts';
 import { rest, targetsOf } from './pace.ts';
 import type { Target } from './pace.ts';
 
-/** The pause before it dials again, the same as that of honest nodes (`REDIAL_BACKOFF.minMs`). */
+/** The delay before redialling, the same as that of honest nodes (`REDIAL_BACKOFF.minMs`). */
 const AGAIN_MS = 50;
 
 export class ProvenLinks implements AsyncDisposable {

@@ -17,7 +17,7 @@ const NOT_SERVING = 2;
 const SERVICE_UNKNOWN = 3;
 /** How often the server checks its own health while a client watches it. */
 const LOOK_MS = 1_000;
-/** Actions of alarm requests: to list alarms, and to raise one. */
+/** The values of `AlarmRequest.action`. */
 const GET = 0;
 const ACTIVATE = 1;
 /** etcd's numbers for the alarm types. */
@@ -57,7 +57,7 @@ export function administration(deps: AdministrationDeps): Services {
           alarms: alarms.map((alarm) => ({ memberID, alarm: ALARMS[alarm] })),
         };
       },
-      // Does nothing, because nothing has to be defragmented.
+      // Succeeds without doing anything, because this store needs no defragmentation.
       defragment: () => Promise.resolve({}),
     },
     Auth: {

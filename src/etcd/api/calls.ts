@@ -4,7 +4,6 @@ import type { Method } from './messages/schema.ts';
 import type { Place } from './ports.ts';
 import type { Sendable } from './portions.ts';
 
-/** The program that makes a call. */
 export interface Caller {
   /** Aborts when the caller stops waiting for the response. */
   readonly signal: AbortSignal;

@@ -39,7 +39,6 @@ export class LiveCalls {
     for (const call of this.#calls) call.end(etcdError('stopped'));
   }
 
-  /** Resolves when no call is left. */
   async idle(): Promise<void> {
     if (this.#calls.size > 0) await new Promise<void>((resolve) => (this.#rest = resolve));
   }

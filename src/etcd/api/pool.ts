@@ -1,8 +1,8 @@
 /**
  * Limits the memory that all calls hold together (`limits.apiRequestsBytesMax`, `limits.apiAnswersBytesMax`). A call
  * that needs more waits until other calls have ended. Meanwhile the server ends calls that hold memory while their
- * callers are idle, beginning with the longest idle one. The newest waiting call continues first, so a crowd of idle
- * callers does not delay others.
+ * callers are idle, longest idle first. Waiting calls are admitted newest first, so that many idle callers do not delay
+ * others.
  */
 import { limits } from '../../base/limits.ts';
 import { etcdError, EtcdError } from './errors.ts';
@@ -33,7 +33,7 @@ interface Terms {
   readonly waitMs: number;
 }
 
-/** Client libraries connect again after this status, and resume their watches. */
+/** The error has the status UNAVAILABLE, after which client libraries reconnect and resume their watches. */
 const TOO_SLOW = 'etcdserver: the connection is too slow, and other calls need the memory';
 
 interface Waiting {
@@ -45,7 +45,6 @@ interface Waiting {
   readonly reject: (error: EtcdError) => void;
 }
 
-/** The memory that a call holds. */
 export class Share {
   readonly #pool: Pool;
   readonly end: (error: EtcdError) => void;
@@ -95,7 +94,7 @@ export class Share {
     return null;
   }
 
-  /** Counts bytes that are already in memory. */
+  /** Charges bytes that are already in memory, without waiting. */
   add(bytes: number): void {
     if (this.#isClosed) return;
     this.#pool.add(bytes);

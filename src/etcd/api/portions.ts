@@ -36,7 +36,6 @@ export class Shared {
 /** Some fields of a message. Each field is in one part only, except lists, whose items may be divided. */
 export type Part = Message | Nested;
 
-/** A message for a stream, complete or in parts. */
 export type Sendable<M> = M | readonly (M | Shared)[];
 
 export function partsOf(response: Sendable<Message>): readonly (Message | Shared)[] {

@@ -13,7 +13,6 @@ export interface Progress {
   readonly statesInstalled: number;
 }
 
-/** The data for operators: status, alarms, health and metrics. */
 export interface NodeStatus {
   /** The leader, if this node is in contact with it and with a quorum. */
   readonly leader: string | null;
@@ -23,7 +22,6 @@ export interface NodeStatus {
   readonly quota: number;
   /** The number of bytes that count against the quota. Without a quota, this is the size of the state on disk. */
   readonly stateBytes: number;
-  /** Whether the quota is used up. */
   readonly isFull: boolean;
   /** Whether the state differs from the one that a quorum has signed (V2). */
   readonly isWrong: boolean;
@@ -76,7 +74,6 @@ export interface Place {
 /** A node in the newest configuration. */
 export interface ClusterMember {
   readonly name: string;
-  /** The URL for other nodes. */
   readonly peerUrl: string;
   /**
    * The URLs of the etcd API that the requesting program can reach; empty if there are none, or if they are unknown.

@@ -120,7 +120,7 @@ export function rangeIn(
   return shared ?? (isCounting ? 'apart' : null);
 }
 
-/** Later ends first; null is the end of the range. */
+/** Sorts page ends in descending order. Null is the end of the range, and comes first. */
 function byEnd(a: Uint8Array | null, b: Uint8Array | null): number {
   if (a === null || b === null) return Number(a !== null) - Number(b !== null);
   return compareBytes(b, a);

@@ -13,7 +13,6 @@ import {
 
 export type AnswerOf<T extends Answer['type']> = Extract<Answer, { readonly type: T }>;
 
-/** The answer of a node, and the state in which it answered. */
 export class Claim implements State {
   readonly applied: number;
   readonly bytes: Uint8Array;

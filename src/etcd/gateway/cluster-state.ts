@@ -92,7 +92,7 @@ export class ClusterState {
     }
   }
 
-  /** Programs never see an older state than before. */
+  /** Rejects states that are older than the known one, so that reads are monotonic. */
   #notOlder<T extends State>(judge: Judge<T>): Judge<T> {
     const { revision } = this.#known;
     return (said, faults) => {
@@ -158,7 +158,6 @@ export class ClusterState {
     return this.#ordered(query);
   }
 
-  /** Reads a range as it was before a write. */
   async #at(query: PinnedQuery, since: number | null): Promise<AnswerOf<'range'>> {
     // The cluster may have reached a revision that this gateway does not know.
     const from = revisionAt(query.at) > this.#known.revision ? null : since;

@@ -30,7 +30,6 @@ export class GatewayRun {
   #gateway: Gateway;
   #moving: Promise<void> | null = null;
   readonly #timer: NodeJS.Timeout;
-  /** The last problem with the files that was logged. */
   #told = '';
 
   private constructor(gateway: Gateway, clusterId: string, deps: FollowDeps) {

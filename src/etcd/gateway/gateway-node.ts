@@ -20,7 +20,6 @@ const PAUSE_MS = 250;
 export interface GatewayNodeDeps {
   readonly client: Pick<TangaroaClient, 'polls' | 'known'>;
   readonly status: () => Promise<NodeStatus>;
-  /** Returns the leader and the term, if they are known. */
   readonly leadership: () => Pick<Progress, 'leader' | 'term'>;
   readonly time: Time;
 }

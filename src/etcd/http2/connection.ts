@@ -45,7 +45,6 @@ export interface Transport {
   now(): number;
 }
 
-/** A block of headers that continues in the next frame. */
 interface Block {
   readonly first: Frame;
   bytes: number;

@@ -88,7 +88,7 @@ export class Sender {
   initialWindow: number = WINDOW_BYTES;
   /** Streams that can send now, in round-robin order. */
   readonly #ready = new Set<Outgoing>();
-  /** Streams that only the window of the connection holds back. */
+  /** Streams that are blocked only by the connection's flow control window. */
   readonly #starved = new Set<Outgoing>();
 
   constructor(

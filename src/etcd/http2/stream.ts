@@ -17,7 +17,6 @@ export interface Link {
   refill(stream: ServerStream): void;
 }
 
-/** The receiver until the server sets its own. */
 const DEAF: Receiver = {
   onData: () => undefined,
   onEnd: () => undefined,

@@ -15,7 +15,6 @@ export class Change {
   readonly #role: string;
   #place = 0;
 
-  /** `role` is the role of the client that ordered the command. */
   constructor(state: RawStore, before: State, role: string) {
     this.#state = state;
     this.#role = role;

@@ -136,12 +136,11 @@ export function encodeCommand(one: Command): Uint8Array {
   return encode(command, one);
 }
 
-/** Decodes a command as views of `encoded`; never throws. */
+/** The result shares memory with `encoded`. Never throws. */
 export function decodeCommand(encoded: Uint8Array, edition: Edition): Decoded<Command> {
   return decode(encoded, (reader) => command.read(reader, edition));
 }
 
-/** The result of every command that was not refused. */
 export interface Done {
   /** The newest revision after the command. If the command wrote anything, this is its own. */
   readonly revision: number;
@@ -160,7 +159,7 @@ export interface Done {
   readonly next: Uint8Array | null;
 }
 
-/** More steps than the largest transaction can have. */
+/** An upper bound for the steps of the largest transaction. */
 const STEPS_MAX = 2 * OPERATIONS_MAX;
 const done: Codec<Done> = struct({
   revision: u53,
@@ -185,7 +184,6 @@ export type Refusal =
   /** Q4: a value is plaintext, but its key's prefix accepts only sealed values. */
   | 'not-sealed'
   | 'key-not-found'
-  /** A key is written twice in one transaction. */
   | 'duplicate-key'
   | 'too-many-operations'
   /** The rejection's text is the compacted revision. */

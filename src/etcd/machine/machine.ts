@@ -260,7 +260,6 @@ function keep({ of, place, bytes }: Of<'piece'>, { state, client }: RawContext):
   state.put(pieceKey(client.id, place), recordOf(PIECE, { of, bytes }));
 }
 
-/** Returns the transaction, and deletes its pieces. */
 function assemble({ of, pieces }: Of<'assemble'>, { state, client }: RawContext): Transaction {
   const parts: Uint8Array[] = [];
   for (let place = 0; place < pieces; place++) {

@@ -93,7 +93,6 @@ function namedIn(operations: readonly Operation[], edition: Edition): Named | nu
   return ordered.every(isFree) ? named : null;
 }
 
-/** Whether a branch of the transaction may write a key twice. */
 export function writesTwice(
   branches: readonly (readonly Operation[])[],
   edition: Edition,

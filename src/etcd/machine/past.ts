@@ -34,7 +34,6 @@ export function mark(state: RawStore, key: Uint8Array, id: WriteId, isSet: boole
   if (isMarked(id)) state.mark(markOf(key, id), isSet);
 }
 
-/** A key as it was before a given write. */
 export type Past =
   | { readonly type: 'none' }
   /** `write` is null if the newest write to the key is the answer. */

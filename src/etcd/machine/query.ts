@@ -26,15 +26,14 @@ export type Query =
   | { readonly type: 'nothing' }
   | { readonly type: 'state' }
   | RangeQuery
-  /** The history from a write on. */
+  /** Asks for the history, starting at the write `from`. */
   | { readonly type: 'history'; readonly from: WriteId }
-  /** Asks for writes by their ids. */
   | { readonly type: 'writes'; readonly ids: readonly WriteId[] }
   /** Asks which branches a transaction without writes would take now. */
   | { readonly type: 'judge'; readonly transaction: Transaction }
   /** Leases from an id on, in the order of their ids as unsigned numbers. */
   | { readonly type: 'leases'; readonly from: bigint }
-  /** Asks for a lease, and for its keys from a certain one on. */
+  /** Asks for a lease, and for its keys starting at `from`. */
   | { readonly type: 'lease'; readonly lease: bigint; readonly from: Uint8Array | null };
 
 export interface RangeQuery {
@@ -89,7 +88,6 @@ export type Answer = State &
     | { readonly type: 'leases'; readonly leases: readonly Lease[]; readonly next: bigint | null }
     | {
         readonly type: 'lease';
-        /** Null if there is no such lease. */
         readonly found: Lease | null;
         readonly keys: readonly Uint8Array[];
         readonly next: Uint8Array | null;
@@ -140,7 +138,7 @@ export function encodeQuery(one: Query): Uint8Array {
   return encode(query, one);
 }
 
-/** Decodes a query as views of `body`; never throws. */
+/** The result shares memory with `body`. Never throws. */
 export function decodeQuery(body: Uint8Array, edition: Edition): Decoded<Query> {
   return decode(body, (reader) => query.read(reader, edition));
 }
@@ -213,7 +211,7 @@ export function writtenAnswer(one: Answer | null): Written {
   return (writer) => (one === null ? writer : answer.write(writer, one));
 }
 
-/** Decodes an answer as views of `bytes`; never throws. */
+/** The result shares memory with `bytes`. Never throws. */
 export function decodeAnswer(bytes: Uint8Array): Decoded<Answer> {
   return decode(bytes, (reader) => answer.read(reader, null));
 }

@@ -107,7 +107,6 @@ export class Ranges {
     return portion.found;
   }
 
-  /** The value of an existing key. */
   value(newest: Newest): Uint8Array {
     const reads = readsOf(newest.bytes);
     this.#left -= reads;

@@ -95,7 +95,6 @@ export const PIECE: Layout<Piece> = {
   codec: struct({ of: i64, bytes: bytes(PIECE_BYTES_MAX) }),
 };
 
-/** `client` is the client's id. */
 export function pieceKey(client: string, place: number): Uint8Array {
   return new Writer(34).u8(SPACE.piece).hex(client).u8(place).finish();
 }

@@ -5,7 +5,7 @@
  */
 import { EMPTY, read, recordOf, STATE, STATE_KEY } from './records.ts';
 
-/** More revisions than any cluster creates in a millisecond. */
+/** An upper bound for the revisions that a cluster creates in a millisecond. */
 const REVISIONS_PER_MS = 1_000;
 /** Always added, because the clocks of the two clusters may differ. Etcd advises the same number. */
 const REVISIONS_MIN = 1_000_000_000;

@@ -14,7 +14,6 @@ import type {
 import { CHANGED_BYTES_MAX, CHANGES_MAX, type Ranges } from './ranges.ts';
 import { includes, type Keys, type Write } from './write.ts';
 
-/** A transaction whose branches are chosen. */
 export interface Judged {
   readonly type: 'judged';
   readonly isHeld: boolean;
@@ -24,7 +23,6 @@ export interface Judged {
 /** The newest write to an existing key, as far as compares need it. */
 type Compared = Pick<Write, 'version' | 'created' | 'revision' | 'lease'>;
 
-/** Existing keys and their values. */
 interface Present<N extends Compared> {
   all(keys: Keys): readonly { readonly newest: N }[];
   value(newest: N): Uint8Array;

@@ -35,7 +35,6 @@ export class GrpcCalls {
     }
   }
 
-  /** Refuses a call with too much metadata. */
   refuse(stream: ServerStream, socket: Socket): void {
     const text = `grpc: received metadata larger than max (${limits.http2HeadersBytesMax})`;
     new GrpcCall(stream, socket, this.#deps).end(new EtcdError('RESOURCE_EXHAUSTED', text));

@@ -66,7 +66,6 @@ export class Measured {
   readonly #type: protobuf.Type;
   readonly #portions: Portions;
   readonly #share: Pick<Share, 'add' | 'give' | 'isScarce'>;
-  /** The lengths of nested messages, in their order. */
   readonly #lengths: number[] = [];
   /** The encoded message; null if it is too large to be kept. */
   #kept: Uint8Array[] | null = [];

@@ -26,7 +26,7 @@ export class Requests {
   #length = 0;
   #hasEnded = false;
   #isStopped = false;
-  /** Whether the requests ended because the server stops, and not because the caller had no more. */
+  /** Whether the requests ended because the server is stopping, and not because the caller had no more. */
   isCut = false;
 
   constructor(stream: ServerStream, share: Share) {

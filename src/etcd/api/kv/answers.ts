@@ -26,7 +26,6 @@ export class Answers {
     this.#ranges = ranges;
   }
 
-  /** `at`: the id of the write that the put has made. */
   async put({ key, prev_kv }: Received<'PutRequest'>, at: WriteId): Promise<Sent<'PutResponse'>> {
     const header = { revision: at.revision };
     if (!prev_kv) return { header };

@@ -25,7 +25,6 @@ export interface KeyValueDeps {
   readonly compaction: Compaction;
 }
 
-/** The keys that a command deleted, and its first write. */
 interface Deletion {
   readonly keys: Keys;
   readonly at: WriteId;

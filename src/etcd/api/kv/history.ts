@@ -45,7 +45,7 @@ export async function* readPages(
   }
 }
 
-/** Reads a small range at once. */
+/** Reads all pages into one result, so it is only suitable for small ranges. */
 export async function readRange(view: View, wanted: Wanted): Promise<Found> {
   const writes: Write[] = [];
   let revision = 0;

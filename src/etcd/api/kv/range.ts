@@ -16,7 +16,6 @@ const NO_VALUE = new Uint8Array();
 /** The memory for a key that is kept for sorting, without its value. */
 const SORTED_BYTES = 512;
 
-/** Some fields of the answer, and the revision of the view. */
 export type RangePart = Sent<'RangeResponse'> & { readonly revision: number };
 
 export type RangeParts = AsyncGenerator<RangePart, void, undefined>;

@@ -102,7 +102,6 @@ export class Countdown {
     this.#ending.set(lease, ended);
   }
 
-  /** Resolves when no lease is being ended. */
   async idle(): Promise<void> {
     await Promise.all(this.#ending.values());
   }

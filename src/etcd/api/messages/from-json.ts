@@ -86,7 +86,7 @@ function invalid(type: string, name: string, value: Json): EtcdError {
 /** Converts JSON values to numbers and bytes, by the rules of protobuf for Go, which etcd's gateway uses. */
 
 const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/u;
-/** No 64-bit number has more digits. */
+/** The most decimal digits of a 64-bit number. */
 const DIGITS_MAX = 20;
 
 /**

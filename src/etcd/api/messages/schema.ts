@@ -2,7 +2,6 @@
 import protobuf from 'protobufjs';
 import { DESCRIPTIONS } from './descriptions.ts';
 
-/** A message of any type: its fields by name. */
 export type Message = Readonly<Record<string, unknown>>;
 
 export interface Method {

@@ -26,7 +26,6 @@ type Body<
     : Rest
   : never;
 
-/** The fields of a message with their names and types. */
 type Fields<Text extends string> = Text extends `${infer First};${infer Rest}`
   ? Field<First> | Fields<Rest>
   : never;

@@ -19,7 +19,6 @@ export interface AccessDeps {
   readonly ownRole: () => Role | null;
   /** Null if the server has no TLS listener. */
   readonly roleOf: RoleOf | null;
-  /** Whether a role allows this access to a lease. */
   readonly mayUseLease: (
     wanted: { readonly role: string; readonly access: AccessTo },
     lease: bigint,

@@ -151,7 +151,6 @@ export class Gateway {
   }
 }
 
-/** The line that reports the error at the end of a stream. */
 export function lineOf(failure: EtcdError): string {
   return JSON.stringify({ error: { ...bodyOf(failure), http_code: failure.httpStatus } });
 }

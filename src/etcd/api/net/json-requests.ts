@@ -11,7 +11,6 @@ import type { Share } from '../pool.ts';
 const SMALL_BYTES = 65_536;
 /** The memory for a request, which is held as text and as a message. */
 const REQUEST_BYTES = 2 * MESSAGE_BYTES_MAX;
-/** The event that ends the requests when the server stops. */
 const STOP = 'tangaroa-stop';
 
 export interface RequestSource {
@@ -25,7 +24,7 @@ export interface RequestSource {
 export class JsonRequests {
   readonly #source: RequestSource;
   readonly #share: Share;
-  /** Whether the requests ended because the server stops, and not because the program had no more. */
+  /** Whether the requests ended because the server is stopping, and not because the client had no more. */
   isCut = false;
 
   /** Large requests are charged to `share`. */

@@ -1,6 +1,6 @@
 /**
- * Clients send calls with the metadata `hasleader` so that they fail if this node has no leader, and then try another
- * node. A node has no leader if the cluster does not answer.
+ * Clients set the metadata `hasleader` so that a call fails if this node has no leader, and they can try another node.
+ * The node counts as leaderless while the cluster does not answer its queries.
  */
 import { etcdError, type EtcdError } from '../errors.ts';
 import type { Committed } from '../state/committed.ts';

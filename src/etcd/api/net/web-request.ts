@@ -12,7 +12,6 @@ export interface WebRequest {
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Readable;
-  /** Whether a part of the answer was sent. */
   readonly hasBegun: boolean;
   /** Whether the client has stopped waiting for the response. */
   readonly isGone: boolean;

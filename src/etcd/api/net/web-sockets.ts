@@ -55,7 +55,7 @@ export class WebSockets {
 
   #call(method: Method, socket: Socket, webSocket: WebSocket): void {
     const { log } = this.#deps;
-    // Without decoding, each text becomes a separate message.
+    // Strings are not converted to Buffers, so each write becomes one text message.
     const stream = createWebSocketStream(webSocket, { decodeStrings: false });
     const controller = new AbortController();
     webSocket.once('close', () => controller.abort());

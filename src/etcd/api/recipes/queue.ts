@@ -27,7 +27,6 @@ export interface QueueDeps {
   readonly hub: WatchHub;
 }
 
-/** A client's key in a queue. */
 export interface Place {
   readonly key: Uint8Array;
   /** The key's create revision, which orders the queue. */

@@ -120,7 +120,7 @@ type Propose = (command: Uint8Array) => Answer;
 
 /** The largest command that fits into a request together with the request's other fields. */
 const COMMAND_BYTES_MAX: number = limits.requestBytesMax - 4_096;
-/** The limit of etcd, whose requests have up to 1.5 MiB. */
+/** etcd's limit for a request, 1.5 MiB. */
 const TRANSACTION_BYTES_MAX = 1_572_864;
 
 /** Sends transactions that are larger than a request of the cluster, in pieces (W5). */

@@ -22,7 +22,6 @@ interface Waiting {
   readonly resolve: () => void;
 }
 
-/** The error for a query that the machine refused. */
 function refusalOf(error: unknown): unknown {
   if (error instanceof Exhausted) return refused('busy');
   return error instanceof Rejected ? refused(error.code) : error;

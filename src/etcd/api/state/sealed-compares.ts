@@ -76,7 +76,6 @@ function chosenIn({ operations }: Judged): readonly Operation[] {
 }
 
 export interface Guarded {
-  /** The chosen branches. */
   readonly transaction: Transaction;
   /**
    * Converts the steps of that transaction to those of the original one. Returns null if a compared key has changed, and

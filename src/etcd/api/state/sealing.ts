@@ -68,7 +68,6 @@ export class Sealing {
     return { ...answer, writes: answer.writes.map(opened) };
   }
 
-  /** Whether a transaction compares values that nodes cannot read. */
   hidesFrom({ compares, then, else: otherwise }: Transaction): boolean {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true) return false;

@@ -9,7 +9,6 @@ import type { Watch } from './watch.ts';
 const nameOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
 
 export class Followers {
-  /** Watches of a single key. */
   readonly #byKey = new Map<string, Set<Watch>>();
   readonly #ranges = new Set<Watch>();
 

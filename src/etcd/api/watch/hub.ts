@@ -20,12 +20,11 @@ import { readBatch, readPrevious, type Batch } from './history.ts';
 import type { Outbox } from './outbox.ts';
 import type { Watch } from './watch.ts';
 
-/** How often idle watches that ask for progress reports get one. */
+/** The interval between progress notifications for an idle watch that has requested them. */
 const PROGRESS_MS = 5_000;
 const RETRY_MS = 100;
 /** How often a watch that lacks a sealing key tries again. */
 const KEY_MS = 1_000;
-/** The id in responses that belong to no watch. */
 export const NO_WATCH = -1n;
 
 export interface HubDeps {
@@ -38,7 +37,7 @@ export interface HubDeps {
 interface ProgressRequest {
   /** The revision that all watches have to reach first. */
   readonly revision: number;
-  /** The present watches of the stream, by their ids. */
+  /** The stream's current watches, by id. */
   readonly watches: ReadonlyMap<bigint, Watch>;
 }
 
@@ -57,7 +56,6 @@ export class WatchHub {
   /** W21: the watches that wait for a sealing key, each with the function that cancels its retry timer. */
   readonly #held = new Map<Watch, () => void>();
   readonly #wantProgress = new Set<Watch>();
-  /** Streams that asked for progress. */
   readonly #asked = new Map<Outbox, ProgressRequest>();
   readonly #stop: () => void;
   /** Runs while a watch wants progress reports. */

@@ -22,7 +22,6 @@ export class Watch {
   isOver = false;
   /** The last revision at which the watch waited for a sealing key. */
   heldAt = 0;
-  /** When the watch last received a response. */
   toldMs: number;
 
   constructor(options: WatchOptions, outbox: Outbox, next: number, nowMs: number) {
