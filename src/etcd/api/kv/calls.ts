@@ -145,10 +145,10 @@ export class KeyValueService {
 
 /**
  * Checks the revisions that a transaction names. Etcd refuses the transaction if a range in the executed branch names a
- * revision that cannot be read.
+ * revision that cannot be read. `command`: the command into which the request was converted.
+ *
+ * @throws EtcdError
  */
-
-/** `command`: the command into which the request was converted. @throws EtcdError */
 async function checkRevisions(
   request: Received<'TxnRequest'>,
   command: Transaction,

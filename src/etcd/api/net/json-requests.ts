@@ -80,8 +80,6 @@ export class JsonRequests {
   }
 }
 
-/** Splits a byte stream into the JSON values that it contains. */
-
 /** The characters after which an object may begin inside of another one. */
 const BEFORE_OBJECT = ':,[';
 
