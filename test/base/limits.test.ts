@@ -56,7 +56,7 @@ const RELATIONS: readonly (readonly [string, boolean])[] = [
       limits.operationsPerRequestMax,
   ],
   ['a whole answer fits an entry', limits.resultBytesMax <= limits.entryResultBytesMax],
-  ['an empty entry has room for any command', limits.commandStepsMax <= limits.entryReadsMax],
+  ['an empty entry has the budget for any command', limits.commandStepsMax <= limits.entryReadsMax],
   [
     'an honest window and a fetch answer fit into memory together',
     limits.acceptAheadMax + limits.fetchEntriesMax <= limits.heldEntriesMax &&
@@ -72,7 +72,7 @@ const RELATIONS: readonly (readonly [string, boolean])[] = [
       limits.evidenceBytesMax + 64 <= limits.resultBytesMax,
   ],
   [
-    'a handshake has room for an epoch that began with the longest evidence',
+    'a handshake can hold an epoch that began with the longest evidence',
     limits.configurationBytesMax +
       limits.evidenceBytesMax +
       (limits.fetchHeadersMax + limits.certificateHeadersMax) * 97 +

@@ -234,9 +234,9 @@ describe('without a quorum', () => {
 
   let came = 0;
   test.each<[string, number, ReturnType<FakeNode['traffic']> | null]>([
-    ['is dialed anew', 16, null],
+    ['is dialed again', 16, null],
     [
-      'that may say more than a browser tells is dialed later',
+      'but may send more than a browser reports is dialed later',
       61,
       { bufferedBytes: 0, receivedBytes: null },
     ],

@@ -90,7 +90,11 @@ describe('a receipt', () => {
       '2 of 4 voters have signed it, but 3',
     ],
     ['R3, 2: of a voter twice', { ...make(), signatures: [one!, two!, two!] }, 'not in its order'],
-    ['R3, 2: of a stranger', make({ signers: ['n1', 'n2', 'n9'] }), 'n9 is not a voter of epoch 0'],
+    [
+      'R3, 2: of an unknown signer',
+      make({ signers: ['n1', 'n2', 'n9'] }),
+      'n9 is not a voter of epoch 0',
+    ],
     [
       'R3, 2: by one key',
       make({ secretOf: () => testSecretKey(0) }),

@@ -239,9 +239,9 @@ describe('G7, M5: a Ready', () => {
   });
   judges([
     ['counts in this epoch', ready(), verified],
-    ['is a question if it belongs to another epoch', ready(otherEpoch), unjudged],
+    ['is a query if it belongs to another epoch', ready(otherEpoch), unjudged],
     [
-      'is a question in another epoch even from an unknown node',
+      'is a query in another epoch even from an unknown node',
       ready(otherEpoch, stranger),
       unjudged,
     ],

@@ -61,7 +61,7 @@ async function find(
       sendToPeer: (peer, frame) => {
         asked.push(peer);
         const message = decodePeerMessage(frame, cluster.context);
-        if (!message.ok || message.value.kind !== 'fetch-entries') throw new Error('no question');
+        if (!message.ok || message.value.kind !== 'fetch-entries') throw new Error('not a fetch');
         const answer = item(peers, others.indexOf(peer))(message.value.body);
         const body = { entries: [], headers: [], leader: null, commit: null, ...answer };
         const signed = cluster.signer(peer).signBody({ kind: 'entries', body });

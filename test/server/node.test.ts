@@ -75,7 +75,7 @@ describe('the error of a stopped node', () => {
       failure('machine-failed', new DamagedState('item a', 'cut short')),
       { name: 'DiskError', code: 'data-damaged', path: path.join('dir', 'state') },
     ],
-    ['more liars than the protocol bears', failure('halted'), { name: 'HaltedError' }],
+    ['more faulty nodes than the protocol tolerates', failure('halted'), { name: 'HaltedError' }],
     ['our own bug', failure('internal', new Error('x')), { name: 'HostFailure', code: 'internal' }],
   ])('%s', (_, error, expected) => expect(error).toMatchObject(expected));
 

@@ -51,7 +51,7 @@ function watch(
     peers: () => new Map([[peer, { connected: true, lastHeardMs: null }]]),
     sendToPeer: (_: NodeId, frame: Uint8Array) => {
       const question = decodePeerMessage(frame, context);
-      if (!question.ok || question.value.kind !== 'ready') throw new Error('no question');
+      if (!question.ok || question.value.kind !== 'ready') throw new Error('not a Ready');
       const { epoch } = question.value.signed.statement;
       asked.push(epoch);
       const body = answer(epoch);

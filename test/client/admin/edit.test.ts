@@ -50,7 +50,7 @@ describe('voters', () => {
     );
   });
 
-  test('other changes are allowed while a change of voters is under way', () => {
+  test('other changes are allowed while a change of voters is in progress', () => {
     const joint = after({ type: 'remove-member', id: 'n00' }, PRESENT, { allowFaults: 0 });
     expect(after({ type: 'lead', id: null }, joint).target).toEqual(joint.target);
     expect(after({ type: 'remove-client', name: 'bob' }, joint).target).toEqual(joint.target);

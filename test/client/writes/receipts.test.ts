@@ -158,7 +158,7 @@ describe('R2: a node that lies', () => {
   const changed = (at: number) => (truth: Uint8Array) =>
     truth.map((byte, i) => (i === at ? byte ^ 1 : byte));
   const lies: Readonly<Record<string, (liar: FakeNode) => void>> = {
-    'signs its answer to another question': (liar) => (liar.misquotes = true),
+    'signs its answer to another query': (liar) => (liar.misquotes = true),
     'names another entry': (liar) => (liar.receiptLie = changed(7)),
     'names another time': (liar) => (liar.receiptLie = changed(64)),
     'names another result': (liar) => (liar.receiptLie = changed(110)),

@@ -58,7 +58,7 @@ test.each<[string, Partial<Dead>, Partial<Configuration>, RegExp]>([
   ['if nodes never count as dead', {}, { deadAfterMs: null }, /does not replace dead voters/u],
   ['while the voters change', {}, { target: [n00, n01, n02] }, /changing already/u],
   ['if it is not a voter', { silent: silentOf(n05, [n00, n01, n02]) }, {}, /no voter is dead/u],
-  ['if some voters hear it', { silent: silentOf(n03, [n00, n01]) }, {}, /no quorum/u],
+  ['if some voters receive its messages', { silent: silentOf(n03, [n00, n01]) }, {}, /no quorum/u],
   [
     'if it was silent in another epoch',
     { silent: silentOf(n03, [n00, n01, n02], { epoch: 1 as Epoch }) },

@@ -41,7 +41,7 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
   'an unknown call': { path: '/v3/nothing', body: '{}' },
   'an unknown page': { path: '/nothing' },
   'a wrong method': { path: '/v3/kv/put' },
-  'a question for the methods': { method: 'OPTIONS', path: '/v3/kv/put' },
+  'an OPTIONS request': { method: 'OPTIONS', path: '/v3/kv/put' },
   'the head of a page': { method: 'HEAD', path: '/version' },
   'a web page': { path: '/v3/kv/put', headers: { origin: 'http://example.com' }, body: '{}' },
   'the version': { path: '/version' },

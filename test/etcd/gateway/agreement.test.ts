@@ -167,7 +167,7 @@ test('W19: all nodes that have reached a revision show the same range at it, how
       const asked = await askAll(commands, ahead, queryAt);
       const query = queryAt(asked.slowest);
       const found = firstOf(asked, rest, (...said) => rangeIn(query, ...said));
-      if (found === 'apart') throw new Error('small ranges fit into a portion');
+      if (found === 'apart') throw new Error('small ranges fit into a page');
       const all = await asked.node.read(list.keys, asked.slowest);
       const wanted = all.slice(0, list.limit).map((write) => ({
         ...write,

@@ -45,12 +45,12 @@ export const REGRESSIONS: readonly Regression[] = [
   {
     seed: 410,
     fixed: { snapshots: true, changes: true, stormMs: 8_000 },
-    cause: 'a node that was removed while it was off asked for lost entries for ever',
+    cause: 'a node that was removed while it was off asked for lost entries forever',
   },
   {
     seed: 467,
     fixed: { snapshots: true, changes: true, stormMs: 8_000 },
-    cause: 'a node that was removed before it had its first state waited for one for ever',
+    cause: 'a node that was removed before it had its first state waited for one forever',
   },
   {
     seed: 24,
@@ -62,7 +62,7 @@ export const REGRESSIONS: readonly Regression[] = [
     seed: 1054,
     fixed: {},
     cause:
-      'a node that needed a state waited for a silent liar until the snapshot was deleted, again and again',
+      'a node that needed a state waited for a silent traitor until the snapshot was deleted, again and again',
   },
   {
     seed: 1021,
@@ -85,17 +85,17 @@ export const REGRESSIONS: readonly Regression[] = [
     seed: 70115,
     fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
     cause:
-      'a gateway told a revision without learning it, because a liar disagreed on how far the history was swept',
+      'a gateway returned a revision without recording it, because a traitor disagreed on how far the history was swept',
   },
   {
     seed: 70419,
     fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
-    cause: 'a traitor flooded with fifty copies of a large entry, for which no frame has room',
+    cause: 'a traitor flooded with fifty copies of a large entry, which fit into no frame',
   },
   {
     seed: 70520,
     fixed: { nodes: 4, traitors: 1, stormMs: 4_000, changes: true, etcd: true },
-    cause: 'early replies told a program of a compaction that the checker had not executed yet',
+    cause: 'early replies notified a client of a compaction that the checker had not executed yet',
   },
   {
     seed: 80544,

@@ -206,7 +206,7 @@ export const BY_SCENARIOS: readonly Mutant[] = [
   {
     name: 'locks-never-yield',
     rule: 'E3',
-    why: "two voters that are locked on two chains do not block each other's election for ever",
+    why: "two voters that are locked on two chains do not block each other's election forever",
     edits: [
       [
         'if (compareRank(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);',
@@ -288,7 +288,7 @@ export const BY_SCENARIOS: readonly Mutant[] = [
   {
     name: 'unasked-answers-count',
     rule: 'E3, N2',
-    why: 'a flood of unrequested answers does not delay the next question for ever',
+    why: 'a flood of unrequested answers does not delay the next fetch forever',
     edits: [
       ['if (isAnswer) noteUseless(s, from);', 'if (f.open === null) noteUseless(s, from);'],
       [

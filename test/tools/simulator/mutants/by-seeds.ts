@@ -206,7 +206,7 @@ export const BY_SEEDS: readonly Mutant[] = [
   {
     name: 'future-revision-unasked',
     rule: 'W11',
-    why: 'a revision that the cluster has reached is no future one, though this server has not heard of it',
+    why: 'a revision that the cluster has reached is no future one, though this server has not seen it',
     edits: [['await this.#state.catchUp();\n      throw new ViewLost(error);', 'throw error;']],
     seeds: 20,
     fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
