@@ -24,6 +24,11 @@ export const GROUPS = [
 /** A group of the catalogue, or `script` for a user's own attack. */
 export type Group = (typeof GROUPS)[number] | 'script';
 
+/** Maps the name that an earlier release gave an attack to its current one. Other names stay as they are. */
+export function currentAttackName(name: string): string {
+  return name === 'dear-requests' ? 'expensive-requests' : name;
+}
+
 export interface Common {
   /** The attack's name on the command line and in reports. */
   readonly name: string;

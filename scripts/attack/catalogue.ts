@@ -1,6 +1,6 @@
 /** Every attack of the lab, by its name. */
 import type { Described, Group, LabAttack } from './attack.ts';
-import { GROUPS } from './attack.ts';
+import { currentAttackName, GROUPS } from './attack.ts';
 import { BAD_BOSS } from './attacks/bad-boss.ts';
 import { CORRUPTION } from './attacks/corruption.ts';
 import { DISRUPTIVE_FOLLOWER } from './attacks/disruptive-follower.ts';
@@ -39,7 +39,7 @@ export const ATTACKS: readonly LabAttack[] = GROUPS.flatMap((group) =>
 
 /** @throws RangeError if there is no such attack */
 export function attackNamed(name: string): LabAttack {
-  const attack = ATTACKS.find((one) => one.name === name);
+  const attack = ATTACKS.find((one) => one.name === currentAttackName(name));
   if (attack === undefined) throw new RangeError(`there is no attack '${name}'`);
   return attack;
 }
@@ -61,7 +61,9 @@ export function attacksFor(names: string): readonly LabAttack[] {
 }
 
 function attacksOf(name: string): readonly LabAttack[] {
-  const found = ATTACKS.filter((one) => [one.name, one.group, 'all'].includes(name));
+  const found = ATTACKS.filter((one) =>
+    [one.name, one.group, 'all'].includes(currentAttackName(name)),
+  );
   if (found.length > 0) return found;
   throw new RangeError(
     `there is no attack '${name}': --list names them; all of them are 'all', groups are ${GROUPS.join(', ')}; a script is named by its path, such as ./${name}.mjs`,

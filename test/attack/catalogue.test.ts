@@ -61,3 +61,10 @@ test('attacksFor finds all attacks, and refuses unknown names', () => {
   expect(() => attacksFor('nonsense')).toThrow(RangeError);
   expect(() => attackNamed('all')).toThrow(RangeError);
 });
+
+test('dear-requests is an alias of expensive-requests', () => {
+  const attack = attackNamed('dear-requests');
+  expect(attack.name).toBe('expensive-requests');
+  expect(attacksFor('dear-requests')).toEqual([attack]);
+  expect(attacksFor('dear-requests expensive-requests')).toEqual([attack]);
+});

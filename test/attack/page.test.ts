@@ -108,3 +108,10 @@ describe('curves', () => {
     wellFormed(htmlReport([aReport([])]));
   });
 });
+
+test('a renamed attack is shown once beside a report that has its earlier name', () => {
+  const named = (name: string) => aReport([aResult({ ...OUTSIDER, name }, [aRound()])]);
+  const page = htmlReport([named('expensive-requests'), named('dear-requests')]);
+  expect(page.match(/class="attack"/gu)).toHaveLength(1);
+  expect(page.match(/class="outcome"/gu)).toHaveLength(2);
+});

@@ -9,7 +9,7 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { REPORTS } from '../../bench/reports/index.ts';
-import { ATTACKS } from '../../scripts/attack/catalogue.ts';
+import { attacksFor } from '../../scripts/attack/catalogue.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { buildProgram } from '../../src/cli/program.ts';
 import { fakeWorld } from '../cli/fake-world.ts';
@@ -80,12 +80,7 @@ test('routes of the admin port', async () => {
 test('npm scripts, attacks and reports', () => {
   const { scripts } = readJson('package.json') as { scripts: object };
   expect(missing(released.scripts, Object.keys(scripts))).toEqual([]);
-  expect(
-    missing(
-      released.attacks,
-      ATTACKS.map(({ name }) => name),
-    ),
-  ).toEqual([]);
+  for (const name of released.attacks.split(' ')) expect(attacksFor(name), name).toHaveLength(1);
   expect(
     missing(
       released.reports,

@@ -159,7 +159,7 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
     ),
   },
   {
-    name: 'dear-requests',
+    name: 'expensive-requests',
     tries:
       'sends the most expensive requests that are valid: requests of 1,024 operations, and scans of all keys',
     holds:

@@ -3,6 +3,7 @@ import { htmlDocument, htmlTable } from '../../../bench/html/document.ts';
 import { element } from '../../../bench/html/svg.ts';
 import type { Markup } from '../../../bench/html/svg.ts';
 import { formatHostInfo } from '../../../bench/machine/machine.ts';
+import { currentAttackName } from '../attack.ts';
 import type { Report, Result } from '../result.ts';
 import { attackCard } from './card.ts';
 import type { Subject } from './card.ts';
@@ -53,8 +54,9 @@ function subjectsOf(reports: readonly Report[]): readonly Subject[] {
   for (const { options, results } of reports)
     for (const result of results) {
       const { attack } = result;
-      const subject = subjects.get(attack.name) ?? { attack, told: [] };
-      subjects.set(attack.name, subject);
+      const name = currentAttackName(attack.name);
+      const subject = subjects.get(name) ?? { attack, told: [] };
+      subjects.set(name, subject);
       subject.told.push({ protocol: options.protocol, options, result });
     }
   return [...subjects.values()];
