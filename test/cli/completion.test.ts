@@ -23,6 +23,8 @@ test('bash completes commands, subcommands, flags and the values of flags', asyn
   expect(await complete('keys', 'generate', '--k')).toEqual(['--kind']);
   expect(await complete('keys', 'generate', '--kind', '')).toEqual(['client', 'node']);
   expect(await complete('init', 'd', '--protocol', '')).toEqual(['tangaroa', 'raft']);
+  // Another command has a flag of this name that takes a value.
+  expect(await complete('init', '--encrypted', 'ye')).toEqual([]);
   expect(await complete('get', 'somekey', '--key-as', 'h')).toEqual(['hex']);
   expect(await complete('set', 'somekey', '--co')).toEqual(['--counter']);
   expect(await complete('evidence', 'ls', '--ti')).toEqual(['--timeout']);

@@ -67,16 +67,16 @@ function bashCase({ path, words, options }: Entry): string {
   return `    ${quote(path.join(' '))}) words=${wordList}; flags=${quote(options.flatMap(flagsOf).join(' '))} ;;`;
 }
 
-/** An option takes the same values in every command, so one table is enough. */
 function bashValueCases(entries: readonly Entry[]): string {
-  const cases = entries.flatMap(({ options }) =>
+  const cases = entries.flatMap(({ path, options }) =>
     options.flatMap((option) => {
       const source = valueOf(option, '-f', (words) => `-W ${quote(words)}`);
       const reply = `COMPREPLY=($(compgen ${source} -- "$current")); return`;
-      return source === '' ? [] : [`    ${flagsOf(option).join('|')}) ${reply} ;;`];
+      const patterns = flagsOf(option).map((flag) => quote(`${path.join(' ')} ${flag}`));
+      return source === '' ? [] : [`    ${patterns.join('|')}) ${reply} ;;`];
     }),
   );
-  return [...new Set(cases)].join('\n');
+  return cases.join('\n');
 }
 
 function bash(entries: readonly Entry[]): string {
@@ -90,7 +90,7 @@ _tangaroa() {
 ${pathCases(entries)}
     esac
   done
-  case "$previous" in
+  case "$command $previous" in
 ${bashValueCases(entries)}
   esac
   case "$command" in
