@@ -1,7 +1,7 @@
 /**
- * `npm test` runs the checks that a change is most likely to break (`short`), and `npm run check` also the longer ones
- * (`all`). package.json sets their time limits. Each check prints a line, and the last line has the totals. Further
- * arguments go to vitest: `npm test -- test/wire` runs a part of the tests.
+ * Runs the checks of `npm run test:unit` (`unit`), `npm test` (`short`) or `npm run check` (`all`). package.json sets
+ * their time limits. Each check prints a line, and the last line has the totals. Further arguments go to vitest:
+ * `npm test -- test/wire` runs a part of the tests.
  */
 import { parse } from 'node:path';
 import process from 'node:process';
@@ -24,10 +24,31 @@ function script(name, file, ...args) {
 
 const FORMAT = tool('format', 'prettier/bin/prettier.cjs', '--check', '--cache', '.');
 
-const TYPES = [
-  tool('types and build of src', 'typescript/bin/tsc', '-b'),
-  tool('types of tests and scripts', 'typescript/bin/tsc', '-p', 'test/tsconfig.json'),
-];
+const TSC = 'typescript/bin/tsc';
+const BUILD = tool('types and build of src', TSC, '-b');
+const SCRIPT_TYPES = tool('types of scripts and bench', TSC, '-p', 'scripts/tsconfig.json');
+const TEST_TYPES = tool('types of tests and examples', TSC, '-p', 'test/tsconfig.json');
+
+/** The tests of the modules that need no Node.js. They start no process, and run no seed of the simulator. */
+const UNIT_TESTS = [
+  'base',
+  'consensus',
+  'crypto',
+  'wire',
+  'machine',
+  'etcd/machine',
+  'client',
+  'replica',
+  'monitoring/health',
+  'layers',
+]
+  .map((folder) => `test/${folder}/`)
+  .concat('--exclude=test/client/writes/full-queue.test.ts');
+
+/** `npm test` leaves out the tests of the tools and examples, unless its arguments name them. */
+const TOOL_TESTS = ['attack', 'bench', 'examples', 'tools/playground'].map(
+  (folder) => `--exclude=test/${folder}/**`,
+);
 
 const CODE = [
   tool('lint', 'oxlint/bin/oxlint', '--type-aware'),
@@ -55,21 +76,25 @@ async function runEach(list) {
   for (const check of list) await checks.run(check);
 }
 
-function runTests() {
+/** @param {readonly string[]} selection */
+function runTests(selection) {
   const tags = isAll ? [] : ['--tags-filter=!long'];
-  const args = ['run', '--config=test/vitest.config.ts', ...tags, ...filters];
+  const args = ['run', '--config=test/vitest.config.ts', ...tags, ...selection];
   const command = isAll ? 'npm run check --' : 'npm test --';
   return checks.runTests({ ...tool('tests', 'vitest/vitest.mjs', ...args), command });
 }
 
-if (filters.length > 0) {
-  await runEach(TYPES);
-  await runTests();
+if (filters.length > 0 || extent === 'unit') {
+  await checks.run(BUILD);
+  await runTests(filters.length > 0 ? filters : UNIT_TESTS);
 } else {
-  // The formatter keeps one core busy for longer than all other checks together.
-  await Promise.all([checks.run(FORMAT), runEach([...TYPES, ...CODE])]);
-  await runTests();
-  await runEach(isAll ? [...SEEDS, ...LONG] : SEEDS);
+  await checks.run(BUILD);
+  // Tests of real processes often wait, so the other checks run beside them.
+  await Promise.all([
+    runTests(isAll ? [] : TOOL_TESTS),
+    runEach([SCRIPT_TYPES, ...(isAll ? [TEST_TYPES] : []), ...CODE, FORMAT, ...SEEDS]),
+  ]);
+  if (isAll) await runEach(LONG);
 }
 
 const { passed, failed, skipped } = checks.count;

@@ -65,7 +65,7 @@ test('commands of the key-value service name the right tool for an etcd cluster'
   expect(err).toContain('etcdctl');
   await using other = await RealCluster.make(1);
   const ran = await other.run(['start', other.dataDirectory('node1'), '--etcd', '0']);
-  expect(ran.err).toContain('tangaroa init --service etcd');
+  expect(ran.err).toMatch(/(?:tangaroa|main\.js) init --service etcd/u);
 });
 
 test('a node with certificates of another authority uses them for etcd clients', async () => {
