@@ -7,18 +7,18 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { apiserver } from './etcd-suites/apiserver.mjs';
-import { h2spec } from './etcd-suites/h2spec.mjs';
-import { nodeClient } from './etcd-suites/node-client.mjs';
-import { pythonClient } from './etcd-suites/python-client.mjs';
-import { chosen } from './etcd-suites/suite.mjs';
+import { apiserverSuite } from './etcd-suites/apiserver.mjs';
+import { h2specSuite } from './etcd-suites/h2spec.mjs';
+import { nodeClientSuite } from './etcd-suites/node-client.mjs';
+import { pythonClientSuite } from './etcd-suites/python-client.mjs';
+import { suiteOptions } from './etcd-suites/suite.mjs';
 
 /** @typedef {import('./etcd-suites/suite.mjs').Suite} Suite */
 
-const suites = [h2spec, nodeClient, pythonClient, apiserver];
+const suites = [h2specSuite, nodeClientSuite, pythonClientSuite, apiserverSuite];
 const [GATEWAY, SEALED] = ['--gateway', '--sealed'];
-chosen.usesGateway = process.argv.includes(GATEWAY);
-chosen.seals = process.argv.includes(SEALED);
+suiteOptions.usesGateway = process.argv.includes(GATEWAY);
+suiteOptions.seals = process.argv.includes(SEALED);
 const wanted = process.argv.slice(2).filter((argument) => ![GATEWAY, SEALED].includes(argument));
 const unknown = wanted.find((name) => !suites.some((suite) => suite.name === name));
 if (unknown !== undefined) {

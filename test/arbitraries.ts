@@ -8,20 +8,20 @@ import fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
 import { toHex } from '../src/base/bytes.ts';
 import { limits } from '../src/base/limits.ts';
-import { baseOf } from '../src/consensus/model/certificate.ts';
+import { electionBaseOf } from '../src/consensus/model/certificate.ts';
 import type {
-  Base,
+  ElectionBase,
   Certificate,
   EpochProof,
   SuspicionCertificate,
 } from '../src/consensus/model/certificate.ts';
-import type { Content, Entry, VoteBundle } from '../src/consensus/model/entry.ts';
-import type { Header } from '../src/consensus/model/header.ts';
-import type { Change } from '../src/consensus/model/change.ts';
+import type { EntryContent, Entry, VoteBundle } from '../src/consensus/model/entry.ts';
+import type { EntryHeader } from '../src/consensus/model/header.ts';
+import type { ConfigurationChange } from '../src/consensus/model/change.ts';
 import { DEFAULT_PARAMETERS } from '../src/consensus/model/configuration.ts';
-import type { Configuration, Parameters } from '../src/consensus/model/configuration.ts';
-import { hashChain, headerKindOf } from '../src/consensus/model/entry.ts';
-import type { EvidenceBody, Testimony } from '../src/consensus/model/testimony.ts';
+import type { Configuration, ProtocolParameters } from '../src/consensus/model/configuration.ts';
+import { chainHasher, headerKindOf } from '../src/consensus/model/entry.ts';
+import type { EvidenceBody, ConflictingStatement } from '../src/consensus/model/testimony.ts';
 import { ENTRY_KINDS, hashHeader } from '../src/consensus/model/header.ts';
 import { makeEntry } from '../src/tools/simulator/make-entry.ts';
 import type {
@@ -32,11 +32,11 @@ import type {
   LogIndex,
   NodeId,
   PublicKey,
-  Sequence,
+  AppendSequence,
   Signature,
   Term,
 } from '../src/consensus/model/ids.ts';
-import type { Position, Rank } from '../src/consensus/model/position.ts';
+import type { Position, CertificateRank } from '../src/consensus/model/position.ts';
 import type { ClientRequest } from '../src/consensus/model/request.ts';
 import { SUSPECT_REASONS } from '../src/consensus/model/statement.ts';
 import type {
@@ -54,18 +54,18 @@ import type {
 } from '../src/consensus/model/statement.ts';
 import { portableDigest } from '../src/crypto/digest.ts';
 import { configurationDigest } from '../src/wire/change.ts';
-import type { Successor } from '../src/wire/change.ts';
+import type { NextConfiguration } from '../src/wire/change.ts';
 import type { Role } from '../src/base/role.ts';
 import { deriveClientId } from '../src/wire/configuration.ts';
 import type { WireContext } from '../src/wire/context.ts';
-import { encodeContent } from '../src/wire/payload.ts';
+import { encodeEntryContent } from '../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../src/wire/request.ts';
 
 /** The cluster that the generated values belong to, and the hash function for them. */
 export const context: WireContext = {
   clusterId: 'c1'.repeat(32) as ClusterId,
   digest: portableDigest,
-  naming: hashChain(portableDigest),
+  naming: chainHasher(portableDigest),
 };
 
 /** The maximum number of bytes in a blob, and of items in a list. It is enough to test each layout, and fast. */
@@ -93,11 +93,11 @@ export const term: Arbitrary<Term> = fc
   .oneof(fc.nat({ max: 5 }), fc.nat({ max: limits.termMax }))
   .map((value) => value as Term);
 export const index: Arbitrary<LogIndex> = number.map((value) => value as LogIndex);
-const sequence: Arbitrary<Sequence> = number.map((value) => value as Sequence);
+const sequence: Arbitrary<AppendSequence> = number.map((value) => value as AppendSequence);
 export const u64: Arbitrary<bigint> = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
 
 export const position: Arbitrary<Position> = fc.record({ index, hash });
-export const rank: Arbitrary<Rank> = fc.record({ epoch, term, index });
+export const rank: Arbitrary<CertificateRank> = fc.record({ epoch, term, index });
 
 const kind = <K extends string>(name: K): Arbitrary<K> => fc.constant(name);
 
@@ -165,7 +165,7 @@ export function signatures<S extends NodeStatement>(
     .map((list) => list.sort((a, b) => (a.signer < b.signer ? -1 : 1)));
 }
 
-export const header: Arbitrary<Header> = fc.record({
+export const header: Arbitrary<EntryHeader> = fc.record({
   index,
   epoch,
   term,
@@ -174,7 +174,7 @@ export const header: Arbitrary<Header> = fc.record({
   timestamp: number,
   payloadDigest: hash,
 });
-export const headers: Arbitrary<readonly Header[]> = fc.array(header, { maxLength: LIST });
+export const headers: Arbitrary<readonly EntryHeader[]> = fc.array(header, { maxLength: LIST });
 
 export function certificate<P extends Certificate['phase']>(phase: P): Arbitrary<Certificate<P>> {
   return fc
@@ -183,7 +183,7 @@ export function certificate<P extends Certificate['phase']>(phase: P): Arbitrary
       responses: signatures(responseStatement),
     })
     .map(({ headers: list, responses }) => {
-      const first = hashHeader(list[0] as Header, context.digest);
+      const first = hashHeader(list[0] as EntryHeader, context.digest);
       return { phase, headers: list, hash: first, responses };
     });
 }
@@ -195,8 +195,8 @@ export const suspicion: Arbitrary<SuspicionCertificate> = fc.record({
   suspects: signatures(suspectStatement),
 });
 export const bundle: Arbitrary<VoteBundle> = fc.record({ votes: signatures(voteStatement) });
-export const baseValue: Arbitrary<Base> = fc.oneof(
-  anyCertificate.map(baseOf),
+export const baseValue: Arbitrary<ElectionBase> = fc.oneof(
+  anyCertificate.map(electionBaseOf),
   fc.record({ rank, position, certificate: fc.constant(null) }),
 );
 
@@ -223,7 +223,7 @@ export const request: Arbitrary<ClientRequest> = fc
     );
   });
 
-const parameters: Arbitrary<Parameters> = fc.record({
+const parameters: Arbitrary<ProtocolParameters> = fc.record({
   heartbeatIntervalMs: fc.integer({ min: 1, max: 1_000 }),
   electionTimeoutMs: fc.integer({ min: 2_000, max: 60_000 }),
   requestTimeoutMs: fc.integer({ min: 2_000, max: 60_000 }),
@@ -242,7 +242,7 @@ const ROLES: readonly Role[] = [
 
 const LISTS = ['voter', 'rotated', 'joining', 'standby', 'suspended'] as const;
 
-const testimony: Arbitrary<Testimony> = fc.record({
+const testimony: Arbitrary<ConflictingStatement> = fc.record({
   signed: fc.oneof(signed(appendEntriesStatement), signed(responseStatement)),
   headers,
 });
@@ -310,7 +310,7 @@ export const configuration: Arbitrary<Configuration> = fc
     };
   });
 
-export const change: Arbitrary<Change> = fc
+export const change: Arbitrary<ConfigurationChange> = fc
   .record({
     configuration,
     signatures: fc
@@ -323,7 +323,7 @@ export const change: Arbitrary<Change> = fc
   })
   .map((said) => ({ ...said, digest: configurationDigest(said.configuration, portableDigest) }));
 
-export const successor: Arbitrary<Successor> = fc.oneof(
+export const successor: Arbitrary<NextConfiguration> = fc.oneof(
   change.map(({ configuration: next, ...by }) => ({
     configuration: next,
     reason: { type: 'signed' as const, ...by },
@@ -357,7 +357,7 @@ const checkpointStatement = fc.record({
 });
 
 /** All contents of payloads, except `malformed` and the genesis. */
-export const content: Arbitrary<Exclude<Content, { kind: 'malformed' }>> = fc.oneof(
+export const content: Arbitrary<Exclude<EntryContent, { kind: 'malformed' }>> = fc.oneof(
   fc.record({
     kind: kind('batch'),
     requests: fc.array(request, { minLength: 1, maxLength: LIST }),
@@ -372,7 +372,12 @@ function entryOf(said: typeof content): Arbitrary<Entry> {
     .record({ index, epoch, term, parent: hash, timestamp: number, content: said })
     .map((fields) => {
       const { content: of, ...rest } = fields;
-      return makeEntry({ ...rest, kind: headerKindOf(of) }, encodeContent(of), of, portableDigest);
+      return makeEntry(
+        { ...rest, kind: headerKindOf(of) },
+        encodeEntryContent(of),
+        of,
+        portableDigest,
+      );
     });
 }
 export const entry: Arbitrary<Entry> = entryOf(content);

@@ -8,8 +8,8 @@ import type { AcceptedRecord, TermRecord, VoteRecord } from '../src/consensus/mo
 import { PROTOCOL_VERSION, REJECT_CODES } from '../src/consensus/model/handshake.ts';
 import type { HandshakeFrame } from '../src/consensus/model/handshake.ts';
 import type {
-  AnyBody,
-  Body,
+  DigestSignedBody,
+  PeerMessageBody,
   ClientMessage,
   NodeToClientMessage,
   PeerMessage,
@@ -20,8 +20,8 @@ import type { ClusterId } from '../src/consensus/model/ids.ts';
 import type { BodyStatement, Signed } from '../src/consensus/model/statement.ts';
 import { encodeBody } from '../src/wire/body.ts';
 import { encodeResults } from '../src/wire/client.ts';
-import { pathFrom, rootOf, treeOf } from '../src/wire/hash-tree.ts';
-import { leafOf } from '../src/wire/shared-reply.ts';
+import { inclusionProof, merkleRootOf, buildMerkleTree } from '../src/wire/hash-tree.ts';
+import { replyLeafHash } from '../src/wire/shared-reply.ts';
 import {
   anyCertificate,
   appendEntriesStatement,
@@ -86,7 +86,9 @@ export const bodies = {
   proof: fc.record({ kind: kind('proof'), body: fc.record({ term: termProof, commit }) }),
   succession: fc.record({ kind: kind('succession'), body: epochProof }),
   evidence: fc.record({ kind: kind('evidence'), body: evidence }),
-} satisfies { readonly [K in Body['kind']]: Arbitrary<Extract<Body, { kind: K }>> };
+} satisfies {
+  readonly [K in PeerMessageBody['kind']]: Arbitrary<Extract<PeerMessageBody, { kind: K }>>;
+};
 
 const refusal: Arbitrary<RefusalBody> = fc.record({
   code: fc.constantFrom(
@@ -102,7 +104,7 @@ const refusal: Arbitrary<RefusalBody> = fc.record({
 });
 
 /** The body with a statement of its digest, and a random signature. */
-function withStatement<B extends AnyBody>(
+function withStatement<B extends DigestSignedBody>(
   body: Arbitrary<B>,
 ): Arbitrary<B & { readonly signed: Signed<BodyStatement> }> {
   return fc.record({ body, signer: nodeId, signature }).map(({ body: said, ...rest }) => ({
@@ -219,11 +221,11 @@ export const nodeToClientMessages: {
     })
     .map(({ fields, others, at, reply, ...rest }) => {
       const place = Math.min(at, others.length);
-      const leaves = others.toSpliced(place, 0, leafOf(reply, context.digest));
-      const tree = treeOf(leaves, context.digest);
-      const [count, root] = [leaves.length, rootOf(tree)];
+      const leaves = others.toSpliced(place, 0, replyLeafHash(reply, context.digest));
+      const tree = buildMerkleTree(leaves, context.digest);
+      const [count, root] = [leaves.length, merkleRootOf(tree)];
       const statement = { kind: 'shared-reply', ...fields, count, root } as const;
-      const path = pathFrom(place, tree);
+      const path = inclusionProof(place, tree);
       return { kind: 'shared-reply', signed: { ...rest, statement }, place, path, ...reply };
     }),
   refusal: withStatement(fc.record({ kind: kind('refusal'), body: refusal })),

@@ -1,19 +1,19 @@
 /** Makes valid changes of a test cluster's configuration, signed by its administrators or by ready nodes. */
-import type { Change } from '../src/consensus/model/change.ts';
+import type { ConfigurationChange } from '../src/consensus/model/change.ts';
 import type { CommitCertificate, EpochProof } from '../src/consensus/model/certificate.ts';
 import type { Configuration } from '../src/consensus/model/configuration.ts';
-import type { Content, Entry } from '../src/consensus/model/entry.ts';
+import type { EntryContent, Entry } from '../src/consensus/model/entry.ts';
 import type { Epoch, LogIndex, NodeId } from '../src/consensus/model/ids.ts';
 import type { ReadyStatement, Signed } from '../src/consensus/model/statement.ts';
 import { makeClientSigner } from '../src/crypto/sign.ts';
 import { configurationDigest } from '../src/wire/change.ts';
 import type { TestCluster } from './fixtures-crypto.ts';
-import { certificateOf, entryOn, item } from './fixtures-crypto.ts';
+import { certificateOf, entryOn, itemAt } from './fixtures-crypto.ts';
 
-type Successor = Extract<Content, { kind: 'configuration' }>;
+type Successor = Extract<EntryContent, { kind: 'configuration' }>;
 
 /** The configuration of the next epoch: the present one with these changes. */
-export function nextOf(
+export function nextConfiguration(
   { configuration }: TestCluster,
   fields: Partial<Configuration> = {},
 ): Configuration {
@@ -21,11 +21,11 @@ export function nextOf(
 }
 
 /** G3: a change signed by the clients with these names, by default all administrators. */
-export function changeOf(
+export function signedChange(
   cluster: TestCluster,
-  configuration: Configuration = nextOf(cluster),
+  configuration: Configuration = nextConfiguration(cluster),
   names: readonly string[] = administratorsOf(cluster),
-): Change {
+): ConfigurationChange {
   const digest = configurationDigest(configuration, cluster.context.digest);
   const signatures = cluster.clients
     .filter(({ name }) => names.includes(name))
@@ -43,12 +43,12 @@ function administratorsOf({ configuration: { clients } }: TestCluster): readonly
 }
 
 /** The content of an entry that ends the epoch by a change. */
-export function signedContent({ configuration, ...signed }: Change): Successor {
+export function signedContent({ configuration, ...signed }: ConfigurationChange): Successor {
   return { kind: 'configuration', configuration, reason: { type: 'signed', ...signed } };
 }
 
 /** G7: a Ready statement, signed with the node's present key or another one. */
-export function readyOf(
+export function signedReady(
   cluster: TestCluster,
   id: NodeId,
   fields: Partial<ReadyStatement> = {},
@@ -73,15 +73,15 @@ export function epochProofOf(
   above: readonly Entry[] = [],
 ): EpochProof {
   const certificate: CommitCertificate = certificateOf(cluster, 'commit', [
-    item([entry, ...above], -1),
+    itemAt([entry, ...above], -1),
   ]);
   return { entry, headers: above.slice(0, -1).map(({ header }) => header), certificate };
 }
 
 /** An epoch that ends immediately: the proof of the entry above the genesis. */
-export function successionOf(
+export function immediateEpochProof(
   cluster: TestCluster,
-  change: Change = changeOf(cluster),
+  change: ConfigurationChange = signedChange(cluster),
   parent: Entry = cluster.genesis,
 ): EpochProof {
   const fields = { term: cluster.firstTerm, epoch: cluster.epoch };

@@ -15,7 +15,7 @@ import { ZERO_HASH } from '../src/consensus/model/ids.ts';
 import { quorumSize } from '../src/consensus/model/quorum.ts';
 import { portableDigest as digest } from '../src/crypto/digest.ts';
 import type { Ed25519 } from '../src/crypto/ed25519.ts';
-import { Epochs } from '../src/crypto/epochs.ts';
+import { EpochHistory } from '../src/crypto/epochs.ts';
 import { makeSigner } from '../src/crypto/sign.ts';
 import { encodeBody } from '../src/wire/body.ts';
 import { configurationDigest } from '../src/wire/change.ts';
@@ -23,7 +23,7 @@ import { entryOn } from './fixtures-crypto.ts';
 import { makeEntry } from '../src/tools/simulator/make-entry.ts';
 
 /** The epochs that a new node knows: a genesis with this configuration. */
-export function epochsOf(configuration: Configuration): Epochs {
+export function epochsOf(configuration: Configuration): EpochHistory {
   const fields = {
     index: 1 as LogIndex,
     epoch: 0 as Epoch,
@@ -33,7 +33,7 @@ export function epochsOf(configuration: Configuration): Epochs {
     timestamp: 0,
   } as const;
   const content = { kind: 'configuration', configuration, reason: { type: 'genesis' } } as const;
-  return new Epochs(makeEntry(fields, utf8('genesis'), content, digest));
+  return new EpochHistory(makeEntry(fields, utf8('genesis'), content, digest));
 }
 
 export interface ProofSigners {
@@ -43,8 +43,8 @@ export interface ProofSigners {
 }
 
 /** Proves the epoch after the newest one. Its configuration is the present one with `change`. */
-export function proofAfter(
-  { current, configuration: present }: Epochs,
+export function proveNextEpoch(
+  { current, configuration: present }: EpochHistory,
   change: Partial<Configuration>,
   { clusterId, ed25519, secretOf }: ProofSigners,
 ): EpochProof {
@@ -81,7 +81,7 @@ export function proofAfter(
  * Forges the epoch after that of `proof`, and reuses the certificate of `proof`. `ends` is the epoch that it claims to
  * end.
  */
-export function unsignedAfter(
+export function forgeNextEpoch(
   proof: EpochProof,
   ends: number = proof.entry.header.epoch + 1,
 ): EpochProof {

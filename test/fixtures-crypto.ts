@@ -5,17 +5,17 @@
 import { assert } from '../src/base/assert.ts';
 import { fromHex, utf8 } from '../src/base/bytes.ts';
 import type {
-  Base,
+  ElectionBase,
   Certificate,
   SuspicionCertificate,
 } from '../src/consensus/model/certificate.ts';
-import type { Content, Entry, VoteBundle } from '../src/consensus/model/entry.ts';
-import type { Header } from '../src/consensus/model/header.ts';
+import type { EntryContent, Entry, VoteBundle } from '../src/consensus/model/entry.ts';
+import type { EntryHeader } from '../src/consensus/model/header.ts';
 import type { Configuration } from '../src/consensus/model/configuration.ts';
-import { DEFAULT_PARAMETERS, INITIAL } from '../src/consensus/model/configuration.ts';
+import { DEFAULT_PARAMETERS, GENESIS_DEFAULTS } from '../src/consensus/model/configuration.ts';
 import {
   configurationIn,
-  hashChain,
+  chainHasher,
   headerKindOf,
   positionOf,
 } from '../src/consensus/model/entry.ts';
@@ -26,12 +26,12 @@ import type {
   Hash,
   LogIndex,
   NodeId,
-  Sequence,
+  AppendSequence,
   Term,
 } from '../src/consensus/model/ids.ts';
 import { ZERO_HASH } from '../src/consensus/model/ids.ts';
 import type { Position } from '../src/consensus/model/position.ts';
-import { NONE } from '../src/consensus/model/position.ts';
+import { NO_POSITION } from '../src/consensus/model/position.ts';
 import { quorumSize } from '../src/consensus/model/quorum.ts';
 import type { ClientRequest } from '../src/consensus/model/request.ts';
 import type {
@@ -43,13 +43,13 @@ import type {
 } from '../src/consensus/model/statement.ts';
 import { portableDigest } from '../src/crypto/digest.ts';
 import type { Ed25519 } from '../src/crypto/ed25519.ts';
-import { Epochs } from '../src/crypto/epochs.ts';
+import { EpochHistory } from '../src/crypto/epochs.ts';
 import { Keyring } from '../src/crypto/keyring.ts';
-import type { Signer } from '../src/crypto/sign.ts';
+import type { NodeSigner } from '../src/crypto/sign.ts';
 import { makeClientSigner, makeSigner } from '../src/crypto/sign.ts';
 import { encodeBody } from '../src/wire/body.ts';
 import { deriveClientId } from '../src/wire/configuration.ts';
-import { encodeContent } from '../src/wire/payload.ts';
+import { encodeEntryContent } from '../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../src/wire/request.ts';
 import { fakeEd25519, testSecretKey } from '../src/tools/simulator/fake-ed25519.ts';
 import { ProofVerifier } from '../src/tools/simulator/proof-verifier.ts';
@@ -57,7 +57,7 @@ import { ProofVerifier } from '../src/tools/simulator/proof-verifier.ts';
 export { fakeEd25519, testSecretKey };
 
 /** The item at `i`, or from the end if `i` is negative. Fails if there is none. */
-export function item<T>(list: readonly T[], i: number): T {
+export function itemAt<T>(list: readonly T[], i: number): T {
   const value = list.at(i);
   assert(value !== undefined, `no item ${i} in a list of ${list.length}`);
   return value;
@@ -96,7 +96,7 @@ const ADMINISTRATORS = ['carol', 'dora', 'emil'];
 export function makeTestCluster(size = 4, options: TestClusterOptions = {}) {
   const ed25519 = options.ed25519 ?? fakeEd25519;
   const clusterId = 'c1'.repeat(32) as ClusterId;
-  const context = { clusterId, digest: portableDigest, naming: hashChain(portableDigest) };
+  const context = { clusterId, digest: portableDigest, naming: chainHasher(portableDigest) };
   const epoch = (options.epoch ?? 0) as Epoch;
   const nodes = Array.from({ length: size }, (_, i) => (options.nameOf ?? nodeName)(i));
   const secretKeys = new Map(nodes.map((id, i) => [id, testSecretKey(i)]));
@@ -109,7 +109,7 @@ export function makeTestCluster(size = 4, options: TestClusterOptions = {}) {
   });
   const voters = nodes.slice(0, size - (options.learners ?? 0));
   const plain: Configuration = {
-    ...INITIAL,
+    ...GENESIS_DEFAULTS,
     epoch,
     voters,
     standbys: nodes.slice(voters.length),
@@ -154,7 +154,7 @@ export function makeTestCluster(size = 4, options: TestClusterOptions = {}) {
       },
       { ed25519 },
     );
-  const signer = (id: NodeId, secretKey?: Uint8Array): Signer =>
+  const signer = (id: NodeId, secretKey?: Uint8Array): NodeSigner =>
     makeSigner(
       {
         self: id,
@@ -175,13 +175,13 @@ export function makeTestCluster(size = 4, options: TestClusterOptions = {}) {
     secretKeys,
     configuration,
     genesis,
-    epochs: new Epochs(genesis),
+    epochs: new EpochHistory(genesis),
     keyring,
     firstTerm: keyring.firstTerm,
     quorum: nodes.slice(0, quorumSize(size)),
     verifier: verifierOf(),
     makeVerifier: verifierOf,
-    signer: (id: NodeId, secretKey?: Uint8Array): Signer =>
+    signer: (id: NodeId, secretKey?: Uint8Array): NodeSigner =>
       (secretKey === undefined ? signers.get(id) : null) ?? signer(id, secretKey),
   };
 }
@@ -196,8 +196,8 @@ export interface EntryFields {
 
 /** An entry above `parent`, by default with its epoch and term. */
 export function entryOn(
-  parent: { readonly header: Header; readonly hash: Hash },
-  content: Exclude<Content, { kind: 'malformed' }>,
+  parent: { readonly header: EntryHeader; readonly hash: Hash },
+  content: Exclude<EntryContent, { kind: 'malformed' }>,
   fields: EntryFields = {},
 ): Entry {
   const { header } = parent;
@@ -210,7 +210,7 @@ export function entryOn(
       kind: headerKindOf(content),
       timestamp: fields.timestamp ?? header.timestamp + 1,
     },
-    encodeContent(content),
+    encodeEntryContent(content),
     content,
     portableDigest,
   );
@@ -226,7 +226,7 @@ export function requestOf(
   commands: readonly Uint8Array[] = [utf8('put')],
 ): ClientRequest {
   const { from = 0, secretKey, ...fields } = overrides;
-  const client = item(cluster.clients, from);
+  const client = itemAt(cluster.clients, from);
   const statement: RequestStatement = {
     kind: 'client-request',
     client: client.id,
@@ -249,7 +249,7 @@ export function requestOf(
 
 export function batchOf(
   ...requests: readonly ClientRequest[]
-): Extract<Content, { kind: 'batch' }> {
+): Extract<EntryContent, { kind: 'batch' }> {
   return { kind: 'batch', requests };
 }
 
@@ -258,7 +258,7 @@ export function chainOf(cluster: TestCluster, count: number, term?: number): rea
   const entries = [termEntryOn(cluster, cluster.genesis, term ?? cluster.firstTerm)];
   for (let i = 0; i < count; i++) {
     const request = requestOf(cluster, { first: BigInt(i + 1), acknowledged: BigInt(i) });
-    entries.push(entryOn(item(entries, -1), batchOf(request)));
+    entries.push(entryOn(itemAt(entries, -1), batchOf(request)));
   }
   return entries;
 }
@@ -271,7 +271,7 @@ export function termEntryOn(
   cluster: TestCluster,
   parent: Entry,
   term: number,
-  base: Base = cluster.keyring.genesis,
+  base: ElectionBase = cluster.keyring.genesis,
 ): Entry {
   return entryOn(
     parent,
@@ -285,7 +285,7 @@ export function responseOf(
   voter: NodeId,
   term: number,
   accepted: Position,
-  prepared: Position = NONE,
+  prepared: Position = NO_POSITION,
   epoch: number = cluster.epoch,
 ): Signed<ResponseStatement> {
   return cluster.signer(voter).sign({
@@ -307,15 +307,15 @@ export function certificateOf<Phase extends 'prepare' | 'commit'>(
   chain: readonly Entry[],
   reach: readonly number[] = cluster.quorum.map(() => chain.length - 1),
 ): Certificate<Phase> {
-  const first = item(chain, 0);
+  const first = itemAt(chain, 0);
   const responses = reach.map((at, i) => {
-    const position = positionOf(item(chain, at));
+    const position = positionOf(itemAt(chain, at));
     return responseOf(
       cluster,
-      item(cluster.nodes, i),
+      itemAt(cluster.nodes, i),
       first.header.term,
       position,
-      phase === 'commit' ? position : NONE,
+      phase === 'commit' ? position : NO_POSITION,
     );
   });
   return { phase, headers: chain.map(({ header }) => header), hash: first.hash, responses };
@@ -325,7 +325,7 @@ export function voteOf(
   cluster: TestCluster,
   voter: NodeId,
   term: number,
-  { rank, position }: Base,
+  { rank, position }: ElectionBase,
 ): Signed<VoteStatement> {
   return cluster.signer(voter).sign({
     kind: 'vote',
@@ -339,7 +339,7 @@ export function voteOf(
 export function bundleOf(
   cluster: TestCluster,
   term: number,
-  base: Base = cluster.keyring.genesis,
+  base: ElectionBase = cluster.keyring.genesis,
   voters: readonly NodeId[] = cluster.quorum,
 ): VoteBundle {
   return { votes: voters.map((voter) => voteOf(cluster, voter, term, base)) };
@@ -369,15 +369,15 @@ export function appendStatement(
   entries: readonly Entry[],
   overrides: Partial<AppendEntriesStatement> = {},
 ): Signed<AppendEntriesStatement> {
-  const first = item(entries, 0);
-  const last = item(entries, -1);
+  const first = itemAt(entries, 0);
+  const last = itemAt(entries, -1);
   return cluster.signer(leader).sign({
     kind: 'append-entries',
     epoch: cluster.epoch,
     term: last.header.term,
     previous: { index: (first.header.index - 1) as LogIndex, hash: first.header.parent },
     head: positionOf(last),
-    sequence: 1 as Sequence,
+    sequence: 1 as AppendSequence,
     ...overrides,
   });
 }

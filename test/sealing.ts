@@ -1,8 +1,8 @@
 /** Sealers for tests, each with keys of its own. */
 import { utf8 } from '../src/base/bytes.ts';
-import { Sealer, type KeyFileState } from '../src/client/sealing/sealer.ts';
+import { Sealer, type SealingKeyFileState } from '../src/client/sealing/sealer.ts';
 import { portableDigest } from '../src/crypto/digest.ts';
-import { freshBytes } from '../src/platform/native-crypto.ts';
+import { secureRandomBytes } from '../src/platform/native-crypto.ts';
 import { makeSealingKey, type SealingKey, type SealingKeys } from '../src/wire/sealing-file.ts';
 
 /** A sealing key whose secret is the digest of a text. */
@@ -15,10 +15,10 @@ export function sealingKeys(prefix: string, ...names: readonly string[]): Sealin
   return { prefix, keys: names.map((name, at) => sealingKey(name, at)) };
 }
 
-export function sealerOf(...files: readonly KeyFileState[]): Sealer {
+export function sealerOf(...files: readonly SealingKeyFileState[]): Sealer {
   return changingSealer(() => files);
 }
 
-export function changingSealer(files: () => readonly KeyFileState[]): Sealer {
-  return new Sealer(files, { randomBytes: freshBytes, wallMs: () => 1_000 });
+export function changingSealer(files: () => readonly SealingKeyFileState[]): Sealer {
+  return new Sealer(files, { randomBytes: secureRandomBytes, wallMs: () => 1_000 });
 }

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { ResultsFile } from './checks/results-file.ts';
+import { ResultsFileReporter } from './checks/results-file.ts';
 
 const resultsFile = process.env['TANGAROA_TEST_RESULTS'];
 
@@ -11,7 +11,10 @@ export default defineConfig({
     include: ['test/**/*.test.ts'],
     setupFiles: ['test/checks/seed.ts'],
     tags: [{ name: 'long', description: 'only `npm run check` runs it' }],
-    reporters: ['default', ...(resultsFile === undefined ? [] : [new ResultsFile(resultsFile)])],
+    reporters: [
+      'default',
+      ...(resultsFile === undefined ? [] : [new ResultsFileReporter(resultsFile)]),
+    ],
     // Tests wait for events. This limit ends a test whose event never comes, and is long enough for slow machines.
     testTimeout: 300_000,
     hookTimeout: 300_000,

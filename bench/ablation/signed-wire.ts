@@ -1,20 +1,20 @@
 /**
  * Adds signatures to plain Raft: an envelope with the sender's signature around each frame, and, in later steps of the
- * ablation, a check of the clients' signatures on the requests inside. Both wrap `raftWire`, which stays unchanged.
+ * ablation, a check of the clients' signatures on the requests inside. Both wrap `raftMessageCodec`, which stays unchanged.
  */
 import { decode } from '../../src/base/binary.ts';
-import { Writer } from '../../src/base/writer.ts';
-import type { Digest, NodeId } from '../../src/consensus/model/ids.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
+import type { HashFunction, NodeId } from '../../src/consensus/model/ids.ts';
 import type { RaftMessage } from '../../src/consensus/raft/message.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
-import { UNSIGNED } from '../../src/crypto/sign.ts';
-import type { Verifier } from '../../src/crypto/verify.ts';
-import type { PeerWire } from '../../src/replica/protocol.ts';
+import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
+import type { MessageVerifier } from '../../src/crypto/verify.ts';
+import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
 import type { NodeData } from '../../src/storage/node-data.ts';
 
-type Wire = PeerWire<RaftMessage>;
+type Wire = PeerMessageCodec<RaftMessage>;
 
-const SIGNATURE_BYTES = UNSIGNED.length;
+const SIGNATURE_BYTES = EMPTY_SIGNATURE.length;
 
 /**
  * Turns each frame into signer ‖ signature ‖ frame. The signature covers the frame's digest, because Tangaroa also
@@ -23,7 +23,7 @@ const SIGNATURE_BYTES = UNSIGNED.length;
 export function withPeerSignatures(
   inner: Wire,
   { self, keys: own, genesis }: NodeData,
-  { ed25519, digest }: { ed25519: Ed25519; digest: Digest },
+  { ed25519, digest }: { ed25519: Ed25519; digest: HashFunction },
 ): Wire {
   const { secretKey } = own.present;
   const keys = new Map(genesis.configuration.members.map(({ id, publicKey }) => [id, publicKey]));
@@ -31,13 +31,13 @@ export function withPeerSignatures(
     RaftMessage,
     { signer: NodeId; signature: Uint8Array; signed: Uint8Array }
   > = new WeakMap();
-  const signedBytes = (frame: Uint8Array) => new Writer(32).hex(digest(frame)).finish();
+  const signedBytes = (frame: Uint8Array) => new ByteWriter(32).hex(digest(frame)).finish();
   return {
     ...inner,
     encode: (message) => {
       const frame = inner.encode(message);
       const signature = ed25519.sign(signedBytes(frame), secretKey);
-      return new Writer(frame.length + 128).text(self).raw(signature).raw(frame).finish();
+      return new ByteWriter(frame.length + 128).text(self).raw(signature).raw(frame).finish();
     },
     decode: (bytes) => {
       const opened = decode(bytes, (reader) => ({
@@ -65,7 +65,7 @@ export function withPeerSignatures(
 }
 
 /** A follower accepts only requests that their clients signed, no matter which node forwards them (N2). */
-export function withRequestVerification(inner: Wire, verifier: Verifier): Wire {
+export function withRequestVerification(inner: Wire, verifier: MessageVerifier): Wire {
   return {
     ...inner,
     verify: (message, proven) => {

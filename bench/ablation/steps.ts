@@ -1,6 +1,6 @@
 /**
  * The steps from plain Raft to the whole protocol, one mechanism at a time, assembled from the project's own parts.
- * Each step defines how to assemble a node (`Composition`), and which replies clients accept (`MakeTrust`). All have
+ * Each step defines how to assemble a node (`ReplicaFactory`), and which replies clients accept (`MakeTrust`). All have
  * four nodes, where a majority and a quorum are both three.
  */
 import { randomBytes } from 'node:crypto';
@@ -13,22 +13,22 @@ import type { RaftMessage } from '../../src/consensus/raft/message.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { Keyring } from '../../src/crypto/keyring.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
-import { Verifier } from '../../src/crypto/verify.ts';
+import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
-import type { Measures } from '../../src/replica/measures.ts';
-import type { PeerWire } from '../../src/replica/protocol.ts';
-import { raftWire } from '../../src/replica/raft.ts';
+import type { NodeMetrics } from '../../src/replica/node-metrics.ts';
+import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
+import { raftMessageCodec } from '../../src/replica/raft.ts';
 import { Replica } from '../../src/replica/replica.ts';
-import { ReplyToAsker } from '../../src/replica/reply-policy.ts';
-import { compose, composeTangaroa } from '../../src/server/protocols.ts';
-import type { Composition } from '../../src/server/protocols.ts';
+import { DirectRequestTracker } from '../../src/replica/reply-policy.ts';
+import { composeProtocol, composeTangaroa } from '../../src/server/protocols.ts';
+import type { ReplicaFactory } from '../../src/server/protocols.ts';
 import type { NodeData } from '../../src/storage/node-data.ts';
 import { encodeBody } from '../../src/wire/body.ts';
-import { encodeContent } from '../../src/wire/payload.ts';
-import { namingOf } from '../../src/wire/protocol.ts';
+import { encodeEntryContent } from '../../src/wire/payload.ts';
+import { entryHasherOf } from '../../src/wire/protocol.ts';
 import { withPeerSignatures, withRequestVerification } from './signed-wire.ts';
 
-type RaftWire = PeerWire<RaftMessage>;
+type RaftWire = PeerMessageCodec<RaftMessage>;
 
 interface AblationStep {
   /** Identifies the step to the node's program and to the load generator. */
@@ -37,16 +37,16 @@ interface AblationStep {
   name: string;
   /** The protocol of the genesis file that `init` writes. It determines how entries are named. */
   genesis: 'raft' | 'tangaroa';
-  compose: (data: NodeData, ed25519: Ed25519) => Composition;
+  compose: (data: NodeData, ed25519: Ed25519) => ReplicaFactory;
   makeTrust: MakeTrust;
 }
 
 const digest = nativeDigest;
 
-function verifierOf({ genesis }: NodeData, ed25519: Ed25519 | null): Verifier {
+function verifierOf({ genesis }: NodeData, ed25519: Ed25519 | null): MessageVerifier {
   const { configuration, entry, clusterId } = genesis;
   const keyring = new Keyring({ configuration, genesis: entry });
-  return new Verifier({ keyring, clusterId, digest }, { ed25519 });
+  return new MessageVerifier({ keyring, clusterId, digest }, { ed25519 });
 }
 
 const unsignedVerifier = (data: NodeData) => verifierOf(data, null);
@@ -57,7 +57,7 @@ function unsignedSigner({ self, keys, genesis: { clusterId } }: NodeData) {
 }
 
 /** Counts signatures in the node's report, as Tangaroa's own signer does. */
-function countingSignatures(ed25519: Ed25519, measures: Measures | undefined): Ed25519 {
+function countingSignatures(ed25519: Ed25519, measures: NodeMetrics | undefined): Ed25519 {
   return {
     ...ed25519,
     sign: (message, secretKey) => {
@@ -75,11 +75,11 @@ function chainedRaft({
 }: {
   wrap?: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire;
   /** Creates the verifier for the requests of clients. */
-  verifier?: (data: NodeData, ed25519: Ed25519) => Verifier;
+  verifier?: (data: NodeData, ed25519: Ed25519) => MessageVerifier;
   responses?: 'leader' | 'all';
 }): AblationStep['compose'] {
   return (data, ed25519) => {
-    const naming = namingOf('tangaroa', digest);
+    const naming = entryHasherOf('tangaroa', digest);
     const random = new Random(randomBytes(4).readUInt32LE());
     return {
       naming,
@@ -89,14 +89,14 @@ function chainedRaft({
           ...deps,
           core: createRaft(
             { ...options, responses },
-            { naming, encodeContent, random },
+            { naming, encodeContent: encodeEntryContent, random },
             recovered,
             deps.clock.now(),
           ),
-          wire: wrap(raftWire(deps), data, countingSignatures(ed25519, deps.measures)),
+          wire: wrap(raftMessageCodec(deps), data, countingSignatures(ed25519, deps.measures)),
           verifier: verifier(data, ed25519),
           signer: unsignedSigner(data),
-          replyPolicy: new ReplyToAsker(),
+          replyPolicy: new DirectRequestTracker(),
         });
       },
     };
@@ -120,7 +120,7 @@ const tangaroaOneReply: AblationStep['compose'] = (data, ed25519) =>
   composeTangaroa(data, ed25519, (honest) => ({
     ...honest,
     signer: unsignedSigner(data),
-    replyPolicy: new ReplyToAsker(),
+    replyPolicy: new DirectRequestTracker(),
   }));
 
 /** The client signs its requests, and accepts the first reply. */
@@ -130,7 +130,13 @@ const signsOnly: MakeTrust = (options, deps) => ({
 });
 
 export const ABLATION_STEPS: readonly AblationStep[] = [
-  { id: 'raft', name: 'plain Raft', genesis: 'raft', compose, makeTrust: raftTrust },
+  {
+    id: 'raft',
+    name: 'plain Raft',
+    genesis: 'raft',
+    compose: composeProtocol,
+    makeTrust: raftTrust,
+  },
   {
     id: 'chain',
     name: '+ hash chain',
@@ -170,7 +176,7 @@ export const ABLATION_STEPS: readonly AblationStep[] = [
     id: 'tangaroa',
     name: '+ reply verification: Tangaroa',
     genesis: 'tangaroa',
-    compose,
+    compose: composeProtocol,
     makeTrust: tangaroaTrust,
   },
 ];

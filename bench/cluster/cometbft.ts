@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { ClusterStartContext, RunningCluster } from '../contract.ts';
 import { compiledModuleUrl, REPOSITORY_URL } from '../paths.ts';
 import { startProcessCluster } from './process-cluster.ts';
@@ -48,7 +48,7 @@ export async function startCometbft(
   { children }: ClusterStartContext,
 ): Promise<RunningCluster> {
   const homes = await makeHomes(directory, nodes, children);
-  const ports = await freePorts('127.0.0.1', 2 * nodes);
+  const ports = await findFreePorts('127.0.0.1', 2 * nodes);
   const members = homes.map((home, at) => ({
     ...home,
     client: `127.0.0.1:${ports[2 * at]}`,

@@ -1,7 +1,7 @@
 /** etcd as its package installs it, with synced writes, default settings, and one process for each node. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { ClusterStartContext, RunningCluster } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import { startProcessCluster } from './process-cluster.ts';
@@ -24,7 +24,7 @@ export async function startEtcd(
   nodes: number,
   { children, relayPorts }: ClusterStartContext,
 ): Promise<RunningCluster> {
-  const own = await freePorts('127.0.0.1', 2 * nodes);
+  const own = await findFreePorts('127.0.0.1', 2 * nodes);
   const advertised = (await relayPorts?.(own)) ?? own;
   const urlOf = (ports: readonly number[], at: number) => `http://127.0.0.1:${ports[at]}`;
   const members = Array.from({ length: nodes }, (_, at) => ({

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { BenchSubject } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import { withCompanionProcess } from './companion.ts';
@@ -20,7 +20,7 @@ export async function startRelay(
     children,
   }: { delayMs: number; directory: string; children: ProcessSupervisor },
 ): Promise<{ relay: SupervisedProcess; ports: readonly number[] }> {
-  const ports = await freePorts('127.0.0.1', targets.length);
+  const ports = await findFreePorts('127.0.0.1', targets.length);
   const routes = ports.map((port, at) => `${port}:${targets[at]}`);
   const relay = children.spawn('relay', process.execPath, [RELAY, String(delayMs), ...routes], {
     logFile: join(directory, 'relay.log'),

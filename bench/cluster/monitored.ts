@@ -2,7 +2,7 @@
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { BenchSubject } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import { withCompanionProcess } from './companion.ts';
@@ -16,7 +16,7 @@ export const monitoredSubject: BenchSubject = {
   label: 'the same, watched',
   nodes: NODES,
   start: async (directory, nodes, context) => {
-    const ports = await freePorts('127.0.0.1', nodes);
+    const ports = await findFreePorts('127.0.0.1', nodes);
     /** `node` is the node's directory, which is named `node1`, `node2` and so on. */
     const portOf = (node: string) => String(ports[Number(basename(node).slice('node'.length)) - 1]);
     const start = tangaroaStarter({ argsOf: (node) => ['start', node, '--admin', portOf(node)] });

@@ -4,7 +4,7 @@ import { TANGAROA_PROGRAM } from '../paths.ts';
 
 // A static import would load the benchmark's own copy of the class, which the command does not use.
 const url = new URL('../replica/snapshots/snapshots.js', TANGAROA_PROGRAM);
-const { Snapshots } = (await import(url.href)) as typeof SnapshotsModule;
+const { SnapshotManager } = (await import(url.href)) as typeof SnapshotsModule;
 
-Snapshots.prototype.applied = () => undefined;
+SnapshotManager.prototype.applied = () => undefined;
 await import(TANGAROA_PROGRAM.href);

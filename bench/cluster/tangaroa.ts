@@ -1,6 +1,6 @@
 /** This project's own nodes, started like a user's: `tangaroa init`, then `tangaroa start` for each. */
 import { basename, dirname, join } from 'node:path';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { BenchSubject, ClusterStartContext, RunningCluster } from '../contract.ts';
 import { compiledModuleUrl, TANGAROA_PROGRAM } from '../paths.ts';
 import { runTangaroaCommand } from './command.ts';
@@ -37,7 +37,7 @@ export async function startEtcdApi(
   nodes: number,
   context: ClusterStartContext,
 ): Promise<RunningCluster> {
-  const ports = await freePorts('127.0.0.1', nodes);
+  const ports = await findFreePorts('127.0.0.1', nodes);
   const names = nodeNames(nodes);
   const endpoints = names.map((name, at) => ({ name, url: `http://127.0.0.1:${ports[at]}` }));
   const start = tangaroaStarter({
@@ -61,7 +61,7 @@ export function tangaroaStarter({
   return async (directory, nodes, { children, clientKeys, relayPorts }) => {
     const cluster = join(directory, 'cluster');
     const names = nodeNames(nodes);
-    const ports = await freePorts('127.0.0.1', nodes);
+    const ports = await findFreePorts('127.0.0.1', nodes);
     const advertised = (await relayPorts?.(ports)) ?? ports;
     const clients = clientNames(clientKeys);
     const init = [

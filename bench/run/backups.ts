@@ -1,6 +1,6 @@
 /** Measures a backup of a cluster under load, and a new cluster restored from it. */
 import { dirname, join } from 'node:path';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { runTangaroaCommand } from '../cluster/command.ts';
 import { clusterDirectoryOf } from '../cluster/tangaroa.ts';
 import type { BenchSubject, RunningCluster, Workload } from '../contract.ts';
@@ -61,7 +61,7 @@ async function restore(
   context: BenchRunContext,
 ): Promise<{ restoreSeconds: number; serveSeconds: number }> {
   const target = join(directory, 'restored');
-  const ports = await freePorts('127.0.0.1', nodes);
+  const ports = await findFreePorts('127.0.0.1', nodes);
   const names = ports.map((_, at) => `node${at + 1}`);
   const addresses = ports.map((port, at) => `--address=${names[at]}=127.0.0.1:${port}`);
   const command = ['restore', ...from, '--to', target, '--key', 'admin', ...addresses];

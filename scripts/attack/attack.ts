@@ -4,7 +4,7 @@ import type { Random } from '../../src/base/random.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { quorumSize } from '../../src/consensus/model/quorum.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
-import { faultsOf } from '../../src/wire/protocol.ts';
+import { faultModelOf } from '../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import type { RealCluster } from '../cluster/real-cluster.ts';
 import type { AttackKind } from '../../src/tools/simulator/adversary/attack.ts';
@@ -12,7 +12,7 @@ import type { RaftAttackKind } from '../../src/tools/simulator/raft/adversary/tr
 import type { AttackedNode } from './lab/attacked-node.ts';
 import type { CompiledScript } from './script-file.ts';
 
-export const GROUPS = [
+export const ATTACK_GROUPS = [
   'control',
   'leaky-follower',
   'disruptive-follower',
@@ -22,14 +22,14 @@ export const GROUPS = [
   'exhaustion',
 ] as const;
 /** A group of the catalogue, or `script` for a user's own attack. */
-export type Group = (typeof GROUPS)[number] | 'script';
+export type AttackGroup = (typeof ATTACK_GROUPS)[number] | 'script';
 
 /** Maps the name that an earlier release gave an attack to its current one. Other names stay as they are. */
 export function currentAttackName(name: string): string {
   return name === 'dear-requests' ? 'expensive-requests' : name;
 }
 
-export interface Common {
+export interface AttackDescription {
   /** The attack's name on the command line and in reports. */
   readonly name: string;
   /** The attacker's actions and aim, in one sentence. */
@@ -39,18 +39,18 @@ export interface Common {
 }
 
 /** A behaviour of a faulty node: the name of a simulator attack, or a factory for an unnamed variant. */
-export type Deed<K extends AttackKind | RaftAttackKind> = string | K['make'];
+export type FaultyBehaviour<K extends AttackKind | RaftAttackKind> = string | K['make'];
 
 /**
  * An attack by members that the attacker controls. They run the real host and core, wrapped in faulty behaviours that
  * the lab switches on.
  */
-export interface MemberAttack extends Common {
+export interface MemberAttack extends AttackDescription {
   readonly by: 'leader' | 'follower';
   /** The behaviours against Tangaroa. The round only counts if the first of them took effect. */
-  readonly tangaroa: readonly Deed<AttackKind>[];
+  readonly tangaroa: readonly FaultyBehaviour<AttackKind>[];
   /** The behaviours against plain Raft; absent if the attack does not apply to it. */
-  readonly raft?: readonly Deed<RaftAttackKind>[];
+  readonly raft?: readonly FaultyBehaviour<RaftAttackKind>[];
   /** The script that the attack was made from. */
   readonly script?: CompiledScript;
   /** Whether this attack always leaves evidence against the attacker (V1). Without the flag, it may or may not. */
@@ -62,7 +62,7 @@ export interface MemberAttack extends Common {
 }
 
 /** An attacker with network access and perhaps a key, in a separate process. */
-export interface OutsiderAttack extends Common {
+export interface OutsiderAttack extends AttackDescription {
   readonly by: 'outsider';
   /** Default: both protocols. */
   readonly protocols?: readonly ProtocolName[];
@@ -80,11 +80,11 @@ export interface OutsiderAttack extends Common {
   /** Further flags for `init`, such as limits. */
   readonly flags?: readonly string[];
   /** Attacks until `outside.stop` aborts, and closes everything that it opened before it resolves. */
-  readonly act: (outside: Outside) => Promise<void>;
+  readonly act: (outside: OutsiderContext) => Promise<void>;
 }
 
 /** An attacker with access to the disk or the process of one member, which does not lead. */
-export interface DiskAttack extends Common {
+export interface DiskAttack extends AttackDescription {
   readonly by: 'disk';
   /** Default: both protocols. */
   readonly protocols?: readonly ProtocolName[];
@@ -94,15 +94,15 @@ export interface DiskAttack extends Common {
 }
 
 /** An attack as it is defined, before the catalogue adds its group. */
-export type Described = MemberAttack | OutsiderAttack | DiskAttack;
+export type AttackDefinition = MemberAttack | OutsiderAttack | DiskAttack;
 
-export interface InGroup {
-  readonly group: Group;
+export interface GroupMembership {
+  readonly group: AttackGroup;
 }
-export type LabAttack = Described & InGroup;
+export type LabAttack = AttackDefinition & GroupMembership;
 
 /** How an attack reports what it did and saw. A round in which the attack did nothing does not count. */
-export interface Witness {
+export interface AttackReporter {
   /** Reports an action. `what` is a short phrase, always the same for the same action. */
   did(what: string, times?: number): void;
   /** Reports an observation in one short line. */
@@ -111,7 +111,7 @@ export interface Witness {
   broke(promise: string): void;
 }
 
-export interface Outside extends Witness {
+export interface OutsiderContext extends AttackReporter {
   readonly genesis: Genesis;
   readonly protocol: ProtocolName;
   /** `host:port` of every node. */
@@ -129,7 +129,7 @@ export interface Outside extends Witness {
   readonly stop: AbortSignal;
 }
 
-export interface Inside extends Witness {
+export interface DiskAttackContext extends AttackReporter {
   readonly cluster: RealCluster;
   readonly random: Random;
   /** How long the attack lasts. */
@@ -140,7 +140,7 @@ export interface Inside extends Witness {
   readonly stop: AbortSignal;
 }
 
-export interface RogueReport {
+export interface AttackerReport {
   /** Each action, and how often it happened. */
   readonly did: Readonly<Record<string, number>>;
   readonly broke: readonly string[];
@@ -148,23 +148,26 @@ export interface RogueReport {
   readonly said: readonly string[];
 }
 
-export function scriptOf(attack: LabAttack): CompiledScript | undefined {
+export function attackScriptOf(attack: LabAttack): CompiledScript | undefined {
   return 'script' in attack ? attack.script : undefined;
 }
 
-export function protocolsOf(attack: LabAttack): readonly ProtocolName[] {
+export function applicableProtocols(attack: LabAttack): readonly ProtocolName[] {
   if (attack.by === 'disk' || attack.by === 'outsider')
     return attack.protocols ?? ['tangaroa', 'raft'];
   return attack.raft === undefined ? ['tangaroa'] : ['tangaroa', 'raft'];
 }
 
-export interface Rogues {
+export interface AttackerScope {
   readonly protocol: ProtocolName;
   readonly nodes: number;
   readonly rogues: number;
 }
 
-export function roguesOf(attack: LabAttack, { protocol, nodes, rogues }: Rogues): number {
+export function controlledMemberCount(
+  attack: LabAttack,
+  { protocol, nodes, rogues }: AttackerScope,
+): number {
   switch (attack.by) {
     case 'leader':
     case 'follower':
@@ -172,7 +175,7 @@ export function roguesOf(attack: LabAttack, { protocol, nodes, rogues }: Rogues)
     case 'outsider':
       // These members do not run, so their number is limited to keep a quorum alive.
       return attack.hasMembers === true
-        ? Math.min(rogues, nodes - quorumSize(nodes, faultsOf(protocol)))
+        ? Math.min(rogues, nodes - quorumSize(nodes, faultModelOf(protocol)))
         : 0;
     case 'disk':
       return attack.afterwards === 'honest' ? 0 : 1;

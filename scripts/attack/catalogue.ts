@@ -1,45 +1,45 @@
 /** Every attack of the lab, by its name. */
-import type { Described, Group, LabAttack } from './attack.ts';
-import { currentAttackName, GROUPS } from './attack.ts';
-import { BAD_BOSS } from './attacks/bad-boss.ts';
-import { CORRUPTION } from './attacks/corruption.ts';
-import { DISRUPTIVE_FOLLOWER } from './attacks/disruptive-follower.ts';
-import { BY_CLIENTS } from './attacks/floods-by-clients.ts';
-import { BY_MEMBERS } from './attacks/floods-by-members.ts';
-import { BY_STRANGERS } from './attacks/floods-by-strangers.ts';
-import { IMPERSONATION } from './attacks/impersonation.ts';
-import { LEAKY_FOLLOWER } from './attacks/leaky-follower.ts';
-import { untilOver } from './rogue/pace.ts';
+import type { AttackDefinition, AttackGroup, LabAttack } from './attack.ts';
+import { currentAttackName, ATTACK_GROUPS } from './attack.ts';
+import { FAULTY_LEADER_ATTACKS } from './attacks/bad-boss.ts';
+import { CORRUPTION_ATTACKS } from './attacks/corruption.ts';
+import { DISRUPTIVE_FOLLOWER_ATTACKS } from './attacks/disruptive-follower.ts';
+import { CLIENT_FLOOD_ATTACKS } from './attacks/floods-by-clients.ts';
+import { MEMBER_FLOOD_ATTACKS } from './attacks/floods-by-members.ts';
+import { UNAUTHENTICATED_FLOOD_ATTACKS } from './attacks/floods-by-strangers.ts';
+import { IMPERSONATION_ATTACKS } from './attacks/impersonation.ts';
+import { LEAKY_FOLLOWER_ATTACKS } from './attacks/leaky-follower.ts';
+import { untilAttackEnds } from './rogue/pace.ts';
 
 /** The control: shows how much the figures vary without an attack. */
-const NOBODY: Described = {
+const NOBODY: AttackDefinition = {
   name: 'nobody',
   tries: 'nothing: there is no attack, and any difference between the phases is noise',
   holds: 'there is nothing to defend against',
   by: 'outsider',
   act: async ({ stop, did }) => {
     did('nothing');
-    await untilOver(stop);
+    await untilAttackEnds(stop);
   },
 };
 
-const BY_GROUP: Readonly<Record<Exclude<Group, 'script'>, readonly Described[]>> = {
+const BY_GROUP: Readonly<Record<Exclude<AttackGroup, 'script'>, readonly AttackDefinition[]>> = {
   control: [NOBODY],
-  'leaky-follower': LEAKY_FOLLOWER,
-  'disruptive-follower': DISRUPTIVE_FOLLOWER,
-  'bad-boss': BAD_BOSS,
-  impersonation: IMPERSONATION,
-  corruption: CORRUPTION,
-  exhaustion: [...BY_STRANGERS, ...BY_CLIENTS, ...BY_MEMBERS],
+  'leaky-follower': LEAKY_FOLLOWER_ATTACKS,
+  'disruptive-follower': DISRUPTIVE_FOLLOWER_ATTACKS,
+  'bad-boss': FAULTY_LEADER_ATTACKS,
+  impersonation: IMPERSONATION_ATTACKS,
+  corruption: CORRUPTION_ATTACKS,
+  exhaustion: [...UNAUTHENTICATED_FLOOD_ATTACKS, ...CLIENT_FLOOD_ATTACKS, ...MEMBER_FLOOD_ATTACKS],
 };
 
-export const ATTACKS: readonly LabAttack[] = GROUPS.flatMap((group) =>
+export const LAB_ATTACKS: readonly LabAttack[] = ATTACK_GROUPS.flatMap((group) =>
   BY_GROUP[group].map((attack) => ({ ...attack, group })),
 );
 
 /** @throws RangeError if there is no such attack */
 export function attackNamed(name: string): LabAttack {
-  const attack = ATTACKS.find((one) => one.name === currentAttackName(name));
+  const attack = LAB_ATTACKS.find((one) => one.name === currentAttackName(name));
   if (attack === undefined) throw new RangeError(`there is no attack '${name}'`);
   return attack;
 }
@@ -50,22 +50,22 @@ export function attackNamed(name: string): LabAttack {
  *
  * @throws RangeError that lists the valid groups
  */
-export function attacksFor(names: string): readonly LabAttack[] {
+export function selectAttacks(names: string): readonly LabAttack[] {
   const chosen = new Set(
     names
       .split(' ')
       .filter((name) => name !== '')
       .flatMap(attacksOf),
   );
-  return ATTACKS.filter((attack) => chosen.has(attack));
+  return LAB_ATTACKS.filter((attack) => chosen.has(attack));
 }
 
 function attacksOf(name: string): readonly LabAttack[] {
-  const found = ATTACKS.filter((one) =>
+  const found = LAB_ATTACKS.filter((one) =>
     [one.name, one.group, 'all'].includes(currentAttackName(name)),
   );
   if (found.length > 0) return found;
   throw new RangeError(
-    `there is no attack '${name}': --list names them; all of them are 'all', groups are ${GROUPS.join(', ')}; a script is named by its path, such as ./${name}.mjs`,
+    `there is no attack '${name}': --list names them; all of them are 'all', groups are ${ATTACK_GROUPS.join(', ')}; a script is named by its path, such as ./${name}.mjs`,
   );
 }

@@ -3,29 +3,33 @@ import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
 import { printFailure, STANDARD_OUTPUT, UsageError, withUsageErrors } from '../../bench/flags.ts';
-import type { PlayRequest, Request, Telling } from './arguments.ts';
-import { readArguments } from './arguments.ts';
+import type { RunAttacksCommand, LabCommand, ReportOutputOptions } from './arguments.ts';
+import { parseLabArguments } from './arguments.ts';
 import type { LabAttack } from './attack.ts';
-import { protocolsOf } from './attack.ts';
-import { ATTACKS, attacksFor } from './catalogue.ts';
+import { applicableProtocols } from './attack.ts';
+import { LAB_ATTACKS, selectAttacks } from './catalogue.ts';
 import { runRound } from './lab/round.ts';
-import type { RoundPlan } from './lab/round.ts';
-import { helpText, listJson, listText } from './report/help.ts';
+import type { AttackRoundOptions } from './lab/round.ts';
+import { labHelpText, formatAttackListJson, formatAttackList } from './report/help.ts';
 import { htmlReport } from './report/page.ts';
 import { textReport } from './report/text.ts';
-import { EXIT, exitCodeOf, readReport, writeReport } from './result.ts';
-import type { Report } from './result.ts';
+import { LAB_EXIT_CODES, exitCodeOf, readLabReport, serializeLabReport } from './result.ts';
+import type { LabReport } from './result.ts';
 import { attackOfScript } from './script-attack.ts';
 import { compileScript, ScriptError } from './script-file.ts';
-import { runSession } from './session.ts';
+import { runAttackSession } from './session.ts';
 
-async function chosen({ name, scripts, protocol }: PlayRequest): Promise<readonly LabAttack[]> {
-  const named = [...(await withUsageErrors(() => attacksFor(name)))];
+async function resolveAttacks({
+  name,
+  scripts,
+  protocol,
+}: RunAttacksCommand): Promise<readonly LabAttack[]> {
+  const named = [...(await withUsageErrors(() => selectAttacks(name)))];
   for (const path of new Set(scripts)) named.push(attackOfScript(await compileScript(path)));
   const twice = named.find((attack, at) => named.findIndex((one) => one.name === attack.name) < at);
   if (twice !== undefined)
     throw new UsageError(`two attacks are called '${twice.name}': rename one`);
-  const possible = named.filter((attack) => protocolsOf(attack).includes(protocol));
+  const possible = named.filter((attack) => applicableProtocols(attack).includes(protocol));
   if (possible.length === 0) throw new UsageError(`no attack of '${name}' applies to ${protocol}`);
   return possible;
 }
@@ -42,19 +46,22 @@ function stopOnSignals(): AbortSignal {
 }
 
 /** Writes to the terminal first, so that the results are not lost if a file cannot be written. */
-function tell(reports: readonly Report[], { json, html, verbose }: Telling): void {
+function writeReports(
+  reports: readonly LabReport[],
+  { json, html, verbose }: ReportOutputOptions,
+): void {
   const [first] = reports;
   if (json !== STANDARD_OUTPUT)
     for (const report of reports) process.stdout.write(textReport(report, verbose));
   if (json !== null && first !== undefined) {
-    if (json === STANDARD_OUTPUT) process.stdout.write(writeReport(first));
-    else writeFileSync(json, writeReport(first));
+    if (json === STANDARD_OUTPUT) process.stdout.write(serializeLabReport(first));
+    else writeFileSync(json, serializeLabReport(first));
   }
   if (html !== null) writeFileSync(html, htmlReport(reports));
 }
 
 /** Checks before the first round that the files can be written. A failure at the end could cost the user an hour. */
-function checkWritable({ json, html }: Telling): void {
+function checkWritable({ json, html }: ReportOutputOptions): void {
   for (const file of [json, html]) {
     if (file === null || file === STANDARD_OUTPUT) continue;
     try {
@@ -66,32 +73,32 @@ function checkWritable({ json, html }: Telling): void {
   }
 }
 
-async function play(request: PlayRequest): Promise<number> {
-  const attacks = await chosen(request);
+async function play(request: RunAttacksCommand): Promise<number> {
+  const attacks = await resolveAttacks(request);
   checkWritable(request);
   const stop = stopOnSignals();
   const children = new ProcessSupervisor(stop);
   const say = (text: string): void => void process.stderr.write(text);
   const { evidence } = request;
   if (evidence !== null) mkdirSync(evidence, { recursive: true });
-  const playRound = (plan: RoundPlan, signal: AbortSignal) =>
+  const playRound = (plan: AttackRoundOptions, signal: AbortSignal) =>
     runRound(plan, { stop: signal, children, evidence });
-  const report = await runSession(attacks, request, { play: playRound, stop, say });
-  tell([report], request);
-  return stop.aborted ? EXIT.stopped : exitCodeOf([report]);
+  const report = await runAttackSession(attacks, request, { play: playRound, stop, say });
+  writeReports([report], request);
+  return stop.aborted ? LAB_EXIT_CODES.stopped : exitCodeOf([report]);
 }
 
-async function perform(request: Request): Promise<number> {
+async function perform(request: LabCommand): Promise<number> {
   switch (request.type) {
     case 'help':
-      process.stdout.write(helpText());
-      return EXIT.held;
+      process.stdout.write(labHelpText());
+      return LAB_EXIT_CODES.held;
     case 'list':
-      process.stdout.write((request.isJson ? listJson : listText)(ATTACKS));
-      return EXIT.held;
+      process.stdout.write((request.isJson ? formatAttackListJson : formatAttackList)(LAB_ATTACKS));
+      return LAB_EXIT_CODES.held;
     case 'from': {
-      const reports = await withUsageErrors(() => request.files.map(readReport));
-      tell(reports, request);
+      const reports = await withUsageErrors(() => request.files.map(readLabReport));
+      writeReports(reports, request);
       return exitCodeOf(reports);
     }
     case 'play':
@@ -100,8 +107,10 @@ async function perform(request: Request): Promise<number> {
 }
 
 try {
-  process.exitCode = await perform(readArguments(process.argv.slice(2)));
+  process.exitCode = await perform(parseLabArguments(process.argv.slice(2)));
 } catch (error) {
   process.exitCode =
-    printFailure('attack', error) || error instanceof ScriptError ? EXIT.usage : EXIT.failed;
+    printFailure('attack', error) || error instanceof ScriptError
+      ? LAB_EXIT_CODES.usage
+      : LAB_EXIT_CODES.failed;
 }

@@ -1,12 +1,12 @@
 /** A user's script as an attack of the lab. */
-import type { InGroup, MemberAttack } from './attack.ts';
+import type { GroupMembership, MemberAttack } from './attack.ts';
 import { loadScript, type CompiledScript, type ScriptError } from './script-file.ts';
 
 /** `onError` gets the errors of the script's hooks, which run only in the attacker's process. @throws ScriptError */
 export function attackOfScript(
   script: CompiledScript,
   onError: (error: ScriptError) => void = () => undefined,
-): MemberAttack & InGroup {
+): MemberAttack & GroupMembership {
   const { role, tangaroa, raft } = loadScript(script, onError);
   return {
     name: tangaroa.name,

@@ -6,11 +6,14 @@ import path from 'node:path';
 import process from 'node:process';
 import { stripVTControlCharacters } from 'node:util';
 import { compileFunction } from 'node:vm';
-import { messageOf } from '../../src/base/text.ts';
+import { errorText } from '../../src/base/text.ts';
 import { errorCode } from '../../src/platform/error-code.ts';
 import { decodeText } from '../../src/platform/text-file.ts';
 import type { AttackScript, ScriptHooks } from '../../src/tools/simulator/adversary/script-api.ts';
-import { kindsOfScript, type ScriptKinds } from '../../src/tools/simulator/adversary/script.ts';
+import {
+  attacksFromScript,
+  type ScriptAttacksByProtocol,
+} from '../../src/tools/simulator/adversary/script.ts';
 
 /** A script and its imports as one CommonJS module. It is plain data, so threads and processes can pass it on. */
 export interface CompiledScript {
@@ -95,7 +98,7 @@ export async function compileScript(typed: string): Promise<CompiledScript> {
       dir: path.dirname(file),
     },
   }).catch((error: unknown) => {
-    const text = stripVTControlCharacters(messageOf(error)).replace(/^Build failed.*\s+/u, '');
+    const text = stripVTControlCharacters(errorText(error)).replace(/^Build failed.*\s+/u, '');
     throw new ScriptError(
       `${file}: does not compile: ${text.replace(/\n\s+at [^]*/u, '').trim()}`,
       { cause: error },
@@ -121,7 +124,7 @@ function evaluateScript(compiled: Omit<CompiledScript, 'name'>): AttackScript {
     const run = compileFunction(code, Object.keys(scope), { filename: COMPILED });
     Reflect.apply(run, undefined, Object.values(scope));
   } catch (error) {
-    throw scriptErrorOf(compiled, error);
+    throw toScriptError(compiled, error);
   }
   const problem = problemOf(module.exports.default);
   if (problem !== null) throw new ScriptError(`${file}: ${problem} (see docs/attacks.md)`);
@@ -152,39 +155,39 @@ function problemOf(exported: unknown): string | null {
 export function loadScript(
   compiled: CompiledScript,
   onError: (error: ScriptError) => void,
-): ScriptKinds {
+): ScriptAttacksByProtocol {
   const script = evaluateScript(compiled);
-  return kindsOfScript(script, (error, hook) => {
+  return attacksFromScript(script, (error, hook) => {
     // If the hook has returned something wrong, the stack has no line of the script.
     const at = compiled.code.indexOf(String(Reflect.get(script, hook)));
     const lines = compiled.code.slice(0, at).split('\n');
     const place = at < 0 ? null : { line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1 };
-    onError(scriptErrorOf(compiled, error, { hook, place }));
+    onError(toScriptError(compiled, error, { hook, place }));
   });
 }
 
-interface Place {
+interface SourceLocation {
   readonly line: number;
   readonly column: number;
 }
 
 /** The innermost script location in the error's stack trace; null if there is none. */
-function placeIn(error: unknown): Place | null {
+function scriptLocationIn(error: unknown): SourceLocation | null {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
   const [, line, column] = new RegExp(`${COMPILED}:(\\d+):(\\d+)`, 'u').exec(stack) ?? [];
   return line === undefined ? null : { line: Number(line), column: Number(column) };
 }
 
-export function isOfScript(error: unknown): boolean {
-  return placeIn(error) !== null;
+export function isThrownByScript(error: unknown): boolean {
+  return scriptLocationIn(error) !== null;
 }
 
-export function scriptErrorOf(
+export function toScriptError(
   { file, map }: Pick<CompiledScript, 'file' | 'map'>,
   error: unknown,
-  running?: { readonly hook: string; readonly place: Place | null },
+  running?: { readonly hook: string; readonly place: SourceLocation | null },
 ): ScriptError {
-  const place = placeIn(error) ?? running?.place ?? null;
+  const place = scriptLocationIn(error) ?? running?.place ?? null;
   const sources = new SourceMap(JSON.parse(map) as SourceMapPayload);
   const origin: Partial<SourceOrigin> =
     place === null ? {} : sources.findOrigin(place.line, place.column);

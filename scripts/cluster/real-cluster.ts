@@ -8,11 +8,11 @@ import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { historyOf } from '../../src/cli/cluster/members.ts';
-import { isEven, statusOf } from '../../src/cli/cluster/status.ts';
+import { listConfigurations } from '../../src/cli/cluster/members.ts';
+import { areNodesInSync, buildClusterStatus } from '../../src/cli/cluster/status.ts';
 import type { ClusterStatus } from '../../src/cli/cluster/status.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
-import type { ChildMessage } from '../../src/cli/dev/supervisor.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import type { SupervisedNodeMessage } from '../../src/cli/dev/supervisor.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { openClient } from '../../src/network/client-transport.ts';
@@ -21,9 +21,9 @@ import { parseGenesis } from '../../src/wire/genesis.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 
 /** The repository's top folder, even if this file runs as a copy compiled into dist. */
-export const ROOT: string = folderWith('package.json', import.meta.dirname);
-export const MAIN: string = path.join(ROOT, 'dist/cli/main.js');
-export const NODES: readonly string[] = nodeNames(4);
+export const REPO_ROOT: string = folderWith('package.json', import.meta.dirname);
+export const CLI_MAIN_PATH: string = path.join(REPO_ROOT, 'dist/cli/main.js');
+export const DEFAULT_NODE_NAMES: readonly string[] = nodeNames(4);
 
 function folderWith(file: string, from: string): string {
   if (existsSync(path.join(from, file))) return from;
@@ -36,7 +36,7 @@ function nodeNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, at) => `node${at + 1}`);
 }
 
-export interface Ran {
+export interface CliResult {
   readonly code: number;
   readonly out: string;
   readonly err: string;
@@ -50,11 +50,11 @@ export interface CliOptions {
 }
 
 /** Runs one command in its own process. */
-export function cli(args: readonly string[], options: CliOptions): Promise<Ran> {
+export function runCliProcess(args: readonly string[], options: CliOptions): Promise<CliResult> {
   return new Promise((resolve) => {
     const child = execFile(
       process.execPath,
-      [MAIN, ...args],
+      [CLI_MAIN_PATH, ...args],
       {
         cwd: options.cwd,
         env: { ...process.env, ...options.env },
@@ -88,19 +88,22 @@ export class RealCluster implements AsyncDisposable {
   #observer: TangaroaClient | null = null;
   #isOver = false;
 
-  constructor(cwd: string, nodes: readonly string[] = NODES) {
+  constructor(cwd: string, nodes: readonly string[] = DEFAULT_NODE_NAMES) {
     this.cwd = cwd;
     this.nodes = nodes;
     this.directory = path.join(cwd, 'c');
   }
 
   /** `flags` are passed to `init`. */
-  static async make(size = NODES.length, flags: readonly string[] = []): Promise<RealCluster> {
+  static async make(
+    size = DEFAULT_NODE_NAMES.length,
+    flags: readonly string[] = [],
+  ): Promise<RealCluster> {
     const cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-cluster-'));
     const cluster = new RealCluster(cwd, nodeNames(size));
-    const ports = await freePorts('127.0.0.1', size);
+    const ports = await findFreePorts('127.0.0.1', size);
     const addresses = ports.flatMap((port) => ['--address', `127.0.0.1:${port}`]);
-    const made = await cli(['init', 'c', ...addresses, ...flags], { cwd });
+    const made = await runCliProcess(['init', 'c', ...addresses, ...flags], { cwd });
     if (made.code !== 0) {
       await cluster[Symbol.asyncDispose]();
       throw new Error(made.err === '' ? `init ended with ${made.code}` : made.err);
@@ -123,7 +126,7 @@ export class RealCluster implements AsyncDisposable {
   }
 
   /** Whether a node that was started here has ended unexpectedly. */
-  hasFallen(id: string): boolean {
+  hasExited(id: string): boolean {
     const child = this.#nodes.get(id)?.child;
     return child !== undefined && (child.exitCode !== null || child.signalCode !== null);
   }
@@ -141,7 +144,7 @@ export class RealCluster implements AsyncDisposable {
   ): NodeProcess {
     if (this.#isOver) throw new Error('nothing starts in a cluster that is over');
     const log = openSync(path.join(this.cwd, `${id}.log`), 'a');
-    const child = fork(MAIN, ['start', directory, '--supervised', ...flags], {
+    const child = fork(CLI_MAIN_PATH, ['start', directory, '--supervised', ...flags], {
       stdio: ['ignore', 'ignore', log, 'ipc'],
       // Drops the flags that the test runner gave this process.
       execArgv: [],
@@ -151,7 +154,7 @@ export class RealCluster implements AsyncDisposable {
       signal: signal as string | null,
     }));
     const ready = new Promise<void>((resolve, reject) => {
-      child.once('message', (message: ChildMessage) => {
+      child.once('message', (message: SupervisedNodeMessage) => {
         if (message === 'ready') resolve();
         else reject(new Error(message.message));
       });
@@ -181,8 +184,8 @@ export class RealCluster implements AsyncDisposable {
     );
   }
 
-  run(args: readonly string[], options: Partial<CliOptions> = {}): Promise<Ran> {
-    return cli(args, {
+  run(args: readonly string[], options: Partial<CliOptions> = {}): Promise<CliResult> {
+    return runCliProcess(args, {
       cwd: this.cwd,
       ...options,
       env: { TANGAROA_CLUSTER: this.directory, ...options.env },
@@ -211,14 +214,19 @@ export class RealCluster implements AsyncDisposable {
     const observer = (this.#observer ??= await this.client('reader'));
     const { genesis } = this;
     const reports = await observer.statusAll();
-    return statusOf(genesis.document.protocol, historyOf(genesis, observer.epochs), reports);
+    return buildClusterStatus(
+      genesis.document.protocol,
+      listConfigurations(genesis, observer.epochs),
+      reports,
+    );
   }
 
   /** Polls until all nodes answer and have applied the same, and returns their state digests. */
-  async evenDigests(): Promise<readonly string[]> {
+  async convergedDigests(): Promise<readonly string[]> {
     for (;;) {
       const status = await this.status();
-      if (isEven(status)) return status.nodes.map(({ report }) => report?.stateDigest ?? '');
+      if (areNodesInSync(status))
+        return status.nodes.map(({ report }) => report?.stateDigest ?? '');
       await sleep(50);
     }
   }

@@ -1,12 +1,12 @@
 /** A gateway in its own process, and an etcd client behind it. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { MAIN, type RealCluster } from './real-cluster.ts';
+import { CLI_MAIN_PATH, type RealCluster } from './real-cluster.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const textOf = (value: string | undefined): string => Buffer.from(value ?? '', 'base64').toString();
 
-interface Found {
+interface RangeResponseJson {
   readonly kvs?: readonly { readonly value?: string }[];
 }
 
@@ -27,7 +27,10 @@ export class RealGateway implements AsyncDisposable {
   /** Starts a gateway with the key of this client. @throws Error with its log if it ends before it listens */
   static async start(cluster: RealCluster, key: string, port = 0): Promise<RealGateway> {
     const args = ['gateway', '--cluster', cluster.directory, '--key', key, '--etcd', `${port}`];
-    const child = fork(MAIN, args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'], execArgv: [] });
+    const child = fork(CLI_MAIN_PATH, args, {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      execArgv: [],
+    });
     const exited = once(child, 'exit').then(([code]) => code as number | null);
     let log = '';
     const address = await new Promise<string>((resolve, reject) => {
@@ -56,7 +59,7 @@ export class RealGateway implements AsyncDisposable {
 
   /** The value of a key; null if there is none. */
   async get(key: string): Promise<string | null> {
-    const { kvs } = (await this.call('kv/range', { key: base64(key) })) as Found;
+    const { kvs } = (await this.call('kv/range', { key: base64(key) })) as RangeResponseJson;
     return kvs === undefined ? null : textOf(kvs[0]?.value);
   }
 
@@ -93,11 +96,11 @@ async function* linesOf(
 
 async function* valuesIn(lines: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
   for await (const line of lines) {
-    const told = JSON.parse(line) as {
+    const response = JSON.parse(line) as {
       readonly result?: {
         readonly events?: readonly { readonly kv: { readonly value?: string } }[];
       };
     };
-    for (const { kv } of told.result?.events ?? []) yield textOf(kv.value);
+    for (const { kv } of response.result?.events ?? []) yield textOf(kv.value);
   }
 }

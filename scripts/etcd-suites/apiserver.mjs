@@ -2,7 +2,7 @@
 import { copyFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../run.mjs';
-import { must, withCluster } from './suite.mjs';
+import { runOrThrow, withCluster } from './suite.mjs';
 
 const MODULE = 'k8s.io/apiserver@v0.33.4';
 const PACKAGE = 'pkg/storage/etcd3';
@@ -15,20 +15,20 @@ const NEEDS_NEW_CLUSTER = [
 ];
 
 /** @type {import('./suite.mjs').Suite} */
-export const apiserver = {
+export const apiserverSuite = {
   name: 'apiserver',
   expected: /^$/u,
   async run(folder) {
-    const download = await must('go', ['mod', 'download', '-json', MODULE], { cwd: folder });
+    const download = await runOrThrow('go', ['mod', 'download', '-json', MODULE], { cwd: folder });
     const source = /"Dir": "(.*)"/u.exec(download)?.[1] ?? '';
     const copy = join(folder, 'apiserver');
     cpSync(source, copy, { recursive: true });
     // Go's module cache is read-only.
-    await must('chmod', ['-R', 'u+w', copy], { cwd: folder });
+    await runOrThrow('chmod', ['-R', 'u+w', copy], { cwd: folder });
     const server = join(import.meta.dirname, 'test_server.go');
     copyFileSync(server, join(copy, PACKAGE, 'testserver/test_server.go'));
     const tests = join(folder, 'storage.test');
-    await must('go', ['test', '-c', '-o', tests, `./${PACKAGE}`], { cwd: copy });
+    await runOrThrow('go', ['test', '-c', '-o', tests, `./${PACKAGE}`], { cwd: copy });
 
     const all = `^(${NEEDS_NEW_CLUSTER.join('|')})$`;
     const parts = [

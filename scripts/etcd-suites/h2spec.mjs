@@ -5,19 +5,19 @@ import { join } from 'node:path';
 import { accept } from '../../dist/etcd/http2/accept.js';
 import { encodeHeaders } from '../../dist/etcd/http2/hpack.js';
 import { run } from '../run.mjs';
-import { must } from './suite.mjs';
+import { runOrThrow } from './suite.mjs';
 
 const PROGRAM = 'github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible';
 const OK = encodeHeaders({ ':status': '200' });
 const BODY = Buffer.from('kia ora');
 
 /** @type {import('./suite.mjs').Suite} */
-export const h2spec = {
+export const h2specSuite = {
   name: 'h2spec',
   // RFC 9113 removed priorities, which this server ignores.
   expected: /that depend on itself$/u,
   async run(folder) {
-    await must('go', ['install', PROGRAM], { cwd: folder, env: { GOBIN: folder } });
+    await runOrThrow('go', ['install', PROGRAM], { cwd: folder, env: { GOBIN: folder } });
     const server = createServer((socket) => {
       socket.on('error', () => undefined);
       const answer = (

@@ -6,7 +6,7 @@ import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { run } from '../run.mjs';
-import { must, withCluster } from './suite.mjs';
+import { runOrThrow, withCluster } from './suite.mjs';
 
 const GRPC = 'npm:@grpc/grpc-js@1.14.7';
 const PACKAGES = {
@@ -23,7 +23,7 @@ const PACKAGES = {
 const STALE = 'kv.test.js';
 
 /** @type {import('./suite.mjs').Suite} */
-export const nodeClient = {
+export const nodeClientSuite = {
   name: 'node-client',
   // These tests need users, roles and passwords, which the service lacks, or expect error texts that grpc-js words
   // differently.
@@ -31,7 +31,9 @@ export const nodeClient = {
   async run(folder) {
     const manifest = { private: true, dependencies: PACKAGES, overrides: { grpc: GRPC } };
     writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
-    await must('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder });
+    await runOrThrow('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund'], {
+      cwd: folder,
+    });
     const setup = join(import.meta.dirname, 'node-client-setup.mjs');
     const tests = join(folder, 'node_modules/etcd3/lib/test');
     const files = readdirSync(tests).filter((name) => name.endsWith('.test.js') && name !== STALE);

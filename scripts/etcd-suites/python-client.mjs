@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { run } from '../run.mjs';
-import { must, withCluster } from './suite.mjs';
+import { runOrThrow, withCluster } from './suite.mjs';
 
 const CLIENT = 'etcd3==0.12.0';
 /** The newest versions that work with the tests. */
@@ -15,25 +15,25 @@ const ETCD_VERSION = 'v3.6.1';
 const LEFT_OUT = ['TestAlarms', 'TestClient::test_user_pwd_auth'];
 
 /** @type {import('./suite.mjs').Suite} */
-export const pythonClient = {
+export const pythonClientSuite = {
   name: 'python-client',
   // These tests need the Snapshot and Hash calls, which the service lacks, or expect three members called pifpaf.
   expected: /test_(?:hash|snapshot|member_list)$/u,
   async run(folder) {
     const tools = join(folder, 'bin');
     mkdirSync(tools);
-    await must('go', ['mod', 'init', 'suites'], { cwd: folder });
-    await must('go', ['get', `${ETCDCTL}@${ETCD_VERSION}`], { cwd: folder });
-    await must('go', ['build', '-o', join(tools, 'etcdctl'), ETCDCTL], { cwd: folder });
+    await runOrThrow('go', ['mod', 'init', 'suites'], { cwd: folder });
+    await runOrThrow('go', ['get', `${ETCDCTL}@${ETCD_VERSION}`], { cwd: folder });
+    await runOrThrow('go', ['build', '-o', join(tools, 'etcdctl'), ETCDCTL], { cwd: folder });
 
     const python = join(folder, 'venv/bin/python');
-    await must('python3', ['-m', 'venv', join(folder, 'venv')], { cwd: folder });
+    await runOrThrow('python3', ['-m', 'venv', join(folder, 'venv')], { cwd: folder });
     const pip = ['-m', 'pip', '--disable-pip-version-check'];
     const source = ['download', '--no-deps', '--no-binary', ':all:', CLIENT];
-    await must(python, [...pip, ...source], { cwd: folder });
-    await must(python, [...pip, 'install', CLIENT, ...TOOLS], { cwd: folder });
+    await runOrThrow(python, [...pip, ...source], { cwd: folder });
+    await runOrThrow(python, [...pip, 'install', CLIENT, ...TOOLS], { cwd: folder });
     const archive = `${CLIENT.replace('==', '-')}.tar.gz`;
-    await must('tar', ['xzf', archive, '--strip-components=1', '--wildcards', '*/tests'], {
+    await runOrThrow('tar', ['xzf', archive, '--strip-components=1', '--wildcards', '*/tests'], {
       cwd: folder,
     });
 

@@ -16,7 +16,7 @@ import { root, run } from '../run.mjs';
 /** @typedef {{ endpoint: string, leader: string, pid: number }} Cluster `endpoint` is that of node1 or of a gateway: `host:port` */
 
 /** How programs reach the cluster, and whether the values of all keys are sealed. */
-export const chosen = { usesGateway: false, seals: false };
+export const suiteOptions = { usesGateway: false, seals: false };
 
 const LAST_LINES = 15;
 const main = join(root, 'dist/cli/main.js');
@@ -26,7 +26,7 @@ const main = join(root, 'dist/cli/main.js');
  * @param {readonly string[]} args
  * @param {Parameters<typeof run>[2]} options
  */
-export async function must(program, args, options) {
+export async function runOrThrow(program, args, options) {
   const { status, output } = await run(program, args, options);
   if (status === 0) return output;
   const last = output.trimEnd().split('\n').slice(-LAST_LINES).join('\n');
@@ -44,7 +44,7 @@ export async function must(program, args, options) {
 export async function withCluster(folder, use) {
   const data = join(folder, `cluster-${process.hrtime.bigint()}`);
   const stop = new AbortController();
-  let said = '';
+  let printed = '';
   /** @type {(cluster: Cluster) => void} */
   let started = () => undefined;
   /** @type {Promise<Cluster>} */
@@ -53,9 +53,9 @@ export async function withCluster(folder, use) {
   const ended = run(process.execPath, args, {
     stop: stop.signal,
     onOutput: (pid, text) => {
-      said += text;
-      const leader = /; (\w+) leads/u.exec(said)?.[1];
-      const endpoint = /--endpoints=([^\s,]+)/u.exec(said)?.[1];
+      printed += text;
+      const leader = /; (\w+) leads/u.exec(printed)?.[1];
+      const endpoint = /--endpoints=([^\s,]+)/u.exec(printed)?.[1];
       if (leader !== undefined && endpoint !== undefined) started({ endpoint, leader, pid });
     },
   });
@@ -64,8 +64,8 @@ export async function withCluster(folder, use) {
   });
   /** @param {Cluster} cluster */
   const serve = async (cluster) => {
-    if (chosen.seals) await sealAll(data);
-    return chosen.usesGateway
+    if (suiteOptions.seals) await sealAll(data);
+    return suiteOptions.usesGateway
       ? withGateway(data, (endpoint) => use({ ...cluster, endpoint }))
       : use(cluster);
   };
@@ -85,8 +85,8 @@ export async function withCluster(folder, use) {
  */
 async function sealAll(data) {
   const cluster = ['--cluster', data];
-  await must(process.execPath, [main, 'seal', 'new', '--all', ...cluster], {});
-  await must(process.execPath, [main, 'change', 'set', '--seal-all', 'yes', ...cluster], {});
+  await runOrThrow(process.execPath, [main, 'seal', 'new', '--all', ...cluster], {});
+  await runOrThrow(process.execPath, [main, 'change', 'set', '--seal-all', 'yes', ...cluster], {});
   // Nodes check for new sealing keys every second.
   await sleep(2_000);
 }
@@ -101,7 +101,7 @@ async function sealAll(data) {
  */
 async function withGateway(data, use) {
   const stop = new AbortController();
-  let said = '';
+  let printed = '';
   /** @type {(endpoint: string) => void} */
   let started = () => undefined;
   /** @type {Promise<string>} */
@@ -110,8 +110,8 @@ async function withGateway(data, use) {
   const ended = run(process.execPath, args, {
     stop: stop.signal,
     onOutput: (_, text) => {
-      said += text;
-      const endpoint = /"address":"([^"]+)","code":"gateway-listening"/u.exec(said)?.[1];
+      printed += text;
+      const endpoint = /"address":"([^"]+)","code":"gateway-listening"/u.exec(printed)?.[1];
       if (endpoint !== undefined) started(endpoint);
     },
   });

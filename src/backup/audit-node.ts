@@ -5,21 +5,21 @@ import { join } from 'node:path';
 import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { causesOf, errorCodes } from '../platform/error-code.ts';
-import { removeLeft } from '../platform/make-directory.ts';
-import { MARK, ownMachine } from '../storage/data-directory.ts';
-import { DamageError, LostEntries } from '../storage/log-errors.ts';
-import { FileMark } from '../storage/log-mark.ts';
-import { readPromises } from '../storage/log-promises.ts';
+import { removeStaleTemporaries } from '../platform/make-directory.ts';
+import { WRITE_COUNTER_FILE, customMachineName } from '../storage/data-directory.ts';
+import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
+import { FileWriteCounter } from '../storage/write-counter.ts';
+import { readDurableVoterState } from '../storage/log-promises.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { auditLog } from './audit-log.ts';
 import type { LogAudit } from './audit-log.ts';
 import { auditSnapshot, auditState } from './audit-state.ts';
 import { BackupError } from './backup-error.ts';
 import { chooseChain } from './choose-chain.ts';
-import { judgeOf } from './proven-snapshot.ts';
-import type { Judge } from './proven-snapshot.ts';
-import { readStoppedLog } from './stopped-log.ts';
-import type { StoppedLog } from './stopped-log.ts';
+import { verificationContextFor } from './proven-snapshot.ts';
+import type { VerificationContext } from './proven-snapshot.ts';
+import { readOfflineLog } from './offline-log.ts';
+import type { OfflineLog } from './offline-log.ts';
 import { openStoppedNode } from './stopped-node.ts';
 import type { StoppedNode } from './stopped-node.ts';
 
@@ -30,7 +30,7 @@ export interface NodeAudit extends LogAudit {
   /** The index up to which a quorum is known to have committed the log. */
   readonly certified: LogIndex;
   /** The snapshot that the log refers to, which voters have signed; null if there is none. */
-  readonly snapshot: StoppedLog['snapshot'];
+  readonly snapshot: OfflineLog['snapshot'];
   /**
    * The index at which the node's state was verified; null if the node has no state. If a custom state machine produced
    * the state, it was not checked, and this is the name of that machine.
@@ -38,9 +38,9 @@ export interface NodeAudit extends LogAudit {
   readonly state: LogIndex | null | string;
 }
 
-export interface AuditOptions {
+export interface NodeAuditOptions {
   /** A temporary directory for copies. The audit creates it, and removes it at the end. */
-  readonly workshop: string;
+  readonly scratch: string;
   readonly machineOf: (genesis: Genesis) => RawMachine;
   readonly onProgress: (did: 'checked' | 'executed', index: LogIndex, last: LogIndex) => void;
 }
@@ -48,14 +48,14 @@ export interface AuditOptions {
 /** @throws BackupError, DiskError, HaltedError */
 export async function auditNode(
   path: string,
-  { workshop, machineOf, onProgress }: AuditOptions,
+  { scratch, machineOf, onProgress }: NodeAuditOptions,
 ): Promise<NodeAudit> {
-  await removeLeft(workshop);
-  await mkdir(workshop);
+  await removeStaleTemporaries(scratch);
+  await mkdir(scratch);
   try {
-    await using node = await openStoppedNode(path, workshop);
-    const judge = judgeOf([node]);
-    const log = await readUndamaged(node, judge, workshop);
+    await using node = await openStoppedNode(path, scratch);
+    const judge = verificationContextFor([node]);
+    const log = await readUndamaged(node, judge, scratch);
     const choice = await chooseChain([log], judge);
     const { epochs, certified } = choice;
     const checked = await auditLog(log, judge, (...at) => onProgress('checked', ...at));
@@ -64,8 +64,8 @@ export async function auditNode(
     const { service = 'key-value' } = genesis.document;
     const machine = machineOf(genesis);
     const state =
-      ownMachine(service, name) ??
-      (await auditState(choice, workshop, {
+      customMachineName(service, name) ??
+      (await auditState(choice, scratch, {
         genesis,
         judge,
         parts,
@@ -77,27 +77,33 @@ export async function auditNode(
   } catch (error) {
     throw asDamage(path, error);
   } finally {
-    await rm(workshop, { recursive: true, force: true });
+    await rm(scratch, { recursive: true, force: true });
   }
 }
 
 /** D1: reads a log as a node does when it starts. */
 async function readUndamaged(
   node: StoppedNode,
-  judge: Judge,
-  workshop: string,
-): Promise<StoppedLog> {
+  judge: VerificationContext,
+  scratch: string,
+): Promise<OfflineLog> {
   const { path, database, damage } = node;
   if (damage !== null) throw damagedLog(path, damage.replace(`${join(path, 'log')}/`, ''));
-  const log = await readStoppedLog(node, null, judge);
-  const [file, copy] = [join(path, MARK), join(workshop, MARK)];
+  const log = await readOfflineLog(node, null, judge);
+  const [file, copy] = [join(path, WRITE_COUNTER_FILE), join(scratch, WRITE_COUNTER_FILE)];
   // A missing file is no error, because a node creates it when it starts.
   if (existsSync(file)) await copyFile(file, copy);
-  const mark = new FileMark(copy);
+  const mark = new FileWriteCounter(copy);
   try {
     const { genesis, context } = judge;
     const { owner, recovered } = log;
-    await readPromises(database, { genesis, context, owner, mark, applied: recovered.committed });
+    await readDurableVoterState(database, {
+      genesis,
+      context,
+      owner,
+      mark,
+      applied: recovered.committed,
+    });
   } finally {
     mark.close();
   }
@@ -108,7 +114,7 @@ function asDamage(path: string, error: unknown): unknown {
   if (error instanceof DamageError) {
     const { record, reason } = error;
     const advice =
-      error instanceof LostEntries
+      error instanceof LostEntriesError
         ? 'Start the node: its peers give the entry back (D6)'
         : 'A node that forgot its promises is faulty (D1): it may return only under a new key';
     return new BackupError('unreadable', path, `${record} ${reason}. ${advice}`, error);

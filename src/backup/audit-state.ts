@@ -6,37 +6,37 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareBytes, equalBytes, toHex } from '../base/bytes.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
-import { APPLIED, APPLIED_KEY } from '../machine/layout.ts';
+import { APPLIED_LAYOUT, APPLIED_KEY } from '../machine/layout.ts';
 import type { StateRecord } from '../replica/snapshots/parts.ts';
 import { errorCodes } from '../platform/error-code.ts';
-import { SNAPSHOTS } from '../storage/data-directory.ts';
-import { openPart } from '../storage/databases.ts';
+import { SNAPSHOTS_DIRECTORY } from '../storage/data-directory.ts';
+import { openNodeDatabase } from '../storage/databases.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
-import { partReader } from './backup-directory.ts';
+import { snapshotPartReader } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
-import { entryAt } from './choose-chain.ts';
-import type { Choice } from './choose-chain.ts';
-import { recordsIn } from './origin.ts';
-import { recordsOf, stateOfChain } from './state-of-chain.ts';
-import type { StateOfChainDeps } from './state-of-chain.ts';
-import type { StoppedLog } from './stopped-log.ts';
+import { chainEntryAt } from './choose-chain.ts';
+import type { ChosenChain } from './choose-chain.ts';
+import { readSnapshotRecords } from './restore-input.ts';
+import { readStateRecords, replayChain } from './replay-chain.ts';
+import type { ChainReplayDeps } from './replay-chain.ts';
+import type { OfflineLog } from './offline-log.ts';
 import { copyDatabase } from './stopped-node.ts';
 import type { StoppedNode } from './stopped-node.ts';
 
-const AGAIN =
+const REBUILD_ADVICE =
   'Nothing is lost, since the log makes the state again: delete this directory, and only this, and start the node';
 
 /** Checks all parts of the snapshot that the log refers to. @throws BackupError `unreadable` */
 export async function auditSnapshot(
   { path, parts: files }: StoppedNode,
-  { snapshot }: StoppedLog,
+  { snapshot }: OfflineLog,
 ): Promise<void> {
   if (snapshot === null) return;
-  const advice = `Delete the directory ${SNAPSHOTS}, and only this, and start the node: it makes the state again, or gets it from its peers`;
-  const read = partReader(path, files, advice);
+  const advice = `Delete the directory ${SNAPSHOTS_DIRECTORY}, and only this, and start the node: it makes the state again, or gets it from its peers`;
+  const read = snapshotPartReader(path, files, advice);
   const manifest = decodeManifest(await read(snapshot.snapshot));
   if (!manifest.ok) throw new BackupError('unreadable', path, manifest.reason);
-  for await (const _ of recordsIn(manifest.value, read));
+  for await (const _ of readSnapshotRecords(manifest.value, read));
 }
 
 /**
@@ -46,51 +46,54 @@ export async function auditSnapshot(
  * @throws BackupError `unreadable`
  */
 export async function auditState(
-  choice: Choice,
-  workshop: string,
-  { genesis, judge, machine, parts, onProgress }: Omit<StateOfChainDeps, 'database'>,
+  choice: ChosenChain,
+  scratch: string,
+  { genesis, judge, machine, parts, onProgress }: Omit<ChainReplayDeps, 'database'>,
 ): Promise<LogIndex | null> {
   const { log } = choice;
   const path = join(log.path, 'state');
   if (!existsSync(path)) return null;
-  await copyDatabase(path, join(workshop, 'own/state'));
-  const part = await openPart(join(workshop, 'own'), 'state');
+  await copyDatabase(path, join(scratch, 'own/state'));
+  const part = await openNodeDatabase(join(scratch, 'own'), 'state');
   try {
     await using own = part.database;
-    if (part.damage !== null) throw wrong(path, 'is damaged');
+    if (part.damage !== null) throw stateError(path, 'is damaged');
     const record = own.getSync(APPLIED_KEY);
     if (record === undefined) return null;
-    const applied = APPLIED.decode(APPLIED_KEY, record);
+    const applied = APPLIED_LAYOUT.decode(APPLIED_KEY, record);
     if (applied.index < (log.snapshot?.index ?? 1)) return null;
-    const last = await entryAt(choice, applied.index as LogIndex, judge);
+    const last = await chainEntryAt(choice, applied.index as LogIndex, judge);
     if (last?.hash !== applied.hash)
-      throw wrong(path, `was made from another entry ${applied.index} than the one in the log`);
-    const { database } = await openPart(join(workshop, 'made'), 'state');
+      throw stateError(
+        path,
+        `was made from another entry ${applied.index} than the one in the log`,
+      );
+    const { database } = await openNodeDatabase(join(scratch, 'made'), 'state');
     const deps = { genesis, judge, machine, parts, database, onProgress };
-    await using made = await stateOfChain({ ...choice, last }, [log], deps);
-    const key = await firstDifference(recordsOf(own), recordsOf(database));
+    await using made = await replayChain({ ...choice, last }, [log], deps);
+    const key = await firstDifference(readStateRecords(own), readStateRecords(database));
     if (key !== null)
-      throw wrong(
+      throw stateError(
         path,
         `differs from the state that the log makes, from the record ${toHex(key)} on`,
       );
     if (made.stateDigest !== applied.digest)
-      throw wrong(path, 'has the records that the log makes, but another digest');
+      throw stateError(path, 'has the records that the log makes, but another digest');
     return last.header.index;
   } catch (error) {
-    throw errorCodes(error).includes('LEVEL_CORRUPTION') ? wrong(path, 'is damaged') : error;
+    throw errorCodes(error).includes('LEVEL_CORRUPTION') ? stateError(path, 'is damaged') : error;
   }
 }
 
 type Records = AsyncIterable<readonly StateRecord[]>;
 
-async function* oneByOne(records: Records): AsyncGenerator<StateRecord, undefined, undefined> {
+async function* flatten(records: Records): AsyncGenerator<StateRecord, undefined, undefined> {
   for await (const some of records) yield* some;
 }
 
 async function firstDifference(one: Records, other: Records): Promise<Uint8Array | null> {
-  const others = oneByOne(other);
-  for await (const [key, value] of oneByOne(one)) {
+  const others = flatten(other);
+  for await (const [key, value] of flatten(one)) {
     const { value: next = [key, null] as const } = await others.next();
     if (!equalBytes(key, next[0])) return compareBytes(key, next[0]) < 0 ? key : next[0];
     if (next[1] === null || !equalBytes(value, next[1])) return key;
@@ -98,6 +101,6 @@ async function firstDifference(one: Records, other: Records): Promise<Uint8Array
   return (await others.next()).value?.[0] ?? null;
 }
 
-function wrong(path: string, reason: string): BackupError {
-  return new BackupError('unreadable', path, `${reason}. ${AGAIN}`);
+function stateError(path: string, reason: string): BackupError {
+  return new BackupError('unreadable', path, `${reason}. ${REBUILD_ADVICE}`);
 }

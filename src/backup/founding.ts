@@ -4,10 +4,10 @@
  * have the same base, and the next entry has the same index, as in a cluster that was never restored.
  */
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import type { Reason } from '../consensus/model/change.ts';
+import type { ChangeReason } from '../consensus/model/change.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
-import { configurationIn, nameEntry, positionOf } from '../consensus/model/entry.ts';
-import type { Entry, Linked } from '../consensus/model/entry.ts';
+import { configurationIn, createEntry, positionOf } from '../consensus/model/entry.ts';
+import type { Entry, HashedHeader } from '../consensus/model/entry.ts';
 import type {
   ClientId,
   Epoch,
@@ -17,24 +17,24 @@ import type {
   Signature,
   Term,
 } from '../consensus/model/ids.ts';
-import type { BaseRecord } from '../consensus/model/record.ts';
+import type { CompactionRecord } from '../consensus/model/record.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner, makeSigner } from '../crypto/sign.ts';
-import { Signatures } from '../crypto/signatures.ts';
+import { SignatureChecker } from '../crypto/signatures.ts';
 import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
 import { encodeBody } from '../wire/body.ts';
 import { configurationDigest } from '../wire/change.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { encodeContent } from '../wire/payload.ts';
-import { namingOf } from '../wire/protocol.ts';
+import { encodeEntryContent } from '../wire/payload.ts';
+import { entryHasherOf } from '../wire/protocol.ts';
 
-export interface Administrator {
+export interface AdministratorKey {
   readonly id: ClientId;
   readonly secretKey: Uint8Array;
 }
 
 /** What the voters of a restored cluster sign: the founding entry, and the snapshot after it. */
-export interface Founding {
+export interface FoundingProposal {
   readonly genesis: Genesis;
   readonly entry: Entry;
   /** The digest of the state after the entry. */
@@ -42,7 +42,7 @@ export interface Founding {
 }
 
 /** A voter's two signatures for the founding entry: its Response, which commits the entry, and its Checkpoint (K2). */
-export interface Consent {
+export interface FoundingSignatures {
   readonly signer: NodeId;
   readonly response: Signature;
   readonly checkpoint: Signature;
@@ -56,8 +56,8 @@ const TERM = 1 as Term;
  * N1: the timestamp of the founding entry. The log's time does not go back, unless it is further ahead of the clock
  * than the allowed drift.
  */
-export function foundingTime(
-  { header }: Linked,
+export function foundingTimestamp(
+  { header }: HashedHeader,
   nowMs: number,
   { configuration }: Genesis,
 ): number {
@@ -70,7 +70,10 @@ function nextConfiguration({ configuration }: Genesis): Configuration {
 }
 
 /** Builds a `ChangeReason` for the founding entry that clients of all releases can decode. */
-export function signedReason(genesis: Genesis, { id, secretKey }: Administrator): Reason {
+export function signFoundingReason(
+  genesis: Genesis,
+  { id, secretKey }: AdministratorKey,
+): ChangeReason {
   const { clusterId } = genesis;
   const wanted = configurationDigest(nextConfiguration(genesis), digest);
   const sign = makeClientSigner({ self: id, secretKey, clusterId }, { ed25519: nodeEd25519() });
@@ -79,11 +82,11 @@ export function signedReason(genesis: Genesis, { id, secretKey }: Administrator)
 }
 
 /** `last` is the last entry of the old log. */
-export function foundingEntry(
+export function buildFoundingEntry(
   genesis: Genesis,
-  last: Linked,
+  last: HashedHeader,
   timestamp: number,
-  reason: Reason,
+  reason: ChangeReason,
 ): Entry {
   const content = {
     kind: 'configuration',
@@ -99,11 +102,11 @@ export function foundingEntry(
     kind: 'configuration',
     timestamp,
   } as const;
-  const naming = namingOf(genesis.document.protocol, digest);
-  return nameEntry(fields, encodeContent(content), content, naming);
+  const naming = entryHasherOf(genesis.document.protocol, digest);
+  return createEntry(fields, encodeEntryContent(content), content, naming);
 }
 
-function statementsOf({ entry, snapshot }: Founding) {
+function statementsOf({ entry, snapshot }: FoundingProposal) {
   const position = positionOf(entry);
   const keepsFrom = (position.index + 1) as LogIndex;
   return {
@@ -118,7 +121,11 @@ function statementsOf({ entry, snapshot }: Founding) {
   } as const;
 }
 
-export function consentTo(founding: Founding, self: NodeId, secretKey: Uint8Array): Consent {
+export function signFoundingEntry(
+  founding: FoundingProposal,
+  self: NodeId,
+  secretKey: Uint8Array,
+): FoundingSignatures {
   const { clusterId } = founding.genesis;
   const signer = makeSigner(
     { self, secretKey, clusterId, digest },
@@ -133,11 +140,14 @@ export function consentTo(founding: Founding, self: NodeId, secretKey: Uint8Arra
 }
 
 /** Whether a voter of the new cluster has signed exactly this entry and snapshot. */
-export function isConsentTo(founding: Founding, consent: Consent): boolean {
+export function verifyFoundingSignatures(
+  founding: FoundingProposal,
+  consent: FoundingSignatures,
+): boolean {
   const { genesis, entry } = founding;
-  const since = (beginning: Entry): Signatures => {
+  const since = (beginning: Entry): SignatureChecker => {
     const keyring = new Keyring({ configuration: configurationIn(beginning), genesis: beginning });
-    return new Signatures(
+    return new SignatureChecker(
       { keyring, clusterId: genesis.clusterId, digest },
       { ed25519: nodeEd25519() },
     );
@@ -152,10 +162,10 @@ export function isConsentTo(founding: Founding, consent: Consent): boolean {
 }
 
 /** Builds the proof of epoch 1, and the base of the new logs. `consents` must come from a quorum of distinct voters. */
-export function certify(
-  founding: Founding,
-  consents: readonly Consent[],
-): { readonly proof: EpochProof; readonly base: BaseRecord } {
+export function certifyFoundingEntry(
+  founding: FoundingProposal,
+  consents: readonly FoundingSignatures[],
+): { readonly proof: EpochProof; readonly base: CompactionRecord } {
   const { entry } = founding;
   const { header, hash } = entry;
   const { response, checkpoint } = statementsOf(founding);

@@ -1,10 +1,10 @@
 /** The keys and values in a backup of the key-value service. */
 import { compareBytes } from '../base/bytes.ts';
-import { ITEM } from '../key-value/items.ts';
-import type { Item } from '../key-value/value.ts';
+import { itemRecordCodec } from '../key-value/items.ts';
+import type { KeyValueItem } from '../key-value/value.ts';
 import type { KeyRange } from '../machine/raw.ts';
 import { isItemKey, keyOfItem } from '../machine/layout.ts';
-import { ownMachine } from '../storage/data-directory.ts';
+import { customMachineName } from '../storage/data-directory.ts';
 import type { Backup } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
 
@@ -13,11 +13,11 @@ import { BackupError } from './backup-error.ts';
  *
  * @throws BackupError `unreadable`, or `unsupported` if a custom state machine produced the state
  */
-export async function* itemsIn(
+export async function* readBackupItems(
   backup: Backup,
   { start, end }: KeyRange,
-): AsyncGenerator<readonly Item[], void, undefined> {
-  if (ownMachine('key-value', backup.machine) !== undefined)
+): AsyncGenerator<readonly KeyValueItem[], void, undefined> {
+  if (customMachineName('key-value', backup.machine) !== undefined)
     throw new BackupError(
       'unsupported',
       backup.path,
@@ -31,7 +31,7 @@ export async function* itemsIn(
     yield (
       items
         .filter(([key]) => compareBytes(key, start) >= 0 && isBelowEnd(key))
-        .map(([key, record]) => ({ key, ...ITEM.decode(key, record) }))
+        .map(([key, record]) => ({ key, ...itemRecordCodec.decode(key, record) }))
         // X1: the state may contain expired items that no entry has deleted yet.
         .filter(({ expiresAtMs = Infinity }) => expiresAtMs > backup.last.header.timestamp)
     );

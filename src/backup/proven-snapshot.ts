@@ -5,29 +5,29 @@ import type { Configuration } from '../consensus/model/configuration.ts';
 import { configurationIn } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
-import type { BaseRecord } from '../consensus/model/record.ts';
+import type { CompactionRecord } from '../consensus/model/record.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
-import { Epochs, verifyEpochs } from '../crypto/epochs.ts';
+import { EpochHistory, verifyEpochs } from '../crypto/epochs.ts';
 import { Keyring } from '../crypto/keyring.ts';
-import { Signatures } from '../crypto/signatures.ts';
-import type { Fault } from '../crypto/verdict.ts';
+import { SignatureChecker } from '../crypto/signatures.ts';
+import type { VerificationFailure } from '../crypto/verdict.ts';
 import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
-import { Checkpoints } from '../replica/snapshots/checkpoints.ts';
-import type { Stable } from '../replica/snapshots/checkpoints.ts';
+import { CheckpointTracker } from '../replica/snapshots/checkpoints.ts';
+import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
-import { contextOf } from '../wire/context.ts';
+import { createWireContext } from '../wire/context.ts';
 import type { WireContext } from '../wire/context.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { BackupError } from './backup-error.ts';
 
-export interface Judge {
+export interface VerificationContext {
   readonly genesis: Entry;
   readonly context: WireContext;
   readonly ed25519: Ed25519;
 }
 
 /** A directory with the state of a cluster. */
-interface Source {
+interface StateDirectory {
   readonly path: string;
   readonly genesis: Genesis;
   /** The name of the state machine that produced the state. */
@@ -35,8 +35,8 @@ interface Source {
 }
 
 /** All `sources` must belong to one cluster. @throws BackupError `other-cluster`, or `unsupported` for plain Raft */
-export function judgeOf(sources: readonly Source[]): Judge {
-  const [{ genesis, path: first, machine }] = sources as [Source];
+export function verificationContextFor(sources: readonly StateDirectory[]): VerificationContext {
+  const [{ genesis, path: first, machine }] = sources as [StateDirectory];
   const { clusterId, document, entry } = genesis;
   if (document.protocol === 'raft')
     throw new BackupError(
@@ -54,7 +54,7 @@ export function judgeOf(sources: readonly Source[]): Judge {
         `has the state of ${name}, and ${first} that of ${machine}`,
       );
   }
-  return { genesis: entry, context: contextOf(genesis, digest), ed25519: nodeEd25519() };
+  return { genesis: entry, context: createWireContext(genesis, digest), ed25519: nodeEd25519() };
 }
 
 /**
@@ -63,12 +63,12 @@ export function judgeOf(sources: readonly Source[]): Judge {
  *
  * @throws BackupError `unreadable` if the voters of that epoch are unknown
  */
-export function provenSnapshot(
-  { checkpoints }: Pick<BaseRecord, 'checkpoints'>,
-  known: Epochs,
-  { context, ed25519 }: Judge,
+export function findProvenSnapshot(
+  { checkpoints }: Pick<CompactionRecord, 'checkpoints'>,
+  known: EpochHistory,
+  { context, ed25519 }: VerificationContext,
   { path, advice }: { readonly path: string; readonly advice: string },
-): Stable | null {
+): CertifiedSnapshot | null {
   const epoch = checkpoints[0]?.statement.epoch ?? (0 as Epoch);
   if (epoch > known.configuration.epoch)
     throw new BackupError(
@@ -76,43 +76,46 @@ export function provenSnapshot(
       join(path, EPOCHS_FILE),
       `is missing, or ends before epoch ${epoch}, whose voters have signed the state. ${advice}`,
     );
-  const said = new Checkpoints({ epochs: known.copy(epoch), ...context, ed25519 });
-  for (const each of checkpoints) said.hear(each);
-  const [proven] = said.proven;
+  const collector = new CheckpointTracker({ epochs: known.copy(epoch), ...context, ed25519 });
+  for (const each of checkpoints) collector.add(each);
+  const [proven] = collector.proven;
   return proven ?? null;
 }
 
 /** G5: checks the proofs of epochs. @throws BackupError `not-proven` if one is invalid */
-export function provenEpochs(
+export function verifyStoredEpochs(
   path: string,
   proofs: readonly EpochProof[],
-  { genesis, context, ed25519 }: Judge,
-): Epochs {
+  { genesis, context, ed25519 }: VerificationContext,
+): EpochHistory {
   const verified = verifyEpochs({ ...context, entry: genesis }, proofs, { ...context, ed25519 });
-  if (typeof verified === 'string') throw notProven(path, verified);
-  return new Epochs(genesis, verified);
+  if (typeof verified === 'string') throw notProvenError(path, verified);
+  return new EpochHistory(genesis, verified);
 }
 
 /** Returns a function that gives the signature verifier for an epoch. */
-export function signaturesOf(epochs: Epochs, { context, ed25519 }: Judge): SignaturesOf {
-  const known = new Map<Epoch, Signatures>();
+export function verifiersByEpoch(
+  epochs: EpochHistory,
+  { context, ed25519 }: VerificationContext,
+): VerifierByEpoch {
+  const known = new Map<Epoch, SignatureChecker>();
   const pastConfiguration = (epoch: Epoch): Configuration | null =>
     epoch <= epochs.configuration.epoch ? epochs.configurationOf(epoch) : null;
-  const make = (epoch: Epoch): Signatures => {
+  const make = (epoch: Epoch): SignatureChecker => {
     // An unknown epoch falls back to the genesis, whose keyring rejects statements of any other epoch.
     const genesis = epochs.beginningOf(epoch);
     const keyring = new Keyring({ configuration: configurationIn(genesis), genesis });
-    const made = new Signatures({ keyring, pastConfiguration, ...context }, { ed25519 });
+    const made = new SignatureChecker({ keyring, pastConfiguration, ...context }, { ed25519 });
     known.set(epoch, made);
     return made;
   };
   return (epoch) => known.get(epoch) ?? make(epoch);
 }
 
-export type SignaturesOf = (epoch: Epoch) => Signatures;
+export type VerifierByEpoch = (epoch: Epoch) => SignatureChecker;
 
 /** @throws BackupError `other-cluster` unless the directory `path` belongs to the cluster in the directory `of` */
-export function refuseOtherCluster(
+export function requireSameCluster(
   path: string,
   found: Genesis,
   expected: { readonly genesis: Genesis; readonly of: string },
@@ -131,11 +134,11 @@ export function clusterName({ document, clusterId }: Genesis): string {
   return `${document.name} (${clusterId.slice(0, 16)})`;
 }
 
-export function notProven(path: string, reason: string): BackupError {
+export function notProvenError(path: string, reason: string): BackupError {
   const advice = 'No honest node writes that: do not start this one, and leave it out of a restore';
   return new BackupError('not-proven', path, `${reason}. ${advice}`);
 }
 
-export function reasonOf(fault: Fault): string {
+export function describeProofFault(fault: VerificationFailure): string {
   return 'reason' in fault ? fault.reason : 'it is of an epoch that nothing proves';
 }

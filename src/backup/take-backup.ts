@@ -1,22 +1,22 @@
 /** B1, B2: downloads a snapshot of a running cluster, with its proof. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { list } from '../base/text.ts';
+import { formatList } from '../base/text.ts';
 import type { TangaroaClient } from '../client/client.ts';
 import { TangaroaError } from '../client/errors.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../consensus/model/ids.ts';
-import { blockingValue, isBlockingSet } from '../consensus/model/quorum.ts';
-import { Epochs } from '../crypto/epochs.ts';
+import { blockingSetValue, isBlockingSet } from '../consensus/model/quorum.ts';
+import { EpochHistory } from '../crypto/epochs.ts';
 import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
-import { Checkpoints } from '../replica/snapshots/checkpoints.ts';
-import type { Stable } from '../replica/snapshots/checkpoints.ts';
-import { diskError } from '../storage/disk-error.ts';
+import { CheckpointTracker } from '../replica/snapshots/checkpoints.ts';
+import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
+import { toDiskError } from '../storage/disk-error.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import type { AboutSnapshot } from '../wire/snapshot-query.ts';
+import type { SnapshotInfo } from '../wire/snapshot-query.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
-import type { Manifest } from '../wire/snapshot.ts';
+import type { SnapshotManifest } from '../wire/snapshot.ts';
 import { openBackup, openForBackup, writeBackup } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
-import { PartSource } from './part-source.ts';
+import { SnapshotPartFetcher } from './part-fetcher.ts';
 
 /** How many snapshots the command tries to download. Each later attempt reuses the parts that it already has. */
 const ATTEMPTS = 3;
@@ -26,7 +26,7 @@ const ANSWER_MS = 2_000;
 /** How many parts are requested at once. The number is small, because the nodes have other work as well. */
 const PARTS_AT_ONCE = 4;
 
-export interface TakeOptions {
+export interface TakeBackupOptions {
   /** The timeout for each request to the cluster. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -39,7 +39,7 @@ export interface TakeOptions {
   readonly onProgress?: (done: { readonly bytes: number; readonly total: number | null }) => void;
 }
 
-export interface Taken {
+export interface BackupSummary {
   readonly index: LogIndex;
   /** The entry's timestamp. */
   readonly timestamp: number;
@@ -48,8 +48,8 @@ export interface Taken {
   readonly newBytes: number;
 }
 
-interface Proven extends Pick<AboutSnapshot, 'machine'> {
-  readonly stable: Stable;
+interface ProvenSnapshot extends Pick<SnapshotInfo, 'machine'> {
+  readonly stable: CertifiedSnapshot;
 }
 
 /**
@@ -61,8 +61,8 @@ export async function takeBackup(
   client: TangaroaClient,
   genesis: Genesis,
   path: string,
-  options: TakeOptions,
-): Promise<Taken> {
+  options: TakeBackupOptions,
+): Promise<BackupSummary> {
   if (genesis.document.protocol === 'raft')
     throw new BackupError(
       'unsupported',
@@ -70,7 +70,7 @@ export async function takeBackup(
       'not made: plain Raft has no snapshots. Use tangaroa export',
     );
   const parts = await openForBackup(path, genesis);
-  const source = new PartSource(client, options.signal);
+  const source = new SnapshotPartFetcher(client, options.signal);
   let newBytes = 0;
   // Reading an existing part verifies it, so a corrupted one is downloaded again.
   const get = async (part: Hash): Promise<Uint8Array | null> => {
@@ -79,17 +79,17 @@ export async function takeBackup(
     const content = await source.read(part);
     if (content === null) return null;
     await parts.write(part, content).catch((error: unknown) => {
-      throw diskError(path, error);
+      throw toDiskError(path, error);
     });
     newBytes += content.length;
     return content;
   };
-  let isCut = false;
+  let wasTaken = false;
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    const last = attempt === 0 ? await newestIn(path, client, options.signal) : null;
+    const last = attempt === 0 ? await findCurrentBackup(path, client, options.signal) : null;
     const index = last ?? (await client.snapshots.order(options));
-    const proven = await proofOf(index, client, genesis, options);
-    isCut ||= proven !== null;
+    const proven = await waitForProof(index, client, genesis, options);
+    wasTaken ||= proven !== null;
     const manifest = proven === null ? null : await copyAll(proven.stable, get, options.onProgress);
     if (proven === null || manifest === null) continue;
     const { header, bytes } = manifest;
@@ -101,7 +101,7 @@ export async function takeBackup(
     await writeBackup(path, parts, { proofs, machine: proven.machine, record, manifest });
     return { index, timestamp: header.timestamp, bytes, newBytes };
   }
-  if (isCut)
+  if (wasTaken)
     throw new BackupError(
       'backup-too-slow',
       path,
@@ -119,7 +119,7 @@ export async function takeBackup(
  * Returns the index of the last backup if the log has no later entry. Otherwise, or if that backup is unreadable,
  * returns null. Ordering a new snapshot would itself change the state, through the client's session (C2).
  */
-async function newestIn(
+async function findCurrentBackup(
   path: string,
   client: TangaroaClient,
   signal: AbortSignal,
@@ -129,39 +129,39 @@ async function newestIn(
   const { index } = last.manifest.header;
   // These queries also wait for the links to all running nodes. If no node has that snapshot, the caller must order a
   // new one.
-  const said = [...(await askAll(client, index, signal)).values()];
-  if (said.every(({ checkpoints }) => checkpoints.length === 0)) return null;
+  const reports = [...(await askAll(client, index, signal)).values()];
+  if (reports.every(({ checkpoints }) => checkpoints.length === 0)) return null;
   return (await client.snapshots.newest(signal)) === index ? index : null;
 }
 
 /** Waits until f+1 voters have signed the same snapshot; null on timeout. */
-async function proofOf(
+async function waitForProof(
   index: LogIndex,
   client: TangaroaClient,
   genesis: Genesis,
-  { timeoutMs, signal, onProgress }: TakeOptions,
-): Promise<Proven | null> {
+  { timeoutMs, signal, onProgress }: TakeBackupOptions,
+): Promise<ProvenSnapshot | null> {
   const { clusterId } = genesis;
-  const [epochs, ed25519] = [new Epochs(genesis.entry), nodeEd25519()];
-  let hopeMs = performance.now();
-  while (performance.now() - hopeMs < timeoutMs) {
+  const [epochs, ed25519] = [new EpochHistory(genesis.entry), nodeEd25519()];
+  let progressMs = performance.now();
+  while (performance.now() - progressMs < timeoutMs) {
     const { voters } = client.known;
-    const said = await askAll(client, index, signal);
-    const bytes = blockingValue(voters, (id) => said.get(id)?.bytes ?? 0);
+    const reports = await askAll(client, index, signal);
+    const bytes = blockingSetValue(voters, (id) => reports.get(id)?.bytes ?? 0);
     onProgress?.({ bytes, total: null });
-    const agreeOn = (holds: (about: AboutSnapshot) => boolean): boolean =>
+    const agreeOn = (holds: (about: SnapshotInfo) => boolean): boolean =>
       isBlockingSet(
         voters,
-        new Set([...said].flatMap(([id, about]) => (holds(about) ? [id] : []))),
+        new Set([...reports].flatMap(([id, about]) => (holds(about) ? [id] : []))),
       );
-    const abouts = [...said.values()];
+    const abouts = [...reports.values()];
     for (const proof of client.epochs) epochs.follow(proof, { clusterId, digest }, { ed25519 });
-    const checkpoints = new Checkpoints({ epochs, clusterId, digest, ed25519 });
-    for (const each of abouts.flatMap((about) => about.checkpoints)) checkpoints.hear(each);
+    const checkpoints = new CheckpointTracker({ epochs, clusterId, digest, ed25519 });
+    for (const each of abouts.flatMap((about) => about.checkpoints)) checkpoints.add(each);
     const stable = checkpoints.proven.find((each) => each.index === index);
     const agreed = abouts.find(({ machine }) => agreeOn((other) => other.machine === machine));
     if (stable !== undefined && agreed !== undefined) return { stable, machine: agreed.machine };
-    if (agreeOn(({ isDue }) => isDue)) hopeMs = performance.now();
+    if (agreeOn(({ isDue }) => isDue)) progressMs = performance.now();
     await sleep(POLL_MS, undefined, { signal });
   }
   return null;
@@ -172,10 +172,10 @@ async function askAll(
   client: TangaroaClient,
   index: LogIndex,
   signal: AbortSignal,
-): Promise<ReadonlyMap<NodeId, AboutSnapshot>> {
+): Promise<ReadonlyMap<NodeId, SnapshotInfo>> {
   const { voters } = client.known;
   const missing = client.missing.map(({ node }) => node);
-  const answers = new Map<NodeId, AboutSnapshot>();
+  const answers = new Map<NodeId, SnapshotInfo>();
   const unable: NodeId[] = [];
   const ask = async (node: NodeId): Promise<void> => {
     try {
@@ -189,16 +189,16 @@ async function askAll(
   await Promise.all(voters.filter((node) => !missing.includes(node)).map(ask));
   const able = new Set(voters.filter((node) => !unable.includes(node)));
   if (isBlockingSet(voters, able)) return answers;
-  const message = `${list(unable.sort())} cannot make backups yet: upgrade them first`;
+  const message = `${formatList(unable.sort())} cannot make backups yet: upgrade them first`;
   throw new TangaroaError('incompatible', message, { outcome: 'not-applied', retryable: false });
 }
 
 /** Copies all parts of a snapshot with `get`. Null if the nodes have deleted it. */
 async function copyAll(
-  { snapshot }: Stable,
+  { snapshot }: CertifiedSnapshot,
   get: (part: Hash) => Promise<Uint8Array | null>,
-  onProgress: TakeOptions['onProgress'],
-): Promise<Manifest | null> {
+  onProgress: TakeBackupOptions['onProgress'],
+): Promise<SnapshotManifest | null> {
   const encoded = await get(snapshot);
   if (encoded === null) return null;
   const manifest = decodeManifest(encoded);

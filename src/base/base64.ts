@@ -1,12 +1,12 @@
 /** Base64 (RFC 4648, section 4) in its one canonical form. */
-import { byteText } from './bytes.ts';
+import { toBinaryString } from './bytes.ts';
 
 // Node and browsers both have these functions, but this module is compiled without the types of either.
 declare const btoa: (binary: string) => string;
 declare const atob: (text: string) => string;
 
 export function toBase64(bytes: Uint8Array): string {
-  return btoa(byteText(bytes));
+  return btoa(toBinaryString(bytes));
 }
 
 /** Returns null unless the text is in the canonical form that `toBase64` writes. */

@@ -12,7 +12,7 @@ export class DecodeError extends Error {
 }
 
 /** Every method throws `DecodeError` if the bytes end early or violate the layout. */
-export class Reader {
+export class ByteReader {
   readonly #bytes: Uint8Array;
   #offset = 0;
 
@@ -123,12 +123,12 @@ export class Reader {
   }
 }
 
-export type Decoded<T> =
+export type DecodeResult<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
 /** Runs `read` over all of `bytes`. Malformed input from a peer or a disk gives an error result, never an exception. */
-export function decode<T>(bytes: Uint8Array, read: (reader: Reader) => T): Decoded<T> {
-  const reader = new Reader(bytes);
+export function decode<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): DecodeResult<T> {
+  const reader = new ByteReader(bytes);
   try {
     const value = read(reader);
     reader.end();

@@ -3,19 +3,19 @@
  * they cannot differ. Every value has one encoding, and reading refuses all others.
  */
 import { DecodeError } from './binary.ts';
-import { Writer } from './writer.ts';
-import type { Reader } from './binary.ts';
+import { ByteWriter } from './writer.ts';
+import type { ByteReader } from './binary.ts';
 import { utf8 } from './bytes.ts';
 
 /** `Context` is the data that decoding needs besides the bytes. */
 export interface Codec<T, Context = unknown> {
-  readonly write: (writer: Writer, value: T) => unknown;
+  readonly write: (writer: ByteWriter, value: T) => unknown;
   /** @throws DecodeError */
-  readonly read: (reader: Reader, context: Context) => T;
+  readonly read: (reader: ByteReader, context: Context) => T;
 }
 
 export function encode<T, C>(codec: Codec<T, C>, value: T): Uint8Array {
-  return Writer.written((writer) => codec.write(writer, value));
+  return ByteWriter.toBytes((writer) => codec.write(writer, value));
 }
 
 export const u8: Codec<number> = {
@@ -80,7 +80,7 @@ export function bytes(max: number): Codec<Uint8Array> {
 }
 
 /** `length` bytes, read as a view of the input. */
-export function raw(length: number): Codec<Uint8Array> {
+export function fixedBytes(length: number): Codec<Uint8Array> {
   return {
     write: (writer, value) => writer.raw(value),
     read: (reader) => reader.raw(length),
@@ -88,7 +88,7 @@ export function raw(length: number): Codec<Uint8Array> {
 }
 
 /** All remaining bytes of the input, at most `max`, as a view. */
-export function rest(max: number, what: string): Codec<Uint8Array> {
+export function restBytes(max: number, what: string): Codec<Uint8Array> {
   return {
     write: (writer, value) => writer.raw(value),
     read: (reader) => {
@@ -101,7 +101,7 @@ export function rest(max: number, what: string): Codec<Uint8Array> {
 }
 
 /** Reads a copy of the bytes. A view would keep the whole input in memory, which may be a frame of megabytes. */
-export function copied(codec: Codec<Uint8Array>): Codec<Uint8Array> {
+export function copyOnRead(codec: Codec<Uint8Array>): Codec<Uint8Array> {
   return {
     write: codec.write,
     // `slice` would not copy: a frame from a socket is a Node `Buffer`, whose `slice` returns a view.
@@ -110,7 +110,7 @@ export function copied(codec: Codec<Uint8Array>): Codec<Uint8Array> {
 }
 
 /** A codec for a branded number or text, such as a term or a hash. */
-export function brand<T extends number | string>(
+export function brandedCodec<T extends number | string>(
   codec: Codec<T extends number ? number : string>,
 ): Codec<T> {
   return codec as unknown as Codec<T>;
@@ -155,7 +155,7 @@ export function optional<T, C>(codec: Codec<T, C>): Codec<T | null, C> {
   };
 }
 
-export interface Range {
+export interface ListBounds {
   readonly min: number;
   readonly max: number;
   /** The name of the items, in the plural, for error messages. */
@@ -163,7 +163,10 @@ export interface Range {
 }
 
 /** A 32-bit count, then the items. Decoding does not preallocate, because a faulty peer may send any count. */
-export function list<T, C>(item: Codec<T, C>, { min, max, what }: Range): Codec<readonly T[], C> {
+export function list<T, C>(
+  item: Codec<T, C>,
+  { min, max, what }: ListBounds,
+): Codec<readonly T[], C> {
   return {
     write: (writer, items) => {
       writer.u32(items.length);
@@ -201,7 +204,7 @@ export function struct<T extends object, C = unknown>(fields: Fields<T, C>): Cod
 }
 
 /** The fields of two objects, one after the other. */
-export function joined<A extends object, B extends object, C>(
+export function mergeStructs<A extends object, B extends object, C>(
   first: Codec<A, C>,
   second: Codec<B, C>,
 ): Codec<A & B, C> {
@@ -216,7 +219,7 @@ export function joined<A extends object, B extends object, C>(
 }
 
 /** The codecs of a union's members, by the value of the field `Tag`. */
-export type Members<T, Tag extends keyof T, C = unknown> = {
+export type UnionCodecs<T, Tag extends keyof T, C = unknown> = {
   readonly [K in T[Tag] & string]: Codec<T & { readonly [tag in Tag]: K }, C>;
 };
 
@@ -227,7 +230,7 @@ export type Members<T, Tag extends keyof T, C = unknown> = {
 export function union<T extends object, Tag extends keyof T, C = unknown>(
   tag: Tag,
   codes: Readonly<Record<string, number>>,
-  members: Members<T, Tag, C>,
+  members: UnionCodecs<T, Tag, C>,
   fault: string,
 ): Codec<T, C> {
   type Entry = { readonly code: number; readonly codec: Codec<T, C> };
@@ -254,7 +257,7 @@ export function union<T extends object, Tag extends keyof T, C = unknown>(
 }
 
 /** A codec for values that are converted to and from those of `codec`. */
-export function converted<T, U, C>(
+export function mapCodec<T, U, C>(
   codec: Codec<U, C>,
   toLayout: (value: T) => U,
   fromLayout: (read: U, context: C) => T,
@@ -266,7 +269,7 @@ export function converted<T, U, C>(
 }
 
 /** Validates each decoded value. `fault` returns null for a valid value, and otherwise the reason. */
-export function checked<T, C>(
+export function withCheck<T, C>(
   codec: Codec<T, C>,
   fault: (value: T, context: C) => string | null,
 ): Codec<T, C> {

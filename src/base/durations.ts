@@ -11,7 +11,7 @@ export interface DurationCounts {
   readonly sumMs: number;
 }
 
-export class Durations {
+export class DurationHistogram {
   readonly #counts: number[] = Array.from({ length: DURATION_BOUNDS_MS.length + 1 }, () => 0);
   #sumMs = 0;
 
@@ -30,18 +30,18 @@ export class Durations {
 }
 
 /** The durations counted between two readings; all of `later` if the process restarted in between. */
-export function countedBetween(later: DurationCounts, earlier: DurationCounts): DurationCounts {
+export function histogramDelta(later: DurationCounts, earlier: DurationCounts): DurationCounts {
   const counts = later.counts.map((count, at) => count - (earlier.counts[at] ?? 0));
   if (counts.some((count) => count < 0)) return later;
   return { counts, sumMs: Math.max(0, later.sumMs - earlier.sumMs) };
 }
 
-export function sumOf({ counts }: DurationCounts): number {
+export function sampleCount({ counts }: DurationCounts): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
 export function meanMs(durations: DurationCounts): number | null {
-  const count = sumOf(durations);
+  const count = sampleCount(durations);
   return count === 0 ? null : durations.sumMs / count;
 }
 
@@ -50,7 +50,7 @@ export function meanMs(durations: DurationCounts): number | null {
  * bound count as that bound.
  */
 export function quantileMs(durations: DurationCounts, share: number): number | null {
-  const rank = share * sumOf(durations);
+  const rank = share * sampleCount(durations);
   if (rank === 0) return null;
   let below = 0;
   for (const [at, count] of durations.counts.entries()) {

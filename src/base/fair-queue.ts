@@ -1,14 +1,14 @@
 /** A bounded queue (_lane_) for each key, served round-robin (L2), so that a flood delays only its sender. */
 import { assert } from './assert.ts';
 
-interface Waiting<Item> {
+interface QueuedItem<Item> {
   readonly item: Item;
   readonly bytes: number;
 }
 
 interface Lane<Item> {
   /** Null once the item was taken, so that the array does not keep megabytes alive. */
-  readonly items: (Waiting<Item> | null)[];
+  readonly items: (QueuedItem<Item> | null)[];
   bytes: number;
   /** Index of the first item that is still queued. Consumed slots are removed from the array in batches. */
   head: number;
@@ -64,13 +64,16 @@ export class FairQueue<Key, Item> {
     const cost = bytes + ITEM_OVERHEAD_BYTES;
     const used = this.#lanes.get(key)?.bytes ?? 0;
     const missing = this.#bytes + cost - this.#bytesMax;
-    if (used + cost > this.#laneBytesMax || (missing > 0 && missing > this.#spare(used + cost))) {
+    if (
+      used + cost > this.#laneBytesMax ||
+      (missing > 0 && missing > this.#excessBytes(used + cost))
+    ) {
       this.#onDropped(item);
       return 1;
     }
     let lost = 0;
     while (this.#bytes + cost > this.#bytesMax)
-      lost += this.#makeRoom(...this.#fullest(), used + cost, cost);
+      lost += this.#evict(...this.#fullest(), used + cost, cost);
     const lane = this.#lanes.get(key) ?? { items: [], bytes: 0, head: 0 };
     lane.items.push({ item, bytes });
     this.#lanes.set(key, lane);
@@ -97,7 +100,7 @@ export class FairQueue<Key, Item> {
   ): { readonly key: Key; readonly item: Item; readonly bytes: number } | null {
     for (const [key, lane] of this.#lanes) {
       if (!mayServe(key)) continue;
-      const { item, bytes } = lane.items[lane.head] as Waiting<Item>;
+      const { item, bytes } = lane.items[lane.head] as QueuedItem<Item>;
       lane.items[lane.head] = null;
       lane.head++;
       this.#count(lane, -1, -bytes - ITEM_OVERHEAD_BYTES);
@@ -126,7 +129,7 @@ export class FairQueue<Key, Item> {
   }
 
   /** The bytes that lanes hold in excess of `bytes` each, in total. */
-  #spare(bytes: number): number {
+  #excessBytes(bytes: number): number {
     let spare = 0;
     for (const lane of this.#lanes.values()) spare += Math.max(0, lane.bytes - bytes);
     return spare;
@@ -140,10 +143,10 @@ export class FairQueue<Key, Item> {
   }
 
   /** Drops the newest items of a lane until `cost` fits or the lane holds no more than `wanted`. Returns how many. */
-  #makeRoom(key: Key, lane: Lane<Item>, wanted: number, cost: number): number {
+  #evict(key: Key, lane: Lane<Item>, wanted: number, cost: number): number {
     let lost = 0;
     while (lane.bytes > wanted && this.#bytes + cost > this.#bytesMax) {
-      const newest = lane.items.pop() as Waiting<Item>;
+      const newest = lane.items.pop() as QueuedItem<Item>;
       this.#count(lane, -1, -newest.bytes - ITEM_OVERHEAD_BYTES);
       this.#onDropped(newest.item);
       lost++;

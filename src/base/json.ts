@@ -2,7 +2,7 @@
  * Parses JSON that people write. `JSON.parse` silently drops the first of two fields with the same name; this parser
  * reports them.
  */
-import { quoted, shown } from './text.ts';
+import { quoteValue, sanitize } from './text.ts';
 
 /** The message completes a sentence that begins with `the line is`. */
 export class JsonError extends Error {
@@ -12,7 +12,7 @@ export class JsonError extends Error {
 export type JsonFields = Readonly<Record<string, unknown>>;
 
 /** The fields of an object; no fields for any other value. */
-export function fieldsOf(value: unknown): JsonFields {
+export function toJsonFields(value: unknown): JsonFields {
   return typeof value === 'object' && value !== null ? (value as JsonFields) : {};
 }
 
@@ -38,7 +38,7 @@ export function parseJson(text: string): unknown {
   const repeated = findRepeatedField(trimmed);
   if (repeated === null) return value;
   const { name, offset } = repeated;
-  throw new JsonError(`ambiguous: the field ${quoted(name)} is there twice${lineOf(offset)}`);
+  throw new JsonError(`ambiguous: the field ${quoteValue(name)} is there twice${lineOf(offset)}`);
 }
 
 function lineAt(text: string, offset: number): string {
@@ -54,7 +54,7 @@ function syntaxFault(text: string, error: Error, lineOf: (offset: number) => str
   if (text.startsWith('{') && !text.endsWith('}') && !message.includes('after JSON'))
     return 'it ends unexpectedly';
   const position = / at position (\d+)/u.exec(message)?.[1];
-  return shown(message) + (position === undefined ? '' : lineOf(Number(position)));
+  return sanitize(message) + (position === undefined ? '' : lineOf(Number(position)));
 }
 
 /** The second of two fields with the same name in one object. `text` is valid JSON. */

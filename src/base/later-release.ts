@@ -2,25 +2,25 @@
  * Recognizes files that a later release wrote. They are not damaged, so they must not be repaired or deleted. Decoders
  * report errors as strings, and the error for such a file contains this phrase.
  */
-export const LATER = 'a later release of Tangaroa wrote it';
+export const LATER_RELEASE_REASON = 'a later release of Tangaroa wrote it';
 
 /** `found` is the number of the file's format, and `known` the highest that this release knows. */
-export function laterFormat(found: number, known: number): string {
-  return `is of format ${found}, and this release knows none above ${known}: ${LATER}`;
+export function describeLaterFormat(found: number, known: number): string {
+  return `is of format ${found}, and this release knows none above ${known}: ${LATER_RELEASE_REASON}`;
 }
 
-export function laterField(name: string): string {
-  return `has a field ${name}, which this release does not know: it is misspelt, or ${LATER}`;
+export function describeUnknownField(name: string): string {
+  return `has a field ${name}, which this release does not know: it is misspelt, or ${LATER_RELEASE_REASON}`;
 }
 
 export function isOfLaterRelease(reason: string): boolean {
-  return reason.includes(LATER);
+  return reason.includes(LATER_RELEASE_REASON);
 }
 
-export const USE_LATER_RELEASE =
+export const LATER_RELEASE_ADVICE =
   'Nothing is damaged: start the later release again, and delete nothing';
 
 /** The advice for an unreadable file: `otherwise`, unless a later release wrote it. */
-export function adviceFor(reason: string, otherwise: string): string {
-  return isOfLaterRelease(reason) ? USE_LATER_RELEASE : otherwise;
+export function unreadableFileAdvice(reason: string, otherwise: string): string {
+  return isOfLaterRelease(reason) ? LATER_RELEASE_ADVICE : otherwise;
 }

@@ -2,7 +2,7 @@
  * The first bytes of commands and queries that the node handles itself. Codes below 16 belong to state machines. A code
  * is never reused. Nodes of earlier releases reject a query with an unknown code as invalid.
  */
-export const NODE_CODES = {
+export const NODE_OPCODES = {
   /** C2: returns the sequence numbers of the client's session. */
   session: 0x10,
   /** The index and digest of the machine's state. */

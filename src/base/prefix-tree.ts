@@ -24,25 +24,25 @@ export class PrefixTree<Value> {
 
   get(key: Uint8Array): Value | undefined {
     let node: Node<Value> | undefined = this.#root;
-    while (node !== undefined && node.path.length < key.length) node = towards(key, node);
+    while (node !== undefined && node.path.length < key.length) node = childTowards(key, node);
     return node?.value;
   }
 
   /** Visits the value of each prefix of `key`, from the empty one to the key itself. */
   visitPrefixes(key: Uint8Array, visit: (value: Value) => void): void {
-    for (let node: Node<Value> | undefined = this.#root; node; node = towards(key, node))
+    for (let node: Node<Value> | undefined = this.#root; node; node = childTowards(key, node))
       if (node.value !== undefined) visit(node.value);
   }
 
   set(key: Uint8Array, value: Value): void {
     let node = this.#root;
-    while (node.path.length < key.length) node = towards(key, node) ?? branch(key, node);
+    while (node.path.length < key.length) node = childTowards(key, node) ?? branch(key, node);
     node.value = value;
   }
 
   delete(key: Uint8Array): void {
     const line: Node<Value>[] = [];
-    for (let node: Node<Value> | undefined = this.#root; node; node = towards(key, node))
+    for (let node: Node<Value> | undefined = this.#root; node; node = childTowards(key, node))
       line.push(node);
     const [node, parent, grandparent] = line.reverse();
     if (node?.path.length !== key.length) return;
@@ -66,7 +66,10 @@ function sharedLength(a: Uint8Array, b: Uint8Array, from: number): number {
 }
 
 /** The child of `node` whose path is a prefix of `key`. */
-function towards<Value>(key: Uint8Array, { path, children }: Node<Value>): Node<Value> | undefined {
+function childTowards<Value>(
+  key: Uint8Array,
+  { path, children }: Node<Value>,
+): Node<Value> | undefined {
   const child = path.length < key.length ? children.get(key[path.length] as number) : undefined;
   if (child === undefined) return undefined;
   return sharedLength(key, child.path, path.length) === child.path.length ? child : undefined;

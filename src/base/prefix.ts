@@ -8,14 +8,14 @@ const PATTERN = /[*?%\\[]|(?<=\/)[#+]|(?<=[./])>|\.{3}$|…$/u;
 const FRAME = /^["'^]+|["'$]+$/gu;
 
 /** The part before the pattern, if a key or a prefix looks like a pattern; otherwise null. */
-export function literalIn(text: string): string | null {
+export function textBeforePattern(text: string): string | null {
   const [literal = ''] = text.replaceAll(FRAME, '').split(PATTERN, 1);
   return literal === text ? null : literal;
 }
 
 /** If the prefix looks like a pattern, warns that it is taken literally and suggests another; otherwise null. */
-export function patternDoubt(prefix: string): string | null {
-  const literal = literalIn(prefix);
+export function patternWarning(prefix: string): string | null {
+  const literal = textBeforePattern(prefix);
   if (literal === null) return null;
   const meant =
     literal === ''
@@ -28,8 +28,8 @@ export function patternDoubt(prefix: string): string | null {
  * Like `patternWarning`, for a prefix that separates tenants. Also warns if the prefix ends within a word, because it
  * then covers longer words, too.
  */
-export function prefixDoubt(prefix: string): string | null {
+export function prefixWarning(prefix: string): string | null {
   const isOpen = /[\p{L}\p{N}]$/u.test(prefix);
   const open = `${prefix} also covers ${prefix}2: end it with a / to exclude such keys`;
-  return patternDoubt(prefix) ?? (isOpen ? open : null);
+  return patternWarning(prefix) ?? (isOpen ? open : null);
 }

@@ -2,7 +2,7 @@
 import { backoffMs } from './backoff.ts';
 import { limits } from './limits.ts';
 
-export const REDIAL = {
+export const REDIAL_BACKOFF = {
   minMs: 50,
   maxMs: 1_000,
   /** The backoff is reset once a link has lasted this long. */

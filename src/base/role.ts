@@ -5,37 +5,37 @@
  */
 import { compareBytes, prefixRange, utf8 } from './bytes.ts';
 import { limits } from './limits.ts';
-import { quoted } from './text.ts';
+import { quoteValue } from './text.ts';
 
 /** The roles without key prefixes. Each is encoded as its index, so the order must not change. */
 export const PLAIN_ROLES = ['reader', 'writer', 'admin'] as const;
 export type PlainRole = (typeof PLAIN_ROLES)[number];
 
 /** `signer` signs changes (G3), `backup` makes backups (B1), and `compactor` compacts the history of etcd (P4). */
-export const DUTIES = ['signer', 'backup', 'compactor'] as const;
-export type Duty = (typeof DUTIES)[number];
-export type Role = PlainRole | Duty | `${Duty},${string}` | `${string}:${string}`;
+export const ROLE_DUTIES = ['signer', 'backup', 'compactor'] as const;
+export type RoleDuty = (typeof ROLE_DUTIES)[number];
+export type Role = PlainRole | RoleDuty | `${RoleDuty},${string}` | `${string}:${string}`;
 
-export type Access = 'read' | 'write';
+export type AccessMode = 'read' | 'write';
 
 /** A range of keys from `start` up to but not including `end`, or up to the last key if `end` is null. */
-export interface Keys {
+export interface KeyInterval {
   readonly start: Uint8Array;
   readonly end: Uint8Array | null;
 }
 
-export interface Touched extends Keys {
-  readonly access: Access;
+export interface AccessedRange extends KeyInterval {
+  readonly access: AccessMode;
 }
 
 interface Grant {
-  readonly access: Access;
+  readonly access: AccessMode;
   /** Empty for all keys. */
   readonly prefix: string;
 }
 
 const PART = /^(reader|writer)(?::([^\s,\p{Cc}]+))?$/u;
-export const ROLE_FORM =
+export const ROLE_SYNTAX =
   'reader, writer or admin, or a role with prefixes such as writer:acme/, or signer, backup or compactor';
 
 function grantsIn(role: string): readonly (Grant | null)[] {
@@ -49,13 +49,13 @@ export function isPlainRole(role: string): role is PlainRole {
   return role === 'writer' || role === 'admin' || role === 'reader';
 }
 
-export function dutyIn(role: string): Duty | undefined {
-  return DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
+export function findDuty(role: string): RoleDuty | undefined {
+  return ROLE_DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
 }
 
 /** Whether a role includes a duty. `admin` includes all of them. */
-export function hasDuty(role: string, duty: Duty): boolean {
-  return role === 'admin' || dutyIn(role) === duty;
+export function hasDuty(role: string, duty: RoleDuty): boolean {
+  return role === 'admin' || findDuty(role) === duty;
 }
 
 /** Returns why `text` is not a valid role, or null if it is valid. */
@@ -63,16 +63,17 @@ export function roleProblem(text: string): string | null {
   if (isPlainRole(text)) return null;
   if (utf8(text).length > limits.roleBytesMax)
     return `a role of more than ${limits.roleBytesMax} bytes`;
-  const hasFirst = dutyIn(text) !== undefined;
+  const hasFirst = findDuty(text) !== undefined;
   const at = grantsIn(text).indexOf(null, hasFirst ? 1 : 0);
-  if (at < 0) return hasFirst || text.includes(':') ? null : `${quoted(text)} is not ${ROLE_FORM}`;
+  if (at < 0)
+    return hasFirst || text.includes(':') ? null : `${quoteValue(text)} is not ${ROLE_SYNTAX}`;
   const part = text.split(',')[at] ?? '';
-  if (dutyIn(part) !== undefined)
-    return `${quoted(part)} must begin the role, and a role has only one of ${DUTIES.join(', ')}`;
+  if (findDuty(part) !== undefined)
+    return `${quoteValue(part)} must begin the role, and a role has only one of ${ROLE_DUTIES.join(', ')}`;
   const isBare = part === 'reader:' || part === 'writer:';
   return isBare
-    ? `${quoted(part)} names no prefix: leave out the colon, for all keys`
-    : `${quoted(part)} is not ${ROLE_FORM}`;
+    ? `${quoteValue(part)} names no prefix: leave out the colon, for all keys`
+    : `${quoteValue(part)} is not ${ROLE_SYNTAX}`;
 }
 
 export function isRole(text: string): text is Role {
@@ -80,10 +81,10 @@ export function isRole(text: string): text is Role {
 }
 
 /** P2: whether a role permits this access to every key of a range. The whole range must lie within one prefix. */
-export function mayAccess(role: string, access: Access, { start, end }: Keys): boolean {
+export function mayAccess(role: string, access: AccessMode, { start, end }: KeyInterval): boolean {
   if (role === 'writer' || role === 'admin' || (role === 'reader' && access === 'read'))
     return true;
-  return prefixesIn(role, access).some((prefix) => {
+  return permittedPrefixes(role, access).some((prefix) => {
     if (prefix === '') return true;
     const own = keysUnder(prefix);
     // No prefix covers a range without an end.
@@ -96,22 +97,22 @@ export function mayAccess(role: string, access: Access, { start, end }: Keys): b
   });
 }
 
-export function prefixesIn(role: string, access: Access): readonly string[] {
+export function permittedPrefixes(role: string, access: AccessMode): readonly string[] {
   return grantsIn(role).flatMap((grant) =>
     grant === null || (access === 'write' && grant.access === 'read') ? [] : [grant.prefix],
   );
 }
 
-export function writes(role: string): boolean {
-  return role === 'admin' || prefixesIn(role, 'write').length > 0;
+export function mayWrite(role: string): boolean {
+  return role === 'admin' || permittedPrefixes(role, 'write').length > 0;
 }
 
 /** All keys that begin with a prefix; all keys if the prefix is empty. */
-export function keysUnder(prefix: string): Keys {
+export function keysUnder(prefix: string): KeyInterval {
   return prefixRange(utf8(prefix));
 }
 
-export function onlyKey(key: Uint8Array): Keys {
+export function singleKeyRange(key: Uint8Array): KeyInterval {
   const end = new Uint8Array(key.length + 1);
   end.set(key);
   return { start: key, end };

@@ -3,7 +3,7 @@ import { startsWith, utf8 } from './bytes.ts';
 import { isSealed } from './sealed-value.ts';
 
 /** `value` is null if it cannot be sealed, as for a counter. */
-export interface Written {
+export interface WrittenValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
@@ -12,10 +12,10 @@ export interface Written {
  * Returns the first unsealed value that a command writes under a sealed prefix, or null. `written` is lazy, because
  * most clusters have no sealed prefix.
  */
-export function plainIn(
-  written: () => readonly Written[],
+export function findUnsealedValue(
+  written: () => readonly WrittenValue[],
   prefixes: readonly string[],
-): (Written & { readonly prefix: string }) | null {
+): (WrittenValue & { readonly prefix: string }) | null {
   if (prefixes.length === 0) return null;
   for (const { key, value } of written()) {
     if (value !== null && isSealed(value)) continue;

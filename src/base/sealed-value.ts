@@ -4,7 +4,7 @@
  *     sealed1:<id of the sealing key, 8 hexadecimal digits>:
  *     24 random bytes, the encrypted value padded to a multiple of 32 bytes, 16 bytes of the authenticator
  */
-import { byteText, concatBytes, utf8 } from './bytes.ts';
+import { toBinaryString, concatBytes, utf8 } from './bytes.ts';
 
 const MARK = 'sealed1:';
 const ID_CHARACTERS = 8;
@@ -12,7 +12,7 @@ const HEAD_BYTES: number = MARK.length + ID_CHARACTERS + 1;
 export const NONCE_BYTES = 24;
 const TAG_BYTES = 16;
 /** Values are padded to multiples of this, so that their length does not distinguish `true` from `false`. */
-export const BLOCK_BYTES = 32;
+export const PADDING_BLOCK_BYTES = 32;
 
 const HEAD: RegExp = new RegExp(`^${MARK}[0-9a-f]{${ID_CHARACTERS}}:$`, 'u');
 
@@ -27,14 +27,16 @@ export interface SealedValue {
 export function isSealed(value: Uint8Array): boolean {
   const whole = value.length - HEAD_BYTES - NONCE_BYTES - TAG_BYTES;
   return (
-    whole > 0 && whole % BLOCK_BYTES === 0 && HEAD.test(byteText(value.subarray(0, HEAD_BYTES)))
+    whole > 0 &&
+    whole % PADDING_BLOCK_BYTES === 0 &&
+    HEAD.test(toBinaryString(value.subarray(0, HEAD_BYTES)))
   );
 }
 
 export function parseSealed(value: Uint8Array): SealedValue | null {
   if (!isSealed(value)) return null;
   return {
-    keyId: byteText(value.subarray(MARK.length, HEAD_BYTES - 1)),
+    keyId: toBinaryString(value.subarray(MARK.length, HEAD_BYTES - 1)),
     nonce: value.subarray(HEAD_BYTES, HEAD_BYTES + NONCE_BYTES),
     box: value.subarray(HEAD_BYTES + NONCE_BYTES),
   };

@@ -3,36 +3,36 @@
  * Without it, a misspelt field would be ignored, and a number in place of a bigint would fail far from its cause.
  * Import this file with `import * as is`.
  */
-import { hasHalfPair } from './bytes.ts';
-import { quoted } from './text.ts';
+import { hasLoneSurrogate } from './bytes.ts';
+import { quoteValue } from './text.ts';
 
 /** Returns null for a valid value, or an error message to which the caller prepends the value's name. */
-export type Check = (value: unknown) => string | null;
+export type ShapeCheck = (value: unknown) => string | null;
 
 /** A check; `[x]` for an array of x; or a plain object with exactly these fields. */
-export type Shape = Check | readonly [Shape] | Shapes;
+export type ValueShape = ShapeCheck | readonly [ValueShape] | FieldShapes;
 
 /** A field whose name ends in `?` is optional. */
-export interface Shapes {
-  readonly [name: string]: Shape;
+export interface FieldShapes {
+  readonly [name: string]: ValueShape;
 }
 
 /** Builds a check from a predicate. `expected` follows "must be" in the error message. */
-export function matching(expected: string, fits: (value: unknown) => boolean): Check {
+export function satisfying(expected: string, fits: (value: unknown) => boolean): ShapeCheck {
   return (value) => (fits(value) ? null : ` must be ${expected}, not ${kindOf(value)}`);
 }
 
-export function oneOf(words: readonly string[]): Check {
+export function oneOf(words: readonly string[]): ShapeCheck {
   const [first = '', ...others] = words;
-  const expected = others.length === 0 ? quoted(first) : `one of ${words.join(', ')}`;
+  const expected = others.length === 0 ? quoteValue(first) : `one of ${words.join(', ')}`;
   return (value) =>
     words.includes(value as string)
       ? null
-      : ` must be ${expected}, not ${typeof value === 'string' ? quoted(value) : kindOf(value)}`;
+      : ` must be ${expected}, not ${typeof value === 'string' ? quoteValue(value) : kindOf(value)}`;
 }
 
 /** The error message omits the text, because it may be a secret key. */
-export function textIn(form: string, fits: (value: string) => boolean): Check {
+export function textInFormat(form: string, fits: (value: string) => boolean): ShapeCheck {
   return (value) => {
     if (typeof value !== 'string') return ` must be ${form}, not ${kindOf(value)}`;
     return fits(value) ? null : ` must be ${form}`;
@@ -40,13 +40,13 @@ export function textIn(form: string, fits: (value: string) => boolean): Check {
 }
 
 /** Also permits null and undefined, for options and for fields of an answer. */
-export function nullable(shape: Shape): Check {
-  const check = checkOf(shape);
+export function nullable(shape: ValueShape): ShapeCheck {
+  const check = compileShape(shape);
   return (value) => (value === undefined || value === null ? null : check(value));
 }
 
-export function textOr(shape: Shape): Check {
-  const check = checkOf(shape);
+export function textOr(shape: ValueShape): ShapeCheck {
+  const check = compileShape(shape);
   return (value) => {
     const problem = typeof value === 'string' ? null : check(value);
     return problem?.replace(/^ must be /u, ' must be a text or ') ?? null;
@@ -54,8 +54,8 @@ export function textOr(shape: Shape): Check {
 }
 
 /** Applies all shapes, and returns the first problem that any of them finds. */
-export function all(...shapes: readonly Shape[]): Check {
-  const checks = shapes.map(checkOf);
+export function allOf(...shapes: readonly ValueShape[]): ShapeCheck {
+  const checks = shapes.map(compileShape);
   return (value) => {
     for (const check of checks) {
       const problem = check(value);
@@ -66,8 +66,8 @@ export function all(...shapes: readonly Shape[]): Check {
 }
 
 /** Checks that an object has these fields. It may have further fields and methods. */
-export function having(shapes: Shapes): Check {
-  const checks = checksOf(shapes);
+export function objectWith(shapes: FieldShapes): ShapeCheck {
+  const checks = compileFields(shapes);
   return (value) => {
     if (Object(value) !== value) return ` must be an object, not ${kindOf(value)}`;
     for (const [name, check] of checks) {
@@ -79,42 +79,42 @@ export function having(shapes: Shapes): Check {
 }
 
 /** `nameOf` selects one of `shapes` by the object's fields. If it selects none, the error is `problem`. */
-export function variant(
-  shapes: Shapes,
+export function taggedUnion(
+  shapes: FieldShapes,
   nameOf: (given: Readonly<Record<string, unknown>>) => unknown,
   problem: string,
-): Check {
-  const known = new Map<unknown, Check>(checksOf(shapes));
-  return all(having({}), (value) => {
+): ShapeCheck {
+  const known = new Map<unknown, ShapeCheck>(compileFields(shapes));
+  return allOf(objectWith({}), (value) => {
     const check = known.get(nameOf(value as Readonly<Record<string, unknown>>));
     return check === undefined ? problem : check(value);
   });
 }
 
-export function checksOf(shapes: Shapes): readonly (readonly [string, Check])[] {
+export function compileFields(shapes: FieldShapes): readonly (readonly [string, ShapeCheck])[] {
   return Object.entries(shapes).map(([name, shape]) => {
-    const check = checkOf(shape);
+    const check = compileShape(shape);
     if (!name.endsWith('?')) return [name, check];
     return [name.slice(0, -1), (value) => (value === undefined ? null : check(value))];
   });
 }
 
 /** Includes the fields of nested shapes, in order. */
-export function namesIn(shape: Shape): readonly string[] {
+export function fieldNamesIn(shape: ValueShape): readonly string[] {
   if (typeof shape === 'function') return [];
-  if (Array.isArray(shape)) return namesIn(shape[0] as Shape);
-  const inside = Object.entries(shape as Shapes);
-  return inside.flatMap(([name, inner]) => [name.replace('?', ''), ...namesIn(inner)]);
+  if (Array.isArray(shape)) return fieldNamesIn(shape[0] as ValueShape);
+  const inside = Object.entries(shape as FieldShapes);
+  return inside.flatMap(([name, inner]) => [name.replace('?', ''), ...fieldNamesIn(inner)]);
 }
 
 /** Callers should keep the result, because some checks run on hot paths. */
-export function checkOf(shape: Shape): Check {
+export function compileShape(shape: ValueShape): ShapeCheck {
   if (typeof shape === 'function') return shape;
-  return Array.isArray(shape) ? list(shape[0] as Shape) : fields(shape as Shapes);
+  return Array.isArray(shape) ? list(shape[0] as ValueShape) : fields(shape as FieldShapes);
 }
 
-function list(shape: Shape): Check {
-  const item = checkOf(shape);
+function list(shape: ValueShape): ShapeCheck {
+  const item = compileShape(shape);
   return (value) => {
     if (!Array.isArray(value)) return ` must be an array, not ${kindOf(value)}`;
     for (let at = 0; at < value.length; at++) {
@@ -125,19 +125,19 @@ function list(shape: Shape): Check {
   };
 }
 
-function fields(shapes: Shapes): Check {
-  const known = checksOf(shapes).map(([name]) => name);
+function fields(shapes: FieldShapes): ShapeCheck {
+  const known = compileFields(shapes).map(([name]) => name);
   const names = known.join(', ');
-  return all(
+  return allOf(
     // Maps, signals, dates and arrays have no own fields, so their content would be ignored.
-    matching(`an object with ${names}`, (value) => tagOf(value) === 'Object'),
+    satisfying(`an object with ${names}`, (value) => typeTagOf(value) === 'Object'),
     (value) => {
       const unknown = Object.keys(value as object).find((name) => !known.includes(name));
       return unknown === undefined
         ? null
-        : ` has an unknown field ${quoted(unknown)}: known are ${names}`;
+        : ` has an unknown field ${quoteValue(unknown)}: known are ${names}`;
     },
-    having(shapes),
+    objectWith(shapes),
   );
 }
 
@@ -147,21 +147,21 @@ function kindOf(value: unknown): string {
   if (typeof value === 'number') return `the number ${value}`;
   if (typeof value === 'string') return 'a text';
   if (isBytes(value)) return `a Uint8Array of length ${value.length}`;
-  return typeof value === 'object' ? `an object of type ${tagOf(value)}` : `a ${typeof value}`;
+  return typeof value === 'object' ? `an object of type ${typeTagOf(value)}` : `a ${typeof value}`;
 }
 
 /** Unlike `instanceof`, this also works for objects of another window or worker. */
-export function tagOf(value: unknown): string {
+export function typeTagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }
 
 function isBytes(value: unknown): value is Uint8Array {
-  return tagOf(value) === 'Uint8Array';
+  return typeTagOf(value) === 'Uint8Array';
 }
 
 /** Like `satisfying`, but an exception from `fits`, such as for a missing field, counts as a mismatch. */
-export function whole<T>(expected: string, fits: (value: T) => boolean): Check {
-  return matching(expected, (value) => {
+export function safelySatisfying<T>(expected: string, fits: (value: T) => boolean): ShapeCheck {
+  return satisfying(expected, (value) => {
     try {
       return fits(value as T);
     } catch {
@@ -170,32 +170,38 @@ export function whole<T>(expected: string, fits: (value: T) => boolean): Check {
   });
 }
 
-export const anything: Check = () => null;
-export const callable: Check = matching('a function', (value) => typeof value === 'function');
-export const flag: Check = matching('true or false', (value) => typeof value === 'boolean');
-export const number: Check = matching('a number', (value) => typeof value === 'number');
-export const bigint: Check = matching('a bigint such as 5n', (value) => typeof value === 'bigint');
-export const text: Check = matching('a text', (value) => typeof value === 'string');
-export const hash: Check = textIn('64 hexadecimal digits in small letters', (value) =>
+export const anything: ShapeCheck = () => null;
+export const callable: ShapeCheck = satisfying(
+  'a function',
+  (value) => typeof value === 'function',
+);
+export const flag: ShapeCheck = satisfying('true or false', (value) => typeof value === 'boolean');
+export const number: ShapeCheck = satisfying('a number', (value) => typeof value === 'number');
+export const bigint: ShapeCheck = satisfying(
+  'a bigint such as 5n',
+  (value) => typeof value === 'bigint',
+);
+export const text: ShapeCheck = satisfying('a text', (value) => typeof value === 'string');
+export const hash: ShapeCheck = textInFormat('64 hexadecimal digits in small letters', (value) =>
   /^[0-9a-f]{64}$/u.test(value),
 );
-export const rawBytes: Check = matching('a Uint8Array', isBytes);
-export const secretKey: Check = matching(
+export const rawBytes: ShapeCheck = satisfying('a Uint8Array', isBytes);
+export const secretKey: ShapeCheck = satisfying(
   'a Uint8Array of 32 bytes, the secretKey of a key file',
   (value) => isBytes(value) && value.length === 32,
 );
 
-const unicode: Check = (value) =>
-  typeof value === 'string' && hasHalfPair(value)
+const unicode: ShapeCheck = (value) =>
+  typeof value === 'string' && hasLoneSurrogate(value)
     ? ' is not Unicode: it has half a surrogate pair; pass bytes that are no text as a Uint8Array'
     : null;
 
-export const bytes: Check = all(
-  matching('a text or a Uint8Array', (value) => typeof value === 'string' || isBytes(value)),
+export const bytes: ShapeCheck = allOf(
+  satisfying('a text or a Uint8Array', (value) => typeof value === 'string' || isBytes(value)),
   unicode,
 );
-export const storable: Check = all(
-  matching(
+export const storableValue: ShapeCheck = allOf(
+  satisfying(
     'a text, a Uint8Array, or a counter as a bigint such as 5n',
     (value) => typeof value === 'string' || typeof value === 'bigint' || isBytes(value),
   ),

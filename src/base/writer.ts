@@ -24,10 +24,10 @@ const WORD = 0x1_0000_0000;
 const LONG = new DataView(new ArrayBuffer(8));
 
 /** The shared buffer is replaced by a small one when it has grown beyond this. */
-export const PASSING_BYTES_MAX = 1_048_576;
+export const SHARED_BUFFER_BYTES_MAX = 1_048_576;
 
 /** Appends to a buffer that doubles when it is full. It writes byte by byte, because creating a view costs more. */
-export class Writer {
+export class ByteWriter {
   #bytes: Uint8Array;
   #length = 0;
 
@@ -40,26 +40,26 @@ export class Writer {
    * Allocating a buffer each time took a tenth of a busy node's time. `use` must not keep the view, and must not call
    * this function.
    */
-  static passing<T>(write: (writer: Writer) => unknown, look: (bytes: Uint8Array) => T): T {
-    const shared = Writer.#shared;
+  static withShared<T>(write: (writer: ByteWriter) => unknown, use: (bytes: Uint8Array) => T): T {
+    const shared = ByteWriter.#shared;
     assert(shared.#length === 0, 'the shared buffer is in use');
     try {
       write(shared);
-      return look(shared.finish());
+      return use(shared.finish());
     } finally {
       // One large message must not pin a large buffer permanently.
-      if (shared.#bytes.length > PASSING_BYTES_MAX) Writer.#shared = new Writer(1024);
+      if (shared.#bytes.length > SHARED_BUFFER_BYTES_MAX) ByteWriter.#shared = new ByteWriter(1024);
       shared.#length = 0;
     }
   }
 
   /** Returns the bytes that `write` writes, in an array of exactly their length, which owns its memory. */
-  static written(write: (writer: Writer) => unknown): Uint8Array {
+  static toBytes(write: (writer: ByteWriter) => unknown): Uint8Array {
     // The constructor is faster than `slice`, which zeroes the memory first.
-    return Writer.passing(write, (bytes) => new Uint8Array(bytes));
+    return ByteWriter.withShared(write, (bytes) => new Uint8Array(bytes));
   }
 
-  static #shared = new Writer(1024);
+  static #shared = new ByteWriter(1024);
 
   #reserve(count: number): number {
     const start = this.#length;

@@ -18,9 +18,9 @@ export const EXIT_CODES = {
   terminated: 143,
 } as const;
 
-export type ExitName = keyof typeof EXIT_CODES;
+export type ExitCodeName = keyof typeof EXIT_CODES;
 
-export const EXIT_MEANINGS: Readonly<Record<ExitName, string>> = {
+export const EXIT_CODE_MEANINGS: Readonly<Record<ExitCodeName, string>> = {
   ok: 'done',
   internal: 'a bug, or an unforeseen error; TANGAROA_DEBUG=1 prints the stack trace',
   usage: 'unknown command or flag, missing or malformed argument',

@@ -3,15 +3,15 @@
 import process from 'node:process';
 import { RELEASE } from '../platform/release.ts';
 import { buildProgram } from './program.ts';
-import { realWorld } from './real-world.ts';
+import { createProcessRuntime } from './process-runtime.ts';
 import { describeFailure } from './report-error.ts';
 
-const world = realWorld();
+const runtime = createProcessRuntime();
 try {
-  const program = await buildProgram(world, RELEASE, process.argv[2]);
+  const program = await buildProgram(runtime, RELEASE, process.argv[2]);
   await program.parseAsync(process.argv);
 } catch (error) {
-  const { text, exitCode } = describeFailure(error, world, process.argv);
+  const { text, exitCode } = describeFailure(error, runtime, process.argv);
   process.exitCode = exitCode;
-  if (text !== '') await world.err.write(text);
+  if (text !== '') await runtime.err.write(text);
 }

@@ -2,10 +2,10 @@
  * Makes the commands in messages ready to paste. The source writes them as `tangaroa status`. Before printing, each
  * gets the name with which this program was called, and the current flags for the cluster and the key.
  */
-import { forShell } from '../base/text.ts';
-import type { Use } from './cluster/files.ts';
-import type { Cli, Flags } from './command.ts';
-import { DEFAULT_DIRECTORY } from './flags.ts';
+import { shellQuote } from '../base/text.ts';
+import type { AccessLevel } from './cluster/files.ts';
+import type { CliContext, CliFlags } from './command.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from './flags.ts';
 
 const COMMANDS =
   'dev|init|join|start|gateway|doctor|status|why|explain|member|client|leader|change|evidence|receipt|put|delete|increment|get|scan|watch|txn|import|export|backup|restore|audit|keys|seal|cert|completion';
@@ -21,34 +21,40 @@ const FOR_ADMINISTRATORS =
   /\btangaroa (?:change (?:set|cancel|submit)|member (?:replace|rotate-key|remove)|client (?:add|replace|role|remove))\b/gu;
 
 /** Formats flags for a shell, and omits those that are undefined. */
-function again(flags: Readonly<Record<string, string | undefined>>): string {
+function formatFlags(flags: Readonly<Record<string, string | undefined>>): string {
   return Object.entries(flags)
-    .flatMap(([flag, value]) => (value === undefined ? [] : [` --${flag} ${forShell(value)}`]))
+    .flatMap(([flag, value]) => (value === undefined ? [] : [` --${flag} ${shellQuote(value)}`]))
     .join('');
 }
 
 /** `use`: the access level of the current command, which its key must have. */
-export function toPaste(
+export function expandCommands(
   text: string,
-  { program, flags, use }: Pick<Cli<Partial<Flags>>, 'program' | 'flags'> & { readonly use?: Use },
+  {
+    program,
+    flags,
+    use,
+  }: Pick<CliContext<Partial<CliFlags>>, 'program' | 'flags'> & { readonly use?: AccessLevel },
 ): string {
-  const { cluster = DEFAULT_DIRECTORY, key, tlsCa, tlsCert, tlsKey, plain } = flags;
-  const folder = again({ cluster: cluster === DEFAULT_DIRECTORY ? undefined : cluster });
-  const place = `${folder}${again({ 'tls-ca': tlsCa })}${plain === true ? ' --plain' : ''}`;
-  const own = again({ key, 'tls-cert': tlsCert, 'tls-key': tlsKey });
+  const { cluster = DEFAULT_CLUSTER_DIRECTORY, key, tlsCa, tlsCert, tlsKey, plain } = flags;
+  const folder = formatFlags({
+    cluster: cluster === DEFAULT_CLUSTER_DIRECTORY ? undefined : cluster,
+  });
+  const connection = `${folder}${formatFlags({ 'tls-ca': tlsCa })}${plain === true ? ' --plain' : ''}`;
+  const own = formatFlags({ key, 'tls-cert': tlsCert, 'tls-key': tlsKey });
   const selected = text
-    .replace(FOR_ALL, (command) => command + place + own)
+    .replace(FOR_ALL, (command) => command + connection + own)
     .replace(FOR_FILES, (command) => command + folder)
-    .replace(FOR_ADMINISTRATORS, (command) => command + place + (use === 'admin' ? own : ''));
-  return withProgram(selected, program);
+    .replace(FOR_ADMINISTRATORS, (command) => command + connection + (use === 'admin' ? own : ''));
+  return withProgramName(selected, program);
 }
 
-export function withProgram(text: string, program: string): string {
+export function withProgramName(text: string, program: string): string {
   return text.replace(PROGRAM, () => program);
 }
 
 /** Replaces the names of library options by those of flags. */
-export function withFlags(text: string): string {
+export function withFlagNames(text: string): string {
   return text
     .replace(/allow it \(allowFaults: (\d+)\)/u, 'say --allow-faults $1')
     .replace('(ignoreOldNodes: true)', 'by adding --ignore-old-nodes');

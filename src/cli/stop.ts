@@ -11,8 +11,8 @@ import { isatty } from 'node:tty';
  * npm forwards signals that the terminal has already sent to every process. A second signal within this time is
  * ignored.
  */
-const PASSED_ON_MS = 500;
-const LOOK_FOR_PARENT_MS = 1_000;
+const DUPLICATE_SIGNAL_MS = 500;
+const PARENT_POLL_MS = 1_000;
 /** If a hangup has reached this process, npm ends within this time. */
 const HANGUP_MS = 5_000;
 /**
@@ -41,7 +41,7 @@ export function stopOnSignals(): { readonly stop: AbortSignal; stopWithNpm(): vo
     if (!stop.aborted) {
       stoppedMs = performance.now();
       controller.abort(name);
-    } else if (!isUnderNpm() || performance.now() - stoppedMs > PASSED_ON_MS)
+    } else if (!isUnderNpm() || performance.now() - stoppedMs > DUPLICATE_SIGNAL_MS)
       process.exit(128 + constants.signals[name]);
   };
   process.on('SIGINT', onSignal);
@@ -64,18 +64,18 @@ export function stopOnSignals(): { readonly stop: AbortSignal; stopWithNpm(): vo
       clearInterval(timer);
       const isHangup = performance.now() - hungUpMs < HANGUP_MS;
       if (!isHangup && !stop.aborted) onSignal('SIGTERM');
-    }, LOOK_FOR_PARENT_MS);
+    }, PARENT_POLL_MS);
     timer.unref();
   };
   return { stop, stopWithNpm };
 }
 
-export async function aborted(signal: AbortSignal): Promise<void> {
+export async function waitForAbort(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }
 
 /** Repeats `work` until `stop` is aborted. An error after the abort is ignored, because stopping is the normal end. */
-export async function repeat(
+export async function repeatUntilAborted(
   stop: AbortSignal,
   everyMs: number,
   work: () => Promise<unknown>,

@@ -5,29 +5,29 @@
 import { execFile } from 'node:child_process';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { messageOf } from '../base/text.ts';
+import { errorText } from '../base/text.ts';
 import type { Log } from '../replica/ports.ts';
-import type { World } from './world.ts';
+import type { CliRuntime } from './runtime.ts';
 
 const run = promisify(execFile);
 const PROGRAM = 'systemd-notify';
 const TIMEOUT_MS = 10_000;
 
 /** Without a `NOTIFY_SOCKET`, all functions do nothing. */
-export function serviceManager(
-  env: World['env'],
+export function createSystemdNotifier(
+  env: CliRuntime['env'],
   log: Log,
 ): Readonly<Record<'ready' | 'stopping', () => void>> {
   if ((env['NOTIFY_SOCKET'] ?? '') === '')
     return { ready: () => undefined, stopping: () => undefined };
   let last = Promise.resolve();
-  const tell = (state: string): void => {
+  const notify = (state: string): void => {
     // The messages are sent one after another, so that they arrive in order.
     last = last.then(async () => {
       try {
         await run(PROGRAM, [state], { env, timeout: TIMEOUT_MS });
       } catch (error) {
-        const reason = messageOf(error).trim();
+        const reason = errorText(error).trim();
         log('warn', 'systemd-not-told', `cannot send ${state} to systemd: ${reason}`);
       }
     });
@@ -38,13 +38,13 @@ export function serviceManager(
   let watchdog: NodeJS.Timeout | undefined;
   return {
     ready: () => {
-      tell('READY=1');
-      if (everyMs > 0) watchdog = setInterval(tell, everyMs, 'WATCHDOG=1').unref();
+      notify('READY=1');
+      if (everyMs > 0) watchdog = setInterval(notify, everyMs, 'WATCHDOG=1').unref();
     },
     // The watchdog ends here, because systemd applies its stop timeout from now on.
     stopping: () => {
       clearInterval(watchdog);
-      tell('STOPPING=1');
+      notify('STOPPING=1');
     },
   };
 }

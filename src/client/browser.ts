@@ -1,7 +1,7 @@
 /** The client's dependencies in a browser, or in another environment with the same globals. */
 import { limits } from '../base/limits.ts';
-import { tagOf } from '../base/shape.ts';
-import { messageOf } from '../base/text.ts';
+import { typeTagOf } from '../base/shape.ts';
+import { errorText } from '../base/text.ts';
 import { portableDigest } from '../crypto/digest.ts';
 import { portableEd25519 } from '../crypto/ed25519.ts';
 import { checkArguments } from './errors.ts';
@@ -149,7 +149,7 @@ function listen(socket: WebSocketLike, events: ConnectionEvents): void {
   socket.onopen = () => events.opened();
   socket.onmessage = ({ data }: { readonly data: unknown }) => {
     if (isOver) return;
-    if (tagOf(data) !== 'ArrayBuffer') return refuse('sent a frame that is not binary');
+    if (typeTagOf(data) !== 'ArrayBuffer') return refuse('sent a frame that is not binary');
     const frame = new Uint8Array(data as ArrayBuffer);
     // The platform has already received the whole frame, and offers no way to limit its size.
     if (frame.length > limits.frameBytesMax) refuse(`sent a frame of ${frame.length} bytes`);
@@ -167,6 +167,6 @@ function open(WebSocket: WebSocketConstructor, url: string): WebSocketLike | str
   try {
     return new WebSocket(url);
   } catch (error) {
-    return `${url} cannot be dialed: ${messageOf(error)}`;
+    return `${url} cannot be dialed: ${errorText(error)}`;
   }
 }

@@ -2,21 +2,21 @@
 import { prefixRange, utf8 } from '../base/bytes.ts';
 import type * as Machine from '../key-value/command.ts';
 import { COMMAND_BYTES_MAX, commandProblem } from '../key-value/command-problem.ts';
-import type { Edition, Revision, Value } from '../key-value/value.ts';
-import { encodeFramed, type Framed } from '../machine/frame.ts';
+import type { FormatVersion, Revision, Value } from '../key-value/value.ts';
+import { encodeFramedCommand, type FramedCommand } from '../machine/frame.ts';
 import { revisionIndex, revisionOrder } from './answers.ts';
 import type * as Api from './api.ts';
-import { refusedHere } from './errors.ts';
+import { notSentError } from './errors.ts';
 
 export function toBytes(bytes: Api.Bytes): Uint8Array {
   return typeof bytes === 'string' ? utf8(bytes) : bytes;
 }
 
-export function toValue(value: Api.Bytes | bigint): Value {
+export function toStoredValue(value: Api.Bytes | bigint): Value {
   return typeof value === 'bigint' ? value : toBytes(value);
 }
 
-export function toTransaction(transaction: Api.Transaction): Machine.Transaction {
+export function toTransactionCommand(transaction: Api.Transaction): Machine.TransactionCommand {
   return {
     type: 'transaction',
     compares: (transaction.if ?? transaction.compares ?? []).map(toCompare),
@@ -25,11 +25,12 @@ export function toTransaction(transaction: Api.Transaction): Machine.Transaction
   };
 }
 
-function toOperation(operation: Api.Operation | Api.JsonOperation): Machine.Operation {
+function toOperation(operation: Api.Operation | Api.JsonOperation): Machine.KeyValueOperation {
   const key = toBytes(operation.key);
   switch (operation.type) {
     case 'put': {
-      const value = 'counter' in operation ? BigInt(operation.counter) : toValue(operation.value);
+      const value =
+        'counter' in operation ? BigInt(operation.counter) : toStoredValue(operation.value);
       const { ttlMs, expiresAtMs } = operation;
       return { type: 'put', key, value, ttlMs, expiresAtMs };
     }
@@ -41,13 +42,13 @@ function toOperation(operation: Api.Operation | Api.JsonOperation): Machine.Oper
   }
 }
 
-function toCompare(compare: Api.Compare | Api.JsonCompare): Machine.Compare {
+function toCompare(compare: Api.Compare | Api.JsonCompare): Machine.TransactionCompare {
   const key = toBytes(compare.key);
   if ('exists' in compare) return { type: 'exists', key, exists: compare.exists };
   const { relation = 'equal' } = compare;
   if ('revision' in compare)
     return { type: 'revision', key, relation, revision: toRevision(compare.revision) };
-  const value = 'counter' in compare ? BigInt(compare.counter) : toValue(compare.value);
+  const value = 'counter' in compare ? BigInt(compare.counter) : toStoredValue(compare.value);
   return { type: 'value', key, relation, value };
 }
 
@@ -60,9 +61,12 @@ function toRevision(revision: Api.Revision | string): Revision {
 }
 
 /** @throws TangaroaError `invalid-argument` for a prefix together with an end */
-export function toScan({ prefix, start, end = null }: Api.ScanRange, limit: number): Machine.Scan {
+export function toScanCommand(
+  { prefix, start, end = null }: Api.ScanRange,
+  limit: number,
+): Machine.ScanCommand {
   if (prefix !== undefined && end !== null)
-    throw refusedHere('invalid-argument', 'a scan has either a prefix or an end');
+    throw notSentError('invalid-argument', 'a scan has either a prefix or an end');
   const range = prefixRange(toBytes(prefix ?? ''));
   return {
     type: 'scan',
@@ -74,17 +78,17 @@ export function toScan({ prefix, start, end = null }: Api.ScanRange, limit: numb
 }
 
 /** @throws TangaroaError `value-too-large` */
-export function framedCommand(type: Framed['type'], body: Api.Bytes): Uint8Array {
-  const encoded = encodeFramed(type, toBytes(body));
+export function encodeCustomCommand(type: FramedCommand['type'], body: Api.Bytes): Uint8Array {
+  const encoded = encodeFramedCommand(type, toBytes(body));
   if (encoded.length <= COMMAND_BYTES_MAX) return encoded;
-  throw refusedHere(
+  throw notSentError(
     'value-too-large',
     `a ${type} has ${encoded.length} bytes where at most ${COMMAND_BYTES_MAX} are allowed`,
   );
 }
 
 /** @throws TangaroaError for a command that no node would accept */
-export function checkCommand(command: Machine.Command, edition?: Edition): void {
+export function checkCommand(command: Machine.KeyValueCommand, edition?: FormatVersion): void {
   const problem = commandProblem(command, edition);
-  if (problem !== null) throw refusedHere(problem.code, problem.reason);
+  if (problem !== null) throw notSentError(problem.code, problem.reason);
 }

@@ -1,32 +1,32 @@
 /** Deadlines and abort signals of all operations, checked by a single timer. */
 import type { TangaroaError } from './errors.ts';
-import { failed } from './explain.ts';
+import { clientError } from './explain.ts';
 import type { AbortSignalLike, CallOptions, ClientClock } from './ports.ts';
 
 const TICK_MS = 25;
 
-export type GiveUp =
+export type CancelReason =
   | { readonly type: 'timeout'; readonly afterMs: number }
   | { readonly type: 'aborted'; readonly reason: unknown };
 
-export interface Ends<T> {
+export interface OperationCallbacks<T> {
   readonly resolve: (answer: T) => void;
   readonly reject: (error: TangaroaError) => void;
   /**
    * Removes an operation whose caller has stopped waiting. Returns an error that says what is known about its effect.
    */
-  readonly leave: (why: GiveUp) => TangaroaError;
+  readonly leave: (why: CancelReason) => TangaroaError;
 }
 
 /** The caller of an operation, who waits for its promise until a deadline. */
-export class Caller<T> {
+export class WaitingCaller<T> {
   readonly timeoutMs: number;
-  readonly #ends: Ends<T>;
+  readonly #ends: OperationCallbacks<T>;
   /** All operations with the same deadline. */
-  readonly #group: Set<Caller<never>>;
+  readonly #group: Set<WaitingCaller<never>>;
   #stopListening: (() => void) | null = null;
 
-  constructor(timeoutMs: number, ends: Ends<T>, group: Set<Caller<never>>) {
+  constructor(timeoutMs: number, ends: OperationCallbacks<T>, group: Set<WaitingCaller<never>>) {
     this.timeoutMs = timeoutMs;
     this.#ends = ends;
     this.#group = group;
@@ -48,7 +48,7 @@ export class Caller<T> {
     this.#ends.reject(error);
   }
 
-  giveUp(why: GiveUp): void {
+  giveUp(why: CancelReason): void {
     this.reject(this.#ends.leave(why));
   }
 
@@ -69,7 +69,7 @@ export class Deadlines {
   readonly #onFirst: (() => void) | undefined;
   readonly #clock: ClientClock;
   /** The callers by the tick of their deadline, so that they need no timers of their own. */
-  readonly #callers = new Map<number, Set<Caller<never>>>();
+  readonly #callers = new Map<number, Set<WaitingCaller<never>>>();
   readonly signals: Signals = new Signals();
 
   constructor({ defaultMs, onFirst }: DeadlinesOptions, clock: ClientClock) {
@@ -98,10 +98,10 @@ export class Deadlines {
   }
 
   /** @throws TangaroaError `aborted` if the signal has fired already */
-  begin<T>(options: CallOptions | undefined, ends: Ends<T>): Caller<T> {
+  begin<T>(options: CallOptions | undefined, ends: OperationCallbacks<T>): WaitingCaller<T> {
     const { timeoutMs = this.#defaultMs, signal = null } = options ?? {};
     if (signal?.aborted === true)
-      throw failed('aborted', 'aborted before it was sent', {
+      throw clientError('aborted', 'aborted before it was sent', {
         retryable: true,
         cause: signal.reason,
       });
@@ -109,7 +109,7 @@ export class Deadlines {
     if (this.#callers.size === 0) this.#onFirst?.();
     const group = this.#callers.get(tick) ?? new Set();
     this.#callers.set(tick, group);
-    const caller = new Caller(timeoutMs, ends, group);
+    const caller = new WaitingCaller(timeoutMs, ends, group);
     if (signal !== null) caller.listen(signal, this.signals);
     return caller;
   }
@@ -124,13 +124,13 @@ export class Deadlines {
 }
 
 /** Operations with the same signal share a listener, because Node warns of more than ten. */
-interface Shared {
+interface SharedListener {
   readonly callbacks: Set<() => void>;
   readonly stopListening: () => void;
 }
 
 class Signals {
-  readonly #shared = new Map<AbortSignalLike, Shared>();
+  readonly #shared = new Map<AbortSignalLike, SharedListener>();
 
   /** Returns a function that stops listening. */
   onAbort(signal: AbortSignalLike, callback: () => void): () => void {
@@ -143,7 +143,7 @@ class Signals {
     };
   }
 
-  #listen(signal: AbortSignalLike): Shared {
+  #listen(signal: AbortSignalLike): SharedListener {
     const callbacks = new Set<() => void>();
     const fire = (): void => {
       for (const callback of callbacks) callback();

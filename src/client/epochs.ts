@@ -3,14 +3,14 @@
  * clients the current configuration, so that they do not accept an older epoch as the current one (L4).
  */
 import { fromBase64, toBase64 } from '../base/base64.ts';
-import { fieldsOf, JsonError, parseJson } from '../base/json.ts';
+import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import { verifyEpochs } from '../crypto/epochs.ts';
 import type { VerifiedEpochs } from '../crypto/epochs.ts';
-import { contextOf } from '../wire/context.ts';
-import { decodeProof, encodeProof } from '../wire/epoch-proof.ts';
+import { createWireContext } from '../wire/context.ts';
+import { decodeEpochProof, encodeEpochProof } from '../wire/epoch-proof.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { checkArguments, refusedHere } from './errors.ts';
+import { checkArguments, notSentError } from './errors.ts';
 import type { TrustDeps } from './trust.ts';
 
 export type EpochsResult =
@@ -23,13 +23,13 @@ export type EpochsResult =
  */
 export function parseEpochs(text: string, genesis: Genesis, deps: TrustDeps): EpochsResult {
   checkArguments('parseEpochs', arguments);
-  const context = contextOf(genesis, deps.digest);
+  const context = createWireContext(genesis, deps.digest);
   const texts = textsIn(text);
   if (typeof texts === 'string') return { ok: false, reason: texts };
   const proofs: EpochProof[] = [];
   for (const each of texts) {
     const bytes = fromBase64(each);
-    const proof = bytes === null ? null : decodeProof(bytes, context);
+    const proof = bytes === null ? null : decodeEpochProof(bytes, context);
     if (proof?.ok !== true)
       return { ok: false, reason: `epoch ${proofs.length + 1}: ${proof?.reason ?? 'not base64'}` };
     proofs.push(proof.value);
@@ -39,20 +39,20 @@ export function parseEpochs(text: string, genesis: Genesis, deps: TrustDeps): Ep
 }
 
 /** Verifies the proofs that a program passes as `epochs`. @throws TangaroaError `invalid-argument` */
-export function checkedEpochs(
+export function requireValidEpochs(
   genesis: Genesis,
   proofs: readonly EpochProof[],
   deps: TrustDeps,
 ): VerifiedEpochs {
   const epochs = verifyEpochs(genesis, proofs, deps);
   if (typeof epochs !== 'string') return epochs;
-  throw refusedHere('invalid-argument', `epochs are not those of this genesis: ${epochs}`);
+  throw notSentError('invalid-argument', `epochs are not those of this genesis: ${epochs}`);
 }
 
 /** Returns the texts of the proofs, or what is wrong. */
 function textsIn(text: string): readonly string[] | string {
   try {
-    const { epochs } = fieldsOf(parseJson(text));
+    const { epochs } = toJsonFields(parseJson(text));
     if (Array.isArray(epochs) && epochs.every((each) => typeof each === 'string')) return epochs;
     return 'it has no field "epochs" with a list of texts';
   } catch (error) {
@@ -64,6 +64,6 @@ function textsIn(text: string): readonly string[] | string {
 /** Writes a client's `epochs` as the text of an `epochs.json`. */
 export function formatEpochs(epochs: readonly EpochProof[]): string {
   checkArguments('formatEpochs', arguments);
-  const texts = epochs.map((proof) => toBase64(encodeProof(proof)));
+  const texts = epochs.map((proof) => toBase64(encodeEpochProof(proof)));
   return `${JSON.stringify({ epochs: texts }, null, 2)}\n`;
 }

@@ -3,7 +3,7 @@
  * effect.
  */
 import { limits } from '../base/limits.ts';
-import { list, reported, shown, UNEQUAL } from '../base/text.ts';
+import { formatList, sanitizeRemoteText, sanitize, DIVERGENCE_CAUSES } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { RefusalCode } from '../consensus/model/message.ts';
 import type { ErrorResult, ResultCode } from '../machine/error-result.ts';
@@ -17,7 +17,7 @@ const EFFECT: Readonly<Record<ErrorOutcome, string>> = {
 };
 
 /** Makes an error whose text ends with the known effect of the operation. */
-export function failed(
+export function clientError(
   code: TangaroaErrorCode,
   message: string,
   detail: Partial<TangaroaErrorDetail> = {},
@@ -29,17 +29,17 @@ export function failed(
 }
 
 /** `nodes`: the nodes that executed the command. At least one of them is honest. */
-export function diverged(nodes: readonly NodeId[], outcome: ErrorOutcome): TangaroaError {
-  const message = `${list(nodes)} executed it and answered differently: ${UNEQUAL}`;
-  return failed('diverged', message, { outcome });
+export function divergedError(nodes: readonly NodeId[], outcome: ErrorOutcome): TangaroaError {
+  const message = `${formatList(nodes)} executed it and answered differently: ${DIVERGENCE_CAUSES}`;
+  return clientError('diverged', message, { outcome });
 }
 
 /** C2: the write may have been executed before the nodes evicted its session. */
-export function forgotten(): TangaroaError {
+export function sessionEvictedError(): TangaroaError {
   const message =
     'the nodes no longer know the session of this request, since many other processes use the same client key: give ' +
     'some of them another one';
-  return failed('too-old', message, { outcome: 'unknown' });
+  return clientError('too-old', message, { outcome: 'unknown' });
 }
 
 /** The error code and text for each refusal by the nodes, and for each error result of the state machine. */
@@ -84,31 +84,31 @@ const REASONS = {
 >;
 
 /** f+1 nodes refuse the request, so at least one honest node will never order it. */
-export function refusedForGood(
+export function permanentRefusalError(
   refusal: Exclude<RefusalCode, 'overloaded' | 'stopping'>,
   detail: string,
 ): TangaroaError {
   const [code, reason] = REASONS[refusal];
-  return failed(code, `${reason}; the nodes say: "${reported(detail)}"`);
+  return clientError(code, `${reason}; the nodes say: "${sanitizeRemoteText(detail)}"`);
 }
 
-export function notDone({ code, operation }: ErrorResult): TangaroaError {
-  if (!(code in REASONS)) return incompatible('not-applied');
+export function notExecutedError({ code, operation }: ErrorResult): TangaroaError {
+  if (!(code in REASONS)) return incompatibleError('not-applied');
   const [ours, reason] = REASONS[code as keyof typeof REASONS];
   const where = operation === null ? '' : `operation ${operation} of the transaction: `;
-  return failed(ours, `${where}${reason}`, { retryable: code === 'busy' });
+  return clientError(ours, `${where}${reason}`, { retryable: code === 'busy' });
 }
 
 /** C2: the machine gives the same answer if the command is sent again. */
-export function rejected({ code, text }: Rejection): TangaroaError {
-  const why = text === '' ? '' : `: ${shown(text)}`;
-  return failed('rejected', `the machine rejected it: ${shown(code)}${why}`, {
+export function rejectedError({ code, text }: Rejection): TangaroaError {
+  const why = text === '' ? '' : `: ${sanitize(text)}`;
+  return clientError('rejected', `the machine rejected it: ${sanitize(code)}${why}`, {
     rejection: { code, text },
   });
 }
 
-export function incompatible(outcome: ErrorOutcome): TangaroaError {
-  return failed(
+export function incompatibleError(outcome: ErrorOutcome): TangaroaError {
+  return clientError(
     'incompatible',
     'the nodes agree on an answer that this client cannot read: use one version of tangaroa everywhere',
     { outcome },
@@ -116,22 +116,25 @@ export function incompatible(outcome: ErrorOutcome): TangaroaError {
 }
 
 /** R2: what is known about an executed operation whose receipt is missing. */
-export type Executed = Pick<TangaroaErrorDetail, 'outcome' | 'retryable' | 'answer' | 'missing'>;
+export type ExecutionDetail = Pick<
+  TangaroaErrorDetail,
+  'outcome' | 'retryable' | 'answer' | 'missing'
+>;
 
-export function noReceipt(reason: string, done: Executed): TangaroaError {
+export function noReceiptError(reason: string, done: ExecutionDetail): TangaroaError {
   const advice =
     ': this receipt cannot be obtained later, but a receipt of a `get` proves the value at that time';
-  return failed('no-receipt', reason + (done.outcome === 'applied' ? advice : ''), done);
+  return clientError('no-receipt', reason + (done.outcome === 'applied' ? advice : ''), done);
 }
 
-export function queueFull(waiting: number): TangaroaError {
-  return failed(
+export function queueFullError(waiting: number): TangaroaError {
+  return clientError(
     'overloaded',
     `${waiting} operations wait in this client already: await some before asking for more`,
     { retryable: true },
   );
 }
 
-export function closed(outcome: ErrorOutcome): TangaroaError {
-  return failed('closed', 'the client was closed', { outcome });
+export function closedError(outcome: ErrorOutcome): TangaroaError {
+  return clientError('closed', 'the client was closed', { outcome });
 }

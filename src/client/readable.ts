@@ -6,31 +6,33 @@ import { fromUtf8, toHex } from '../base/bytes.ts';
 import { parseSealed } from '../base/sealed-value.ts';
 import type { Value } from '../key-value/value.ts';
 import type { Readable, Revision } from './api.ts';
-import { nameOf, TangaroaError } from './errors.ts';
-import { missingKey } from './sealing/seal-error.ts';
+import { quoteKey, TangaroaError } from './errors.ts';
+import { describeMissingKey } from './sealing/seal-error.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
 /** `{"key": text}` if the bytes are UTF-8, otherwise `{"keyHex": …}`, as `import` and `export` use it. */
-export function jsonField(name: string, bytes: Uint8Array): Json {
+export function bytesAsJsonField(name: string, bytes: Uint8Array): Json {
   const text = fromUtf8(bytes);
   return text === null ? { [`${name}Hex`]: toHex(bytes) } : { [name]: text };
 }
 
 /** The fields of a value: `value` or `valueHex` for bytes, `counter` for a counter. */
-export function jsonValue(value: Value): Json {
-  return typeof value === 'bigint' ? { counter: value.toString() } : jsonField('value', value);
+export function valueAsJsonField(value: Value): Json {
+  return typeof value === 'bigint'
+    ? { counter: value.toString() }
+    : bytesAsJsonField('value', value);
 }
 
 /** Formats a revision: `17.2` is the third write of log entry 17. A key that does not exist has the revision `0.0`. */
-export function showRevision(revision: Revision): string {
+export function formatRevision(revision: Revision): string {
   return `${revision >> 32n}.${revision & 0xffff_ffffn}`;
 }
 
 /** A 64-bit number becomes a JSON string, so that programs do not round it. */
 function jsonOf(name: string, field: unknown): Json {
-  if (name === 'revision') return { revision: showRevision(field as Revision) };
-  if (field instanceof Uint8Array) return jsonField(name, field);
+  if (name === 'revision') return { revision: formatRevision(field as Revision) };
+  if (field instanceof Uint8Array) return bytesAsJsonField(name, field);
   return { [name]: typeof field === 'bigint' ? field.toString() : field };
 }
 
@@ -38,12 +40,12 @@ function fieldsOf(answer: object, json: typeof jsonOf): Json {
   return Object.assign({}, ...Object.entries(answer).map((field) => json(...field))) as Json;
 }
 
-function whichOf({ key }: Holder): string {
-  return key === undefined ? 'the value' : `the value of ${nameOf(key)}`;
+function describeValue({ key }: ValueHolder): string {
+  return key === undefined ? 'the value' : `the value of ${quoteKey(key)}`;
 }
 
-function notAs(form: string, holder: Holder, cause?: unknown): TangaroaError {
-  const message = `${whichOf(holder)} is not ${form}: read it as it was stored, without text() or json()`;
+function wrongTypeError(form: string, holder: ValueHolder, cause?: unknown): TangaroaError {
+  const message = `${describeValue(holder)} is not ${form}: read it as it was stored, without text() or json()`;
   return new TangaroaError('wrong-type', message, {
     outcome: 'not-applied',
     retryable: false,
@@ -51,34 +53,34 @@ function notAs(form: string, holder: Holder, cause?: unknown): TangaroaError {
   });
 }
 
-function textOf(value: Value, holder: Holder): string {
+function textOf(value: Value, holder: ValueHolder): string {
   const text = typeof value === 'bigint' ? value.toString() : fromUtf8(value);
   if (text !== null) return text;
   const sealed = parseSealed(value as Uint8Array);
-  if (sealed === null) throw notAs('text in UTF-8', holder);
-  const message = `${whichOf(holder)} is ${missingKey(sealed.keyId)}`;
+  if (sealed === null) throw wrongTypeError('text in UTF-8', holder);
+  const message = `${describeValue(holder)} is ${describeMissingKey(sealed.keyId)}`;
   throw new TangaroaError('sealed', message, { outcome: 'not-applied', retryable: false });
 }
 
-function parsed(value: Value, holder: Holder): unknown {
+function parsed(value: Value, holder: ValueHolder): unknown {
   if (typeof value === 'bigint' && BigInt(Number(value)) !== value)
-    throw notAs('a number that JSON can hold exactly', holder);
+    throw wrongTypeError('a number that JSON can hold exactly', holder);
   const text = textOf(value, holder);
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw notAs('JSON', holder, error);
+    throw wrongTypeError('JSON', holder, error);
   }
 }
 
 /** An item, or the answer to a `get` or to a command of a custom state machine. */
-interface Holder {
+interface ValueHolder {
   readonly key?: Uint8Array;
   readonly value?: Value | null;
   readonly result?: Uint8Array;
 }
 
-function heldBy({ value, result }: Holder): Value | null {
+function valueIn({ value, result }: ValueHolder): Value | null {
   return value ?? result ?? null;
 }
 
@@ -89,21 +91,21 @@ const PRINTED = {
 };
 const READ = {
   text: {
-    value(this: Holder): string | null {
-      const value = heldBy(this);
+    value(this: ValueHolder): string | null {
+      const value = valueIn(this);
       return value === null ? null : textOf(value, this);
     },
   },
   json: {
-    value(this: Holder): unknown {
-      const value = heldBy(this);
+    value(this: ValueHolder): unknown {
+      const value = valueIn(this);
       return value === null ? null : parsed(value, this);
     },
   },
   toJSON: {
-    value(this: Holder): Json {
+    value(this: ValueHolder): Json {
       return fieldsOf(this, (name, field) =>
-        name === 'value' && field !== null ? jsonValue(field as Value) : jsonOf(name, field),
+        name === 'value' && field !== null ? valueAsJsonField(field as Value) : jsonOf(name, field),
       );
     },
   },
@@ -116,12 +118,15 @@ function defineMethods<T>(fields: T, { text, json, toJSON }: typeof READ): T & R
   return Object.defineProperty(fields, 'toJSON', toJSON) as T & Readable;
 }
 
-export function readable<T extends Holder>(fields: T): T & Readable {
+export function withValueMethods<T extends ValueHolder>(fields: T): T & Readable {
   return defineMethods(fields, READ);
 }
 
 /** For a value that cannot be read, for example a sealed one: `text` and `json` throw `error`. */
-export function unreadable<T extends Holder>(fields: T, error: TangaroaError): T & Readable {
+export function withFailingMethods<T extends ValueHolder>(
+  fields: T,
+  error: TangaroaError,
+): T & Readable {
   const fail = {
     value(): never {
       throw error;
@@ -130,6 +135,6 @@ export function unreadable<T extends Holder>(fields: T, error: TangaroaError): T
   return defineMethods(fields, { ...READ, text: fail, json: fail });
 }
 
-export function printable<T extends object>(fields: T): T {
+export function withToJson<T extends object>(fields: T): T {
   return Object.defineProperty(fields, 'toJSON', PRINTED);
 }

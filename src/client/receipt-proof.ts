@@ -1,41 +1,41 @@
 /** R3: verifies receipts with the keys of a genesis and of the epochs that follow from it. It needs no node. */
 import { equalBytes } from '../base/bytes.ts';
-import { age } from '../base/text.ts';
+import { formatAge } from '../base/text.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import { memberOf } from '../consensus/model/configuration.ts';
 import type { ClusterId, Epoch, NodeId } from '../consensus/model/ids.ts';
 import { isQuorum, quorumSize } from '../consensus/model/quorum.ts';
-import { Epochs, verifyEpochs } from '../crypto/epochs.ts';
+import { EpochHistory, verifyEpochs } from '../crypto/epochs.ts';
 import { Keyring } from '../crypto/keyring.ts';
-import { Signatures } from '../crypto/signatures.ts';
-import { firstFault } from '../crypto/verdict.ts';
+import { SignatureChecker } from '../crypto/signatures.ts';
+import { firstFailure } from '../crypto/verdict.ts';
 import { decodeCommand } from '../key-value/command.ts';
-import type { Command } from '../key-value/command.ts';
-import { decodeFramed } from '../machine/frame.ts';
-import type { Framed } from '../machine/frame.ts';
+import type { KeyValueCommand } from '../key-value/command.ts';
+import { decodeFramedCommand } from '../machine/frame.ts';
+import type { FramedCommand } from '../machine/frame.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { testimoniesIn } from '../wire/receipt.ts';
+import { receiptStatements } from '../wire/receipt.ts';
 import type { Receipt } from '../wire/receipt.ts';
 import { parseReceipt } from '../wire/receipt-file.ts';
 import { encodeCommands } from '../wire/request.ts';
-import { notProven, otherCluster } from './admin/evidence-proof.ts';
-import type { EvidenceDeps, Unproven } from './admin/evidence-proof.ts';
-import { madeOf, readResult } from './answers.ts';
-import type { Answers } from './answers.ts';
+import { proofFailure, checkClusterId } from './admin/evidence-proof.ts';
+import type { EvidenceDeps, ProofFailure } from './admin/evidence-proof.ts';
+import { resultToAnswer, decodeAnyResult } from './answers.ts';
+import type { AnswerByCommand } from './answers.ts';
 import type { Bytes } from './api.ts';
 import { toBytes } from './commands.ts';
-import { checkArguments, refusedHere } from './errors.ts';
+import { checkArguments, notSentError } from './errors.ts';
 import type { ClientClock } from './ports.ts';
-import { openProven } from './sealing/opened.ts';
+import { unsealReceipt } from './sealing/unseal.ts';
 import type { Sealer } from './sealing/sealer.ts';
 
 /** The operation that a receipt proves, with the answer that the client's method of the same name returned. */
 export type ReceiptContent = {
-  readonly [T in (Command | Framed)['type']]: {
-    readonly command: (Command | Framed) & { readonly type: T };
-    readonly answer: Answers[T];
+  readonly [T in (KeyValueCommand | FramedCommand)['type']]: {
+    readonly command: (KeyValueCommand | FramedCommand) & { readonly type: T };
+    readonly answer: AnswerByCommand[T];
   };
-}[(Command | Framed)['type']];
+}[(KeyValueCommand | FramedCommand)['type']];
 
 /** A valid receipt: a quorum of voters has signed everything in it. */
 export type ProvenReceipt = ReceiptContent & {
@@ -58,7 +58,7 @@ export type ProvenReceipt = ReceiptContent & {
   readonly voters: number;
 };
 
-export type ReceiptVerdict = { readonly ok: true; readonly receipt: ProvenReceipt } | Unproven;
+export type ReceiptVerdict = { readonly ok: true; readonly receipt: ProvenReceipt } | ProofFailure;
 
 /**
  * What the verifier expects of a receipt. Without these demands, the presenter could show a valid receipt of another
@@ -94,23 +94,23 @@ export function verifyReceipt(
   checkArguments('verifyReceipt', arguments);
   const nowMs = deps.clock?.wallMs();
   if (demands.maxAgeMs !== undefined && nowMs === undefined)
-    throw refusedHere('invalid-argument', 'verifyReceipt: maxAgeMs needs the clock of deps');
+    throw notSentError('invalid-argument', 'verifyReceipt: maxAgeMs needs the clock of deps');
   const parsed = parseReceipt(text);
   if (!parsed.ok) return parsed;
   const { clusterId, receipt } = parsed.value;
-  const other = otherCluster(clusterId, genesis);
+  const other = checkClusterId(clusterId, genesis);
   if (other !== null) return other;
   if (genesis.document.protocol !== 'tangaroa')
-    return notProven('nodes of a Raft cluster sign nothing');
+    return proofFailure('nodes of a Raft cluster sign nothing');
   const verified = verifyEpochs(genesis, epochs, deps);
-  if (typeof verified === 'string') return notProven(verified);
-  const known = new Epochs(genesis.entry, verified);
+  if (typeof verified === 'string') return proofFailure(verified);
+  const known = new EpochHistory(genesis.entry, verified);
   const fault = faultOf(receipt, clusterId, known, deps);
-  if (fault !== null) return notProven(fault);
+  if (fault !== null) return proofFailure(fault);
   const content = contentOf(receipt);
-  if (typeof content === 'string') return notProven(content);
+  if (typeof content === 'string') return proofFailure(content);
   const unmet = unmetDemand(receipt, content, demands, nowMs);
-  if (unmet !== null) return notProven(unmet);
+  if (unmet !== null) return proofFailure(unmet);
   const opened = openedBy(deps.sealer, content);
   return { ok: true, receipt: { ...opened, ...describe(receipt, clusterId, known) } };
 }
@@ -119,7 +119,7 @@ export function verifyReceipt(
 function faultOf(
   receipt: Receipt,
   clusterId: ClusterId,
-  epochs: Epochs,
+  epochs: EpochHistory,
   { digest, ed25519 }: EvidenceDeps,
 ): string | null {
   const { request, commands, header, epoch } = receipt;
@@ -137,12 +137,12 @@ function faultOf(
     return `entry ${header.index} lies after the end of epoch ${epoch}, whose voters have signed it`;
   const configuration = epochs.configurationOf(epoch);
   const genesis = epochs.beginningOf(epoch);
-  const signatures = new Signatures(
+  const signatures = new SignatureChecker(
     { keyring: new Keyring({ configuration, genesis }), clusterId, digest },
     { ed25519 },
   );
-  const testimonies = testimoniesIn(receipt, digest);
-  const fault = firstFault(testimonies, (signed) => signatures.voter(signed));
+  const testimonies = receiptStatements(receipt, digest);
+  const fault = firstFailure(testimonies, (signed) => signatures.voter(signed));
   if (fault !== null) return 'reason' in fault ? fault.reason : 'signed in another epoch';
   const { voters } = configuration;
   const signers = new Set(testimonies.map(({ signer }) => signer));
@@ -155,21 +155,21 @@ function faultOf(
 function contentOf({ commands, results, header }: Receipt): ReceiptContent | string {
   const [encoded = new Uint8Array()] = commands;
   const ofKeys = decodeCommand(encoded);
-  const decoded = ofKeys.ok ? ofKeys : decodeFramed(encoded);
+  const decoded = ofKeys.ok ? ofKeys : decodeFramedCommand(encoded);
   if (!decoded.ok) return `this version cannot read the command: ${decoded.reason}`;
   const command = decoded.value;
-  const result = readResult(results[0]);
+  const result = decodeAnyResult(results[0]);
   if (result?.type === 'error') return `the nodes did not execute the command: ${result.code}`;
   if (result?.type === 'rejected') return `the machine rejected the command: ${result.code}`;
   const provenance = { index: BigInt(header.index), verified: true, node: null };
-  const answer = madeOf(command.type, result, provenance);
+  const answer = resultToAnswer(command.type, result, provenance);
   if (answer === null) return 'this version cannot read the answer to the command';
   return { command, answer } as ReceiptContent;
 }
 
 function openedBy(sealer: Sealer | undefined, content: ReceiptContent): ReceiptContent {
   if (sealer === undefined || 'body' in content.command) return content;
-  return openProven(sealer, content.command, content.answer as never) as ReceiptContent;
+  return unsealReceipt(sealer, content.command, content.answer as never) as ReceiptContent;
 }
 
 /** How far the clocks of the cluster and of the verifier may differ. */
@@ -189,14 +189,16 @@ function unmetDemand(
   const ageMs = nowMs - header.timestamp;
   // N1: the log's time stands still while it is ahead, so such a receipt may be of any age.
   if (-ageMs > Math.max(maxAgeMs, AHEAD_MS_MAX))
-    return `its time is ${age(-ageMs)} ahead of this clock, so its age is unknown`;
-  return ageMs > maxAgeMs ? `it is ${age(ageMs)} old, where ${age(maxAgeMs)} are allowed` : null;
+    return `its time is ${formatAge(-ageMs)} ahead of this clock, so its age is unknown`;
+  return ageMs > maxAgeMs
+    ? `it is ${formatAge(ageMs)} old, where ${formatAge(maxAgeMs)} are allowed`
+    : null;
 }
 
 function describe(
   { request, header, epoch, signatures }: Receipt,
   clusterId: ClusterId,
-  epochs: Epochs,
+  epochs: EpochHistory,
 ): Omit<ProvenReceipt, keyof ReceiptContent> {
   const signers = signatures.map(({ signer }) => signer);
   const isListed = (id: NodeId): boolean => {

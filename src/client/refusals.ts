@@ -3,64 +3,68 @@
  * space, and a remedy (P2, Q2, Q4).
  */
 import { compareBytes, fromUtf8, prefixRange, toHex, utf8 } from '../base/bytes.ts';
-import { patternDoubt } from '../base/prefix.ts';
-import { prefixesIn, type Keys, type Touched } from '../base/role.ts';
-import { plainIn } from '../base/sealed-prefixes.ts';
-import { forShell, shown } from '../base/text.ts';
+import { patternWarning } from '../base/prefix.ts';
+import { permittedPrefixes, type KeyInterval, type AccessedRange } from '../base/role.ts';
+import { findUnsealedValue } from '../base/sealed-prefixes.ts';
+import { shellQuote, sanitize } from '../base/text.ts';
 import type { ClientRecord } from '../consensus/model/configuration.ts';
-import { decodeCommand, type Command } from '../key-value/command.ts';
-import { forbiddenIn, writtenBy } from '../key-value/permission.ts';
+import { decodeCommand, type KeyValueCommand } from '../key-value/command.ts';
+import { findForbiddenRange, valuesWrittenBy } from '../key-value/permission.ts';
 import type { TangaroaError } from './errors.ts';
-import { failed } from './explain.ts';
-import { COPY_ADVICE, SealError } from './sealing/seal-error.ts';
+import { clientError } from './explain.ts';
+import { SEALING_KEY_ADVICE, SealError } from './sealing/seal-error.ts';
 import type { Sealer } from './sealing/sealer.ts';
 
 /** Q2: the command would exceed the space limit of a key prefix. */
-export function noSpace(command: Uint8Array): TangaroaError {
+export function noSpaceError(command: Uint8Array): TangaroaError {
   const decoded = decodeCommand(command);
   const what = decoded.ok && 'key' in decoded.value ? keyText(decoded.value.key) : 'this';
-  return failed(
+  return clientError(
     'no-space',
     `no-space: no room for ${what}. Delete something, or have the limit raised: \`tangaroa why refused\` says which`,
   );
 }
 
 /** @throws TangaroaError `not-sealed` if `seal` refuses a value */
-export function orNotSealed<T>(seal: () => T): T {
+export function translateSealError<T>(seal: () => T): T {
   try {
     return seal();
   } catch (error) {
     if (!(error instanceof SealError)) throw error;
-    throw failed('not-sealed', `not-sealed: ${error.message}`, { cause: error });
+    throw clientError('not-sealed', `not-sealed: ${error.message}`, { cause: error });
   }
 }
 
 /** Q4: refuses a plain value before it is sent, because nodes store a log entry even if they refuse its command. */
-export function checkSealed(command: Command, prefixes: readonly string[], sealer?: Sealer): void {
+export function checkSealed(
+  command: KeyValueCommand,
+  prefixes: readonly string[],
+  sealer?: Sealer,
+): void {
   if (prefixes.length === 0) return;
-  const written = writtenBy(command);
+  const written = valuesWrittenBy(command);
   for (const { key, value } of written)
-    if (value !== null) orNotSealed(() => sealer?.checkOwnKey(key, value, prefixes));
-  const plain = plainIn(() => written, prefixes);
+    if (value !== null) translateSealError(() => sealer?.checkOwnKey(key, value, prefixes));
+  const plain = findUnsealedValue(() => written, prefixes);
   if (plain === null) return;
   const { key, value, prefix } = plain;
-  const which = prefix === '' ? 'all keys' : `keys with ${shown(prefix)}`;
+  const which = prefix === '' ? 'all keys' : `keys with ${sanitize(prefix)}`;
   const why = `the cluster accepts only sealed values for ${which}`;
-  throw failed(
+  throw clientError(
     'not-sealed',
     value === null
       ? `not-sealed: ${keyText(key)} would be a counter, which nodes could not add to if it were sealed, and ${why}`
-      : `not-sealed: ${keyText(key)} would be plain, and ${why}. This process has no sealing key for it: ${COPY_ADVICE}`,
+      : `not-sealed: ${keyText(key)} would be plain, and ${why}. This process has no sealing key for it: ${SEALING_KEY_ADVICE}`,
   );
 }
 
 /** P2: the client's role does not allow the command. `command` may also be meant for a custom state machine. */
-export function forbidden(
+export function forbiddenError(
   command: Uint8Array,
   { name, role }: Pick<ClientRecord, 'name' | 'role'>,
 ): TangaroaError {
   const decoded = decodeCommand(command);
-  const missing = decoded.ok ? forbiddenIn(decoded.value, role) : null;
+  const missing = decoded.ok ? findForbiddenRange(decoded.value, role) : null;
   if (missing === null) {
     // The nodes apply the newest role, which this client may not know yet.
     const changed = 'has another role now, which does not allow it';
@@ -68,37 +72,37 @@ export function forbidden(
     const own = isLimited
       ? `is ${role}, which does not allow it`
       : `${changed}, or the machine's query tried to write`;
-    return failed('forbidden', `forbidden: ${name} ${decoded.ok ? changed : own}`);
+    return clientError('forbidden', `forbidden: ${name} ${decoded.ok ? changed : own}`);
   }
   const text = `forbidden: ${name} may not ${missing.access} ${textOf(missing)}: its role is ${role}`;
-  return failed('forbidden', `${text}${advice(missing, role)}`);
+  return clientError('forbidden', `${text}${advice(missing, role)}`);
 }
 
-function isOne({ start, end }: Keys): boolean {
+function isSingleKey({ start, end }: KeyInterval): boolean {
   return end !== null && end.length === start.length + 1 && end.at(-1) === 0;
 }
 
-function textOf({ start, end }: Keys): string {
-  if (isOne({ start, end })) return keyText(start);
+function textOf({ start, end }: KeyInterval): string {
+  if (isSingleKey({ start, end })) return keyText(start);
   if (start.length === 0 && end === null) return 'all keys';
   return `the keys from ${keyText(start)}${end === null ? ' on' : ` to ${keyText(end)}`}`;
 }
 
 function keyText(key: Uint8Array): string {
   const text = fromUtf8(key);
-  return text === null ? `0x${toHex(key)}` : shown(text);
+  return text === null ? `0x${toHex(key)}` : sanitize(text);
 }
 
 /** Suggests a narrower range. Nodes never trim a range to the readable keys, because the others would look deleted. */
-function advice(keys: Touched, role: string): string {
-  const prefixes = prefixesIn(role, keys.access);
-  const doubt = prefixes.map(patternDoubt).find((each) => each !== null);
+function advice(keys: AccessedRange, role: string): string {
+  const prefixes = permittedPrefixes(role, keys.access);
+  const doubt = prefixes.map(patternWarning).find((each) => each !== null);
   if (doubt !== undefined) return `. In that role, ${doubt}`;
-  if (isOne(keys)) return '';
+  if (isSingleKey(keys)) return '';
   const within = prefixes.find((prefix) => {
     const { start, end } = prefixRange(utf8(prefix));
     const beginsBefore = keys.end === null || compareBytes(start, keys.end) < 0;
     return beginsBefore && end !== null && compareBytes(keys.start, end) < 0;
   });
-  return within === undefined ? '' : `. Ask for less: --prefix ${forShell(within)}`;
+  return within === undefined ? '' : `. Ask for less: --prefix ${shellQuote(within)}`;
 }

@@ -1,16 +1,16 @@
 /** The report of a node about itself. No other node confirms it. */
 import { fromUtf8 } from '../base/bytes.ts';
-import { fieldsOf } from '../base/json.ts';
+import { toJsonFields } from '../base/json.ts';
 import type { JsonFields } from '../base/json.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { ClusterView, Membership } from '../monitoring/health/cluster-view.ts';
-import { readReport, STATUS_QUERY } from '../wire/report.ts';
+import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
 import { TangaroaError } from './errors.ts';
-import { incompatible } from './explain.ts';
+import { incompatibleError } from './explain.ts';
 import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
-import { printable } from './readable.ts';
-import type { Asking, Reads, Round } from './reads/local-reads.ts';
+import { withToJson } from './readable.ts';
+import type { LocalReadOptions, LocalReads, ReadGroup } from './reads/local-reads.ts';
 
 /** Nodes answer status queries at once, so a short timeout suffices. */
 export const STATUS_TIMEOUT_MS = 2_000;
@@ -28,31 +28,35 @@ export type NodeReport =
   | { readonly node: NodeId; readonly ok: true; readonly status: NodeStatus }
   | { readonly node: NodeId; readonly ok: false; readonly error: TangaroaError };
 
-export async function askStatus(
-  reads: Reads,
+export async function fetchStatus(
+  reads: LocalReads,
   node: NodeId,
   options: CallOptions | undefined,
-  asking: Asking = {},
+  asking: LocalReadOptions = {},
 ): Promise<NodeStatus> {
   const soon = { ...options, timeoutMs: options?.timeoutMs ?? STATUS_TIMEOUT_MS };
-  const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_QUERY), soon, asking);
+  const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_OPCODE), soon, asking);
   const report = parseReport(result);
-  if (report === null) throw incompatible('not-applied');
-  return printable({ node, appliedIndex: BigInt(index), report });
+  if (report === null) throw incompatibleError('not-applied');
+  return withToJson({ node, appliedIndex: BigInt(index), report });
 }
 
 /** Asks each node, and returns the results in their order. */
-export function askAll(
-  reads: Reads,
+export function fetchAllStatuses(
+  reads: LocalReads,
   nodes: readonly NodeId[],
   { waitForAll = true, ...options }: StatusOptions = {},
   isOwn = false,
 ): Promise<readonly NodeReport[]> {
-  const round: Round | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
+  const round: ReadGroup | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
   return Promise.all(
     nodes.map(async (node): Promise<NodeReport> => {
       try {
-        return { node, ok: true, status: await askStatus(reads, node, options, { isOwn, round }) };
+        return {
+          node,
+          ok: true,
+          status: await fetchStatus(reads, node, options, { isOwn, round }),
+        };
       } catch (error) {
         if (error instanceof TangaroaError) return { node, ok: false, error };
         throw error;
@@ -61,7 +65,7 @@ export function askAll(
   );
 }
 
-export function viewOf(
+export function buildClusterView(
   { configuration, faults, keySince, replacementOf }: Membership,
   reports: readonly NodeReport[],
 ): ClusterView {
@@ -71,7 +75,9 @@ export function viewOf(
     keySince,
     replacementOf,
     reports: new Map(
-      reports.flatMap((each) => (each.ok ? [[each.node, readReport(each.status.report)]] : [])),
+      reports.flatMap((each) =>
+        each.ok ? [[each.node, parseStatusReport(each.status.report)]] : [],
+      ),
     ),
     unanswered: new Map(reports.flatMap((each) => (each.ok ? [] : [[each.node, each.error]]))),
   };
@@ -83,7 +89,7 @@ export function parseReport(bytes: Uint8Array): JsonFields | null {
   if (text === null) return null;
   try {
     const value: unknown = JSON.parse(text);
-    return Array.isArray(value) || fieldsOf(value) !== value ? null : fieldsOf(value);
+    return Array.isArray(value) || toJsonFields(value) !== value ? null : toJsonFields(value);
   } catch {
     // Invalid JSON is the node's fault, so it is reported as null and not thrown.
     return null;

@@ -5,46 +5,49 @@
  */
 import { concatBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
-import { blockingValue } from '../consensus/model/quorum.ts';
-import { decodeCommand, type Command, type Scan } from '../key-value/command.ts';
-import { writtenBy } from '../key-value/permission.ts';
-import { readReport } from '../wire/report.ts';
-import type { Answers } from './answers.ts';
+import { blockingSetValue } from '../consensus/model/quorum.ts';
+import { decodeCommand, type KeyValueCommand, type ScanCommand } from '../key-value/command.ts';
+import { valuesWrittenBy } from '../key-value/permission.ts';
+import { parseStatusReport } from '../wire/report.ts';
+import type { AnswerByCommand } from './answers.ts';
 import type { ReadablePage, ReadOptions, ReceiptOptions } from './api.ts';
-import type { Engine } from './engine.ts';
+import type { ClientEngine } from './engine.ts';
 import { TangaroaError } from './errors.ts';
-import { failed } from './explain.ts';
+import { clientError } from './explain.ts';
 import type { CallOptions } from './ports.ts';
-import { askAll, STATUS_TIMEOUT_MS } from './status.ts';
+import { fetchAllStatuses, STATUS_TIMEOUT_MS } from './status.ts';
 
 /** The most entries between two attempts. Together they delete twice as many records as a scan can read. */
 const ENTRIES_MAX = 64;
 
-export class Sweeper {
-  readonly #engine: Engine;
+export class ExpirySweeper {
+  readonly #engine: ClientEngine;
   /** The last entry of which f+1 voters have reported that it left expired records. */
   #leftAt = 0;
   /** The status query in flight, and the next one, which all later callers share. */
   #asking: Promise<boolean> = Promise.resolve(true);
   #next: Promise<boolean> | null = null;
 
-  constructor(engine: Engine) {
+  constructor(engine: ClientEngine) {
     this.#engine = engine;
   }
 
   /** Orders a command. It fails with `no-space` only if unexpired values use up the space. */
-  order<C extends Command>(command: C, options?: ReceiptOptions): Promise<Answers[C['type']]> {
+  order<C extends KeyValueCommand>(
+    command: C,
+    options?: ReceiptOptions,
+  ): Promise<AnswerByCommand[C['type']]> {
     const { pipeline, deadlines } = this.#engine;
     const bytes = pipeline.encode(command);
     const inTime = deadlines.within(options);
-    const attempt = (type: C['type'], round: number): Promise<Answers[C['type']]> => {
+    const attempt = (type: C['type'], round: number): Promise<AnswerByCommand[C['type']]> => {
       const before = this.#leftAt;
       return pipeline
         .send(type, bytes, round === 0 ? options : inTime())
         .catch(async (error: unknown) => {
           const isFull = error instanceof TangaroaError && error.code === 'no-space';
           const decoded = isFull ? decodeCommand(bytes) : null;
-          const [written] = decoded?.ok === true ? writtenBy(decoded.value) : [];
+          const [written] = decoded?.ok === true ? valuesWrittenBy(decoded.value) : [];
           if (written === undefined || !(await this.#sweep(written.key, before, round, inTime)))
             throw error;
           return attempt(type, round + 1);
@@ -58,7 +61,7 @@ export class Sweeper {
    * does not throw.
    */
   async page(
-    scan: Scan,
+    scan: ScanCommand,
     options: ReadOptions | undefined,
     mayBeShort: boolean,
     read: (options: ReadOptions | undefined) => Promise<ReadablePage>,
@@ -108,7 +111,9 @@ export class Sweeper {
   async #addEntry(near: Uint8Array, { timeoutMs, signal }: CallOptions): Promise<void> {
     const { pipeline } = this.#engine;
     if (timeoutMs === 1)
-      throw failed('timeout', 'the nodes are still deleting expired values', { retryable: true });
+      throw clientError('timeout', 'the nodes are still deleting expired values', {
+        retryable: true,
+      });
     // This key has the same prefixes as `near`, so the client may read it. It probably has no value.
     const key = near.length < limits.keyBytesMax ? concatBytes(near, Uint8Array.of(0)) : near;
     await pipeline.send('get', pipeline.encode({ type: 'get', key }), { timeoutMs, signal });
@@ -130,7 +135,7 @@ export class Sweeper {
       .serving()
       .map(({ id }) => id)
       .filter((id) => voters.includes(id));
-    const answers = await askAll(
+    const answers = await fetchAllStatuses(
       reads,
       asked,
       { timeoutMs: STATUS_TIMEOUT_MS, waitForAll: false },
@@ -139,10 +144,10 @@ export class Sweeper {
     const reported = new Map(
       answers.map((each) => [
         each.node,
-        each.ok ? readReport(each.status.report).expiredLeftAt : 0,
+        each.ok ? parseStatusReport(each.status.report).expiredLeftAt : 0,
       ]),
     );
-    const leftAt = blockingValue(voters, (id) => reported.get(id) ?? 0);
+    const leftAt = blockingSetValue(voters, (id) => reported.get(id) ?? 0);
     this.#leftAt = Math.max(this.#leftAt, leftAt);
     return identity.isQuorum(answers.filter(({ ok }) => ok).map(({ node }) => node));
   }

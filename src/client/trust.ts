@@ -5,18 +5,18 @@
  * under both protocols (L1).
  */
 import type { ClientRecord } from '../consensus/model/configuration.ts';
-import type { Digest, Signature } from '../consensus/model/ids.ts';
+import type { HashFunction, Signature } from '../consensus/model/ids.ts';
 import type { NodeReply, ReadReply, Refusal } from '../consensus/model/message.ts';
-import type { Faults } from '../consensus/model/quorum.ts';
+import type { FaultModel } from '../consensus/model/quorum.ts';
 import type { ReadStatement, RequestStatement } from '../consensus/model/statement.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner } from '../crypto/sign.ts';
-import type { LinkKeys, SignatureDeps } from '../crypto/signatures.ts';
-import type { Verdict } from '../crypto/verdict.ts';
-import { Verifier } from '../crypto/verify.ts';
+import type { LinkKeyLookup, SignatureCheckerDeps } from '../crypto/signatures.ts';
+import type { VerificationResult } from '../crypto/verdict.ts';
+import { MessageVerifier } from '../crypto/verify.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { faultsOf } from '../wire/protocol.ts';
+import { faultModelOf } from '../wire/protocol.ts';
 import type { ProtocolName } from '../wire/protocol.ts';
 
 /** `uncheckable`: the message belongs to another epoch, whose keys this client does not have. */
@@ -29,7 +29,7 @@ export interface Trust {
   /** C5: checks the answer of a single node, in any epoch; default: `check`. */
   readonly checkWord?: (message: ReadReply | Refusal) => Check;
   /** The number f of voters that may be faulty. The client accepts an answer that f+1 voters give. */
-  readonly faults: Faults;
+  readonly faults: FaultModel;
   /** Whether the accepted answers are signed, so that answers to ordered commands count as verified. */
   readonly verifies: boolean;
 }
@@ -39,11 +39,11 @@ export interface TrustOptions {
   readonly client: ClientRecord;
   /** 32 bytes (RFC 8032). */
   readonly secretKey: Uint8Array;
-  readonly linkKeys?: LinkKeys | undefined;
+  readonly linkKeys?: LinkKeyLookup | undefined;
 }
 
 export interface TrustDeps {
-  readonly digest: Digest;
+  readonly digest: HashFunction;
   readonly ed25519: Ed25519;
 }
 
@@ -53,14 +53,14 @@ function trustOf(protocol: ProtocolName): MakeTrust {
   const verifies = protocol === 'tangaroa';
   return ({ genesis, client, secretKey, linkKeys }, { digest, ed25519 }) => {
     const { clusterId, configuration, entry } = genesis;
-    const signing: SignatureDeps = { ed25519: verifies ? ed25519 : null };
+    const signing: SignatureCheckerDeps = { ed25519: verifies ? ed25519 : null };
     const keyring = new Keyring({ configuration, genesis: entry });
-    const verifier = new Verifier({ keyring, clusterId, digest, linkKeys }, signing);
+    const verifier = new MessageVerifier({ keyring, clusterId, digest, linkKeys }, signing);
     return {
       sign: makeClientSigner({ self: client.id, secretKey, clusterId }, signing),
       check: (message) => checkOf(verifier.reply(message)),
-      checkWord: (message) => checkOf(verifier.word(message)),
-      faults: faultsOf(protocol),
+      checkWord: (message) => checkOf(verifier.singleNodeReply(message)),
+      faults: faultModelOf(protocol),
       verifies,
     };
   };
@@ -73,7 +73,7 @@ export const raftTrust: MakeTrust = trustOf('raft');
 export const protocolTrust: MakeTrust = (options, deps) =>
   trustOf(options.genesis.document.protocol)(options, deps);
 
-function checkOf(verdict: Verdict<unknown>): Check {
+function checkOf(verdict: VerificationResult<unknown>): Check {
   if (verdict.type === 'verified') return 'valid';
   return verdict.type === 'other-epoch' ? 'uncheckable' : { invalid: verdict.reason };
 }

@@ -3,13 +3,13 @@
  * store, send, report, halt.
  */
 import { limits } from '../base/limits.ts';
-import type { Effect, Input, Level, Now, Ticket } from './core.ts';
-import type { Recovered, StoreRecord } from './model/record.ts';
+import type { Effect, CoreInput, CoreLogLevel, CurrentTime, WriteTicket } from './core.ts';
+import type { RecoveredState, StoreRecord } from './model/record.ts';
 import type { Configuration } from './model/configuration.ts';
 import type { LogIndex, NodeId, Term } from './model/ids.ts';
 import type { PeerMessage } from './model/message.ts';
-import { Pool } from './pool.ts';
-import { Batches } from './pool/batches.ts';
+import { RequestPool } from './pool.ts';
+import { BatchScheduler } from './pool/batches.ts';
 
 export interface CoreOptions {
   readonly self: NodeId;
@@ -30,24 +30,24 @@ export class CoreState<M> {
   /** A node that is not a voter follows the log, and signs no votes or Responses (G1). */
   readonly isVoter: boolean;
   readonly eagerEntries: number;
-  now: Now;
+  now: CurrentTime;
   /** The effects of the present step. */
   effects: Effect<M>[] = [];
   /** The core ignores further inputs, because the epoch has ended (G6) or too many nodes are faulty. */
   halted = false;
   /** The tickets of the newest write and of the newest durable write. */
-  ticket: Ticket = 0;
-  durable: Ticket = 0;
+  ticket: WriteTicket = 0;
+  durable: WriteTicket = 0;
   term: Term;
   /** The write that makes the term durable. The node sends nothing in the term until this write completes. */
-  termTicket: Ticket = 0;
+  termTicket: WriteTicket = 0;
   applied: LogIndex;
-  readonly batches: Batches = new Batches();
-  readonly pool: Pool;
+  readonly batches: BatchScheduler = new BatchScheduler();
+  readonly pool: RequestPool;
   /** Whether some waiting requests may not have been forwarded to the leader. */
   forwarding = false;
 
-  constructor(options: CoreOptions, { committed }: Recovered, now: Now, term: Term) {
+  constructor(options: CoreOptions, { committed }: RecoveredState, now: CurrentTime, term: Term) {
     const { self, configuration, votes = true, eagerEntries = limits.eagerEntries } = options;
     const { voters, parameters } = configuration;
     this.self = self;
@@ -58,14 +58,14 @@ export class CoreState<M> {
     this.now = now;
     this.term = term;
     this.applied = committed.index;
-    this.pool = new Pool(self, parameters.capacityBytes, voters.length);
+    this.pool = new RequestPool(self, parameters.capacityBytes, voters.length);
   }
 }
 
-export function step<M, S extends CoreState<M>>(
+export function runStep<M, S extends CoreState<M>>(
   s: S,
-  input: Input<M>,
-  handle: (s: S, input: Input<M>) => void,
+  input: CoreInput<M>,
+  handle: (s: S, input: CoreInput<M>) => void,
 ): readonly Effect<M>[] {
   if (s.halted) return [];
   s.now = input.now;
@@ -76,7 +76,7 @@ export function step<M, S extends CoreState<M>>(
 }
 
 /** Writes the records atomically. An effect that must wait until they are durable names the returned ticket. */
-export function store<M>(s: CoreState<M>, records: readonly StoreRecord[]): Ticket {
+export function store<M>(s: CoreState<M>, records: readonly StoreRecord[]): WriteTicket {
   s.ticket++;
   s.effects.push({ type: 'store', ticket: s.ticket, records });
   return s.ticket;
@@ -87,7 +87,7 @@ export function send<M>(
   s: CoreState<M>,
   to: NodeId | 'all',
   message: M,
-  after: Ticket | null = null,
+  after: WriteTicket | null = null,
 ): void {
   const wait = after !== null && after > s.durable ? after : null;
   s.effects.push({ type: 'send', to, message, after: wait });
@@ -95,7 +95,7 @@ export function send<M>(
 
 export function report<M>(
   s: CoreState<M>,
-  level: Level,
+  level: CoreLogLevel,
   code: string,
   text: string,
   detail: Readonly<Record<string, string | number>> = {},

@@ -3,34 +3,34 @@
  * bounded part of that share. The pool serves clients round-robin.
  */
 import { limits } from '../base/limits.ts';
-import type { Executed } from './core.ts';
+import type { FinishedRequest } from './core.ts';
 import type { ClientId, Hash, NodeId, Term } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
-import { lastNumber } from './model/request.ts';
-import { FORWARD_BOUNDS, Forwards, Unordered } from './pool/lanes.ts';
-import type { ForwardBounds, Pending } from './pool/lanes.ts';
-import { Spent } from './pool/spent.ts';
+import { lastSequenceNumber } from './model/request.ts';
+import { FORWARD_BOUNDS, ForwardQueue, UnorderedRequests } from './pool/lanes.ts';
+import type { ForwardBounds, PendingRequest } from './pool/lanes.ts';
+import { ExecutedSequenceNumbers } from './pool/executed-numbers.ts';
 
 /** The usage of one origin (the voter that received the requests), or of one client at one origin. */
-interface Sum {
+interface PoolUsage {
   bytes: number;
   requests: number;
 }
 
-export class Pool {
+export class RequestPool {
   readonly #self: NodeId;
   /** How many bytes each voter may keep and forward: the capacity divided by the number of voters. */
   readonly #shareBytes: number;
-  readonly #byDigest = new Map<Hash, Pending>();
-  readonly #byClient = new Map<ClientId, Map<Hash, Pending>>();
+  readonly #byDigest = new Map<Hash, PendingRequest>();
+  readonly #byClient = new Map<ClientId, Map<Hash, PendingRequest>>();
   /** Requests that this node took from its own clients, in order of arrival. */
-  readonly #own = new Map<Hash, Pending>();
-  readonly #forwards = new Forwards();
+  readonly #own = new Map<Hash, PendingRequest>();
+  readonly #forwards = new ForwardQueue();
   /** Requests that are in no entry of `#term` yet. */
-  readonly #unordered = new Unordered();
+  readonly #unordered = new UnorderedRequests();
   #term: Term | null = null;
-  readonly #sums = new Map<string, Sum>();
-  readonly #spent = new Spent();
+  readonly #sums = new Map<string, PoolUsage>();
+  readonly #executedNumbers = new ExecutedSequenceNumbers();
   #bytes = 0;
 
   constructor(self: NodeId, capacityBytes: number, voters: number) {
@@ -60,14 +60,14 @@ export class Pool {
       own: this.#own.size,
       forwards: this.#forwards.size,
       unordered: this.#unordered.size,
-      ...this.#spent.sizes,
+      ...this.#executedNumbers.sizes,
     };
   }
 
   /** How many bytes of these new requests `add` would keep. */
-  roomFor(origin: NodeId, requests: readonly ClientRequest[]): number {
+  acceptableBytes(origin: NodeId, requests: readonly ClientRequest[]): number {
     const used = this.#sumOf(origin).bytes;
-    const ofClients = new Map<string, Sum>();
+    const ofClients = new Map<string, PoolUsage>();
     let kept = 0;
     for (const { statement, bytes } of requests) {
       const clientKey = `${origin} ${statement.client}`;
@@ -81,11 +81,11 @@ export class Pool {
     return kept;
   }
 
-  #sumOf(key: string): Readonly<Sum> {
+  #sumOf(key: string): Readonly<PoolUsage> {
     return this.#sums.get(key) ?? { bytes: 0, requests: 0 };
   }
 
-  #fits(size: number, used: number, ofClient: Readonly<Sum>): boolean {
+  #fits(size: number, used: number, ofClient: Readonly<PoolUsage>): boolean {
     if (used + size > this.#shareBytes) return false;
     if (ofClient.requests >= limits.pendingPerClientMax) return false;
     // One client takes at most half of a share, so that space always remains for another.
@@ -93,17 +93,17 @@ export class Pool {
     return ofClient.bytes === 0 || ofClient.bytes + size <= clientBytes;
   }
 
-  holdsOf(origin: NodeId): boolean {
+  hasRequestsFrom(origin: NodeId): boolean {
     return this.#sums.has(origin);
   }
 
   /** C2: whether the request was executed since this process started, or its number was acknowledged. */
   wasExecuted({ statement }: ClientRequest): boolean {
-    return this.#spent.has(statement);
+    return this.#executedNumbers.has(statement);
   }
 
   /** Whether the request is neither waiting here nor executed. */
-  isNews(request: ClientRequest): boolean {
+  isNew(request: ClientRequest): boolean {
     return !this.#byDigest.has(request.digest) && !this.wasExecuted(request);
   }
 
@@ -118,9 +118,9 @@ export class Pool {
     // Another voter forwarded this request, and now its client has sent it to this node directly. From now on this node
     // must answer it.
     if (known !== undefined) this.#remove(known);
-    const pending: Pending = { request, origin, arrivedAtMs: nowMs, orderedIn: null };
+    const pending: PendingRequest = { request, origin, arrivedAtMs: nowMs, orderedIn: null };
     this.#byDigest.set(request.digest, pending);
-    const lane = this.#byClient.get(client) ?? new Map<Hash, Pending>();
+    const lane = this.#byClient.get(client) ?? new Map<Hash, PendingRequest>();
     this.#byClient.set(client, lane.set(request.digest, pending));
     this.#unordered.add(pending);
     if (origin === this.#self) {
@@ -131,7 +131,7 @@ export class Pool {
     return true;
   }
 
-  #count({ origin, request }: Pending, requests: 1 | -1): void {
+  #count({ origin, request }: PendingRequest, requests: 1 | -1): void {
     const bytes = requests * request.bytes.length;
     this.#bytes += bytes;
     for (const key of [origin, `${origin} ${request.statement.client}`]) {
@@ -143,7 +143,7 @@ export class Pool {
     }
   }
 
-  #remove(pending: Pending): void {
+  #remove(pending: PendingRequest): void {
     const { digest, statement } = pending.request;
     this.#byDigest.delete(digest);
     const ofClient = this.#byClient.get(statement.client);
@@ -159,15 +159,15 @@ export class Pool {
    * Removes an executed request, and all requests that it made void: those that reuse its numbers, and those at or
    * below the session's floor (C2, S1).
    */
-  executed(done: Executed): void {
-    this.#spent.executed(done);
+  executed(done: FinishedRequest): void {
+    this.#executedNumbers.executed(done);
     const own = this.#byDigest.get(done.requestDigest);
     if (own !== undefined) this.#remove(own);
-    const last = lastNumber(done);
+    const last = lastSequenceNumber(done);
     for (const pending of this.#byClient.get(done.client)?.values() ?? []) {
       const { first, session } = pending.request.statement;
       if (session !== done.session) continue;
-      const end = lastNumber(pending.request.statement);
+      const end = lastSequenceNumber(pending.request.statement);
       const overlaps = done.index > 0 && first <= last && end >= done.first;
       if (overlaps || first <= done.floor) this.#remove(pending);
     }

@@ -3,22 +3,22 @@
  * which orders requests in batches.
  */
 import { limits } from '../base/limits.ts';
-import type { CoreDeps, Executed } from './core.ts';
+import type { CoreDeps, FinishedRequest } from './core.ts';
 import type { CoreState } from './effects.ts';
-import type { Content, Entry, Linked, Naming } from './model/entry.ts';
-import { headerKindOf, nameEntry } from './model/entry.ts';
+import type { EntryContent, Entry, HashedHeader, EntryHasher } from './model/entry.ts';
+import { headerKindOf, createEntry } from './model/entry.ts';
 import type { LogIndex, NodeId } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
 
 /** S4: keeps a client's request if it fits this node's share; otherwise answers `overloaded` and starts no timer. */
-export function onRequested<M>(s: CoreState<M>, request: ClientRequest): void {
+export function onClientRequest<M>(s: CoreState<M>, request: ClientRequest): void {
   if (s.pool.wasExecuted(request)) s.effects.push({ type: 'repeated', request });
   else if (s.pool.add(request, s.self, s.now.monotonicMs)) s.forwarding = true;
   else s.effects.push({ type: 'overloaded', request });
 }
 
 /** S4: a leader accepts requests that voters forward within their shares. */
-export function takeForwarded<M>(
+export function acceptForwardedRequests<M>(
   s: CoreState<M>,
   from: NodeId,
   requests: readonly ClientRequest[],
@@ -29,7 +29,7 @@ export function takeForwarded<M>(
 export function onApplied<M>(
   s: CoreState<M>,
   index: LogIndex,
-  executed: readonly Executed[],
+  executed: readonly FinishedRequest[],
 ): void {
   s.applied = index;
   for (const done of executed) s.pool.executed(done);
@@ -38,13 +38,13 @@ export function onApplied<M>(
 }
 
 /** Forwards all requests again, because the leader changed, or its link was down. */
-export function forwardAgain<M>(s: CoreState<M>): void {
+export function forwardAllRequestsAgain<M>(s: CoreState<M>): void {
   s.pool.forgetForwards();
   s.forwarding = true;
 }
 
 /** Requests in the uncommitted entries that a new leader takes over must not be ordered again. */
-export function markOrdered<M>(s: CoreState<M>, uncommitted: readonly Entry[]): void {
+export function markRequestsOrdered<M>(s: CoreState<M>, uncommitted: readonly Entry[]): void {
   for (const { content } of uncommitted) {
     if (content.kind !== 'batch') continue;
     for (const { digest } of content.requests) s.pool.markOrdered(digest, s.term);
@@ -69,9 +69,9 @@ export function nextBatch<M>(s: CoreState<M>, inFlight: number): readonly Client
 /** N1: creates the leader's next entry. Its timestamp is never below its parent's, even if the clock went back. */
 export function nextEntry<M>(
   { now, configuration: { epoch }, term }: CoreState<M>,
-  { header, hash }: Linked,
-  content: Exclude<Content, { kind: 'malformed' }>,
-  { encodeContent, naming }: { readonly naming: Naming } & Pick<CoreDeps, 'encodeContent'>,
+  { header, hash }: HashedHeader,
+  content: Exclude<EntryContent, { kind: 'malformed' }>,
+  { encodeContent, naming }: { readonly naming: EntryHasher } & Pick<CoreDeps, 'encodeContent'>,
 ): Entry {
   const fields = {
     index: (header.index + 1) as LogIndex,
@@ -81,5 +81,5 @@ export function nextEntry<M>(
     kind: headerKindOf(content),
     timestamp: Math.max(now.wallMs, header.timestamp),
   };
-  return nameEntry(fields, encodeContent(content), content, naming);
+  return createEntry(fields, encodeContent(content), content, naming);
 }

@@ -2,20 +2,25 @@
 import { assert } from '../base/assert.ts';
 import type { ClusterId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type {
-  Answer,
-  Challenge,
+  AnswerFrame,
+  ChallengeFrame,
   HandshakeFrame,
-  Hello,
-  Reject,
+  HelloFrame,
+  RejectFrame,
   RejectCode,
-  Welcome,
+  WelcomeFrame,
 } from '../consensus/model/handshake.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
 import { NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
-import { EpochReader, framesOf, provenBytes, reject } from './handshake.ts';
-import type { HandshakeDeps, LinkOptions } from './handshake.ts';
+import {
+  EpochFrameReader,
+  toEpochFrames,
+  handshakeSigningBytes,
+  createRejectFrame,
+} from './handshake.ts';
+import type { HandshakeDeps, HandshakeOptions } from './handshake.ts';
 
-export interface AcceptorOptions extends LinkOptions {
+export interface AcceptorOptions extends HandshakeOptions {
   readonly self: NodeId;
 }
 
@@ -33,17 +38,17 @@ export type AcceptorStep =
   | {
       readonly type: 'rejected';
       readonly frames: readonly HandshakeFrame[];
-      readonly reject: Reject;
+      readonly reject: RejectFrame;
     };
 
 /** Pass each frame to `receive` until it returns `accepted` or `rejected`. */
-export class Acceptor {
+export class HandshakeAcceptor {
   readonly #clusterId: ClusterId;
-  readonly #challenge: Challenge;
+  readonly #challenge: ChallengeFrame;
   readonly #channel: string | null;
   readonly #deps: HandshakeDeps;
-  readonly #reader: EpochReader;
-  #hello: Hello | null = null;
+  readonly #reader: EpochFrameReader;
+  #hello: HelloFrame | null = null;
   /** This side is in an earlier epoch and has signed first, so epoch frames may follow. */
   #hasTurned = false;
   #ended = false;
@@ -55,7 +60,7 @@ export class Acceptor {
     this.#challenge = { kind: 'challenge', id: self, nonce, epoch };
     this.#channel = channel;
     this.#deps = deps;
-    this.#reader = new EpochReader(deps);
+    this.#reader = new EpochFrameReader(deps);
   }
 
   /** Whether epoch frames, which are larger than others, may arrive. */
@@ -84,16 +89,16 @@ export class Acceptor {
     return rejected('malformed', `a ${frame.kind} came out of turn`);
   }
 
-  #isBehind(hello: Hello): boolean {
+  #isBehind(hello: HelloFrame): boolean {
     return hello.epoch > this.#challenge.epoch;
   }
 
   /** An unauthenticated initiator may ask only once that this side sign first, because signing costs more. */
-  #mayTurn(hello: Hello): boolean {
+  #mayTurn(hello: HelloFrame): boolean {
     return !this.#hasTurned && this.#isBehind(hello);
   }
 
-  #greet(hello: Hello): AcceptorStep {
+  #greet(hello: HelloFrame): AcceptorStep {
     const { id: self } = this.#challenge;
     if (hello.version !== PROTOCOL_VERSION)
       return rejected('version', `version ${hello.version}; this node speaks ${PROTOCOL_VERSION}`);
@@ -108,30 +113,32 @@ export class Acceptor {
     return { type: 'challenge', frames: [this.#challenge] };
   }
 
-  #unknown({ role, id }: Hello): AcceptorStep {
+  #unknown({ role, id }: HelloFrame): AcceptorStep {
     const whom = role === 'peer' ? 'node' : 'client';
     return rejected('unknown-id', `no ${whom} of this cluster is ${JSON.stringify(id)}`);
   }
 
-  #accept({ signature }: Answer, hello: Hello): AcceptorStep {
+  #accept({ signature }: AnswerFrame, hello: HelloFrame): AcceptorStep {
     const { role, id, epoch } = hello;
     const { verify, epochs } = this.#deps;
     const keys = epochs.keysOf(role, id);
     if (keys.length === 0) return this.#unknown(hello);
-    const message = provenBytes('initiator', hello, this.#challenge, this.#channel);
+    const message = handshakeSigningBytes('initiator', hello, this.#challenge, this.#channel);
     const key = keys.find((each) => verify(signature, message, each));
     if (key === undefined)
       return rejected('signature', `the answer is not signed with the key of ${id}`);
-    const proofs = framesOf(epochs.proofsAfter(epoch));
+    const proofs = toEpochFrames(epochs.proofsAfter(epoch));
     const removed = epochs.whyRemoved(role, id);
     if (removed !== null) return rejected('unknown-id', removed, proofs);
     return { type: 'accepted', frames: [...proofs, this.#welcome(hello)], role, id, key };
   }
 
-  #welcome(hello: Hello): Welcome {
+  #welcome(hello: HelloFrame): WelcomeFrame {
     return {
       kind: 'welcome',
-      signature: this.#deps.sign(provenBytes('acceptor', hello, this.#challenge, this.#channel)),
+      signature: this.#deps.sign(
+        handshakeSigningBytes('acceptor', hello, this.#challenge, this.#channel),
+      ),
     };
   }
 }
@@ -141,6 +148,6 @@ function rejected(
   reason: string,
   before: readonly HandshakeFrame[] = [],
 ): AcceptorStep {
-  const last = reject(code, reason);
+  const last = createRejectFrame(code, reason);
   return { type: 'rejected', frames: [...before, last], reject: last };
 }

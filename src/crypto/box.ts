@@ -1,19 +1,21 @@
 /** Encrypts single values: XChaCha20-Poly1305 with a random nonce. Runs in browsers, too. */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
-import { BLOCK_BYTES } from '../base/sealed-value.ts';
+import { PADDING_BLOCK_BYTES } from '../base/sealed-value.ts';
 
 /** Marks the end of the value; zeros follow (ISO/IEC 7816-4). */
 const END = 0x80;
 
 function padded(value: Uint8Array): Uint8Array {
-  const whole = new Uint8Array(Math.ceil((value.length + 1) / BLOCK_BYTES) * BLOCK_BYTES);
+  const whole = new Uint8Array(
+    Math.ceil((value.length + 1) / PADDING_BLOCK_BYTES) * PADDING_BLOCK_BYTES,
+  );
   whole.set(value);
   whole[value.length] = END;
   return whole;
 }
 
 /** Binds a ciphertext to a secret and to a key's name, so that it cannot be decrypted under another name. */
-export interface BoxPlace {
+export interface EncryptionParameters {
   readonly secret: Uint8Array;
   /** Must never be reused. A random nonce satisfies this. */
   readonly nonce: Uint8Array;
@@ -21,12 +23,18 @@ export interface BoxPlace {
   readonly name: Uint8Array;
 }
 
-export function encrypt(value: Uint8Array, { secret, nonce, name }: BoxPlace): Uint8Array {
+export function encryptValue(
+  value: Uint8Array,
+  { secret, nonce, name }: EncryptionParameters,
+): Uint8Array {
   return xchacha20poly1305(secret, nonce, name).encrypt(padded(value));
 }
 
 /** Returns null if the value was not encrypted with these parameters. */
-export function decrypt(box: Uint8Array, { secret, nonce, name }: BoxPlace): Uint8Array | null {
+export function decryptValue(
+  box: Uint8Array,
+  { secret, nonce, name }: EncryptionParameters,
+): Uint8Array | null {
   try {
     const whole = xchacha20poly1305(secret, nonce, name).decrypt(box);
     return whole.subarray(0, whole.lastIndexOf(END));

@@ -47,7 +47,7 @@ function isWellFormed(signature: Signature, publicKey: PublicKey): boolean {
 }
 
 /** Checks the equation with noble's points, which throw for S ≥ L and for bytes that encode no point. */
-function holds(signature: Signature, message: Uint8Array, publicKey: PublicKey): boolean {
+function verifyEquation(signature: Signature, message: Uint8Array, publicKey: PublicKey): boolean {
   const { BASE } = noble.Point;
   const r = signature.subarray(0, 32);
   const k = littleEndian(sha512(concatBytes(r, publicKey, message))) % noble.Point.CURVE().n;
@@ -68,7 +68,7 @@ function littleEndian(bytes: Uint8Array): bigint {
  * The cofactored equation [8][S]B = [8]R + [8][k]A (ZIP-215), on canonical encodings. It also holds if the signer added
  * a point of small order to R, so it is used only for signatures that another node relays (L3). It takes about 2 ms.
  */
-export function holdsWithCofactor(
+export function verifyCofactored(
   signature: Signature,
   message: Uint8Array,
   publicKey: PublicKey,
@@ -84,14 +84,14 @@ function checkSecretKey(secretKey32: Uint8Array): void {
 }
 
 /** L3's rule in JavaScript, for browsers. */
-export const portableEd25519: Ed25519 = withChecks({
-  verify: holds,
+export const portableEd25519: Ed25519 = withEncodingChecks({
+  verify: verifyEquation,
   sign: (message, secretKey32) => noble.sign(message, secretKey32),
   publicKey: (secretKey32) => noble.getPublicKey(secretKey32),
 });
 
 /** Wraps a library so that it follows L3's rule: the encodings on which libraries disagree are rejected first. */
-export function withChecks(library: Ed25519): Ed25519 {
+export function withEncodingChecks(library: Ed25519): Ed25519 {
   return {
     verify: (signature, message, publicKey) =>
       isWellFormed(signature, publicKey) && library.verify(signature, message, publicKey),

@@ -1,7 +1,11 @@
 /** G5: all configurations that a node or client knows, from the genesis on, with their proofs. */
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
-import { keySince, memberOf, replacementOf } from '../consensus/model/configuration.ts';
+import {
+  epochOfCurrentKey,
+  memberOf,
+  findReplacingStandby,
+} from '../consensus/model/configuration.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import { configurationIn } from '../consensus/model/entry.ts';
@@ -10,7 +14,7 @@ import type { LinkRole } from '../consensus/model/statement.ts';
 import type {
   ClientId,
   ClusterId,
-  Digest,
+  HashFunction,
   Epoch,
   LogIndex,
   NodeId,
@@ -19,19 +23,19 @@ import type {
 import { checkEpochProof } from './change.ts';
 import type { Ed25519 } from './ed25519.ts';
 import { Keyring } from './keyring.ts';
-import { Signatures } from './signatures.ts';
-import type { SignatureDeps, SignatureOptions } from './signatures.ts';
+import { SignatureChecker } from './signatures.ts';
+import type { SignatureCheckerDeps, SignatureCheckerOptions } from './signatures.ts';
 
 /** L1: the epochs that one side of a handshake can prove, and a function to learn newer ones. */
 export interface HandshakeEpochs {
-  readonly epochs: Epochs;
+  readonly epochs: EpochHistory;
   readonly verify: Ed25519['verify'];
   /** Moves on to the next epoch. Returns null, or why its proof is invalid. */
   readonly follow: (proof: EpochProof) => string | null;
 }
 
 /** When a client's previous key and its current key were added to the configuration, in milliseconds since 1970. */
-export interface KeyChange {
+export interface ClientKeyRotation {
   readonly formerMs: number;
   readonly sinceMs: number;
 }
@@ -55,7 +59,7 @@ export function isVerifiedEpochs(value: unknown): value is VerifiedEpochs {
 export function verifyEpochs(
   { clusterId, entry }: { readonly clusterId: ClusterId; readonly entry: Entry },
   proofs: readonly EpochProof[],
-  { digest, ed25519 }: { readonly digest: Digest; readonly ed25519: Ed25519 },
+  { digest, ed25519 }: { readonly digest: HashFunction; readonly ed25519: Ed25519 },
 ): VerifiedEpochs | string {
   if (isVerifiedEpochs(proofs) && proofs[VERIFIED_FOR] === clusterId) return proofs;
   let last = entry;
@@ -72,16 +76,16 @@ export function verifyEpochs(
 function successorFault(
   beginning: Entry,
   proof: EpochProof,
-  options: Omit<SignatureOptions, 'keyring'>,
-  deps: SignatureDeps,
+  options: Omit<SignatureCheckerOptions, 'keyring'>,
+  deps: SignatureCheckerDeps,
 ): string | null {
   const keyring = new Keyring({ configuration: configurationIn(beginning), genesis: beginning });
-  const fault = checkEpochProof(proof, new Signatures({ ...options, keyring }, deps));
+  const fault = checkEpochProof(proof, new SignatureChecker({ ...options, keyring }, deps));
   if (fault?.type !== 'other-epoch') return fault?.reason ?? null;
   return `a proof of epoch ${fault.epoch + 1} where that of ${keyring.epoch + 1} is next`;
 }
 
-export class Epochs {
+export class EpochHistory {
   readonly #genesis: Entry;
   /** The proofs of epoch 1 and all later ones. */
   readonly #proofs: EpochProof[] = [];
@@ -96,8 +100,8 @@ export class Epochs {
   }
 
   /** Returns a copy that ends with the epoch `last`. Advancing the copy does not change the original. */
-  copy(last: Epoch = this.configuration.epoch): Epochs {
-    const copy = new Epochs(this.#genesis);
+  copy(last: Epoch = this.configuration.epoch): EpochHistory {
+    const copy = new EpochHistory(this.#genesis);
     for (const proof of this.#proofs.slice(0, last)) copy.add(proof);
     return copy;
   }
@@ -130,8 +134,8 @@ export class Epochs {
    */
   follow(
     proof: EpochProof,
-    options: Omit<SignatureOptions, 'keyring'>,
-    deps: SignatureDeps,
+    options: Omit<SignatureCheckerOptions, 'keyring'>,
+    deps: SignatureCheckerDeps,
   ): string | null {
     if (proof.entry.header.epoch < this.configuration.epoch) return null;
     const fault = successorFault(this.current, proof, options, deps);
@@ -172,7 +176,7 @@ export class Epochs {
   }
 
   forHandshakes(
-    options: Omit<SignatureOptions, 'keyring'>,
+    options: Omit<SignatureCheckerOptions, 'keyring'>,
     deps: { readonly ed25519: Ed25519 },
   ): HandshakeEpochs {
     return {
@@ -215,13 +219,13 @@ export class Epochs {
 
   /** V1: the epoch in which a member got its current key. */
   keySince(id: NodeId): Epoch {
-    return keySince(this.#configurations, id);
+    return epochOfCurrentKey(this.#configurations, id);
   }
 
   /** W14: for each client name whose key was replaced, when the previous key and the current key were added. */
-  get keyChanges(): ReadonlyMap<string, KeyChange> {
+  get keyChanges(): ReadonlyMap<string, ClientKeyRotation> {
     const listed = new Map<string, { readonly key: PublicKey; readonly sinceMs: number }>();
-    const changes = new Map<string, KeyChange>();
+    const changes = new Map<string, ClientKeyRotation>();
     for (const entry of [this.#genesis, ...this.#proofs.map((proof) => proof.entry)])
       for (const { name, publicKey: key } of configurationIn(entry).clients) {
         const former = listed.get(name);
@@ -235,7 +239,7 @@ export class Epochs {
 
   /** The standby that replaced a voter; null if none did. */
   replacementOf(id: NodeId): NodeId | null {
-    return replacementOf(this.#configurations, id);
+    return findReplacingStandby(this.#configurations, id);
   }
 
   /** The last known address of a node. */

@@ -3,21 +3,29 @@
  * both make.
  */
 import { limits } from '../base/limits.ts';
-import { hashSaid, namedPositions } from '../consensus/model/evidence.ts';
-import type { Digest } from '../consensus/model/ids.ts';
-import type { EvidenceBody, Testimony } from '../consensus/model/testimony.ts';
-import { isChain, isOnChain, linksOf } from './chain.ts';
-import type { Signatures } from './signatures.ts';
-import type { Fault } from './verdict.ts';
-import { invalid } from './verdict.ts';
+import { claimedHashAt, namedPositions } from '../consensus/model/evidence.ts';
+import type { HashFunction } from '../consensus/model/ids.ts';
+import type { EvidenceBody, ConflictingStatement } from '../consensus/model/testimony.ts';
+import { isHashChain, isOnChain, hashHeaders } from './chain.ts';
+import type { SignatureChecker } from './signatures.ts';
+import type { VerificationFailure } from './verdict.ts';
+import { invalidFailure } from './verdict.ts';
 
 /** V1: checks evidence with the keys of the epoch in which it was signed. */
-export function checkEvidence(evidence: EvidenceBody, signatures: Signatures): Fault | null {
-  return checkContradiction(evidence, signatures.digest, (signed) => signatures.testimony(signed));
+export function checkEvidence(
+  evidence: EvidenceBody,
+  signatures: SignatureChecker,
+): VerificationFailure | null {
+  return checkContradiction(evidence, signatures.digest, (signed) =>
+    signatures.evidenceStatement(signed),
+  );
 }
 
 /** G10: checks evidence against the key with which the culprit votes now. */
-export function checkConviction(evidence: EvidenceBody, signatures: Signatures): Fault | null {
+export function checkConviction(
+  evidence: EvidenceBody,
+  signatures: SignatureChecker,
+): VerificationFailure | null {
   return checkContradiction(evidence, signatures.digest, (signed) =>
     signatures.underPresentKey(signed),
   );
@@ -26,33 +34,33 @@ export function checkConviction(evidence: EvidenceBody, signatures: Signatures):
 /** Both statements must be signed by the culprit, of one kind and (epoch, term), with different hashes at `index`. */
 function checkContradiction(
   { culprit, epoch, index, first, second }: EvidenceBody,
-  digest: Digest,
-  checkSignature: (signed: Testimony['signed']) => Fault | null,
-): Fault | null {
+  digest: HashFunction,
+  checkSignature: (signed: ConflictingStatement['signed']) => VerificationFailure | null,
+): VerificationFailure | null {
   const one = first.signed.statement;
   const other = second.signed.statement;
   if (first.signed.signer !== culprit || second.signed.signer !== culprit)
-    return invalid('evidence that another node signed');
+    return invalidFailure('evidence that another node signed');
   if (one.epoch !== epoch || other.epoch !== epoch || one.term !== other.term)
-    return invalid('evidence from two terms');
-  if (one.kind !== other.kind) return invalid('evidence of two kinds');
+    return invalidFailure('evidence from two terms');
+  if (one.kind !== other.kind) return invalidFailure('evidence of two kinds');
   // Index 0 means no entry, so a hash there names no prefix.
-  if (index < 1) return invalid('evidence for no index');
-  const firstHash = hashSaid(first, index, digest);
-  const secondHash = hashSaid(second, index, digest);
+  if (index < 1) return invalidFailure('evidence for no index');
+  const firstHash = claimedHashAt(first, index, digest);
+  const secondHash = claimedHashAt(second, index, digest);
   if (
     firstHash === null ||
     secondHash === null ||
     !isLinked(first, digest) ||
     !isLinked(second, digest)
   )
-    return invalid('evidence whose headers do not link the index to a signed position');
-  if (firstHash === secondHash) return invalid('evidence without a contradiction');
+    return invalidFailure('evidence whose headers do not link the index to a signed position');
+  if (firstHash === secondHash) return invalidFailure('evidence without a contradiction');
   return checkSignature(first.signed) ?? checkSignature(second.signed);
 }
 
 /** Whether the headers, if there are any, lead to a position that the statement names. */
-function isLinked(testimony: Testimony, digest: Digest): boolean {
+function isLinked(testimony: ConflictingStatement, digest: HashFunction): boolean {
   const { headers, signed } = testimony;
   if (headers.length === 0) return true;
   // V3: a Response vouches only for the indexes that it names. After N2's exception, an honest voter may name a higher
@@ -60,7 +68,9 @@ function isLinked(testimony: Testimony, digest: Digest): boolean {
   // in a term.
   if (signed.statement.kind === 'append-entries-response') return false;
   if (headers.length > limits.fetchHeadersMax) return false;
-  const links = linksOf(headers, digest);
+  const links = hashHeaders(headers, digest);
   const end = links.slice(-1);
-  return isChain(links) && namedPositions(testimony).some((position) => isOnChain(end, position));
+  return (
+    isHashChain(links) && namedPositions(testimony).some((position) => isOnChain(end, position))
+  );
 }

@@ -6,10 +6,10 @@
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ClusterId, Epoch, Signature } from '../consensus/model/ids.ts';
 import type {
-  Challenge,
+  ChallengeFrame,
   EpochFrame,
-  Hello,
-  Reject,
+  HelloFrame,
+  RejectFrame,
   RejectCode,
 } from '../consensus/model/handshake.ts';
 import { signingBytes } from '../consensus/model/signing.ts';
@@ -21,7 +21,7 @@ export interface HandshakeDeps extends HandshakeEpochs {
   readonly sign: (message: Uint8Array) => Signature;
 }
 
-export interface LinkOptions {
+export interface HandshakeOptions {
   readonly clusterId: ClusterId;
   /** A new nonce for every link: `NONCE_BYTES` in hexadecimal. */
   readonly nonce: string;
@@ -33,10 +33,10 @@ export interface LinkOptions {
  * The bytes that each side signs: both ids, both nonces, and the TLS channel if it is known. They include `side`, to
  * prevent reflection attacks.
  */
-export function provenBytes(
+export function handshakeSigningBytes(
   side: HandshakeStatement['side'],
-  hello: Hello,
-  challenge: Challenge,
+  hello: HelloFrame,
+  challenge: ChallengeFrame,
   channel: string | null,
 ): Uint8Array {
   const plain: HandshakeStatement = {
@@ -55,7 +55,7 @@ export function provenBytes(
 }
 
 /** Accepts each epoch once and in order. Otherwise an unauthenticated peer could send old epochs indefinitely. */
-export class EpochReader {
+export class EpochFrameReader {
   readonly #follow: HandshakeEpochs['follow'];
   /** The newest epoch that the other side knows this side to have. */
   #known: Epoch;
@@ -75,16 +75,16 @@ export class EpochReader {
   }
 }
 
-export function framesOf(proofs: readonly EpochProof[]): readonly EpochFrame[] {
+export function toEpochFrames(proofs: readonly EpochProof[]): readonly EpochFrame[] {
   return proofs.map((proof) => ({ kind: 'epoch', proof }));
 }
 
 /** Truncates the reason to the length that the frame can hold. */
-export function reject(code: RejectCode, reason: string): Reject {
-  return { kind: 'reject', code, reason: printable(reason) };
+export function createRejectFrame(code: RejectCode, reason: string): RejectFrame {
+  return { kind: 'reject', code, reason: toPrintableAscii(reason) };
 }
 
 /** Truncates and sanitizes text from an unauthenticated peer, because it reaches logs and terminals. */
-export function printable(text: string): string {
+export function toPrintableAscii(text: string): string {
   return text.replace(/[^ -~]/gu, '?').slice(0, 200);
 }

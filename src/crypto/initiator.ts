@@ -2,19 +2,24 @@
 import { assert } from '../base/assert.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type {
-  Answer,
-  Challenge,
+  AnswerFrame,
+  ChallengeFrame,
   HandshakeFrame,
-  Hello,
+  HelloFrame,
   RejectCode,
-  Welcome,
+  WelcomeFrame,
 } from '../consensus/model/handshake.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
 import { NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
-import { EpochReader, framesOf, printable, provenBytes } from './handshake.ts';
-import type { HandshakeDeps, LinkOptions } from './handshake.ts';
+import {
+  EpochFrameReader,
+  toEpochFrames,
+  toPrintableAscii,
+  handshakeSigningBytes,
+} from './handshake.ts';
+import type { HandshakeDeps, HandshakeOptions } from './handshake.ts';
 
-export interface InitiatorOptions extends LinkOptions {
+export interface InitiatorOptions extends HandshakeOptions {
   readonly role: LinkRole;
   /** The id of this node or client. */
   readonly id: string;
@@ -36,13 +41,13 @@ export type InitiatorStep =
     };
 
 /** Send `hello`, then pass each frame to `receive` until it returns `connected` or `failed`. */
-export class Initiator {
-  readonly hello: Hello;
+export class HandshakeInitiator {
+  readonly hello: HelloFrame;
   readonly #acceptor: NodeId;
   readonly #channel: string | null;
   readonly #deps: HandshakeDeps;
-  readonly #reader: EpochReader;
-  #challenge: Challenge | null = null;
+  readonly #reader: EpochFrameReader;
+  #challenge: ChallengeFrame | null = null;
   /** The acceptor is in an earlier epoch, and this side has asked it to sign first. */
   #hasTurned = false;
   #ended = false;
@@ -54,7 +59,7 @@ export class Initiator {
     this.#acceptor = acceptor;
     this.#channel = channel;
     this.#deps = deps;
-    this.#reader = new EpochReader(deps);
+    this.#reader = new EpochFrameReader(deps);
   }
 
   /**
@@ -74,7 +79,12 @@ export class Initiator {
 
   #step(frame: HandshakeFrame): InitiatorStep {
     if (frame.kind === 'reject')
-      return { type: 'failed', by: 'acceptor', code: frame.code, reason: printable(frame.reason) };
+      return {
+        type: 'failed',
+        by: 'acceptor',
+        code: frame.code,
+        reason: toPrintableAscii(frame.reason),
+      };
     if (frame.kind === 'challenge' && this.#challenge === null) return this.#answer(frame);
     if (frame.kind === 'epoch' && this.takesEpochs) {
       const fault = this.#reader.read(frame);
@@ -85,7 +95,7 @@ export class Initiator {
     return failed('malformed', `a ${frame.kind} came out of turn`);
   }
 
-  #answer(challenge: Challenge): InitiatorStep {
+  #answer(challenge: ChallengeFrame): InitiatorStep {
     const { id, epoch } = challenge;
     if (id !== this.#acceptor)
       return failed('unknown-id', `dialed ${this.#acceptor}, but ${JSON.stringify(id)} answered`);
@@ -97,24 +107,26 @@ export class Initiator {
     };
   }
 
-  #proof(challenge: Challenge): Answer {
+  #proof(challenge: ChallengeFrame): AnswerFrame {
     return {
       kind: 'answer',
-      signature: this.#deps.sign(provenBytes('initiator', this.hello, challenge, this.#channel)),
+      signature: this.#deps.sign(
+        handshakeSigningBytes('initiator', this.hello, challenge, this.#channel),
+      ),
     };
   }
 
-  #welcomed({ signature }: Welcome, challenge: Challenge): InitiatorStep {
+  #welcomed({ signature }: WelcomeFrame, challenge: ChallengeFrame): InitiatorStep {
     const { id, epoch } = challenge;
     const keys = this.#deps.epochs.keysOf('peer', id);
     if (keys.length === 0) return failed('unknown-id', `${id} is not a node of this cluster`);
-    const message = provenBytes('acceptor', this.hello, challenge, this.#channel);
+    const message = handshakeSigningBytes('acceptor', this.hello, challenge, this.#channel);
     const key = keys.find((each) => this.#deps.verify(signature, message, each));
     if (key === undefined)
       return failed('signature', `the end that answered as ${id} does not hold its key`);
     if (!this.#hasTurned) return { type: 'connected', key };
     this.#hasTurned = false;
-    const proofs = framesOf(this.#deps.epochs.proofsAfter(epoch));
+    const proofs = toEpochFrames(this.#deps.epochs.proofsAfter(epoch));
     return { type: 'answer', frames: [...proofs, this.#proof(challenge)] };
   }
 }

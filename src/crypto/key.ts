@@ -44,7 +44,7 @@ export function hasSmallOrder(bytes: Uint8Array): boolean {
  * G4: explains why a key is invalid, or returns null. A key must be canonical, on the curve, torsion-free and not the
  * identity. The check takes a millisecond.
  */
-export function keyFault(bytes: PublicKey): string | null {
+export function publicKeyProblem(bytes: PublicKey): string | null {
   if (bytes.length !== 32) return `has ${bytes.length} bytes instead of 32`;
   if (!isCanonicalPoint(bytes)) return 'is not the canonical encoding';
   const point = decodePoint(bytes);
@@ -62,7 +62,7 @@ function decodePoint(bytes: PublicKey): Point | null {
   }
 }
 
-export function keysOf({
+export function listPublicKeys({
   members,
   clients,
 }: Configuration): readonly { readonly name: string; readonly publicKey: PublicKey }[] {
@@ -76,9 +76,9 @@ export function keysOf({
 }
 
 /** G4: checks every key of a configuration, and names the node or client whose key is invalid. */
-export function configurationKeyFault(configuration: Configuration): string | null {
-  for (const { name, publicKey } of keysOf(configuration)) {
-    const fault = keyFault(publicKey);
+export function configurationKeyProblem(configuration: Configuration): string | null {
+  for (const { name, publicKey } of listPublicKeys(configuration)) {
+    const fault = publicKeyProblem(publicKey);
     if (fault !== null) return `the key of ${name} ${fault}`;
   }
   return null;

@@ -1,13 +1,13 @@
 /** The keys of one configuration, and the genesis of its epoch. */
-import type { Base } from '../consensus/model/certificate.ts';
+import type { ElectionBase } from '../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration, Member } from '../consensus/model/configuration.ts';
-import type { Header } from '../consensus/model/header.ts';
+import type { EntryHeader } from '../consensus/model/header.ts';
 import type { ClientId, Epoch, Hash, NodeId, Term } from '../consensus/model/ids.ts';
 
 export interface KeyringOptions {
   readonly configuration: Configuration;
   /** The entry with the configuration, which is the genesis of its epoch. */
-  readonly genesis: { readonly header: Header; readonly hash: Hash };
+  readonly genesis: { readonly header: EntryHeader; readonly hash: Hash };
 }
 
 export class Keyring {
@@ -17,7 +17,7 @@ export class Keyring {
   /** The first term of the epoch: the configuration entry's term + 1 (G1). */
   readonly firstTerm: Term;
   /** The base of a node that has no certificate of this epoch; it ranks (epoch, firstTerm - 1, index). */
-  readonly genesis: Base;
+  readonly genesis: ElectionBase;
   readonly #members: ReadonlyMap<string, Member>;
   readonly #clients: ReadonlyMap<string, ClientRecord>;
 

@@ -11,25 +11,25 @@ import type {
 import type { Position } from '../consensus/model/position.ts';
 import type { ReadyStatement, Signed } from '../consensus/model/statement.ts';
 import {
-  checkBase,
-  checkBundle,
+  checkBaseCertificate,
+  checkVoteBundle,
   checkCertificate,
   checkElectionBase,
-  checkOptional,
-  checkSuspicion,
+  checkOptionalCertificate,
+  checkSuspicionCertificate,
 } from './certificates.ts';
-import { checkChange, checkEpochProof } from './change.ts';
+import { checkConfigurationChange, checkEpochProof } from './change.ts';
 import { checkAppendEntries, checkEntries, checkRequest } from './entries.ts';
 import { checkEvidence } from './evidence.ts';
-import type { Signatures } from './signatures.ts';
-import type { Fault } from './verdict.ts';
-import { firstFault, invalid } from './verdict.ts';
+import type { SignatureChecker } from './signatures.ts';
+import type { VerificationFailure } from './verdict.ts';
+import { firstFailure, invalidFailure } from './verdict.ts';
 
 export function checkPeerMessage(
   message: PeerMessage,
-  signatures: Signatures,
+  signatures: SignatureChecker,
   proven: readonly Position[],
-): Fault | null {
+): VerificationFailure | null {
   const { signed } = message;
   return (
     checkKind(message) ??
@@ -39,7 +39,7 @@ export function checkPeerMessage(
 }
 
 /** Learners may fetch entries and forward requests, too. */
-function checkSigner(signed: Signed, signatures: Signatures): Fault | null {
+function checkSigner(signed: Signed, signatures: SignatureChecker): VerificationFailure | null {
   if (isReady(signed)) return signatures.ready(signed);
   return 'bodyDigest' in signed.statement ? signatures.member(signed) : signatures.voter(signed);
 }
@@ -49,28 +49,34 @@ function isReady(signed: Signed): signed is Signed<ReadyStatement> {
 }
 
 /** C3: checks a voter's answer, which must be of this epoch. */
-export function checkReply(message: NodeReply, signatures: Signatures): Fault | null {
+export function checkReply(
+  message: NodeReply,
+  signatures: SignatureChecker,
+): VerificationFailure | null {
   return checkKind(message) ?? signatures.voter(message.signed);
 }
 
 /** C5: checks a single node's answer, which may be of any epoch, because such answers are not counted. */
-export function checkWord(message: ReadReply | Refusal, signatures: Signatures): Fault | null {
+export function checkSingleNodeReply(
+  message: ReadReply | Refusal,
+  signatures: SignatureChecker,
+): VerificationFailure | null {
   return checkKind(message) ?? signatures.member(message.signed);
 }
 
 /** M1: the signed statement must have the message's kind. */
-function checkKind({ kind, signed }: PeerMessage | NodeReply): Fault | null {
+function checkKind({ kind, signed }: PeerMessage | NodeReply): VerificationFailure | null {
   return signed.statement.kind === kind
     ? null
-    : invalid(`a ${kind} message under the statement of another kind`);
+    : invalidFailure(`a ${kind} message under the statement of another kind`);
 }
 
 /** Checks everything in a message besides its own statement. */
 function checkContent(
   message: PeerMessage,
-  signatures: Signatures,
+  signatures: SignatureChecker,
   proven: readonly Position[],
-): Fault | null {
+): VerificationFailure | null {
   switch (message.kind) {
     case 'append-entries':
       return checkAppendEntries(message, signatures);
@@ -79,28 +85,28 @@ function checkContent(
     case 'silent':
       return null;
     case 'suspect':
-      return checkOptional(message.certificate, signatures);
+      return checkOptionalCertificate(message.certificate, signatures);
     case 'vote':
       return checkElectionBase(message.signed.statement, signatures.keyring);
     case 'request-vote':
-      return checkShownBase(message, signatures) ?? checkWanted(message, signatures);
+      return checkClaimedBase(message, signatures) ?? checkTermRequested(message, signatures);
     case 'vote-refusal':
-      return checkShownBase(message, signatures);
+      return checkClaimedBase(message, signatures);
     case 'transfer-leadership': {
       const { term, wanted } = message.signed.statement;
-      return wanted > term ? null : invalid('leadership transferred to no later term');
+      return wanted > term ? null : invalidFailure('leadership transferred to no later term');
     }
     case 'fetch-entries':
-      return message.body.from >= 1 ? null : invalid('asks for an entry at index 0');
+      return message.body.from >= 1 ? null : invalidFailure('asks for an entry at index 0');
     case 'entries':
       return checkEntries(message, signatures, proven);
     case 'forward':
-      return firstFault(message.body.requests, (request) => checkRequest(request, signatures));
+      return firstFailure(message.body.requests, (request) => checkRequest(request, signatures));
     case 'forward-change':
-      return checkChange(message.body, signatures);
+      return checkConfigurationChange(message.body, signatures);
     case 'proof': {
       const { term, commit } = message.body;
-      return checkTermProof(term, signatures) ?? checkOptional(commit, signatures);
+      return checkTermProof(term, signatures) ?? checkOptionalCertificate(commit, signatures);
     }
     case 'succession':
       return checkEpochProof(message.body, signatures);
@@ -110,35 +116,41 @@ function checkContent(
 }
 
 /** E2: the base that a candidate or a refusing voter names must be proven. */
-function checkShownBase(
+function checkClaimedBase(
   { signed, certificate }: RequestVote | VoteRefusal,
-  signatures: Signatures,
-): Fault | null {
+  signatures: SignatureChecker,
+): VerificationFailure | null {
   const { baseRank, base } = signed.statement;
   return (
     checkElectionBase(signed.statement, signatures.keyring) ??
-    checkBase({ rank: baseRank, position: base, certificate }, signatures)
+    checkBaseCertificate({ rank: baseRank, position: base, certificate }, signatures)
   );
 }
 
 /** E1: a quorum must have asked for the term, unless it is the first of the epoch. */
-function checkWanted({ signed, suspicion }: RequestVote, signatures: Signatures): Fault | null {
+function checkTermRequested(
+  { signed, suspicion }: RequestVote,
+  signatures: SignatureChecker,
+): VerificationFailure | null {
   const { term } = signed.statement;
-  if (suspicion !== null) return checkSuspicion(suspicion, term, signatures);
+  if (suspicion !== null) return checkSuspicionCertificate(suspicion, term, signatures);
   return term > signatures.keyring.firstTerm
-    ? invalid('a term without proof that a quorum wants it')
+    ? invalidFailure('a term without proof that a quorum wants it')
     : null;
 }
 
 /** M4: checks the proof of the sender's (epoch, term). */
-export function checkTermProof(proof: TermProof, signatures: Signatures): Fault | null {
+export function checkTermProof(
+  proof: TermProof,
+  signatures: SignatureChecker,
+): VerificationFailure | null {
   switch (proof.type) {
     case 'genesis':
       return null;
     case 'suspicion':
-      return checkSuspicion(proof.certificate, signatures.keyring.firstTerm, signatures);
+      return checkSuspicionCertificate(proof.certificate, signatures.keyring.firstTerm, signatures);
     case 'bundle':
-      return checkBundle(proof.bundle, signatures);
+      return checkVoteBundle(proof.bundle, signatures);
     case 'prepare':
     case 'commit':
       return checkCertificate(proof.certificate, signatures);

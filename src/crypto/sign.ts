@@ -1,9 +1,20 @@
 /** Signers. Cores and clients get these functions instead of secret keys. */
-import { Writer } from '../base/writer.ts';
+import { ByteWriter } from '../base/writer.ts';
 import type { CoreDeps } from '../consensus/core.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import type { ClientId, ClusterId, Digest, NodeId, Signature } from '../consensus/model/ids.ts';
-import type { AnyBody, Refusal, RefusalBody, Succession } from '../consensus/model/message.ts';
+import type {
+  ClientId,
+  ClusterId,
+  HashFunction,
+  NodeId,
+  Signature,
+} from '../consensus/model/ids.ts';
+import type {
+  DigestSignedBody,
+  Refusal,
+  RefusalBody,
+  SuccessionMessage,
+} from '../consensus/model/message.ts';
 import type {
   BodyStatement,
   NodeStatement,
@@ -11,12 +22,12 @@ import type {
   Signed,
   Statement,
 } from '../consensus/model/statement.ts';
-import { writeSigning } from '../consensus/model/signing.ts';
+import { writeSigningBytes } from '../consensus/model/signing.ts';
 import { SIGNATURE_BYTES } from '../consensus/model/layout.ts';
 import type { Ed25519 } from './ed25519.ts';
 
 /** The value of the signature field in plain Raft, which does not sign. */
-export const UNSIGNED: Signature = new Uint8Array(SIGNATURE_BYTES);
+export const EMPTY_SIGNATURE: Signature = new Uint8Array(SIGNATURE_BYTES);
 
 interface KeyOwner<Id extends NodeId | ClientId> {
   readonly self: Id;
@@ -28,38 +39,38 @@ interface KeyOwner<Id extends NodeId | ClientId> {
 export interface SignerOptions extends KeyOwner<NodeId> {
   /** G7: the key that signs Ready statements, if the node will vote with another key than its present one. */
   readonly readyKey?: Uint8Array;
-  readonly digest: Digest;
+  readonly digest: HashFunction;
 }
 
 export interface SignerDeps {
   /** Null in plain Raft, which does not sign. */
   readonly ed25519: Ed25519 | null;
   /** `encodeBody` of `wire/body.ts`. */
-  readonly encodeBody: (body: AnyBody) => Uint8Array;
+  readonly encodeBody: (body: DigestSignedBody) => Uint8Array;
   /** Called with each statement that was signed. */
   readonly onSigned?: ((signed: Signed) => void) | undefined;
 }
 
-export interface Signer {
+export interface NodeSigner {
   readonly sign: CoreDeps['sign'];
   readonly signBody: CoreDeps['signBody'];
   readonly signRefusal: (body: RefusalBody) => Refusal;
-  readonly signSuccession: (body: EpochProof) => Succession;
+  readonly signSuccession: (body: EpochProof) => SuccessionMessage;
 }
 
 /** Creates a node's signer. Ed25519 is deterministic, so equal statements get equal signatures. */
-export function makeSigner(options: SignerOptions, deps: SignerDeps): Signer {
+export function makeSigner(options: SignerOptions, deps: SignerDeps): NodeSigner {
   const { self, digest, secretKey, readyKey = secretKey } = options;
   const { ed25519, encodeBody, onSigned } = deps;
-  const sealed = statementSigner(options, ed25519);
+  const signWithMainKey = statementSigner(options, ed25519);
   const ready = statementSigner({ ...options, secretKey: readyKey }, ed25519);
   const sign = <S extends NodeStatement>(statement: S): Signed<S> => {
-    const signature = (statement.kind === 'ready' ? ready : sealed)(statement);
+    const signature = (statement.kind === 'ready' ? ready : signWithMainKey)(statement);
     const signed: Signed<S> = { signer: self, statement, signature };
     onSigned?.(signed);
     return signed;
   };
-  const signBody = <B extends AnyBody>(
+  const signBody = <B extends DigestSignedBody>(
     body: B,
   ): B & { readonly signed: Signed<BodyStatement> } => ({
     ...body,
@@ -85,10 +96,10 @@ function statementSigner(
   { self, secretKey, clusterId }: KeyOwner<NodeId | ClientId>,
   ed25519: Ed25519 | null,
 ): (statement: Statement) => Signature {
-  if (ed25519 === null) return () => UNSIGNED;
+  if (ed25519 === null) return () => EMPTY_SIGNATURE;
   return (statement) =>
-    Writer.passing(
-      (writer) => writeSigning(writer, clusterId, self, statement),
+    ByteWriter.withShared(
+      (writer) => writeSigningBytes(writer, clusterId, self, statement),
       (bytes) => ed25519.sign(bytes, secretKey),
     );
 }

@@ -2,7 +2,7 @@
 import type { Epoch, NodeId, Term } from '../consensus/model/ids.ts';
 import type { Verified } from '../consensus/model/verified.ts';
 
-export type Fault =
+export type VerificationFailure =
   /** A bad signature, quorum, chain or shape. The sender is faulty, so its link is closed (L2). */
   | { readonly type: 'invalid'; readonly reason: string }
   /** The message is of another epoch, so this keyring cannot verify it. */
@@ -18,27 +18,34 @@ export type Fault =
       readonly reason: string;
     };
 
-export type Verdict<T> = { readonly type: 'verified'; readonly value: Verified<T> } | Fault;
+export type VerificationResult<T> =
+  { readonly type: 'verified'; readonly value: Verified<T> } | VerificationFailure;
 
-export function invalid(reason: string): Fault {
+export function invalidFailure(reason: string): VerificationFailure {
   return { type: 'invalid', reason };
 }
 
-export function unknown(reason: string): Fault {
+export function unverifiableFailure(reason: string): VerificationFailure {
   return { type: 'unknown', reason };
 }
 
 /** The only function that creates a `Verified`. Only `crypto/` imports it. */
-export function verdict<T>(value: T, fault: Fault | null): Verdict<T> {
+export function toVerificationResult<T>(
+  value: T,
+  fault: VerificationFailure | null,
+): VerificationResult<T> {
   return fault ?? { type: 'verified', value: value as Verified<T> };
 }
 
 /** Plain Raft trusts every message from an authenticated link. */
-export function believed<T>(message: T): Verdict<T> {
-  return verdict(message, null);
+export function assumeVerified<T>(message: T): VerificationResult<T> {
+  return toVerificationResult(message, null);
 }
 
-export function firstFault<T>(items: readonly T[], check: (item: T) => Fault | null): Fault | null {
+export function firstFailure<T>(
+  items: readonly T[],
+  check: (item: T) => VerificationFailure | null,
+): VerificationFailure | null {
   for (const item of items) {
     const fault = check(item);
     if (fault !== null) return fault;

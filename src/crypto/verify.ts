@@ -3,31 +3,31 @@
  * gets a new `MessageVerifier`. `wire/` has already checked that bodies, queries and results match their signed
  * digests.
  */
-import type { Change } from '../consensus/model/change.ts';
+import type { ConfigurationChange } from '../consensus/model/change.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type {
   NodeReply,
   PeerMessage,
-  Read,
+  ReadRequest,
   ReadReply,
   Refusal,
 } from '../consensus/model/message.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
-import { checkChange, checkEpochProof } from './change.ts';
+import { checkConfigurationChange, checkEpochProof } from './change.ts';
 import { checkRequest } from './entries.ts';
-import { checkPeerMessage, checkReply, checkWord } from './messages.ts';
-import { Signatures } from './signatures.ts';
-import type { SignatureDeps, SignatureOptions } from './signatures.ts';
-import type { Verdict } from './verdict.ts';
-import { verdict } from './verdict.ts';
+import { checkPeerMessage, checkReply, checkSingleNodeReply } from './messages.ts';
+import { SignatureChecker } from './signatures.ts';
+import type { SignatureCheckerDeps, SignatureCheckerOptions } from './signatures.ts';
+import type { VerificationResult } from './verdict.ts';
+import { toVerificationResult } from './verdict.ts';
 
 /** Each method verifies its whole argument. Callers must not use any part of the argument before it is verified. */
-export class Verifier {
-  readonly signatures: Signatures;
+export class MessageVerifier {
+  readonly signatures: SignatureChecker;
 
-  constructor(options: SignatureOptions, deps: SignatureDeps) {
-    this.signatures = new Signatures(options, deps);
+  constructor(options: SignatureCheckerOptions, deps: SignatureCheckerDeps) {
+    this.signatures = new SignatureChecker(options, deps);
   }
 
   /** Signatures checked so far, excluding cache hits (M6). */
@@ -39,37 +39,40 @@ export class Verifier {
    * Verifies a message between nodes with everything in it. Its signer may be another node than its sender. `proven`:
    * see `Core.proven`.
    */
-  peerMessage(message: PeerMessage, proven: readonly Position[] = []): Verdict<PeerMessage> {
-    return verdict(message, checkPeerMessage(message, this.signatures, proven));
+  peerMessage(
+    message: PeerMessage,
+    proven: readonly Position[] = [],
+  ): VerificationResult<PeerMessage> {
+    return toVerificationResult(message, checkPeerMessage(message, this.signatures, proven));
   }
 
   /** C1, C2: verifies a client's request. */
-  request(request: ClientRequest): Verdict<ClientRequest> {
-    return verdict(request, checkRequest(request, this.signatures));
+  request(request: ClientRequest): VerificationResult<ClientRequest> {
+    return toVerificationResult(request, checkRequest(request, this.signatures));
   }
 
   /** C5: verifies a client's read. */
-  read(read: Read): Verdict<Read> {
-    return verdict(read, this.signatures.read(read));
+  read(read: ReadRequest): VerificationResult<ReadRequest> {
+    return toVerificationResult(read, this.signatures.read(read));
   }
 
   /** G3: verifies a configuration change that administrators ask for. */
-  change(change: Change): Verdict<Change> {
-    return verdict(change, checkChange(change, this.signatures));
+  change(change: ConfigurationChange): VerificationResult<ConfigurationChange> {
+    return toVerificationResult(change, checkConfigurationChange(change, this.signatures));
   }
 
   /** G5: verifies the proof of the next epoch. */
-  epoch(proof: EpochProof): Verdict<EpochProof> {
-    return verdict(proof, checkEpochProof(proof, this.signatures));
+  epoch(proof: EpochProof): VerificationResult<EpochProof> {
+    return toVerificationResult(proof, checkEpochProof(proof, this.signatures));
   }
 
   /** C3: verifies a voter's answer, which must be of this epoch. The client counts f+1 equal answers. */
-  reply(message: NodeReply): Verdict<NodeReply> {
-    return verdict(message, checkReply(message, this.signatures));
+  reply(message: NodeReply): VerificationResult<NodeReply> {
+    return toVerificationResult(message, checkReply(message, this.signatures));
   }
 
   /** C5: verifies a single node's answer. The node may also be joining or catching up. */
-  word(message: ReadReply | Refusal): Verdict<ReadReply | Refusal> {
-    return verdict(message, checkWord(message, this.signatures));
+  singleNodeReply(message: ReadReply | Refusal): VerificationResult<ReadReply | Refusal> {
+    return toVerificationResult(message, checkSingleNodeReply(message, this.signatures));
   }
 }

@@ -1,8 +1,8 @@
 /** Finds commands that cannot be encoded, so that a client can report them before it signs anything. */
 import { limits } from '../base/limits.ts';
-import type { Command, Compare, Operation } from './command.ts';
+import type { KeyValueCommand, TransactionCompare, KeyValueOperation } from './command.ts';
 import { COUNTER_MAX, COUNTER_MIN, EXPIRY_MS_MAX } from './value.ts';
-import type { Edition, Lasting } from './value.ts';
+import type { FormatVersion, ValueWithTtl } from './value.ts';
 
 export interface CommandProblem {
   readonly code: 'invalid-argument' | 'value-too-large' | 'no-expiry';
@@ -39,14 +39,17 @@ const NO_EXPIRY: CommandProblem = {
 const EXPIRES_AT_MS_MIN = 100_000_000_000;
 
 /** Returns an error if the time is too small to be in milliseconds, or null. */
-export function whyNotMilliseconds(expiresAtMs: number): string | null {
+export function expiryUnitProblem(expiresAtMs: number): string | null {
   return expiresAtMs < EXPIRES_AT_MS_MIN
     ? `expiresAtMs counts milliseconds since 1970, and ${expiresAtMs} is before 1974: if it counts seconds, multiply it by 1000; for a duration, use ttlMs`
     : null;
 }
 
 /** X1: validates the expiry of a put. */
-function expiryProblem({ ttlMs, expiresAtMs }: Lasting, edition: Edition): CommandProblem | null {
+function expiryProblem(
+  { ttlMs, expiresAtMs }: ValueWithTtl,
+  edition: FormatVersion,
+): CommandProblem | null {
   if (ttlMs === undefined && expiresAtMs === undefined) return null;
   if (ttlMs !== undefined && expiresAtMs !== undefined)
     return invalid('a value has either ttlMs or expiresAtMs');
@@ -58,12 +61,15 @@ function expiryProblem({ ttlMs, expiresAtMs }: Lasting, edition: Edition): Comma
     return invalid(
       `expiresAtMs is a whole number of milliseconds since 1970, such as Date.now() gives, and not ${expiresAtMs}`,
     );
-  const inSeconds = expiresAtMs === undefined ? null : whyNotMilliseconds(expiresAtMs);
+  const inSeconds = expiresAtMs === undefined ? null : expiryUnitProblem(expiresAtMs);
   if (inSeconds !== null) return invalid(inSeconds);
   return edition === 1 ? NO_EXPIRY : null;
 }
 
-function problemOf(item: Operation | Compare, edition: Edition): CommandProblem | null {
+function problemOf(
+  item: KeyValueOperation | TransactionCompare,
+  edition: FormatVersion,
+): CommandProblem | null {
   if (item.key.length === 0) return invalid('a key has at least one byte');
   const ofKey = keyProblem(item.key);
   if (ofKey !== null) return ofKey;
@@ -85,7 +91,7 @@ function problemOf(item: Operation | Compare, edition: Edition): CommandProblem 
   return { code: 'value-too-large', reason };
 }
 
-function sizeOf(item: Operation | Compare): number {
+function sizeOf(item: KeyValueOperation | TransactionCompare): number {
   const value = 'value' in item && typeof item.value !== 'bigint' ? item.value.length : 16;
   return item.key.length + value + 16;
 }
@@ -94,7 +100,10 @@ function sizeOf(item: Operation | Compare): number {
  * Returns null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason. `edition`
  * is the cluster's format version.
  */
-export function commandProblem(command: Command, edition: Edition = 2): CommandProblem | null {
+export function commandProblem(
+  command: KeyValueCommand,
+  edition: FormatVersion = 2,
+): CommandProblem | null {
   if (command.type === 'scan') {
     const { start, end, limit } = command;
     if (!isWhole(limit, 1, limits.scanLimitMax))
@@ -103,7 +112,7 @@ export function commandProblem(command: Command, edition: Edition = 2): CommandP
   }
   if (command.type !== 'transaction') return problemOf(command, edition);
   const { operationsPerTransactionMax: itemsMax } = limits;
-  const items: (Operation | Compare)[] = [];
+  const items: (KeyValueOperation | TransactionCompare)[] = [];
   for (const list of [command.compares, command.then, command.else]) {
     if (list.length > itemsMax)
       return invalid(

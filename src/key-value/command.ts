@@ -1,12 +1,12 @@
 /** Commands of the key-value machine and their encoding. Runs in a browser too. */
-import { decode, type Decoded } from '../base/binary.ts';
+import { decode, type DecodeResult } from '../base/binary.ts';
 import {
-  checked,
+  withCheck,
   constant,
   encode,
   flag,
   i64,
-  joined,
+  mergeStructs,
   list,
   oneOf,
   optional,
@@ -14,29 +14,35 @@ import {
   u32,
   union,
   type Codec,
-  type Members,
+  type UnionCodecs,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { bound, key, lastingValue, revision, value } from './value.ts';
-import type { Edition, Lasting, Revision, Value } from './value.ts';
+import {
+  rangeBoundCodec,
+  keyCodec,
+  valueWithTtlCodec,
+  revisionCodec,
+  valueCodec,
+} from './value.ts';
+import type { FormatVersion, ValueWithTtl, Revision, Value } from './value.ts';
 
-export interface Put extends Lasting {
+export interface PutCommand extends ValueWithTtl {
   readonly type: 'put';
   readonly key: Uint8Array;
 }
 
-export interface Get {
+export interface GetCommand {
   readonly type: 'get';
   readonly key: Uint8Array;
 }
 
-export interface Delete {
+export interface DeleteCommand {
   readonly type: 'delete';
   readonly key: Uint8Array;
 }
 
 /** Adds to a counter. A key that does not exist counts as 0. */
-export interface Increment {
+export interface IncrementCommand {
   readonly type: 'increment';
   readonly key: Uint8Array;
   readonly by: bigint;
@@ -46,7 +52,7 @@ export interface Increment {
  * Reads items in the order of their keys, from `start` (inclusive) to `end` (exclusive), or to the last key if `end` is
  * null. For a prefix use `prefixRange`. To continue, use the answer's `next` as `start`.
  */
-export interface Scan {
+export interface ScanCommand {
   readonly type: 'scan';
   readonly start: Uint8Array;
   readonly end: Uint8Array | null;
@@ -57,7 +63,7 @@ export interface Scan {
 /** `not-equal` is the opposite of `equal`. `less` and `greater` are false if the values have no order. */
 export type Relation = 'equal' | 'not-equal' | 'less' | 'greater';
 
-export type Compare =
+export type TransactionCompare =
   | {
       readonly type: 'value';
       readonly key: Uint8Array;
@@ -72,17 +78,17 @@ export type Compare =
     }
   | { readonly type: 'exists'; readonly key: Uint8Array; readonly exists: boolean };
 
-export type Operation = Put | Get | Delete | Increment;
+export type KeyValueOperation = PutCommand | GetCommand | DeleteCommand | IncrementCommand;
 
 /** Executes `then` if every compare holds, otherwise `else`. If one operation fails, none takes effect. */
-export interface Transaction {
+export interface TransactionCommand {
   readonly type: 'transaction';
-  readonly compares: readonly Compare[];
-  readonly then: readonly Operation[];
-  readonly else: readonly Operation[];
+  readonly compares: readonly TransactionCompare[];
+  readonly then: readonly KeyValueOperation[];
+  readonly else: readonly KeyValueOperation[];
 }
 
-export type Command = Operation | Scan | Transaction;
+export type KeyValueCommand = KeyValueOperation | ScanCommand | TransactionCommand;
 
 /** A code is never reused for another meaning. */
 export const COMMAND_CODE = {
@@ -96,22 +102,27 @@ export const COMMAND_CODE = {
 
 const relation = oneOf<Relation>(['equal', 'not-equal', 'less', 'greater'], 'relation');
 
-const compare: Codec<Compare> = union(
+const compare: Codec<TransactionCompare> = union(
   'type',
   { value: 1, revision: 2, exists: 3 },
   {
-    value: struct({ type: constant('value'), key, relation, value }),
-    revision: struct({ type: constant('revision'), key, relation, revision }),
-    exists: struct({ type: constant('exists'), key, exists: flag }),
+    value: struct({ type: constant('value'), key: keyCodec, relation, value: valueCodec }),
+    revision: struct({
+      type: constant('revision'),
+      key: keyCodec,
+      relation,
+      revision: revisionCodec,
+    }),
+    exists: struct({ type: constant('exists'), key: keyCodec, exists: flag }),
   },
   'no compare',
 );
 
-const OPERATIONS: Members<Operation, 'type', Edition> = {
-  put: joined(struct({ type: constant('put'), key }), lastingValue),
-  get: struct({ type: constant('get'), key }),
-  delete: struct({ type: constant('delete'), key }),
-  increment: struct({ type: constant('increment'), key, by: i64 }),
+const OPERATIONS: UnionCodecs<KeyValueOperation, 'type', FormatVersion> = {
+  put: mergeStructs(struct({ type: constant('put'), key: keyCodec }), valueWithTtlCodec),
+  get: struct({ type: constant('get'), key: keyCodec }),
+  delete: struct({ type: constant('delete'), key: keyCodec }),
+  increment: struct({ type: constant('increment'), key: keyCodec, by: i64 }),
 };
 
 function upToMax<T, C>(item: Codec<T, C>, what: string): Codec<readonly T[], C> {
@@ -120,13 +131,13 @@ function upToMax<T, C>(item: Codec<T, C>, what: string): Codec<readonly T[], C> 
 
 const operations = upToMax(union('type', COMMAND_CODE, OPERATIONS, 'no operation'), 'operations');
 
-const COMMANDS: Members<Command, 'type', Edition> = {
+const COMMANDS: UnionCodecs<KeyValueCommand, 'type', FormatVersion> = {
   ...OPERATIONS,
   scan: struct({
     type: constant('scan'),
-    start: bound,
-    end: optional(bound),
-    limit: checked(u32, (limit) =>
+    start: rangeBoundCodec,
+    end: optional(rangeBoundCodec),
+    limit: withCheck(u32, (limit) =>
       limit < 1 || limit > limits.scanLimitMax ? `a scan for ${limit} items` : null,
     ),
   }),
@@ -138,14 +149,22 @@ const COMMANDS: Members<Command, 'type', Edition> = {
   }),
 };
 
-const command: Codec<Command, Edition> = union('type', COMMAND_CODE, COMMANDS, 'no command');
+const command: Codec<KeyValueCommand, FormatVersion> = union(
+  'type',
+  COMMAND_CODE,
+  COMMANDS,
+  'no command',
+);
 
 /** Encodes a command for which `commandProblem` returns null. */
-export function encodeCommand(one: Command): Uint8Array {
+export function encodeCommand(one: KeyValueCommand): Uint8Array {
   return encode(command, one);
 }
 
 /** Decodes a command as views of `bytes`; never throws. */
-export function decodeCommand(bytes: Uint8Array, edition: Edition = 2): Decoded<Command> {
+export function decodeCommand(
+  bytes: Uint8Array,
+  edition: FormatVersion = 2,
+): DecodeResult<KeyValueCommand> {
   return decode(bytes, (reader) => command.read(reader, edition));
 }

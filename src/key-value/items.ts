@@ -1,33 +1,33 @@
 /** The encoding of items as records of the state, and the store through which commands read and change them. */
 import { decode } from '../base/binary.ts';
 import { toHex } from '../base/bytes.ts';
-import { joined, rest, struct, type Codec } from '../base/codec.ts';
+import { mergeStructs, restBytes, struct, type Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import type { Writer } from '../base/writer.ts';
+import type { ByteWriter } from '../base/writer.ts';
 import { DamagedState } from '../machine/raw.ts';
 import type { RawContext, RawQueryContext } from '../machine/raw.ts';
-import { COUNTER, EXPIRY_MS_MAX, expiring, revision } from './value.ts';
-import type { Expiring, Lasting, Revision } from './value.ts';
+import { COUNTER_FLAG, EXPIRY_MS_MAX, storedValueCodec, revisionCodec } from './value.ts';
+import type { ExpiringValue, ValueWithTtl, Revision } from './value.ts';
 
-interface Stored extends Expiring {
+interface ItemRecord extends ExpiringValue {
   readonly revision: Revision;
 }
 
-const item: Codec<Stored> = joined(
-  struct({ revision }),
-  expiring(rest(limits.valueBytesMax, 'value')),
+const item: Codec<ItemRecord> = mergeStructs(
+  struct({ revision: revisionCodec }),
+  storedValueCodec(restBytes(limits.valueBytesMax, 'value')),
 );
 
-export const ITEM = {
+export const itemRecordCodec = {
   /** Appends the record to `writer`, and returns a view of it. */
-  encode(writer: Writer, stored: Stored): Uint8Array {
+  encode(writer: ByteWriter, stored: ItemRecord): Uint8Array {
     const start = writer.length;
     item.write(writer, stored);
     return writer.since(start);
   },
 
   /** @throws DamagedState */
-  decode(key: Uint8Array, record: Uint8Array): Stored {
+  decode(key: Uint8Array, record: Uint8Array): ItemRecord {
     const decoded = decode(record, (reader) => item.read(reader, null));
     if (!decoded.ok) throw new DamagedState(`item ${toHex(key)}`, decoded.reason);
     return decoded.value;
@@ -40,41 +40,44 @@ const REVISION_BYTES = 12;
 /** X2: when a record expires; null for never. */
 export function expiryOf(key: Uint8Array, record: Uint8Array): number | null {
   // Fast path: most records never expire, and their first byte after the revision has no expiry bits.
-  if ((record[REVISION_BYTES] ?? 0) <= COUNTER) return null;
-  return ITEM.decode(key, record).expiresAtMs ?? null;
+  if ((record[REVISION_BYTES] ?? 0) <= COUNTER_FLAG) return null;
+  return itemRecordCodec.decode(key, record).expiresAtMs ?? null;
 }
 
 /** X1: returns null if the item does not exist or has expired. */
 export function getItem(
   { state, isPast }: Pick<RawQueryContext, 'state' | 'isPast'>,
   key: Uint8Array,
-): Stored | null {
+): ItemRecord | null {
   const record = state.get(key);
   if (record === null) return null;
-  const stored = ITEM.decode(key, record);
+  const stored = itemRecordCodec.decode(key, record);
   return isPast(stored.expiresAtMs ?? Infinity) ? null : stored;
 }
 
-export class Items {
+export class ItemStore {
   readonly #context: RawContext;
-  readonly #arena: Writer;
+  readonly #arena: ByteWriter;
 
   /** Records are encoded into `arena`. */
-  constructor(context: RawContext, arena: Writer) {
+  constructor(context: RawContext, arena: ByteWriter) {
     this.#context = context;
     this.#arena = arena;
   }
 
-  get(key: Uint8Array): Stored | null {
+  get(key: Uint8Array): ItemRecord | null {
     return getItem(this.#context, key);
   }
 
   /** X1: the expiry is computed from the log's time, not from a client's clock. */
-  put(key: Uint8Array, { value, expiresAtMs, ttlMs }: Lasting): Revision {
+  put(key: Uint8Array, { value, expiresAtMs, ttlMs }: ValueWithTtl): Revision {
     const { index, written: order, now, state } = this.#context;
     const made = { index, order };
     const endMs = ttlMs === undefined ? expiresAtMs : Math.min(now + ttlMs, EXPIRY_MS_MAX);
-    state.put(key, ITEM.encode(this.#arena, { value, expiresAtMs: endMs, revision: made }));
+    state.put(
+      key,
+      itemRecordCodec.encode(this.#arena, { value, expiresAtMs: endMs, revision: made }),
+    );
     return made;
   }
 

@@ -1,27 +1,33 @@
 /** The key-value service, as a state machine with its own encoding. */
 import { limits } from '../base/limits.ts';
-import { plainIn } from '../base/sealed-prefixes.ts';
-import { Writer } from '../base/writer.ts';
+import { findUnsealedValue } from '../base/sealed-prefixes.ts';
+import { ByteWriter } from '../base/writer.ts';
 import {
   encodeError,
   errorResult,
   type ErrorResult,
   type ResultCode,
 } from '../machine/error-result.ts';
-import { Exhausted } from '../machine/raw.ts';
+import { ReadBudgetExhausted } from '../machine/raw.ts';
 import type { KeyRange, RawContext, RawMachine, RawQueryContext } from '../machine/raw.ts';
-import { COMMAND_CODE, decodeCommand, type Command, type Get, type Scan } from './command.ts';
-import { expiryOf, getItem, ITEM, Items } from './items.ts';
-import { forbiddenIn, writtenBy } from './permission.ts';
 import {
-  bytesOfValue,
+  COMMAND_CODE,
+  decodeCommand,
+  type KeyValueCommand,
+  type GetCommand,
+  type ScanCommand,
+} from './command.ts';
+import { expiryOf, getItem, itemRecordCodec, ItemStore } from './items.ts';
+import { findForbiddenRange, valuesWrittenBy } from './permission.ts';
+import {
+  maxEncodedValueBytes,
   encodeResult,
-  result as resultLayout,
-  type Result,
+  resultCodec as resultLayout,
+  type KeyValueResult,
   type ScanResult,
 } from './result.ts';
-import { operate, sizeOf, transact } from './transaction.ts';
-import type { Edition, Item } from './value.ts';
+import { executeOperation, maxResultBytes, executeTransaction } from './transaction.ts';
+import type { FormatVersion, KeyValueItem } from './value.ts';
 
 /** Records and results share buffers of this size, because that needs fewer allocations. */
 const ARENA_BYTES = 65_536;
@@ -30,7 +36,7 @@ const COMMAND_BYTES = 2_048;
 
 /** What a command costs of the request's budget of operations, and of the entry's budget of reads. */
 function costOf(
-  command: Command,
+  command: KeyValueCommand,
   { scanReads }: RawQueryContext,
 ): { operations: number; reads: number } {
   switch (command.type) {
@@ -49,35 +55,35 @@ function costOf(
   }
 }
 
-type Answer = Result | Promise<Result>;
+type Answer = KeyValueResult | Promise<KeyValueResult>;
 
 /** Executes a command that only reads. Also used for local reads. */
-function read(command: Get | Scan, context: RawQueryContext): Answer {
+function read(command: GetCommand | ScanCommand, context: RawQueryContext): Answer {
   if (command.type === 'scan') return scan(command, context);
-  const result: Result = { type: 'get', found: getItem(context, command.key) };
-  const refusal = context.budget.refuses(sizeOf(result));
+  const result: KeyValueResult = { type: 'get', found: getItem(context, command.key) };
+  const refusal = context.budget.refuses(maxResultBytes(result));
   return refusal === null ? result : errorResult(refusal);
 }
 
-function run(command: Command, context: RawContext, arena: Writer): Answer {
+function run(command: KeyValueCommand, context: RawContext, arena: ByteWriter): Answer {
   const refusal = begin(command, context);
   if (refusal !== null) return errorResult(refusal);
-  const plain = plainIn(() => writtenBy(command), context.sealed);
+  const plain = findUnsealedValue(() => valuesWrittenBy(command), context.sealed);
   if (plain !== null) return errorResult('not-sealed');
   switch (command.type) {
     case 'get':
     case 'scan':
       return read(command, context);
     case 'transaction':
-      return transact(command, new Items(context, arena), context);
+      return executeTransaction(command, new ItemStore(context, arena), context);
     default:
-      return operate(command, new Items(context, arena));
+      return executeOperation(command, new ItemStore(context, arena));
   }
 }
 
 /** Checks the client's role, and charges the command to the budgets. Returns an error code, or null. */
-function begin(command: Command, context: RawQueryContext): ResultCode | null {
-  if (forbiddenIn(command, context.client.role) !== null) return 'forbidden';
+function begin(command: KeyValueCommand, context: RawQueryContext): ResultCode | null {
+  if (findForbiddenRange(command, context.client.role) !== null) return 'forbidden';
   const { operations, reads } = costOf(command, context);
   return context.budget.begin(operations, reads);
 }
@@ -87,10 +93,10 @@ class KeyValueMachine implements RawMachine {
   readonly name = 'key-value';
   /** X2: undefined in format version 1, in which nothing expires. */
   readonly expiryOf?: typeof expiryOf;
-  readonly #edition: Edition;
-  #arena = new Writer(0);
+  readonly #edition: FormatVersion;
+  #arena = new ByteWriter(0);
 
-  constructor(edition: Edition) {
+  constructor(edition: FormatVersion) {
     this.#edition = edition;
     if (edition > 1) this.expiryOf = expiryOf;
   }
@@ -99,7 +105,7 @@ class KeyValueMachine implements RawMachine {
     const command = decodeCommand(bytes, this.#edition);
     if (!command.ok) return encodeError('invalid-command');
     if (this.#arena.length + COMMAND_BYTES > ARENA_BYTES || this.#arena.length === 0)
-      this.#arena = new Writer(ARENA_BYTES);
+      this.#arena = new ByteWriter(ARENA_BYTES);
     return this.#encoded(run(command.value, context, this.#arena));
   }
 
@@ -124,12 +130,12 @@ class KeyValueMachine implements RawMachine {
   }
 }
 
-function isRead(command: Command): command is Get | Scan {
+function isRead(command: KeyValueCommand): command is GetCommand | ScanCommand {
   return command.type === 'get' || command.type === 'scan';
 }
 
 /** Clusters that earlier releases created use format version 1. */
-export function keyValueMachine(edition: Edition = 2): RawMachine {
+export function keyValueMachine(edition: FormatVersion = 2): RawMachine {
   return new KeyValueMachine(edition);
 }
 
@@ -141,24 +147,24 @@ const FRAME_BYTES = 8 + limits.keyBytesMax;
  * the answer, or when the entry's budget of reads is used up.
  */
 async function scan(
-  { start, end, limit }: Scan,
+  { start, end, limit }: ScanCommand,
   { state, budget, isPast }: RawQueryContext,
 ): Promise<ScanResult | ErrorResult> {
   const refusal = budget.refuses(FRAME_BYTES);
   if (refusal !== null) return errorResult(refusal);
-  const items: Item[] = [];
+  const items: KeyValueItem[] = [];
   const upTo = (next: Uint8Array | null): ScanResult => ({ type: 'scan', items, next });
-  let room = budget.room() - FRAME_BYTES;
+  let spaceLeft = budget.room() - FRAME_BYTES;
   try {
     for await (const [key, record] of state.scan(start, end)) {
-      const item: Item = { key, ...ITEM.decode(key, record) };
+      const item: KeyValueItem = { key, ...itemRecordCodec.decode(key, record) };
       if (isPast(item.expiresAtMs ?? Infinity)) continue;
-      room -= key.length + bytesOfValue(item);
-      if (items.length === limit || room < 0) return upTo(key);
+      spaceLeft -= key.length + maxEncodedValueBytes(item);
+      if (items.length === limit || spaceLeft < 0) return upTo(key);
       items.push(item);
     }
   } catch (error) {
-    if (error instanceof Exhausted) return upTo(error.next);
+    if (error instanceof ReadBudgetExhausted) return upTo(error.next);
     throw error;
   }
   return upTo(null);

@@ -2,14 +2,14 @@
  * P2: the keys that a command names, and whether its client may use them. Machines refuse commands by these rules, and
  * clients use them to explain a refusal.
  */
-import { isRole, mayAccess, onlyKey, type Touched } from '../base/role.ts';
-import type { Written } from '../base/sealed-prefixes.ts';
-import type { Command, Operation } from './command.ts';
+import { isRole, mayAccess, singleKeyRange, type AccessedRange } from '../base/role.ts';
+import type { WrittenValue } from '../base/sealed-prefixes.ts';
+import type { KeyValueCommand, KeyValueOperation } from './command.ts';
 
-const ANY_WRITE: Touched = { access: 'write', start: new Uint8Array(), end: null };
+const ANY_WRITE: AccessedRange = { access: 'write', start: new Uint8Array(), end: null };
 
 /** The first key range that the role does not permit; null if the client may execute the whole command. */
-export function forbiddenIn(command: Command, role: string): Touched | null {
+export function findForbiddenRange(command: KeyValueCommand, role: string): AccessedRange | null {
   if (role === 'writer' || role === 'admin') return null;
   // The first releases refused all transactions of the `reader` role, and nodes of all releases must return the same
   // result.
@@ -19,13 +19,13 @@ export function forbiddenIn(command: Command, role: string): Touched | null {
 }
 
 /** Both branches of a transaction count, whichever runs, because a client's rights must not depend on the data. */
-function touchedBy(command: Command): readonly Touched[] {
+function touchedBy(command: KeyValueCommand): readonly AccessedRange[] {
   switch (command.type) {
     case 'scan':
       return [{ access: 'read', start: command.start, end: command.end }];
     case 'transaction':
       return [
-        ...command.compares.map(({ key }) => ({ access: 'read', ...onlyKey(key) }) as const),
+        ...command.compares.map(({ key }) => ({ access: 'read', ...singleKeyRange(key) }) as const),
         ...command.then.map(touchedByOne),
         ...command.else.map(touchedByOne),
       ];
@@ -35,7 +35,7 @@ function touchedBy(command: Command): readonly Touched[] {
 }
 
 /** Q4: the values that a command may write, in either branch of a transaction. */
-export function writtenBy(command: Command): readonly Written[] {
+export function valuesWrittenBy(command: KeyValueCommand): readonly WrittenValue[] {
   switch (command.type) {
     case 'put':
       return [
@@ -44,12 +44,12 @@ export function writtenBy(command: Command): readonly Written[] {
     case 'increment':
       return [{ key: command.key, value: null }];
     case 'transaction':
-      return [...command.then, ...command.else].flatMap(writtenBy);
+      return [...command.then, ...command.else].flatMap(valuesWrittenBy);
     default:
       return [];
   }
 }
 
-function touchedByOne({ type, key }: Operation): Touched {
-  return { access: type === 'get' ? 'read' : 'write', ...onlyKey(key) };
+function touchedByOne({ type, key }: KeyValueOperation): AccessedRange {
+  return { access: type === 'get' ? 'read' : 'write', ...singleKeyRange(key) };
 }

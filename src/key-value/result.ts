@@ -1,23 +1,23 @@
 /** Results of commands and their encoding. Runs in a browser too. */
-import { decode, type Decoded } from '../base/binary.ts';
+import { decode, type DecodeResult } from '../base/binary.ts';
 import {
   constant,
   encode,
   flag,
   i64,
-  joined,
+  mergeStructs,
   list,
   optional,
   struct,
   union,
   type Codec,
-  type Members,
+  type UnionCodecs,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { ERROR_CODE, errorLayout, type ErrorResult } from '../machine/error-result.ts';
+import { ERROR_RESULT_TAG, errorResultCodec, type ErrorResult } from '../machine/error-result.ts';
 import { COMMAND_CODE } from './command.ts';
-import { bound, expiringValue, key, revision } from './value.ts';
-import type { Expiring, Item, Revision } from './value.ts';
+import { rangeBoundCodec, expiringValueCodec, keyCodec, revisionCodec } from './value.ts';
+import type { ExpiringValue, KeyValueItem, Revision } from './value.ts';
 
 export interface PutResult {
   readonly type: 'put';
@@ -26,7 +26,7 @@ export interface PutResult {
 
 export interface GetResult {
   readonly type: 'get';
-  readonly found: (Expiring & { readonly revision: Revision }) | null;
+  readonly found: (ExpiringValue & { readonly revision: Revision }) | null;
 }
 
 export interface DeleteResult {
@@ -42,7 +42,7 @@ export interface IncrementResult {
 
 export interface ScanResult {
   readonly type: 'scan';
-  readonly items: readonly Item[];
+  readonly items: readonly KeyValueItem[];
   /** The key to continue from; null at the end of the range. `items` may be empty before the end. */
   readonly next: Uint8Array | null;
 }
@@ -56,32 +56,35 @@ export interface TransactionResult {
   readonly results: readonly OperationResult[];
 }
 
-export type Result = OperationResult | ScanResult | TransactionResult | ErrorResult;
+export type KeyValueResult = OperationResult | ScanResult | TransactionResult | ErrorResult;
 
-const OPERATION_RESULTS: Members<OperationResult, 'type'> = {
-  put: struct({ type: constant('put'), revision }),
+const OPERATION_RESULTS: UnionCodecs<OperationResult, 'type'> = {
+  put: struct({ type: constant('put'), revision: revisionCodec }),
   get: struct({
     type: constant('get'),
-    found: optional(joined(struct({ revision }), expiringValue)),
+    found: optional(mergeStructs(struct({ revision: revisionCodec }), expiringValueCodec)),
   }),
   delete: struct({ type: constant('delete'), existed: flag }),
-  increment: struct({ type: constant('increment'), value: i64, revision }),
+  increment: struct({ type: constant('increment'), value: i64, revision: revisionCodec }),
 };
 
 /** A result has the code of its command. */
-const RESULT_CODE = { error: ERROR_CODE, ...COMMAND_CODE };
+const RESULT_CODE = { error: ERROR_RESULT_TAG, ...COMMAND_CODE };
 
-const RESULTS: Members<Result, 'type'> = {
+const RESULTS: UnionCodecs<KeyValueResult, 'type'> = {
   ...OPERATION_RESULTS,
-  error: errorLayout,
+  error: errorResultCodec,
   scan: struct({
     type: constant('scan'),
-    items: list(joined(struct({ key, revision }), expiringValue), {
-      min: 0,
-      max: limits.scanLimitMax,
-      what: 'items',
-    }),
-    next: optional(bound),
+    items: list(
+      mergeStructs(struct({ key: keyCodec, revision: revisionCodec }), expiringValueCodec),
+      {
+        min: 0,
+        max: limits.scanLimitMax,
+        what: 'items',
+      },
+    ),
+    next: optional(rangeBoundCodec),
   }),
   transaction: struct({
     type: constant('transaction'),
@@ -94,19 +97,19 @@ const RESULTS: Members<Result, 'type'> = {
   }),
 };
 
-export const result: Codec<Result> = union('type', RESULT_CODE, RESULTS, 'no result');
+export const resultCodec: Codec<KeyValueResult> = union('type', RESULT_CODE, RESULTS, 'no result');
 
-export function encodeResult(one: Result): Uint8Array {
-  return encode(result, one);
+export function encodeResult(one: KeyValueResult): Uint8Array {
+  return encode(resultCodec, one);
 }
 
 /** Decodes a result as views of `bytes`; never throws. */
-export function decodeResult(bytes: Uint8Array): Decoded<Result> {
-  return decode(bytes, (reader) => result.read(reader, null));
+export function decodeResult(bytes: Uint8Array): DecodeResult<KeyValueResult> {
+  return decode(bytes, (reader) => resultCodec.read(reader, null));
 }
 
 /** An upper bound for the size of a value and its revision in a result. */
-export function bytesOfValue({ value, expiresAtMs }: Expiring): number {
+export function maxEncodedValueBytes({ value, expiresAtMs }: ExpiringValue): number {
   const bytes = typeof value === 'bigint' ? 8 : value.length;
   return 19 + (expiresAtMs === undefined ? 0 : 8) + bytes;
 }

@@ -1,15 +1,20 @@
 /** Executes single operations, and transactions. */
 import { errorResult, type ErrorResult, type ResultCode } from '../machine/error-result.ts';
 import type { RawContext } from '../machine/raw.ts';
-import type { Compare, Operation, Relation, Transaction } from './command.ts';
-import type { Items } from './items.ts';
-import { bytesOfValue, type OperationResult, type TransactionResult } from './result.ts';
+import type {
+  TransactionCompare,
+  KeyValueOperation,
+  Relation,
+  TransactionCommand,
+} from './command.ts';
+import type { ItemStore } from './items.ts';
+import { maxEncodedValueBytes, type OperationResult, type TransactionResult } from './result.ts';
 import { compareRevisions, compareValues, COUNTER_MAX, COUNTER_MIN, NO_REVISION } from './value.ts';
-import type { Item } from './value.ts';
+import type { KeyValueItem } from './value.ts';
 
-export type Stored = Pick<Item, 'value' | 'revision'>;
+export type ValueWithRevision = Pick<KeyValueItem, 'value' | 'revision'>;
 
-function add(items: Items, key: Uint8Array, by: bigint): OperationResult | ErrorResult {
+function add(items: ItemStore, key: Uint8Array, by: bigint): OperationResult | ErrorResult {
   const { value: before, expiresAtMs } = items.get(key) ?? { value: 0n };
   if (typeof before !== 'bigint') return errorResult('not-a-counter');
   const value = before + by;
@@ -18,7 +23,10 @@ function add(items: Items, key: Uint8Array, by: bigint): OperationResult | Error
 }
 
 /** Executes an operation. If it returns an error, it has changed nothing. */
-export function operate(operation: Operation, items: Items): OperationResult | ErrorResult {
+export function executeOperation(
+  operation: KeyValueOperation,
+  items: ItemStore,
+): OperationResult | ErrorResult {
   const { key } = operation;
   switch (operation.type) {
     case 'put':
@@ -35,8 +43,8 @@ export function operate(operation: Operation, items: Items): OperationResult | E
   }
 }
 
-export function sizeOf(result: OperationResult | ErrorResult): number {
-  return result.type === 'get' && result.found !== null ? bytesOfValue(result.found) : 21;
+export function maxResultBytes(result: OperationResult | ErrorResult): number {
+  return result.type === 'get' && result.found !== null ? maxEncodedValueBytes(result.found) : 21;
 }
 
 /** `order` is null if the key does not exist, or if one value is bytes and the other a counter. */
@@ -54,7 +62,10 @@ function isRelated(relation: Relation, order: number | null): boolean {
 }
 
 /** `stored` is null if the compared key does not exist. */
-export function holds(compare: Compare, stored: Stored | null): boolean {
+export function evaluateCompare(
+  compare: TransactionCompare,
+  stored: ValueWithRevision | null,
+): boolean {
   switch (compare.type) {
     case 'exists':
       return (stored !== null) === compare.exists;
@@ -70,12 +81,14 @@ export function holds(compare: Compare, stored: Stored | null): boolean {
 }
 
 /** If an operation fails, the error names it, and nothing is changed. */
-export function transact(
-  transaction: Transaction,
-  items: Items,
+export function executeTransaction(
+  transaction: TransactionCommand,
+  items: ItemStore,
   context: RawContext,
 ): TransactionResult | ErrorResult {
-  const succeeded = transaction.compares.every((compare) => holds(compare, items.get(compare.key)));
+  const succeeded = transaction.compares.every((compare) =>
+    evaluateCompare(compare, items.get(compare.key)),
+  );
   const results: OperationResult[] = [];
   const fail = (code: ResultCode): ErrorResult => {
     context.undo();
@@ -83,9 +96,9 @@ export function transact(
   };
   let bytes = 6;
   for (const operation of succeeded ? transaction.then : transaction.else) {
-    const result = operate(operation, items);
+    const result = executeOperation(operation, items);
     if (result.type === 'error') return fail(result.code);
-    bytes += sizeOf(result);
+    bytes += maxResultBytes(result);
     const refusal = context.budget.refuses(bytes);
     if (refusal !== null) return fail(refusal);
     results.push(result);

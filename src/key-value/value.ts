@@ -1,7 +1,7 @@
 /** Keys, values and revisions, with their order and encoding. Runs in a browser too. */
 import { DecodeError } from '../base/binary.ts';
 import { compareBytes } from '../base/bytes.ts';
-import { bytes, checked, converted, struct, u32, u53, type Codec } from '../base/codec.ts';
+import { bytes, withCheck, mapCodec, struct, u32, u53, type Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 
 /** Bytes, or a signed 64-bit counter. Only counters can be incremented. */
@@ -21,20 +21,20 @@ export interface Revision {
  * Determines which commands the state machine executes. The genesis fixes it as `edition`, because all nodes must
  * execute the same commands. Earlier releases know only version 1, in which no value expires.
  */
-export type Edition = 1 | 2;
+export type FormatVersion = 1 | 2;
 
 /** X1: `expiresAtMs` is in milliseconds since 1970. Without it, the value never expires. */
-export interface Expiring {
+export interface ExpiringValue {
   readonly value: Value;
   readonly expiresAtMs?: number | undefined;
 }
 
 /** The value of a put. `ttlMs` is the time from the write until the value expires. */
-export interface Lasting extends Expiring {
+export interface ValueWithTtl extends ExpiringValue {
   readonly ttlMs?: number | undefined;
 }
 
-export interface Item extends Expiring {
+export interface KeyValueItem extends ExpiringValue {
   readonly key: Uint8Array;
   readonly revision: Revision;
 }
@@ -57,7 +57,7 @@ export function compareValues(a: Value, b: Value): number | null {
 }
 
 /** A key with a 16-bit length prefix. As the bound of a range, it may be empty. */
-export const bound: Codec<Uint8Array> = {
+export const rangeBoundCodec: Codec<Uint8Array> = {
   write: (writer, encoded) => writer.u16(encoded.length).raw(encoded),
   read: (reader) => {
     const length = reader.u16();
@@ -66,20 +66,20 @@ export const bound: Codec<Uint8Array> = {
   },
 };
 
-export const key: Codec<Uint8Array> = checked(bound, ({ length }) =>
+export const keyCodec: Codec<Uint8Array> = withCheck(rangeBoundCodec, ({ length }) =>
   length === 0 ? 'empty key' : null,
 );
 
 /** The lowest bit of the first byte: whether the value is a counter. */
-export const COUNTER = 1;
+export const COUNTER_FLAG = 1;
 /** The next bits of that byte: whether an expiry time or a TTL follows. */
 const EXPIRES = { never: 0, at: 2, after: 4 } as const;
 
 /** A value with an optional expiry time or TTL. `content` encodes values that are bytes. */
-function lasting(content: Codec<Uint8Array>): Codec<Lasting, Edition> {
+function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, FormatVersion> {
   return {
     write: (writer, { value: written, expiresAtMs, ttlMs }) => {
-      const kind = typeof written === 'bigint' ? COUNTER : 0;
+      const kind = typeof written === 'bigint' ? COUNTER_FLAG : 0;
       if (expiresAtMs !== undefined) writer.u8(EXPIRES.at | kind).u53(expiresAtMs);
       else if (ttlMs !== undefined) writer.u8(EXPIRES.after | kind).u53(ttlMs);
       else writer.u8(EXPIRES.never | kind);
@@ -87,23 +87,25 @@ function lasting(content: Codec<Uint8Array>): Codec<Lasting, Edition> {
     },
     read: (reader, edition) => {
       const code = reader.u8();
-      const expires = code & ~COUNTER;
+      const expires = code & ~COUNTER_FLAG;
       if (expires > (edition === 1 ? EXPIRES.never : EXPIRES.after))
         throw new DecodeError(`no kind of value: ${code}`);
       const ms = expires === EXPIRES.never ? 0 : reader.u53();
       if (ms > EXPIRY_MS_MAX) throw new DecodeError(`a value that expires too late: ${ms}`);
-      const read = (code & COUNTER) === 0 ? content.read(reader, null) : reader.i64();
+      const read = (code & COUNTER_FLAG) === 0 ? content.read(reader, null) : reader.i64();
       if (expires === EXPIRES.never) return { value: read };
       return expires === EXPIRES.at ? { value: read, expiresAtMs: ms } : { value: read, ttlMs: ms };
     },
   };
 }
 
-export const lastingValue: Codec<Lasting, Edition> = lasting(bytes(limits.valueBytesMax));
+export const valueWithTtlCodec: Codec<ValueWithTtl, FormatVersion> = valueWithTtl(
+  bytes(limits.valueBytesMax),
+);
 
 /** A stored value may have an expiry time, but no TTL. `content` encodes values that are bytes. */
-export function expiring(content: Codec<Uint8Array>): Codec<Expiring> {
-  const stored = lasting(content);
+export function storedValueCodec(content: Codec<Uint8Array>): Codec<ExpiringValue> {
+  const stored = valueWithTtl(content);
   return {
     write: stored.write,
     read: (reader) => {
@@ -114,13 +116,15 @@ export function expiring(content: Codec<Uint8Array>): Codec<Expiring> {
   };
 }
 
-export const expiringValue: Codec<Expiring> = expiring(bytes(limits.valueBytesMax));
+export const expiringValueCodec: Codec<ExpiringValue> = storedValueCodec(
+  bytes(limits.valueBytesMax),
+);
 
 /** A value without expiry, as in a compare. */
-export const value: Codec<Value> = converted<Value, Lasting, unknown>(
-  { write: lastingValue.write, read: (reader) => lastingValue.read(reader, 1) },
+export const valueCodec: Codec<Value> = mapCodec<Value, ValueWithTtl, unknown>(
+  { write: valueWithTtlCodec.write, read: (reader) => valueWithTtlCodec.read(reader, 1) },
   (alone) => ({ value: alone }),
   (read) => read.value,
 );
 
-export const revision: Codec<Revision> = struct({ index: u53, order: u32 });
+export const revisionCodec: Codec<Revision> = struct({ index: u53, order: u32 });

@@ -2,19 +2,19 @@
  * The store that a custom state machine sees. It enforces the limits (A3), and closes when the command ends. It
  * remembers an error that aborts the command, because the machine may catch that error.
  */
-import { hasHalfPair, prefixRange, utf8 } from '../base/bytes.ts';
+import { hasLoneSurrogate, prefixRange, utf8 } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { Bytes, Row, Store } from './api.ts';
 import type { ResultCode } from './error-result.ts';
-import { Exhausted, type RawQueryContext, type RawStore } from './raw.ts';
+import { ReadBudgetExhausted, type RawQueryContext, type RawStore } from './raw.ts';
 
 /** Writing this many bytes counts as a step. */
 const STEP_BYTES = 1_024;
 
 /** @throws TypeError, rather than asserting, because untyped JavaScript programs reach this code */
-export function toBytes(given: Bytes, what: string): Uint8Array {
+export function requireBytes(given: Bytes, what: string): Uint8Array {
   if (typeof given === 'string') {
-    if (hasHalfPair(given)) throw new TypeError(`${what} has half a surrogate pair`);
+    if (hasLoneSurrogate(given)) throw new TypeError(`${what} has half a surrogate pair`);
     return utf8(given);
   }
   // Unlike `instanceof`, this recognizes arrays of other realms.
@@ -23,7 +23,7 @@ export function toBytes(given: Bytes, what: string): Uint8Array {
 }
 
 function toKey(given: Bytes): Uint8Array {
-  const key = toBytes(given, 'a key');
+  const key = requireBytes(given, 'a key');
   if (key.length <= limits.keyBytesMax) return key;
   throw new RangeError(`a key of ${key.length} bytes, where ${limits.keyBytesMax} are allowed`);
 }
@@ -72,7 +72,7 @@ export class BoundedStore implements Store {
   }
 
   put(key: Bytes, value: Bytes): void {
-    const [at, bytes] = [toKey(key), toBytes(value, 'a value')];
+    const [at, bytes] = [toKey(key), requireBytes(value, 'a value')];
     if (bytes.length > limits.valueBytesMax)
       throw new RangeError(
         `a value of ${bytes.length} bytes, where ${limits.valueBytesMax} are allowed`,
@@ -134,7 +134,7 @@ export class BoundedStore implements Store {
       }
     } catch (error) {
       if (this.#isLate()) return;
-      if (error instanceof Exhausted) this.#stop('too-many-operations');
+      if (error instanceof ReadBudgetExhausted) this.#stop('too-many-operations');
       throw this.#excess === null ? this.#failed(error) : error;
     } finally {
       this.#reading--;

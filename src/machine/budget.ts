@@ -67,19 +67,19 @@ export class RequestBudget implements Budget {
     return true;
   }
 
-  #roomInRequest(): number {
+  #bytesLeftInRequest(): number {
     return this.#resultBytes - SMALL_RESULT_BYTES * (this.#unanswered - 1);
   }
 
   /** How many bytes the command's result may have. */
   room(): number {
-    return Math.min(this.#roomInRequest(), this.#entry.resultBytes);
+    return Math.min(this.#bytesLeftInRequest(), this.#entry.resultBytes);
   }
 
   /** Null if a result of this size fits, otherwise the error that replaces it. */
   refuses(resultBytes: number): ResultCode | null {
     if (resultBytes <= SMALL_RESULT_BYTES) return null;
-    if (resultBytes > this.#roomInRequest()) return 'result-too-large';
+    if (resultBytes > this.#bytesLeftInRequest()) return 'result-too-large';
     return resultBytes > this.#entry.resultBytes ? 'busy' : null;
   }
 

@@ -12,13 +12,20 @@
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { MachineDatabase } from './database.ts';
-import type { Execution } from './execution.ts';
-import { PROCESSES_HEAD, processesKey, processKey, requestKey, SLOT, slotKey } from './layout.ts';
-import type { ExecutedRequest, ProcessesHead, Slot } from './layout.ts';
+import type { EntryExecution } from './execution.ts';
+import {
+  PROCESS_SESSIONS_LAYOUT,
+  processSessionsKey,
+  processSessionKey,
+  sessionRequestKey,
+  SESSION_SLOT_LAYOUT,
+  sessionSlotKey,
+} from './layout.ts';
+import type { ExecutedRequest, ProcessSessionsHead, SessionSlot } from './layout.ts';
 import type { MachineRequest, RequestId } from './machine.ts';
-import type { Overlay } from './overlay.ts';
-import { Session } from './session.ts';
-import type { Judgement } from './session.ts';
+import type { WriteOverlay } from './overlay.ts';
+import { ClientSession } from './session.ts';
+import type { RequestClassification } from './session.ts';
 
 const NUMBER_MAX = (1n << 64n) - 1n;
 
@@ -28,7 +35,7 @@ type Numbered = Pick<MachineRequest, 'session' | 'first' | 'acknowledged' | 'com
  * Whether the request's numbers are valid. In the key's own session they must lie within the window above the
  * acknowledged number. In the session of a process they must only lie above it.
  */
-export function isSound({ session, first, acknowledged, commands }: Numbered): boolean {
+export function hasValidNumbers({ session, first, acknowledged, commands }: Numbered): boolean {
   if (commands.length < 1 || commands.length > limits.commandsPerRequestMax) return false;
   const last = first + BigInt(commands.length) - 1n;
   const isNear = last <= acknowledged + BigInt(limits.sessionWindow);
@@ -37,17 +44,17 @@ export function isSound({ session, first, acknowledged, commands }: Numbered): b
 
 export class ClientSessions {
   readonly #client: string;
-  readonly #own: Session;
-  readonly #processes: Map<string, Session>;
-  #head: ProcessesHead;
+  readonly #own: ClientSession;
+  readonly #processes: Map<string, ClientSession>;
+  #head: ProcessSessionsHead;
   /** How many requests the sessions of all processes remember. */
   #remembered: number;
 
   constructor(
     client: string,
-    own: Session,
-    processes: ReadonlyMap<string, Session> = new Map(),
-    head: ProcessesHead = { newest: 0n, forgotten: 0n },
+    own: ClientSession,
+    processes: ReadonlyMap<string, ClientSession> = new Map(),
+    head: ProcessSessionsHead = { newest: 0n, forgotten: 0n },
   ) {
     this.#client = client;
     this.#own = own;
@@ -79,26 +86,26 @@ export class ClientSessions {
     return this.#sessionOf(session)?.head.floor ?? 0n;
   }
 
-  #sessionOf(session: string | undefined): Session | undefined {
+  #sessionOf(session: string | undefined): ClientSession | undefined {
     return session === undefined ? this.#own : this.#processes.get(session);
   }
 
-  judge({ session, first, count, digest }: Omit<RequestId, 'client'>): Judgement {
-    const judgement = this.#sessionOf(session)?.judge(first, count, digest);
-    if (session === undefined || (judgement && judgement.type !== 'new'))
-      return judgement ?? { type: 'new' };
-    if (judgement === undefined && first <= this.#head.forgotten)
+  classify({ session, first, count, digest }: Omit<RequestId, 'client'>): RequestClassification {
+    const status = this.#sessionOf(session)?.classify(first, count, digest);
+    if (session === undefined || (status && status.type !== 'new'))
+      return status ?? { type: 'new' };
+    if (status === undefined && first <= this.#head.forgotten)
       return { type: 'void', code: 'too-old' };
     return first <= this.#head.newest ? { type: 'void', code: 'superseded' } : { type: 'new' };
   }
 
   /** Records a new request and its results. */
-  record({ session, acknowledged }: Numbered, slot: Slot, execution: Execution): void {
+  record({ session, acknowledged }: Numbered, slot: SessionSlot, execution: EntryExecution): void {
     const { state, sessions } = execution;
     const { request } = slot;
     const used = this.#sessionOf(session) ?? this.#begin(session as string, acknowledged, state);
     sessions.add(used);
-    state.put(keyOf(used, session, request), SLOT.encode(state.arena, slot));
+    state.put(keyOf(used, session, request), SESSION_SLOT_LAYOUT.encode(state.arena, slot));
     const passed = used.record(request, acknowledged);
     // In the key's own session, later requests overwrite the slots, so nothing has to be deleted.
     if (session === undefined)
@@ -109,21 +116,24 @@ export class ClientSessions {
     while (this.#remembered > limits.clientRequestsMax) this.#end(this.#leastUsed(), execution);
   }
 
-  #begin(id: string, acknowledged: bigint, state: Overlay): Session {
+  #begin(id: string, acknowledged: bigint, state: WriteOverlay): ClientSession {
     const { newest, forgotten } = this.#head;
-    const session = new Session(processKey(this.#client, id), { floor: forgotten, highest: 0n });
+    const session = new ClientSession(processSessionKey(this.#client, id), {
+      floor: forgotten,
+      highest: 0n,
+    });
     this.#processes.set(id, session);
     if (acknowledged > newest) this.#note({ newest: acknowledged, forgotten }, state);
     return session;
   }
 
-  #note(head: ProcessesHead, state: Overlay): void {
+  #note(head: ProcessSessionsHead, state: WriteOverlay): void {
     this.#head = head;
-    state.put(processesKey(this.#client), PROCESSES_HEAD.encode(state.arena, head));
+    state.put(processSessionsKey(this.#client), PROCESS_SESSIONS_LAYOUT.encode(state.arena, head));
   }
 
-  #forget({ key }: Session, requests: readonly ExecutedRequest[], state: Overlay): void {
-    for (const { last } of requests) state.delete(requestKey(key, last));
+  #forget({ key }: ClientSession, requests: readonly ExecutedRequest[], state: WriteOverlay): void {
+    for (const { last } of requests) state.delete(sessionRequestKey(key, last));
     this.#remembered -= requests.length;
   }
 
@@ -131,14 +141,14 @@ export class ClientSessions {
    * The session whose newest request has the lowest number. Unlike the order of access in memory, this is the same on
    * all nodes.
    */
-  #leastUsed(): readonly [string, Session] {
+  #leastUsed(): readonly [string, ClientSession] {
     return [...this.#processes].reduce((a, b) => {
       const order = a[1].head.highest - b[1].head.highest;
       return order < 0n || (order === 0n && a[0] < b[0]) ? a : b;
     });
   }
 
-  #end([id, session]: readonly [string, Session], { state, sessions }: Execution): void {
+  #end([id, session]: readonly [string, ClientSession], { state, sessions }: EntryExecution): void {
     const { newest, forgotten } = this.#head;
     const { highest } = session.head;
     this.#forget(session, session.executed, state);
@@ -162,15 +172,15 @@ export class ClientSessions {
     const key = keyOf(used, session, request);
     const record = state.getSync(key);
     if (record === undefined && session !== undefined) return null;
-    const slot = SLOT.decode(key, record);
+    const slot = SESSION_SLOT_LAYOUT.decode(key, record);
     return slot.request.digest === request.digest ? slot.results : null;
   }
 }
 
 function keyOf(
-  { key }: Session,
+  { key }: ClientSession,
   session: string | undefined,
   { last }: ExecutedRequest,
 ): Uint8Array {
-  return session === undefined ? slotKey(key, last) : requestKey(key, last);
+  return session === undefined ? sessionSlotKey(key, last) : sessionRequestKey(key, last);
 }

@@ -2,16 +2,16 @@
 import type { RequestBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
-import type { Execution } from './execution.ts';
-import { markIn, markKey, RECORDS } from './layout.ts';
-import type { Asker, KeyRange, RawContext, RawStore } from './raw.ts';
-import { Records } from './records.ts';
+import type { EntryExecution } from './execution.ts';
+import { parseMarkKey, markKey, STATE_RECORDS_RANGE } from './layout.ts';
+import type { RequestingClient, KeyRange, RawContext, RawStore } from './raw.ts';
+import { RecordStore } from './records.ts';
 
 /**
  * Opening a scan counts as this many reads. It waits for a thread, which takes as long as 16 reads, or 160 if all
  * threads are busy.
  */
-export const READS_OF_OPENING = 64;
+export const SCAN_OPEN_READS = 64;
 /** Searching this many of the entry's own writes takes as long as one read. */
 const WRITES_PER_READ = 64;
 
@@ -21,11 +21,11 @@ async function firstMark(
 ): Promise<Uint8Array | null> {
   const iterator = marks.iterator({
     gte: markKey(start),
-    lt: end === null ? RECORDS.gte : markKey(end),
+    lt: end === null ? STATE_RECORDS_RANGE.gte : markKey(end),
   });
   try {
     const [row] = await iterator.nextv(1);
-    return row === undefined ? null : markIn(row[0]);
+    return row === undefined ? null : parseMarkKey(row[0]);
   } finally {
     await iterator.close();
   }
@@ -33,22 +33,22 @@ async function firstMark(
 
 export class CommandContext implements RawContext {
   readonly state: RawStore;
-  readonly client: Asker;
+  readonly client: RequestingClient;
   readonly budget: RequestBudget;
   readonly findMark: RawContext['findMark'];
-  readonly #execution: Execution;
+  readonly #execution: EntryExecution;
   /** The number of writes to the state before this command. */
   #begin = 0;
 
   /** `marks` is the database with the marks. Pass it only for a query that this node answers alone. */
   constructor(
-    execution: Execution,
-    client: Asker,
+    execution: EntryExecution,
+    client: RequestingClient,
     budget: RequestBudget,
     marks: DatabaseReader | null = null,
   ) {
     this.findMark = marks && ((range) => firstMark(marks, range));
-    this.state = new Records(execution, budget);
+    this.state = new RecordStore(execution, budget);
     this.client = client;
     this.budget = budget;
     this.#execution = execution;
@@ -71,7 +71,7 @@ export class CommandContext implements RawContext {
   }
 
   get scanReads(): number {
-    return READS_OF_OPENING + Math.ceil(this.#execution.state.count / WRITES_PER_READ);
+    return SCAN_OPEN_READS + Math.ceil(this.#execution.state.count / WRITES_PER_READ);
   }
 
   get isPast(): RawContext['isPast'] {

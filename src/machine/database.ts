@@ -3,7 +3,7 @@
  * implement it.
  */
 
-export interface KeysBetween {
+export interface DatabaseKeyRange {
   readonly gte: Uint8Array;
   readonly lt: Uint8Array;
 }
@@ -20,15 +20,15 @@ interface ReadOptions {
 export interface DatabaseReader {
   getSync(key: Uint8Array, options?: ReadOptions): Uint8Array | undefined;
   /** Reads the state at the time of the call, and does not see later writes. */
-  iterator(range: KeysBetween & ReadOptions): DatabaseIterator;
+  iterator(range: DatabaseKeyRange & ReadOptions): DatabaseIterator;
 }
 
-export interface SnapshotSource extends DatabaseReader {
+export interface SnapshotDatabase extends DatabaseReader {
   /** D7: only for queries with a time limit, because writes may have to wait until the snapshot is closed. */
   snapshot(): DatabaseSnapshot;
 }
 
-export interface MachineDatabase extends SnapshotSource {
+export interface MachineDatabase extends SnapshotDatabase {
   open(): Promise<void>;
   close(): Promise<void>;
   /** Starts a batch, which is written completely or not at all. */

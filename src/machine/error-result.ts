@@ -1,8 +1,8 @@
 /** The result of a command that was refused or undone as a whole. Runs in a browser too. */
 import {
-  checked,
+  withCheck,
   constant,
-  converted,
+  mapCodec,
   encode,
   oneOf,
   struct,
@@ -58,22 +58,24 @@ export function errorResult(code: ResultCode, operation: number | null = null): 
 }
 
 /** The first byte of an error, in the results and answers of every machine. */
-export const ERROR_CODE = 0;
+export const ERROR_RESULT_TAG = 0;
 
 /** 0 for null, otherwise the operation's index plus 1. */
-const operation: Codec<number | null> = converted(
-  checked(u8, (place) => (place > limits.operationsPerTransactionMax ? 'no such operation' : null)),
+const operation: Codec<number | null> = mapCodec(
+  withCheck(u8, (position) =>
+    position > limits.operationsPerTransactionMax ? 'no such operation' : null,
+  ),
   (at) => (at === null ? 0 : at + 1),
-  (place) => (place === 0 ? null : place - 1),
+  (position) => (position === 0 ? null : position - 1),
 );
 
 /** The code of the error in a result or answer of any machine; null if it is no error. */
-export function errorCodeIn([kind, place = Infinity]: Uint8Array): ResultCode | null {
-  return kind === ERROR_CODE ? (RESULT_CODES[place] ?? null) : null;
+export function readErrorCode([kind, position = Infinity]: Uint8Array): ResultCode | null {
+  return kind === ERROR_RESULT_TAG ? (RESULT_CODES[position] ?? null) : null;
 }
 
 /** The fields after `ERROR_RESULT_TAG`. */
-export const errorLayout: Codec<ErrorResult> = struct({
+export const errorResultCodec: Codec<ErrorResult> = struct({
   type: constant('error'),
   code: oneOf(RESULT_CODES, 'error code'),
   operation,
@@ -81,8 +83,8 @@ export const errorLayout: Codec<ErrorResult> = struct({
 
 const error: Codec<ErrorResult> = union(
   'type',
-  { error: ERROR_CODE },
-  { error: errorLayout },
+  { error: ERROR_RESULT_TAG },
+  { error: errorResultCodec },
   'no error',
 );
 

@@ -5,17 +5,17 @@
 import { u53 } from '../base/codec.ts';
 import type { DatabaseReader } from './database.ts';
 import {
-  EXPIRED_KEY,
-  EXPIRIES,
-  expiryIn,
+  EXPIRY_BACKLOG_KEY,
+  EXPIRY_INDEX_RANGE,
+  parseExpiryKey,
   expiryKey,
   isItemKey,
   itemKey,
   keyOfItem,
   recordLayout,
 } from './layout.ts';
-import type { Write } from './merge.ts';
-import type { Overlay } from './overlay.ts';
+import type { PendingWrite } from './merge.ts';
+import type { WriteOverlay } from './overlay.ts';
 import type { RawMachine } from './raw.ts';
 
 /** How many expired records an entry deletes before its commands, and how many for each of its own writes after them. */
@@ -25,7 +25,7 @@ const DELETED_PER_WRITE = 2;
 const EXPIRED = recordLayout(u53, () => 'time of the last expiry');
 const NO_BYTES = new Uint8Array();
 
-export type ExpiryOf = NonNullable<RawMachine['expiryOf']>;
+export type ExpiryFunction = NonNullable<RawMachine['expiryOf']>;
 
 export interface ExpiryOptions {
   /** The timestamp of the entry. */
@@ -35,9 +35,9 @@ export interface ExpiryOptions {
 }
 
 /** Deletes expired records and updates the expiry index during one entry. */
-export class Expiry {
-  readonly #state: Overlay;
-  readonly #expiryOf: ExpiryOf;
+export class RecordExpirer {
+  readonly #state: WriteOverlay;
+  readonly #expiryOf: ExpiryFunction;
   readonly #nowMs: number;
   #nextMs: number;
   /** The number of writes before the entry's first command. */
@@ -45,11 +45,19 @@ export class Expiry {
   #hasDeleted = false;
 
   /** Null if no record of the machine can expire. */
-  static of(state: Overlay, { expiryOf }: RawMachine, options: ExpiryOptions): Expiry | null {
-    return expiryOf === undefined ? null : new Expiry(state, expiryOf, options);
+  static of(
+    state: WriteOverlay,
+    { expiryOf }: RawMachine,
+    options: ExpiryOptions,
+  ): RecordExpirer | null {
+    return expiryOf === undefined ? null : new RecordExpirer(state, expiryOf, options);
   }
 
-  private constructor(state: Overlay, expiryOf: ExpiryOf, { nowMs, nextMs }: ExpiryOptions) {
+  private constructor(
+    state: WriteOverlay,
+    expiryOf: ExpiryFunction,
+    { nowMs, nextMs }: ExpiryOptions,
+  ) {
     this.#state = state;
     this.#expiryOf = expiryOf;
     this.#nowMs = nowMs;
@@ -80,9 +88,10 @@ export class Expiry {
     const writes = this.#state.count - this.#first;
     this.#index();
     await this.#delete(DELETED_PER_WRITE * writes);
-    if (this.hasLeft) this.#state.put(EXPIRED_KEY, EXPIRED.encode(this.#state.arena, this.#nowMs));
-    else if (this.#hasDeleted && this.#state.getSync(EXPIRED_KEY) !== undefined)
-      this.#state.delete(EXPIRED_KEY);
+    if (this.hasLeft)
+      this.#state.put(EXPIRY_BACKLOG_KEY, EXPIRED.encode(this.#state.arena, this.#nowMs));
+    else if (this.#hasDeleted && this.#state.getSync(EXPIRY_BACKLOG_KEY) !== undefined)
+      this.#state.delete(EXPIRY_BACKLOG_KEY);
   }
 
   /** Skips reading the overwritten records if no record of the state can expire. */
@@ -90,7 +99,7 @@ export class Expiry {
     const state = this.#state;
     const endOf = (at: Uint8Array, record: Uint8Array | null): number | null =>
       record && this.#expiryOf(keyOfItem(at), record);
-    const expires = ({ key, value }: Write): boolean =>
+    const expires = ({ key, value }: PendingWrite): boolean =>
       isItemKey(key) && endOf(key, value) !== null;
     if (this.#nextMs === Infinity && !state.writesSince(this.#first).some(expires)) return;
     for (const { key, before, after } of [...state.changesSince(this.#first)]) {
@@ -106,7 +115,7 @@ export class Expiry {
 
   async #delete(most: number): Promise<void> {
     if (this.#nextMs > this.#nowMs) return;
-    const rows = this.#state.iterator(EXPIRIES);
+    const rows = this.#state.iterator(EXPIRY_INDEX_RANGE);
     const expired: Uint8Array[] = [];
     this.#nextMs = Infinity;
     try {
@@ -114,7 +123,7 @@ export class Expiry {
         const found = await rows.nextv(most + 1 - expired.length);
         if (found.length === 0) break;
         for (const [indexKey] of found) {
-          const [expiresAtMs] = expiryIn(indexKey);
+          const [expiresAtMs] = parseExpiryKey(indexKey);
           if (expiresAtMs <= this.#nowMs && expired.length < most) expired.push(indexKey);
           else {
             this.#nextMs = expiresAtMs;
@@ -126,7 +135,7 @@ export class Expiry {
       await rows.close();
     }
     for (const indexKey of expired) {
-      this.#state.delete(itemKey(expiryIn(indexKey)[1]));
+      this.#state.delete(itemKey(parseExpiryKey(indexKey)[1]));
       this.#state.delete(indexKey);
     }
     this.#hasDeleted ||= expired.length > 0;
@@ -137,7 +146,7 @@ export class Expiry {
 const HIDDEN_MS = 10_000;
 
 /** X3: decides which records have expired for a query. It uses the node's clock, or the log's time if that is ahead. */
-export class QueryTime {
+export class QueryClock {
   readonly #state: Pick<DatabaseReader, 'getSync'>;
   readonly #clockMs: number;
   /** Whether the query hid a record that may not have expired by the log's time. */
@@ -164,7 +173,7 @@ export class QueryTime {
    * time in the log.
    */
   #leftBehindMs(): number {
-    const record = this.#state.getSync(EXPIRED_KEY);
-    return record === undefined ? 0 : EXPIRED.decode(EXPIRED_KEY, record);
+    const record = this.#state.getSync(EXPIRY_BACKLOG_KEY);
+    return record === undefined ? 0 : EXPIRED.decode(EXPIRY_BACKLOG_KEY, record);
   }
 }

@@ -2,41 +2,41 @@
  * The encoding of commands, queries and results for custom state machines. Runs in a browser too. Codes below 7 belong
  * to the key-value service.
  */
-import { decode, DecodeError, type Decoded } from '../base/binary.ts';
+import { decode, DecodeError, type DecodeResult } from '../base/binary.ts';
 import { fromUtf8, utf8 } from '../base/bytes.ts';
 import {
   bytes,
   constant,
-  converted,
+  mapCodec,
   encode,
-  rest,
+  restBytes,
   struct,
   union,
   type Codec,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { Writer } from '../base/writer.ts';
-import { ERROR_CODE, errorLayout, type ErrorResult } from './error-result.ts';
-import type { Written } from './raw.ts';
+import { ByteWriter } from '../base/writer.ts';
+import { ERROR_RESULT_TAG, errorResultCodec, type ErrorResult } from './error-result.ts';
+import type { WriteFunction } from './raw.ts';
 
-export interface Framed {
+export interface FramedCommand {
   /** A query is either ordered in the log, or sent to a single node. */
   readonly type: 'command' | 'query';
   readonly body: Uint8Array;
 }
 
-const body = rest(limits.requestBytesMax, 'body');
+const body = restBytes(limits.requestBytesMax, 'body');
 
 /** The bytes that the encoding adds to an answer. */
-export const FRAME_BYTES = 1;
+export const FRAME_OVERHEAD_BYTES = 1;
 
 const FRAME_CODE = { command: 7, query: 8 } as const;
 
-export function isFramed([code]: Uint8Array): boolean {
+export function isFramedCommand([code]: Uint8Array): boolean {
   return code === FRAME_CODE.command || code === FRAME_CODE.query;
 }
 
-const framed: Codec<Framed> = union(
+const framed: Codec<FramedCommand> = union(
   'type',
   FRAME_CODE,
   {
@@ -46,12 +46,12 @@ const framed: Codec<Framed> = union(
   'no command of a machine',
 );
 
-export function encodeFramed(type: Framed['type'], content: Uint8Array): Uint8Array {
+export function encodeFramedCommand(type: FramedCommand['type'], content: Uint8Array): Uint8Array {
   return encode(framed, { type, body: content });
 }
 
 /** Decodes a command or query as a view of `encoded`; never throws. */
-export function decodeFramed(encoded: Uint8Array): Decoded<Framed> {
+export function decodeFramedCommand(encoded: Uint8Array): DecodeResult<FramedCommand> {
   return decode(encoded, (reader) => framed.read(reader, null));
 }
 
@@ -62,13 +62,13 @@ export type FramedResult =
   | ErrorResult;
 
 /** A text without a limit of its own, because the budget of the request limits it. */
-const words: Codec<string> = converted(bytes(limits.resultBytesMax), utf8, (read) => {
+const words: Codec<string> = mapCodec(bytes(limits.resultBytesMax), utf8, (read) => {
   const text = fromUtf8(read);
   if (text === null) throw new DecodeError('text is not UTF-8');
   return text;
 });
 
-const RESULT_CODE = { error: ERROR_CODE, answer: 7, rejected: 8 } as const;
+const RESULT_CODE = { error: ERROR_RESULT_TAG, answer: 7, rejected: 8 } as const;
 
 /** Whether a result is an answer or a rejection in this encoding. Errors have the same encoding for all machines. */
 export function isFramedResult([code]: Uint8Array): boolean {
@@ -79,9 +79,9 @@ const result: Codec<FramedResult> = union(
   'type',
   RESULT_CODE,
   {
-    answer: struct({ type: constant('answer'), bytes: rest(limits.resultBytesMax, 'answer') }),
+    answer: struct({ type: constant('answer'), bytes: restBytes(limits.resultBytesMax, 'answer') }),
     rejected: struct({ type: constant('rejected'), code: words, text: words }),
-    error: errorLayout,
+    error: errorResultCodec,
   },
   'no result of a machine',
 );
@@ -91,11 +91,11 @@ export function encodeFramedResult(one: FramedResult): Uint8Array {
 }
 
 /** Like `encodeFramedResult` for an answer whose bytes `write` writes. */
-export function encodeFramedAnswer(write: Written): Uint8Array {
-  return Writer.written((writer) => write(writer.u8(RESULT_CODE.answer)));
+export function encodeFramedAnswer(write: WriteFunction): Uint8Array {
+  return ByteWriter.toBytes((writer) => write(writer.u8(RESULT_CODE.answer)));
 }
 
 /** Decodes a result as a view of `encoded`; never throws. */
-export function decodeFramedResult(encoded: Uint8Array): Decoded<FramedResult> {
+export function decodeFramedResult(encoded: Uint8Array): DecodeResult<FramedResult> {
   return decode(encoded, (reader) => result.read(reader, null));
 }

@@ -6,14 +6,19 @@ import { limits } from '../base/limits.ts';
 import { isPlainRole } from '../base/role.ts';
 import { isError } from '../base/text.ts';
 import type { Bytes, Context, Machine, Rejected } from './api.ts';
-import { BoundedStore, toBytes } from './bounded-store.ts';
+import { BoundedStore, requireBytes } from './bounded-store.ts';
 import { encodeError, errorResult } from './error-result.ts';
-import { decodeFramed, encodeFramedResult, FRAME_BYTES, type FramedResult } from './frame.ts';
-import { QueryTimeout, withinLimit, type QueryLimit } from './query-limit.ts';
+import {
+  decodeFramedCommand,
+  encodeFramedResult,
+  FRAME_OVERHEAD_BYTES,
+  type FramedResult,
+} from './frame.ts';
+import { QueryTimeout, withQueryTimeout, type QueryTimeLimit } from './query-limit.ts';
 import type { RawContext, RawMachine, RawQueryContext } from './raw.ts';
 
 /** Reports errors to the node's log. Clients do not get these texts, because they may differ from node to node. */
-export type FaultReporter = (code: 'command-failed' | 'late-access', error: Error) => void;
+export type MachineErrorReporter = (code: 'command-failed' | 'late-access', error: Error) => void;
 
 type Answer = Bytes | void;
 
@@ -21,10 +26,10 @@ class FramedMachine implements RawMachine {
   readonly raw = true;
   readonly name: string;
   readonly #machine: Machine;
-  readonly #report: FaultReporter;
-  readonly #limit: QueryLimit | null;
+  readonly #report: MachineErrorReporter;
+  readonly #limit: QueryTimeLimit | null;
 
-  constructor(machine: Machine, report: FaultReporter, limit: QueryLimit | null) {
+  constructor(machine: Machine, report: MachineErrorReporter, limit: QueryTimeLimit | null) {
     this.#limit = limit;
     this.name = machine.name;
     this.#machine = machine;
@@ -32,7 +37,7 @@ class FramedMachine implements RawMachine {
   }
 
   async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
-    const decoded = decodeFramed(command);
+    const decoded = decodeFramedCommand(command);
     if (!decoded.ok) return encodeError('invalid-command');
     const { type, body } = decoded.value;
     if (type === 'query') return this.#ask(body, context, this.#limit);
@@ -60,7 +65,7 @@ class FramedMachine implements RawMachine {
   }
 
   async query(query: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
-    const decoded = decodeFramed(query);
+    const decoded = decodeFramedCommand(query);
     if (!decoded.ok || decoded.value.type !== 'query') return encodeError('invalid-query');
     // The executor already limits the time of a query that is not ordered in the log.
     return this.#ask(decoded.value.body, context, null);
@@ -69,7 +74,7 @@ class FramedMachine implements RawMachine {
   async #ask(
     body: Uint8Array,
     context: RawQueryContext,
-    limit: QueryLimit | null,
+    limit: QueryTimeLimit | null,
   ): Promise<Uint8Array> {
     const machine = this.#machine;
     if (machine.query === undefined) return encodeError('invalid-query');
@@ -79,7 +84,7 @@ class FramedMachine implements RawMachine {
       const asked = machine.query?.(new Uint8Array(body), reader, roomOf(context));
       if (limit === null) return asked;
       // A6: waiting for the disk does not count, or a node with a slow disk would store another result than its peers.
-      return withinLimit(Promise.resolve(asked), limit, () => !reader.isReading);
+      return withQueryTimeout(Promise.resolve(asked), limit, () => !reader.isReading);
     };
     const result = await this.#run(context, reader, answer);
     if (result.type === 'error' && result.code === 'forbidden')
@@ -101,7 +106,7 @@ class FramedMachine implements RawMachine {
     let bytes: Uint8Array = new Uint8Array();
     try {
       const answer = await work();
-      if (answer !== undefined) bytes = toBytes(answer, 'an answer');
+      if (answer !== undefined) bytes = requireBytes(answer, 'an answer');
     } catch (error) {
       failure = { error };
     }
@@ -137,14 +142,14 @@ class FramedMachine implements RawMachine {
 }
 
 function roomOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
-  return { room: Math.max(0, budget.room() - FRAME_BYTES) };
+  return { room: Math.max(0, budget.room() - FRAME_OVERHEAD_BYTES) };
 }
 
 /** `limit` applies to queries that are ordered in the log. If it is null, they may take any time. */
-export function framed(
+export function toRawMachine(
   machine: Machine,
-  report: FaultReporter,
-  limit: QueryLimit | null = null,
+  report: MachineErrorReporter,
+  limit: QueryTimeLimit | null = null,
 ): RawMachine {
   return new FramedMachine(machine, report, limit);
 }

@@ -1,5 +1,5 @@
 /** Queries of the applied state that the executor answers itself, whatever the state machine (C5 `local`). */
-import { decode, type Decoded } from '../base/binary.ts';
+import { decode, type DecodeResult } from '../base/binary.ts';
 import {
   bytes,
   constant,
@@ -13,7 +13,7 @@ import {
   type Codec,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { NODE_CODES } from '../base/node-codes.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
 
 export type HostQuery =
   /** The client's session, so that a new process knows where to continue its sequence numbers (C2). */
@@ -23,7 +23,7 @@ export type HostQuery =
   /** Queries of the machine, all answered from the same state. */
   | { readonly type: 'all'; readonly queries: readonly Uint8Array[] };
 
-export interface SessionResult {
+export interface SessionQueryResult {
   readonly type: 'session';
   /** The highest sequence number that an executed request has acknowledged; 0 before the first request. */
   readonly acknowledged: bigint;
@@ -31,7 +31,7 @@ export interface SessionResult {
   readonly executed: bigint;
 }
 
-export interface StateResult {
+export interface StateQueryResult {
   readonly type: 'state';
   readonly index: number;
   /** The hash of entry `index`, hexadecimal. */
@@ -40,28 +40,28 @@ export interface StateResult {
   readonly digest: string;
 }
 
-export interface AllResult {
+export interface BatchQueryResult {
   readonly type: 'all';
   /** In the order of the queries. */
   readonly results: readonly Uint8Array[];
 }
 
-export type HostResult = SessionResult | StateResult | AllResult;
+export type HostQueryResult = SessionQueryResult | StateQueryResult | BatchQueryResult;
 
 /**
  * B1: the command that requests a snapshot. It is not passed to the machine, and all nodes answer it with
  * `invalid-command`. If its client may make backups, they take a snapshot after its entry.
  */
-export const SNAPSHOT_COMMAND: Uint8Array = Uint8Array.of(NODE_CODES.snapshot);
+export const SNAPSHOT_COMMAND: Uint8Array = Uint8Array.of(NODE_OPCODES.snapshot);
 
 export function isSnapshotCommand(command: Uint8Array): boolean {
   return command.length === 1 && command[0] === SNAPSHOT_COMMAND[0];
 }
 
-export const HOST_QUERY_CODE: Pick<typeof NODE_CODES, HostQuery['type']> = {
-  session: NODE_CODES.session,
-  state: NODE_CODES.state,
-  all: NODE_CODES.all,
+export const HOST_QUERY_CODE: Pick<typeof NODE_OPCODES, HostQuery['type']> = {
+  session: NODE_OPCODES.session,
+  state: NODE_OPCODES.state,
+  all: NODE_OPCODES.all,
 };
 
 const COMMANDS = { min: 1, max: limits.commandsPerRequestMax, what: 'queries' };
@@ -80,7 +80,7 @@ const queries: Codec<HostQuery> = union(
   'no query',
 );
 
-const results: Codec<HostResult> = union(
+const results: Codec<HostQueryResult> = union(
   'type',
   HOST_QUERY_CODE,
   {
@@ -103,15 +103,15 @@ export function encodeHostQuery(query: HostQuery): Uint8Array {
 }
 
 /** Decodes a query as views of `encoded`; never throws. */
-export function decodeHostQuery(encoded: Uint8Array): Decoded<HostQuery> {
+export function decodeHostQuery(encoded: Uint8Array): DecodeResult<HostQuery> {
   return decode(encoded, (reader) => queries.read(reader, null));
 }
 
-export function encodeHostResult(result: HostResult): Uint8Array {
+export function encodeHostResult(result: HostQueryResult): Uint8Array {
   return encode(results, result);
 }
 
 /** Decodes an answer as views of `encoded`; never throws. */
-export function decodeHostResult(encoded: Uint8Array): Decoded<HostResult> {
+export function decodeHostResult(encoded: Uint8Array): DecodeResult<HostQueryResult> {
   return decode(encoded, (reader) => results.read(reader, null));
 }

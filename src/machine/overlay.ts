@@ -1,9 +1,14 @@
 /** The state while an entry is applied: the database, and the entry's writes on top of it. */
-import { byteText } from '../base/bytes.ts';
-import { Writer } from '../base/writer.ts';
-import type { DatabaseIterator, DatabaseReader, KeysBetween, MachineDatabase } from './database.ts';
-import { merge } from './merge.ts';
-import type { Write } from './merge.ts';
+import { toBinaryString } from '../base/bytes.ts';
+import { ByteWriter } from '../base/writer.ts';
+import type {
+  DatabaseIterator,
+  DatabaseReader,
+  DatabaseKeyRange,
+  MachineDatabase,
+} from './database.ts';
+import { mergeWithWrites } from './merge.ts';
+import type { PendingWrite } from './merge.ts';
 
 /** A change to a mark; see `RawStore.mark`. */
 interface Mark {
@@ -14,38 +19,38 @@ interface Mark {
 }
 
 /** `before` and `after` are null if the record does not exist. */
-export interface Change {
+export interface RecordChange {
   readonly key: Uint8Array;
   readonly before: Uint8Array | null;
   readonly after: Uint8Array | null;
 }
 
 /** Returns SHA-256 in hexadecimal. It is passed in, so that nodes can use a native implementation. */
-export type StateDigest = (bytes: Uint8Array) => string;
+export type StateDigestFunction = (bytes: Uint8Array) => string;
 
 const DIGEST_TAG = 'tangaroa state 1';
 const NO_BYTES = new Uint8Array();
 
 /** An entry's writes over the database below. Later entries read through it, as if this entry were already written. */
-export class Overlay implements DatabaseReader {
+export class WriteOverlay implements DatabaseReader {
   /** One buffer for all records of the entry, to save allocations. */
-  readonly arena: Writer;
+  readonly arena: ByteWriter;
   readonly index: number;
   #below: DatabaseReader;
-  readonly #writes: Write[] = [];
+  readonly #writes: PendingWrite[] = [];
   readonly #marks: Mark[] = [];
   /**
    * The newest write to each key, among the first `#indexed` writes. This index is only built when something is read,
    * so that puts stay cheap. Undefined if all writes to the key were undone.
    */
-  readonly #newest = new Map<string, Write | undefined>();
+  readonly #newest = new Map<string, PendingWrite | undefined>();
   #indexed = 0;
   /** For each indexed write, the write that it replaced. */
-  readonly #replaced: (Write | undefined)[] = [];
+  readonly #replaced: (PendingWrite | undefined)[] = [];
   /** The keys that `#newest` had at the last range query, sorted. */
   #sorted: readonly string[] = [];
 
-  constructor(below: DatabaseReader, index: number, arena: Writer) {
+  constructor(below: DatabaseReader, index: number, arena: ByteWriter) {
     this.#below = below;
     this.index = index;
     this.arena = arena;
@@ -68,7 +73,7 @@ export class Overlay implements DatabaseReader {
     this.#marks.push({ key, isSet, place: this.#writes.length });
   }
 
-  writesSince(count: number): readonly Write[] {
+  writesSince(count: number): readonly PendingWrite[] {
     return this.#writes.slice(count);
   }
 
@@ -76,16 +81,16 @@ export class Overlay implements DatabaseReader {
   undo(count: number): void {
     while ((this.#marks.at(-1)?.place ?? -1) >= count) this.#marks.pop();
     for (; this.#indexed > count; this.#indexed--) {
-      const { key } = this.#writes[this.#indexed - 1] as Write;
-      this.#newest.set(byteText(key), this.#replaced.pop());
+      const { key } = this.#writes[this.#indexed - 1] as PendingWrite;
+      this.#newest.set(toBinaryString(key), this.#replaced.pop());
     }
     this.#writes.length = count;
   }
 
-  #latest(): ReadonlyMap<string, Write | undefined> {
+  #latest(): ReadonlyMap<string, PendingWrite | undefined> {
     for (; this.#indexed < this.#writes.length; this.#indexed++) {
-      const write = this.#writes[this.#indexed] as Write;
-      const key = byteText(write.key);
+      const write = this.#writes[this.#indexed] as PendingWrite;
+      const key = toBinaryString(write.key);
       this.#replaced.push(this.#newest.get(key));
       this.#newest.set(key, write);
     }
@@ -93,12 +98,12 @@ export class Overlay implements DatabaseReader {
   }
 
   /** The changes by the writes from index `count` on: each key once, with its records before and after these writes. */
-  *changesSince(count: number): Generator<Change, void, undefined> {
+  *changesSince(count: number): Generator<RecordChange, void, undefined> {
     const newest = this.#latest();
     const seen = new Set<string>();
     for (let i = count; i < this.#writes.length; i++) {
-      const { key } = this.#writes[i] as Write;
-      const name = byteText(key);
+      const { key } = this.#writes[i] as PendingWrite;
+      const name = toBinaryString(key);
       if (seen.has(name)) continue;
       seen.add(name);
       const earlier = this.#replaced[i];
@@ -108,19 +113,19 @@ export class Overlay implements DatabaseReader {
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {
-    const write = this.#writes.length === 0 ? undefined : this.#latest().get(byteText(key));
+    const write = this.#writes.length === 0 ? undefined : this.#latest().get(toBinaryString(key));
     return write === undefined ? this.#below.getSync(key) : (write.value ?? undefined);
   }
 
   /** Omits deleted rows. A scan is charged for each row that it visits, so all nodes must visit the same ones. */
-  iterator(range: KeysBetween): DatabaseIterator {
+  iterator(range: DatabaseKeyRange): DatabaseIterator {
     const stored = this.#below.iterator(range);
     const writes = this.range(range);
     return {
       nextv: async (size) => {
         for (;;) {
           const next = await stored.nextv(size);
-          const rows = [...merge(next, writes)].flatMap(({ key, value }) =>
+          const rows = [...mergeWithWrites(next, writes)].flatMap(({ key, value }) =>
             value === null ? [] : [[key, value] as const],
           );
           if (rows.length > 0 || next.length === 0) return rows;
@@ -139,12 +144,12 @@ export class Overlay implements DatabaseReader {
   }
 
   /** The newest write to each key of a range, in descending order of the keys. */
-  range({ gte, lt }: KeysBetween): Write[] {
+  range({ gte, lt }: DatabaseKeyRange): PendingWrite[] {
     const newest = this.#latest();
     // An entry may scan after each write, so new keys are merged into those that are already sorted.
     if (this.#sorted.length < newest.size)
       this.#sorted = [...this.#sorted, ...[...newest.keys()].slice(this.#sorted.length)].sort();
-    const [first, end] = [byteText(gte), byteText(lt)];
+    const [first, end] = [toBinaryString(gte), toBinaryString(lt)];
     return this.#sorted
       .filter((key) => key >= first && key < end)
       .flatMap((key) => newest.get(key) ?? [])
@@ -152,8 +157,8 @@ export class Overlay implements DatabaseReader {
   }
 
   /** The running digest: H(previous digest ‖ index ‖ every write in order). */
-  digest(previous: string, digest: StateDigest): string {
-    return Writer.passing((writer) => {
+  digest(previous: string, digest: StateDigestFunction): string {
+    return ByteWriter.withShared((writer) => {
       writer.text(DIGEST_TAG).hex(previous).u53(this.index).u32(this.#writes.length);
       for (const { key, value } of this.#writes)
         if (value === null) writer.u8(0).bytes(key);

@@ -4,30 +4,30 @@ import type { RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
 import type { MachineDatabase } from './database.ts';
 import { encodeError } from './error-result.ts';
-import { Execution, QUERY } from './execution.ts';
-import { QueryTime } from './expiry.ts';
+import { EntryExecution, QUERY_EXECUTION_OPTIONS } from './execution.ts';
+import { QueryClock } from './expiry.ts';
 import { encodeHostResult } from './host-query.ts';
-import { QueryTimeout, type QueryLimit } from './query-limit.ts';
-import type { Asker, RawMachine } from './raw.ts';
-import { Snapshot } from './snapshot.ts';
+import { QueryTimeout, type QueryTimeLimit } from './query-limit.ts';
+import type { RequestingClient, RawMachine } from './raw.ts';
+import { QuerySnapshot } from './snapshot.ts';
 
-export interface QueriesDeps {
+export interface QueryRunnerDeps {
   readonly database: MachineDatabase;
   readonly machine: RawMachine;
   readonly wallMs: () => number;
-  readonly queryLimit: QueryLimit | undefined;
+  readonly queryLimit: QueryTimeLimit | undefined;
 }
 
 /** An encoded result, and how the expiry of records affected it (X3). */
-export interface Told {
+export interface QueryResult {
   readonly result: Uint8Array;
-  readonly time: Pick<QueryTime, 'hasHidden' | 'holdsMs'>;
+  readonly time: Pick<QueryClock, 'hasHidden' | 'holdsMs'>;
 }
 
-export class Queries {
-  readonly #deps: QueriesDeps;
+export class QueryRunner {
+  readonly #deps: QueryRunnerDeps;
 
-  constructor(deps: QueriesDeps) {
+  constructor(deps: QueryRunnerDeps) {
     this.#deps = deps;
   }
 
@@ -38,26 +38,33 @@ export class Queries {
    */
   async all(
     queries: readonly Uint8Array[],
-    client: Asker,
+    client: RequestingClient,
     budget: RequestBudget,
   ): Promise<Uint8Array> {
     const answers = await Promise.all(queries.map((query) => this.ask(query, client, budget)));
     // Expired records may have used up the reads of the other queries, too.
     const isStarved = budget.reads === 0 && answers.some(({ time }) => time.hasHidden);
     let bytes = 0;
-    const results = answers.map(({ result: told, time }) => {
-      const result = time.hasHidden || isStarved ? encodeError('expiring') : told;
+    const results = answers.map(({ result: encoded, time }) => {
+      const result = time.hasHidden || isStarved ? encodeError('expiring') : encoded;
       bytes += result.length + 4;
       return bytes > limits.resultBytesMax - 16 ? encodeError('result-too-large') : result;
     });
     return encodeHostResult({ type: 'all', results });
   }
 
-  async ask(query: Uint8Array, client: Asker, budget: RequestBudget): Promise<Told> {
+  async ask(
+    query: Uint8Array,
+    client: RequestingClient,
+    budget: RequestBudget,
+  ): Promise<QueryResult> {
     const { database, machine, wallMs, queryLimit } = this.#deps;
-    const snapshot = new Snapshot(database);
-    const time = new QueryTime(snapshot, wallMs());
-    const execution = new Execution(snapshot, { ...QUERY, isPast: time.isPast });
+    const snapshot = new QuerySnapshot(database);
+    const time = new QueryClock(snapshot, wallMs());
+    const execution = new EntryExecution(snapshot, {
+      ...QUERY_EXECUTION_OPTIONS,
+      isPast: time.isPast,
+    });
     const context = new CommandContext(execution, client, budget, snapshot);
     const answer = machine.query(query, context);
     if ('then' in answer) snapshot.take();

@@ -1,7 +1,7 @@
 /** A6: the time limit of a query. */
 import { limits } from '../base/limits.ts';
 
-export interface QueryLimit {
+export interface QueryTimeLimit {
   /** Runs `callback` every `intervalMs` until the returned function is called. */
   readonly every: (intervalMs: number, callback: () => void) => () => void;
   readonly onTimeout: (error: QueryTimeout) => void;
@@ -23,9 +23,9 @@ const TICKS = 10;
  *
  * @throws QueryTimeout
  */
-export function withinLimit<T>(
+export function withQueryTimeout<T>(
   answer: Promise<T>,
-  { every, onTimeout }: QueryLimit,
+  { every, onTimeout }: QueryTimeLimit,
   isCounted: () => boolean = () => true,
 ): Promise<T> {
   return new Promise((resolve, reject) => {

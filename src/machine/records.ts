@@ -1,21 +1,21 @@
 /** The records of a machine, as its commands see and change them. Their keys have a prefix in the database. */
-import { Writer } from '../base/writer.ts';
+import { ByteWriter } from '../base/writer.ts';
 import type { RequestBudget } from './budget.ts';
-import type { Execution } from './execution.ts';
-import { ITEM, itemKey, itemRange, keyOfItem, markKey } from './layout.ts';
-import { merge, type Row } from './merge.ts';
-import { Exhausted, type KeyRange, type RawStore, type Written } from './raw.ts';
-import { FIRST_ROWS } from './scans-ahead.ts';
+import type { EntryExecution } from './execution.ts';
+import { ITEM_KEY_PREFIX, itemKey, itemRange, keyOfItem, markKey } from './layout.ts';
+import { mergeWithWrites, type DatabaseRow } from './merge.ts';
+import { ReadBudgetExhausted, type KeyRange, type RawStore, type WriteFunction } from './raw.ts';
+import { PREFETCH_ROWS } from './scan-prefetcher.ts';
 
 /** The growth factor of a scan's batches. Each batch waits for a thread, so a long scan should need few of them. */
 const ROWS_GROWTH = 4;
 const ROWS_MAX = 1_024;
 
-export class Records implements RawStore {
-  readonly #execution: Execution;
+export class RecordStore implements RawStore {
+  readonly #execution: EntryExecution;
   readonly #budget: RequestBudget;
 
-  constructor(execution: Execution, budget: RequestBudget) {
+  constructor(execution: EntryExecution, budget: RequestBudget) {
     this.#execution = execution;
     this.#budget = budget;
   }
@@ -24,10 +24,10 @@ export class Records implements RawStore {
     return this.#execution.state.getSync(itemKey(key)) ?? null;
   }
 
-  find(key: Written): Uint8Array | null {
+  find(key: WriteFunction): Uint8Array | null {
     const { state } = this.#execution;
-    return Writer.passing(
-      (writer) => key(writer.u8(ITEM)),
+    return ByteWriter.withShared(
+      (writer) => key(writer.u8(ITEM_KEY_PREFIX)),
       (item) => state.getSync(item) ?? null,
     );
   }
@@ -38,11 +38,11 @@ export class Records implements RawStore {
     this.#execution.written++;
   }
 
-  write(key: Written, value: Written): void {
+  write(key: WriteFunction, value: WriteFunction): void {
     const { state } = this.#execution;
     const { arena } = state;
     const start = arena.length;
-    key(arena.u8(ITEM));
+    key(arena.u8(ITEM_KEY_PREFIX));
     const end = arena.length;
     const item = arena.since(start);
     value(arena);
@@ -59,19 +59,19 @@ export class Records implements RawStore {
     this.#execution.state.mark(markKey(key), isSet);
   }
 
-  scan(start: Uint8Array, end: Uint8Array | null): AsyncIterable<Row> {
+  scan(start: Uint8Array, end: Uint8Array | null): AsyncIterable<DatabaseRow> {
     return this.#rows({ start, end });
   }
 
-  async *#rows(range: KeyRange): AsyncGenerator<Row, void, undefined> {
+  async *#rows(range: KeyRange): AsyncGenerator<DatabaseRow, void, undefined> {
     const { state, scans, place } = this.#execution;
     const { iterator, first } = scans.take(range, place);
     try {
       const own = state.range(itemRange(range.start, range.end));
       let stored = await first;
-      for (let rows = FIRST_ROWS; ; stored = await iterator.nextv(rows)) {
-        for (const { key, value } of merge(stored, own)) {
-          if (!this.#budget.readOne()) throw new Exhausted(keyOfItem(key));
+      for (let rows = PREFETCH_ROWS; ; stored = await iterator.nextv(rows)) {
+        for (const { key, value } of mergeWithWrites(stored, own)) {
+          if (!this.#budget.readOne()) throw new ReadBudgetExhausted(keyOfItem(key));
           if (value !== null) yield [keyOfItem(key), value];
         }
         if (stored.length === 0) return;

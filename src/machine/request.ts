@@ -4,17 +4,17 @@
  */
 import { assert } from '../base/assert.ts';
 import { RequestBudget } from './budget.ts';
-import { isSound, type ClientSessions } from './client-sessions.ts';
+import { hasValidNumbers, type ClientSessions } from './client-sessions.ts';
 import { CommandContext } from './context.ts';
 import { encodeError, type ResultCode } from './error-result.ts';
-import type { Execution } from './execution.ts';
+import type { EntryExecution } from './execution.ts';
 import { isSnapshotCommand } from './host-query.ts';
 import type { ExecutedRequest } from './layout.ts';
-import type { MachineRequest, Outcome } from './machine.ts';
+import type { MachineRequest, RequestOutcome } from './machine.ts';
 import type { RawMachine } from './raw.ts';
 
 /** The results of a void request: a single error. */
-export function voidResults(code: ResultCode): readonly Uint8Array[] {
+export function voidRequestResults(code: ResultCode): readonly Uint8Array[] {
   return [encodeError(code)];
 }
 
@@ -22,8 +22,8 @@ export function voidResults(code: ResultCode): readonly Uint8Array[] {
 async function runAll(
   { commands, client, role }: MachineRequest,
   machine: RawMachine,
-  execution: Execution,
-): Promise<Pick<Outcome, 'work'> & { readonly results: readonly Uint8Array[] }> {
+  execution: EntryExecution,
+): Promise<Pick<RequestOutcome, 'work'> & { readonly results: readonly Uint8Array[] }> {
   const budget = new RequestBudget(execution.budget, commands.length);
   const context = new CommandContext(execution, { id: client, role }, budget);
   const results: Uint8Array[] = [];
@@ -54,21 +54,21 @@ export async function executeRequest(
   request: MachineRequest,
   sessions: ClientSessions,
   machine: RawMachine,
-  execution: Execution,
-): Promise<Outcome> {
+  execution: EntryExecution,
+): Promise<RequestOutcome> {
   const { client, session, first, digest, commands } = request;
-  const outcome = (index: number, results: Outcome['results'], work = 0): Outcome => {
+  const outcome = (index: number, results: RequestOutcome['results'], work = 0): RequestOutcome => {
     return { client, first, digest, index, results, floor: sessions.floorOf(session), work };
   };
-  if (!isSound(request)) return outcome(0, voidResults('invalid-request'));
-  const judgement = sessions.judge({ session, first, count: commands.length, digest });
-  if (judgement.type === 'void') return outcome(0, voidResults(judgement.code));
+  if (!hasValidNumbers(request)) return outcome(0, voidRequestResults('invalid-request'));
+  const status = sessions.classify({ session, first, count: commands.length, digest });
+  if (status.type === 'void') return outcome(0, voidRequestResults(status.code));
   const { state, budget } = execution;
-  if (judgement.type === 'repeat') {
-    const results = sessions.resultsOf(session, judgement.of, state);
+  if (status.type === 'repeat') {
+    const results = sessions.resultsOf(session, status.of, state);
     assert(results !== null, 'the slot of a remembered request holds its results');
     const bytes = results.reduce((sum, result) => sum + result.length, 0);
-    return outcome(judgement.of.index, budget.repeat(bytes) ? results : null);
+    return outcome(status.of.index, budget.repeat(bytes) ? results : null);
   }
   const { results, work } = await runAll(request, machine, execution);
   const last = first + BigInt(commands.length) - 1n;

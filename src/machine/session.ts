@@ -1,12 +1,12 @@
 /** One client session (C2): which sequence numbers above its floor are used, and by which requests. */
 import type { ExecutedRequest, SessionHead } from './layout.ts';
 
-export type Judgement =
+export type RequestClassification =
   | { readonly type: 'new' }
   | { readonly type: 'repeat'; readonly of: ExecutedRequest }
   | { readonly type: 'void'; readonly code: 'too-old' | 'sequence-reused' | 'superseded' };
 
-export class Session {
+export class ClientSession {
   /** The key of the session's head in the database. */
   readonly key: Uint8Array;
   #head: SessionHead;
@@ -21,17 +21,21 @@ export class Session {
   }
 
   /** Makes a session from its records, which may come in any order. */
-  static read(key: Uint8Array, head: SessionHead, slots: readonly ExecutedRequest[] = []): Session {
+  static read(
+    key: Uint8Array,
+    head: SessionHead,
+    slots: readonly ExecutedRequest[] = [],
+  ): ClientSession {
     const executed = slots.filter(({ last }) => last > head.floor);
-    return new Session(
+    return new ClientSession(
       key,
       head,
       executed.sort((a, b) => (a.last < b.last ? -1 : 1)),
     );
   }
 
-  copy(): Session {
-    return new Session(this.key, this.#head, this.#executed);
+  copy(): ClientSession {
+    return new ClientSession(this.key, this.#head, this.#executed);
   }
 
   get head(): SessionHead {
@@ -55,7 +59,7 @@ export class Session {
    * C2: classifies a request as new, duplicate or void. The floor is checked first, because the client needs no answer
    * to requests that it has acknowledged. A request must either repeat another one exactly, or share no number with it.
    */
-  judge(first: bigint, count: number, digest: string): Judgement {
+  classify(first: bigint, count: number, digest: string): RequestClassification {
     if (first <= this.#head.floor) return { type: 'void', code: 'too-old' };
     const used = this.#executed[this.#countBelow(first)];
     if (used === undefined || used.first >= first + BigInt(count)) return { type: 'new' };

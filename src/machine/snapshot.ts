@@ -3,17 +3,17 @@ import type {
   DatabaseIterator,
   DatabaseReader,
   DatabaseSnapshot,
-  KeysBetween,
-  SnapshotSource,
+  DatabaseKeyRange,
+  SnapshotDatabase,
 } from './database.ts';
-import { QueryTimeout, withinLimit, type QueryLimit } from './query-limit.ts';
+import { QueryTimeout, withQueryTimeout, type QueryTimeLimit } from './query-limit.ts';
 
-export class Snapshot implements DatabaseReader {
-  readonly #database: SnapshotSource;
+export class QuerySnapshot implements DatabaseReader {
+  readonly #database: SnapshotDatabase;
   #snapshot: DatabaseSnapshot | null = null;
   readonly #iterators: DatabaseIterator[] = [];
 
-  constructor(database: SnapshotSource) {
+  constructor(database: SnapshotDatabase) {
     this.#database = database;
   }
 
@@ -30,7 +30,7 @@ export class Snapshot implements DatabaseReader {
     return this.#database.getSync(key, { snapshot: this.#snapshot });
   }
 
-  iterator(range: KeysBetween): DatabaseIterator {
+  iterator(range: DatabaseKeyRange): DatabaseIterator {
     const snapshot = this.#snapshot;
     const iterator = this.#database.iterator(snapshot === null ? range : { ...range, snapshot });
     this.#iterators.push(iterator);
@@ -42,9 +42,9 @@ export class Snapshot implements DatabaseReader {
    *
    * @throws QueryTimeout
    */
-  async closeAfter<T>(answer: Promise<T>, limit: QueryLimit | undefined): Promise<T> {
+  async closeAfter<T>(answer: Promise<T>, limit: QueryTimeLimit | undefined): Promise<T> {
     try {
-      return await (limit === undefined ? answer : withinLimit(answer, limit));
+      return await (limit === undefined ? answer : withQueryTimeout(answer, limit));
     } catch (error) {
       // The query may have an open iterator, which would keep LevelDB from deleting its table files.
       if (error instanceof QueryTimeout)

@@ -5,15 +5,15 @@
 import { equalBytes } from '../base/bytes.ts';
 import { EntryBudget, RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
-import type { SnapshotSource } from './database.ts';
-import { Execution } from './execution.ts';
-import { APPLIED, APPLIED_KEY } from './layout.ts';
-import type { QueryLimit } from './query-limit.ts';
-import type { Asker, RawQueryContext } from './raw.ts';
-import { Snapshot } from './snapshot.ts';
+import type { SnapshotDatabase } from './database.ts';
+import { EntryExecution } from './execution.ts';
+import { APPLIED_LAYOUT, APPLIED_KEY } from './layout.ts';
+import type { QueryTimeLimit } from './query-limit.ts';
+import type { RequestingClient, RawQueryContext } from './raw.ts';
+import { QuerySnapshot } from './snapshot.ts';
 
 /** `moment` is the same object for all queries of the same state. */
-export type Ask<T> = (context: RawQueryContext, moment: object) => T | Promise<T>;
+export type StateQuery<T> = (context: RawQueryContext, moment: object) => T | Promise<T>;
 
 /** The state does not contain the requested entry. While the node installs a snapshot, it contains none (K6). */
 export class StateMissing extends Error {
@@ -24,21 +24,21 @@ const NO_POSITION = new Uint8Array();
 
 /** The objects through which queries read. Queries share them until one has to wait, and so takes the snapshot. */
 interface Access {
-  readonly snapshot: Snapshot;
-  readonly execution: Execution;
+  readonly snapshot: QuerySnapshot;
+  readonly execution: EntryExecution;
 }
 
 export class StateReader {
-  readonly #database: SnapshotSource;
-  readonly #client: Asker;
-  readonly #limit: QueryLimit | undefined;
+  readonly #database: SnapshotDatabase;
+  readonly #client: RequestingClient;
+  readonly #limit: QueryTimeLimit | undefined;
   /** The position record that was read last, and the index in it. */
   #position: Uint8Array = NO_POSITION;
   #index = -1;
   #access: Access;
 
   /** Without `limit`, a query may take any time (A6). */
-  constructor(database: SnapshotSource, client: Asker, limit?: QueryLimit) {
+  constructor(database: SnapshotDatabase, client: RequestingClient, limit?: QueryTimeLimit) {
     this.#limit = limit;
     this.#database = database;
     this.#client = client;
@@ -46,8 +46,8 @@ export class StateReader {
   }
 
   #newAccess(): Access {
-    const snapshot = new Snapshot(this.#database);
-    return { snapshot, execution: new Execution(snapshot) };
+    const snapshot = new QuerySnapshot(this.#database);
+    return { snapshot, execution: new EntryExecution(snapshot) };
   }
 
   /**
@@ -56,7 +56,7 @@ export class StateReader {
    *
    * @throws StateMissing, QueryTimeout
    */
-  ask<T>(query: Ask<T>, index: number): T | Promise<T> {
+  ask<T>(query: StateQuery<T>, index: number): T | Promise<T> {
     const access = this.#access;
     const { snapshot } = access;
     const position = this.#index < index ? this.#positionIn(snapshot, index) : this.#position;
@@ -76,7 +76,7 @@ export class StateReader {
     return this.#askSnapshot(query, index);
   }
 
-  #askSnapshot<T>(query: Ask<T>, index: number): Promise<T> {
+  #askSnapshot<T>(query: StateQuery<T>, index: number): Promise<T> {
     const access = this.#newAccess();
     const { snapshot } = access;
     snapshot.take();
@@ -87,10 +87,10 @@ export class StateReader {
     return snapshot.closeAfter(ask(), this.#limit);
   }
 
-  #positionIn(snapshot: Snapshot, index: number): Uint8Array {
+  #positionIn(snapshot: QuerySnapshot, index: number): Uint8Array {
     const position = snapshot.getSync(APPLIED_KEY) ?? NO_POSITION;
     if (!equalBytes(position, this.#position)) {
-      this.#index = position.length === 0 ? -1 : APPLIED.decode(APPLIED_KEY, position).index;
+      this.#index = position.length === 0 ? -1 : APPLIED_LAYOUT.decode(APPLIED_KEY, position).index;
       this.#position = position;
     }
     if (this.#index < index) throw new StateMissing(`the state does not contain entry ${index}`);

@@ -5,14 +5,14 @@
 import { compareBytes, startsWith, utf8 } from '../base/bytes.ts';
 import { bytes, flag, list, optional, struct, text, u53, type Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { onlyKey } from '../base/role.ts';
+import { singleKeyRange } from '../base/role.ts';
 import type { SpaceLimit, UsedSpace } from '../base/space-limit.ts';
 import type { RequestBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
 import { isItemKey, itemRange, keyOfItem, recordLayout, USAGE_KEY } from './layout.ts';
-import type { Overlay } from './overlay.ts';
-import { RECORD_BYTES, type RawMachine } from './raw.ts';
+import type { WriteOverlay } from './overlay.ts';
+import { RECORD_OVERHEAD_BYTES, type RawMachine } from './raw.ts';
 
 /** How many older records an entry counts for a new limit, in addition to two for each of its own writes. */
 const COUNTED_ROWS = 1_024;
@@ -34,7 +34,7 @@ const layout: Codec<Sums> = struct<Sums>({
 const SUMS = recordLayout(layout, () => 'sums of the space under prefixes');
 
 /** The stored sums, for reports. */
-export function usedSpaceIn(database: DatabaseReader): readonly UsedSpace[] {
+export function readUsedSpace(database: DatabaseReader): readonly UsedSpace[] {
   const record = database.getSync(USAGE_KEY);
   return record === undefined ? [] : SUMS.decode(USAGE_KEY, record).prefixes;
 }
@@ -43,14 +43,14 @@ export function usedSpaceIn(database: DatabaseReader): readonly UsedSpace[] {
 const UNBOUNDED: Pick<RequestBudget, 'begin'> = { begin: () => null };
 
 /** The key under which a record counts, and its size. Null for a record that does not count. */
-export type SizeOf = NonNullable<RawMachine['sizeOf']>;
+export type RecordSizeFunction = NonNullable<RawMachine['sizeOf']>;
 
-const usualSize: SizeOf = (key, record) => ({
+const usualSize: RecordSizeFunction = (key, record) => ({
   key,
-  bytes: key.length + record.length + RECORD_BYTES,
+  bytes: key.length + record.length + RECORD_OVERHEAD_BYTES,
 });
 
-interface Limited {
+interface PrefixUsage {
   readonly prefix: string;
   readonly start: Uint8Array;
   readonly bytes: number;
@@ -59,24 +59,28 @@ interface Limited {
 }
 
 /** The used space while one entry is executed. */
-export class Usage {
-  readonly #state: Overlay;
-  readonly #sizeOf: SizeOf;
+export class SpaceAccounting {
+  readonly #state: WriteOverlay;
+  readonly #sizeOf: RecordSizeFunction;
   readonly #expiryOf: RawMachine['expiryOf'];
-  readonly #limits: readonly Limited[];
+  readonly #limits: readonly PrefixUsage[];
   #next: Uint8Array | null;
   #hasChanged: boolean;
 
   /** Returns null if there are no limits. */
-  static of(state: Overlay, wanted: readonly SpaceLimit[], machine: RawMachine): Usage | null {
+  static of(
+    state: WriteOverlay,
+    wanted: readonly SpaceLimit[],
+    machine: RawMachine,
+  ): SpaceAccounting | null {
     const record = state.getSync(USAGE_KEY);
-    if (wanted.length > 0) return new Usage(state, wanted, machine, record);
+    if (wanted.length > 0) return new SpaceAccounting(state, wanted, machine, record);
     if (record !== undefined) state.delete(USAGE_KEY);
     return null;
   }
 
   private constructor(
-    state: Overlay,
+    state: WriteOverlay,
     wanted: readonly SpaceLimit[],
     { sizeOf = usualSize, expiryOf }: RawMachine,
     record: Uint8Array | undefined,
@@ -169,7 +173,7 @@ export class Usage {
     }
     const isDone = left > 0;
     // The lowest possible key after the last one.
-    this.#next = isDone || last === null ? null : onlyKey(keyOfItem(last)).end;
+    this.#next = isDone || last === null ? null : singleKeyRange(keyOfItem(last)).end;
     for (const [i, limit] of this.#limits.entries())
       if (!limit.isCounted) {
         limit.used += sums[i] as number;

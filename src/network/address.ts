@@ -1,6 +1,6 @@
 /** Addresses (`host:port`), and the reasons why a node cannot listen on one. */
 import { isIPv6 } from 'node:net';
-import { messageOf } from '../base/text.ts';
+import { errorText } from '../base/text.ts';
 
 export interface Address {
   /** A host name, or an IPv4 or IPv6 address without brackets. */
@@ -26,14 +26,14 @@ export function formatAddress(address: Address): string {
 }
 
 /** The source that rate limits apply to (L2): a single IPv4 address, or an IPv6 /64, because a /64 has one owner. */
-export function originOf(remoteAddress = 'unknown'): string {
+export function sourceAddressOf(remoteAddress = 'unknown'): string {
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/iu, '').replace(/%.*$/u, '');
   if (!address.includes(':')) return address;
-  return `${groupsOf(address).slice(0, 4).join(':')}::/64`;
+  return `${ipv6Groups(address).slice(0, 4).join(':')}::/64`;
 }
 
 /** The eight groups of an IPv6 address, including the zeros that its usual notation omits. */
-export function groupsOf(address: string): readonly string[] {
+export function ipv6Groups(address: string): readonly string[] {
   const [left = [], right = []] = address
     .split('::')
     .map((groups) => groups.split(':').filter((group) => group !== ''));
@@ -42,7 +42,7 @@ export function groupsOf(address: string): readonly string[] {
 }
 
 /** The IPv4 /24 or IPv6 /48 that contains a source. Its addresses often have one owner. */
-export function networkOf(origin: string): string {
+export function subnetOf(origin: string): string {
   return origin.endsWith('::/64')
     ? `${origin.split(':').slice(0, 3).join(':')}::/48`
     : origin.replace(/^(\d+\.\d+\.\d+)\.\d+$/u, '$1.0/24');
@@ -74,7 +74,7 @@ export class ListenError extends Error {
 }
 
 /** Converts an error of the operating system to a ListenError. */
-export function listenError(address: string, cause: NodeJS.ErrnoException): ListenError {
+export function toListenError(address: string, cause: NodeJS.ErrnoException): ListenError {
   const [code, message] = describe(address, cause);
   return new ListenError(code, address, message, cause);
 }
@@ -92,6 +92,6 @@ function describe(address: string, cause: NodeJS.ErrnoException): [ListenErrorCo
     case 'EAI_AGAIN':
       return ['address-not-available', `the host name of ${address} cannot be resolved`];
     default:
-      return ['listen-failed', `cannot listen on ${address}: ${messageOf(cause)}`];
+      return ['listen-failed', `cannot listen on ${address}: ${errorText(cause)}`];
   }
 }

@@ -8,16 +8,16 @@
  * used up its quota.
  */
 import { limits } from '../base/limits.ts';
-import { networkOf } from './address.ts';
+import { subnetOf } from './address.ts';
 
 /** The fraction of each charge that expires per second. */
-const EXPIRING = 1 / 8;
+const DECAY_PER_SECOND = 1 / 8;
 /** Charges below this amount are deleted. */
 const NEGLIGIBLE = 0.01;
 
-export class Admission {
-  readonly #ofOthers = new SharedAllowance();
-  readonly #ofKnown = new SharedAllowance();
+export class ConnectionAdmission {
+  readonly #unknownQuota = new SharedQuota();
+  readonly #knownQuota = new SharedQuota();
   /** Addresses that have authenticated before, the most recent last. */
   readonly #known = new Set<string>();
   /** The extra attempts that the addresses of disconnected peers have used in this second. */
@@ -27,14 +27,14 @@ export class Admission {
    * Admits or refuses a connection. Returns null if it is refused, otherwise a function to call once the other end has
    * authenticated.
    */
-  arrive(address: string, isPeerMissing: () => boolean): (() => void) | null {
-    const allowance = this.#known.has(address) ? this.#ofKnown : this.#ofOthers;
-    if (allowance.take(address))
+  admit(address: string, isPeerMissing: () => boolean): (() => void) | null {
+    const quota = this.#known.has(address) ? this.#knownQuota : this.#unknownQuota;
+    if (quota.take(address))
       return () => {
-        allowance.refund(address);
+        quota.refund(address);
         this.#remember(address);
       };
-    if (this.#triesForPeers >= limits.strangersMax || !isPeerMissing()) return null;
+    if (this.#triesForPeers >= limits.unauthenticatedMax || !isPeerMissing()) return null;
     this.#triesForPeers++;
     return () => this.#remember(address);
   }
@@ -42,8 +42,8 @@ export class Admission {
   /** Called once a second. */
   expire(): void {
     this.#triesForPeers = 0;
-    this.#ofOthers.expire();
-    this.#ofKnown.expire();
+    this.#unknownQuota.expire();
+    this.#knownQuota.expire();
   }
 
   #remember(address: string): void {
@@ -64,13 +64,13 @@ interface Charge {
  * subnet must stay below the unused quota. So a flooding address gets a third, a flooding subnet half, and two subnets
  * two thirds. Some quota always remains for a new address.
  */
-class SharedAllowance {
+class SharedQuota {
   readonly #charges = new Map<string, Charge>();
 
   /** Returns false if the address has to wait. */
   take(address: string): boolean {
-    const charge = this.#charges.get(address) ?? { network: networkOf(address), amount: 0 };
-    let left: number = limits.strangersMax;
+    const charge = this.#charges.get(address) ?? { network: subnetOf(address), amount: 0 };
+    let left: number = limits.unauthenticatedMax;
     let ofNetwork = 0;
     for (const { network, amount } of this.#charges.values()) {
       left -= amount;
@@ -89,7 +89,7 @@ class SharedAllowance {
 
   expire(): void {
     for (const [address, charge] of this.#charges) {
-      charge.amount *= 1 - EXPIRING;
+      charge.amount *= 1 - DECAY_PER_SECOND;
       if (charge.amount < NEGLIGIBLE) this.#charges.delete(address);
     }
   }

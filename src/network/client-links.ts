@@ -1,17 +1,17 @@
 /** The links of clients. A client may have several. At the limit, a new link replaces an old one (L2). */
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
-import { printable } from '../crypto/handshake.ts';
+import { toPrintableAscii } from '../crypto/handshake.ts';
 import type { Log } from '../replica/ports.ts';
-import { CLOSE } from './connection.ts';
-import type { Connection, ConnectionHandlers, Watch } from './connection.ts';
+import { CLOSE_CODES } from './connection.ts';
+import type { Connection, ConnectionHandlers, KeepaliveOptions } from './connection.ts';
 
-export interface ClientHandlers extends Pick<ConnectionHandlers, 'frame' | 'heard'> {
+export interface ClientLinkHandlers extends Pick<ConnectionHandlers, 'frame' | 'heard'> {
   /** Called when the client's last connection has ended. */
   readonly disconnected: () => void;
 }
 
-const WATCH: Watch = { pingIntervalMs: 10_000, silenceMs: 30_000 };
+const KEEPALIVE: KeepaliveOptions = { pingIntervalMs: 10_000, silenceMs: 30_000 };
 
 export class ClientLinks {
   readonly #log: Log;
@@ -28,11 +28,11 @@ export class ClientLinks {
     return this.#clients.has(client);
   }
 
-  add(client: ClientId, connection: Connection, handlers: ClientHandlers): void {
+  add(client: ClientId, connection: Connection, handlers: ClientLinkHandlers): void {
     const connections = this.#clients.get(client) ?? new Set();
-    if (connections.size >= limits.connectionsPerClientMax) endSilent(connections);
+    if (connections.size >= limits.connectionsPerClientMax) evictLongestIdle(connections);
     else if (this.connections >= limits.clientConnectionsMax)
-      endSilent([...this.#clients.values()].reduce((a, b) => (a.size < b.size ? b : a)));
+      evictLongestIdle([...this.#clients.values()].reduce((a, b) => (a.size < b.size ? b : a)));
     connections.add(connection);
     this.#clients.set(client, connections);
     this.connections++;
@@ -43,7 +43,7 @@ export class ClientLinks {
       closed: (reason) => {
         connections.delete(connection);
         this.connections--;
-        const text = `connection ended: ${printable(reason)}`;
+        const text = `connection ended: ${toPrintableAscii(reason)}`;
         this.#log('debug', 'client-down', text, { client });
         if (connections.size > 0) return;
         this.#clients.delete(client);
@@ -65,7 +65,7 @@ export class ClientLinks {
   }
 
   /** Closes the links of all clients that are not in `clients`. */
-  keep(clients: ReadonlySet<ClientId>): void {
+  retainOnly(clients: ReadonlySet<ClientId>): void {
     for (const client of [...this.#clients.keys()])
       if (!clients.has(client)) this.close(client, 'this client was removed');
   }
@@ -74,13 +74,14 @@ export class ClientLinks {
     const connections = this.#clients.get(client);
     if (connections === undefined) return;
     this.#log('info', 'client-closed', reason, { client });
-    for (const connection of connections) connection.close(CLOSE.policy, printable(reason));
+    for (const connection of connections)
+      connection.close(CLOSE_CODES.policy, toPrintableAscii(reason));
   }
 
   /** Called every second. If connections hold too many bytes of incomplete frames, it ends the slowest ones. */
   check(): void {
     const all = this.all();
-    for (const connection of all) connection.check(WATCH);
+    for (const connection of all) connection.check(KEEPALIVE);
     let partial = all.reduce((sum, { partialBytes }) => sum + partialBytes, 0);
     if (partial <= limits.partialBytesMax) return;
     all.sort((one, other) => secondsHeld(other) - secondsHeld(one));
@@ -97,7 +98,7 @@ export class ClientLinks {
 }
 
 /** Ends the connection that has been idle longest, because it may be half open. */
-function endSilent(connections: ReadonlySet<Connection>): void {
+function evictLongestIdle(connections: ReadonlySet<Connection>): void {
   [...connections]
     .reduce((a, b) => (a.lastHeardMs <= b.lastHeardMs ? a : b))
     .terminate('a newer connection took its place');

@@ -3,8 +3,8 @@ import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { utf8 } from '../base/bytes.ts';
-import { messageOf } from '../base/text.ts';
-import { checkArguments, refusedHere } from '../client/errors.ts';
+import { errorText } from '../base/text.ts';
+import { checkArguments, notSentError } from '../client/errors.ts';
 import { TangaroaClient } from '../client/client.ts';
 import type {
   ClientClock,
@@ -15,15 +15,15 @@ import type {
   Transport,
 } from '../client/ports.ts';
 import { NO_CONNECTION } from '../client/ports.ts';
-import { freshBytes, nativeDigest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { secureRandomBytes, nativeDigest, nodeEd25519 } from '../platform/native-crypto.ts';
 import { systemClock } from '../platform/clock.ts';
-import { channelOf, keyed, secureContext } from './tls/channel.ts';
-import type { DialedOverTls } from './tls/channel.ts';
+import { channelBindingOf, listedKeyDialOptions, secureContext } from './tls/channel.ts';
+import type { TlsDialOptions } from './tls/channel.ts';
 import type { PemOptions } from './tls/credentials.ts';
-import { familyOf } from './tls/owner.ts';
+import { spiffePrefixOf } from './tls/owner.ts';
 import { pemBlocks } from './tls/pem.ts';
 import { parseAddress } from './address.ts';
-import { dialFault, dialWebSocket, plainBytes } from './web-socket.ts';
+import { describeDialError, dialWebSocket, rawDataToBytes } from './web-socket.ts';
 
 /** Certificates and keys in PEM, as text or bytes. */
 export interface ClientTls {
@@ -53,13 +53,13 @@ export function openClient(options: NodeClientOptions): TangaroaClient {
  * Dependencies for the client of a node that runs with `--plain`. While a cluster migrates to or from TLS, some nodes
  * require TLS and others do not support it. So this client tries both.
  */
-export function movingClientDeps(tls?: ClientTls): ClientDeps {
+export function tlsMigrationClientDeps(tls?: ClientTls): ClientDeps {
   const deps = nodeClientDeps(tls);
-  return tls === undefined ? deps : { ...deps, transport: eitherWay(deps.transport) };
+  return tls === undefined ? deps : { ...deps, transport: withPlainFallback(deps.transport) };
 }
 
 /** Repeats the last attempt's choice between TLS and plain text, or switches if that attempt was refused. */
-function eitherWay(overTls: Transport): Transport {
+function withPlainFallback(overTls: Transport): Transport {
   const attempts = new Map<string, { readonly isPlain: boolean; frames: number }>();
   return (address, events, node, isEncrypted) => {
     if (isEncrypted === true) return overTls(address, events, node, isEncrypted);
@@ -82,9 +82,9 @@ function eitherWay(overTls: Transport): Transport {
 export function nodeClientDeps(tls?: ClientTls): ClientDeps {
   checkArguments('nodeClientDeps', arguments);
   return {
-    transport: tls ? transportFrom(undefined, tls) : nodeTransport,
+    transport: tls ? createNodeTransport(undefined, tls) : nodeTransport,
     clock: nodeClock,
-    randomBytes: freshBytes,
+    randomBytes: secureRandomBytes,
     digest: nativeDigest,
     ed25519: nodeEd25519(),
   };
@@ -99,12 +99,12 @@ const nodeClock: ClientClock = {
 };
 
 /** Dials `ws://host:port/`. A frame above `limits.frameBytesMax` ends the connection. */
-export const nodeTransport: Transport = transportFrom();
+export const nodeTransport: Transport = createNodeTransport();
 
 /**
  * Like `nodeTransport`, but dials from `localAddress`, an address of this machine. By default the system chooses one.
  */
-export function transportFrom(localAddress?: string, tls?: ClientTls): Transport {
+export function createNodeTransport(localAddress?: string, tls?: ClientTls): Transport {
   const credentials = tls && credentialsOf(tls);
   return function transport(address, events, node = '', isEncrypted = false) {
     checkArguments('transport', arguments);
@@ -115,7 +115,7 @@ export function transportFrom(localAddress?: string, tls?: ClientTls): Transport
     const ws = dialWebSocket(
       address,
       { localAddress },
-      isEncrypted ? keyed(credentials) : (over ?? null),
+      isEncrypted ? listedKeyDialOptions(credentials) : (over ?? null),
       begun,
     );
     return dial(ws, events, () => isWaiting);
@@ -123,7 +123,7 @@ export function transportFrom(localAddress?: string, tls?: ClientTls): Transport
 }
 
 /** @throws TangaroaError if the certificates cannot be used */
-function credentialsOf({ ca, cert, key }: ClientTls): DialedOverTls['credentials'] {
+function credentialsOf({ ca, cert, key }: ClientTls): TlsDialOptions['credentials'] {
   try {
     const pem: PemOptions = {
       ...(ca !== undefined && { ca: blocksIn(ca, 'CERTIFICATE') }),
@@ -131,10 +131,13 @@ function credentialsOf({ ca, cert, key }: ClientTls): DialedOverTls['credentials
       ...(key !== undefined && { key: blocksIn(key, 'PRIVATE KEY') }),
     };
     const family =
-      pem.cert === undefined ? null : familyOf(new X509Certificate(pem.cert as string));
+      pem.cert === undefined ? null : spiffePrefixOf(new X509Certificate(pem.cert as string));
     return { context: secureContext(pem), family };
   } catch (error) {
-    throw refusedHere('invalid-argument', `these certificates cannot be used: ${messageOf(error)}`);
+    throw notSentError(
+      'invalid-argument',
+      `these certificates cannot be used: ${errorText(error)}`,
+    );
   }
 }
 
@@ -170,12 +173,12 @@ function dial(
   ws.on('open', () => events.opened());
   ws.on('message', (data, isBinary) => {
     if (isOver) return;
-    if (isBinary) return events.received(plainBytes(data));
+    if (isBinary) return events.received(rawDataToBytes(data));
     // Does not wait until the node agrees to close, because a faulty node may never do so.
     ws.close(1000);
     over('sent a frame that is not binary');
   });
-  ws.on('error', (error: NodeJS.ErrnoException) => (fault = dialFault(error)));
+  ws.on('error', (error: NodeJS.ErrnoException) => (fault = describeDialError(error)));
   ws.once('close', (code, reason) => {
     over(fault || reason.toString() || `connection closed (${code})`);
   });
@@ -193,7 +196,7 @@ function dial(
       return socket?.bytesRead ?? 0;
     },
     get channel() {
-      return socket && channelOf(socket);
+      return socket && channelBindingOf(socket);
     },
     close: () => ws.close(1000),
   };

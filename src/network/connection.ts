@@ -8,9 +8,9 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
 import { equalBytes } from '../base/bytes.ts';
-import { messageOf } from '../base/text.ts';
-import { originOf } from './address.ts';
-import { plainBytes } from './web-socket.ts';
+import { errorText } from '../base/text.ts';
+import { sourceAddressOf } from './address.ts';
+import { rawDataToBytes } from './web-socket.ts';
 
 /** Pings are answered only while no more than this is queued, so that pongs cannot fill the memory. */
 const PONG_QUEUE_BYTES_MAX = 65_536;
@@ -31,13 +31,13 @@ export interface ConnectionHandlers {
 }
 
 /** The idle time after which the other end is pinged, and the time that it has to answer. */
-export interface Watch {
+export interface KeepaliveOptions {
   readonly pingIntervalMs: number;
   readonly silenceMs: number;
 }
 
 /** WebSocket close codes (RFC 6455, 7.4.1). */
-export const CLOSE = { leaving: 1001, policy: 1008 } as const;
+export const CLOSE_CODES = { leaving: 1001, policy: 1008 } as const;
 
 /** A close frame's reason holds 123 bytes of UTF-8. Our reasons are ASCII. */
 const CLOSE_REASON_CHARACTERS = 120;
@@ -72,7 +72,7 @@ export class Connection {
   readonly #nowMs: () => number;
   readonly #roundTrips = new RoundTripTimer();
   /** The reason why this end began to close the connection, or null. */
-  #ending: string | null = null;
+  #closeReason: string | null = null;
   #corked = false;
   #pause: NodeJS.Timeout | undefined;
   #pingedMs: number | null = null;
@@ -89,7 +89,7 @@ export class Connection {
     this.#nowMs = nowMs;
     this.handlers = handlers;
     this.remote = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
-    this.origin = originOf(socket.remoteAddress);
+    this.origin = sourceAddressOf(socket.remoteAddress);
     this.lastHeardMs = nowMs();
     this.#flushedMs = this.lastHeardMs;
     // This listener runs after that of `ws`, which has then handled the complete frames.
@@ -104,11 +104,13 @@ export class Connection {
       this.#roundTrips.pong(data, nowMs());
       this.handlers.pong?.(data);
     });
-    ws.on('error', (error) => (this.#ending ??= messageOf(error)));
+    ws.on('error', (error) => (this.#closeReason ??= errorText(error)));
     this.ended = new Promise((resolve) => {
       ws.once('close', (code, reason) => {
         clearTimeout(this.#pause);
-        this.handlers.closed(this.#ending ?? (reason.toString() || `connection closed (${code})`));
+        this.handlers.closed(
+          this.#closeReason ?? (reason.toString() || `connection closed (${code})`),
+        );
         resolve();
       });
     });
@@ -162,19 +164,19 @@ export class Connection {
   /** Sends the queued frames and a close frame. If the other end does not answer in time, the connection is ended. */
   close(code: number, reason: string): void {
     if (!this.#isOpen) return;
-    this.#ending ??= reason;
+    this.#closeReason ??= reason;
     this.#ws.close(code, reason.slice(0, CLOSE_REASON_CHARACTERS));
-    if (code === CLOSE.policy) this.#discardInput();
+    if (code === CLOSE_CODES.policy) this.#discardInput();
   }
 
   /** Ends the connection at once. */
   terminate(reason: string): void {
-    this.#ending ??= reason;
+    this.#closeReason ??= reason;
     this.#ws.terminate();
   }
 
   /** Called every second. Pings an idle connection, and ends it if the other end does not answer or does not read. */
-  check(watch: Watch): void {
+  check(keepalive: KeepaliveOptions): void {
     const now = this.#nowMs();
     this.progressBytes = this.#dataRead - this.#readAtCheck;
     this.#readAtCheck = this.#dataRead;
@@ -186,9 +188,9 @@ export class Connection {
       this.#flushedMs = now;
     }
     if (now - this.#flushedMs >= STUCK_MS) this.terminate('stopped reading');
-    else if (this.#pingedMs !== null && now - this.#pingedMs >= watch.silenceMs)
+    else if (this.#pingedMs !== null && now - this.#pingedMs >= keepalive.silenceMs)
       this.terminate('silent');
-    else if (this.#pingedMs === null && now - this.lastHeardMs >= watch.pingIntervalMs)
+    else if (this.#pingedMs === null && now - this.lastHeardMs >= keepalive.pingIntervalMs)
       this.#ping(now);
   }
 
@@ -213,22 +215,22 @@ export class Connection {
   #message(data: RawData, isBinary: boolean): void {
     // The connection is closing. This frame was read together with the one that caused the close.
     if (!this.#isOpen) return;
-    this.#heard();
+    this.#noteActivity();
     this.#readAtFrame = this.#dataRead;
-    if (isBinary) this.handlers.frame(plainBytes(data));
+    if (isBinary) this.handlers.frame(rawDataToBytes(data));
     else this.handlers.malformed('a text frame; all frames are binary');
   }
 
   #control({ length }: Uint8Array): void {
     if (!this.#isOpen) return;
-    this.#heard();
+    this.#noteActivity();
     this.#controlBytes += MASKED_HEADER_BYTES + length;
     // If the control frame was read together with the previous frame, `#readAtFrame` includes it.
     this.#readAtFrame = Math.min(this.#readAtFrame, this.#dataRead);
     this.#charge(0, true);
   }
 
-  #heard(): void {
+  #noteActivity(): void {
     this.lastHeardMs = this.#nowMs();
     this.#pingedMs = null;
   }
@@ -241,7 +243,7 @@ export class Connection {
     this.#pause = setTimeout(() => {
       this.#pause = undefined;
       // Reading was paused, so the pause must not count as idle time of the other end.
-      this.#heard();
+      this.#noteActivity();
       this.#ws.resume();
       // The same client may have used up its share over another connection in the meantime.
       this.#charge(0, false);

@@ -6,19 +6,19 @@
 import { backoffMs } from '../base/backoff.ts';
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import { handshakeTimeoutMs, REDIAL } from '../base/redial.ts';
-import { messageOf } from '../base/text.ts';
+import { handshakeTimeoutMs, REDIAL_BACKOFF } from '../base/redial.ts';
+import { errorText } from '../base/text.ts';
 import type { HandshakeFrame } from '../consensus/model/handshake.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type { Log } from '../replica/ports.ts';
 import { formatAddress } from './address.ts';
 import type { Address } from './address.ts';
-import { CLOSE, Connection } from './connection.ts';
-import { handshakeHandlers, sendAll } from './handshakes.ts';
-import type { Handshakes } from './handshakes.ts';
-import { channelOf, tlsFault } from './tls/channel.ts';
-import type { NodeTls } from './tls/door.ts';
-import { tlsToPeer } from './tls/door.ts';
+import { CLOSE_CODES, Connection } from './connection.ts';
+import { handshakeHandlers, sendHandshakeFrames } from './handshakes.ts';
+import type { HandshakeFactory } from './handshakes.ts';
+import { channelBindingOf, describeTlsError } from './tls/channel.ts';
+import type { NodeTls } from './tls/demultiplexer.ts';
+import { peerDialOptions } from './tls/demultiplexer.ts';
 import { dialWebSocket } from './web-socket.ts';
 
 export interface DialerOptions {
@@ -29,7 +29,7 @@ export interface DialerOptions {
   readonly address: () => Address;
 }
 
-export interface DialerDeps extends Pick<Handshakes, 'initiate' | 'context'> {
+export interface DialerDeps extends Pick<HandshakeFactory, 'initiate' | 'context'> {
   readonly log: Log;
   readonly nowMs: () => number;
   /** A random number in [0, 1), uniformly distributed. */
@@ -78,13 +78,13 @@ export class Dialer {
     this.#upSinceMs = null;
     this.#failure = null;
     if (!this.#options.isWanted()) {
-      this.#timer = setTimeout(() => this.#dial(), REDIAL.maxMs);
+      this.#timer = setTimeout(() => this.#dial(), REDIAL_BACKOFF.maxMs);
       return;
     }
-    const place = this.#options.address();
-    const address = formatAddress(place);
-    const node = { kind: 'node', name: this.#options.peer, host: place.host } as const;
-    const overTls = tlsToPeer(node, this.#deps.tls(), this.#deps.isEncrypted());
+    const target = this.#options.address();
+    const address = formatAddress(target);
+    const node = { kind: 'node', name: this.#options.peer, host: target.host } as const;
+    const overTls = peerDialOptions(node, this.#deps.tls(), this.#deps.isEncrypted());
     const ws = dialWebSocket(address, { autoPong: false }, overTls);
     if (ws === null) return this.#ended(`${address} cannot be dialed`);
     this.#ws = ws;
@@ -92,8 +92,8 @@ export class Dialer {
       this.#failure ??= 'no handshake in time';
       ws.terminate();
     }, handshakeTimeoutMs(this.#failures));
-    ws.on('upgrade', ({ socket }) => ws.once('open', () => this.#greet(ws, socket)));
-    ws.on('error', (error) => (this.#failure ??= tlsFault(error) ?? messageOf(error)));
+    ws.on('upgrade', ({ socket }) => ws.once('open', () => this.#startHandshake(ws, socket)));
+    ws.on('error', (error) => (this.#failure ??= describeTlsError(error) ?? errorText(error)));
     ws.once('close', (code, reason) =>
       this.#ended(this.#failure ?? (reason.toString() || `connection closed (${code})`)),
     );
@@ -106,18 +106,18 @@ export class Dialer {
     if (this.#upSinceMs === null) this.#ws?.terminate();
   }
 
-  #greet(ws: WebSocket, socket: Socket): void {
+  #startHandshake(ws: WebSocket, socket: Socket): void {
     const { nowMs, initiate, context } = this.#deps;
-    const initiator = initiate(this.#options.peer, channelOf(socket));
+    const initiator = initiate(this.#options.peer, channelBindingOf(socket));
     const fail = (reason: string): void => {
       this.#failure ??= reason;
-      connection.close(CLOSE.policy, reason);
+      connection.close(CLOSE_CODES.policy, reason);
     };
     const receive = (frame: HandshakeFrame): void => {
       const step = initiator.receive(frame);
       if (step.type === 'failed') fail(`${step.code}: ${step.reason}`);
       else if (step.type === 'connected') this.#up(connection, step.key);
-      else sendAll(connection, step.frames);
+      else sendHandshakeFrames(connection, step.frames);
     };
     const connection = new Connection(
       ws,
@@ -125,7 +125,7 @@ export class Dialer {
       handshakeHandlers(initiator, context, receive, fail),
       nowMs,
     );
-    sendAll(connection, [initiator.hello]);
+    sendHandshakeFrames(connection, [initiator.hello]);
   }
 
   #up(connection: Connection, key: PublicKey): void {
@@ -144,7 +144,7 @@ export class Dialer {
       this.lastFailure = reason;
       log('info', 'dial-failed', reason, { peer, address: formatAddress(address()) });
     }
-    if (this.#upSinceMs !== null && nowMs() - this.#upSinceMs >= REDIAL.stableMs)
+    if (this.#upSinceMs !== null && nowMs() - this.#upSinceMs >= REDIAL_BACKOFF.stableMs)
       this.#failures = 0;
     this.#timer = setTimeout(() => this.#dial(), dialDelayMs(this.#failures, chance()));
     this.#failures++;
@@ -153,5 +153,5 @@ export class Dialer {
 
 /** Exponential backoff with jitter: between half and all of `redialDelayMs`. `chance` is a random number in [0, 1). */
 export function dialDelayMs(failures: number, chance: number): number {
-  return backoffMs(REDIAL, failures) * (0.5 + chance / 2);
+  return backoffMs(REDIAL_BACKOFF, failures) * (0.5 + chance / 2);
 }

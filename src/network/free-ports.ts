@@ -8,7 +8,7 @@ import { errorCode } from '../platform/error-code.ts';
  */
 const FREE_PORTS = { min: 10_000, below: 32_768 } as const;
 
-export function isFree(host: string, port: number): Promise<boolean> {
+export function isPortFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', (error) => {
@@ -20,11 +20,11 @@ export function isFree(host: string, port: number): Promise<boolean> {
 }
 
 /** Different free ports, chosen at random, so that programs which search at the same time find different ones. */
-export async function freePorts(host: string, count: number): Promise<number[]> {
+export async function findFreePorts(host: string, count: number): Promise<number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {
     const port = randomInt(FREE_PORTS.min, FREE_PORTS.below);
-    if (await isFree(host, port)) ports.add(port);
+    if (await isPortFree(host, port)) ports.add(port);
   }
   return [...ports];
 }

@@ -1,14 +1,14 @@
 /** This node's side of handshakes (L1), for links that it dials and links that it accepts. */
 import { toHex } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
-import { hashChain } from '../consensus/model/entry.ts';
+import { chainHasher } from '../consensus/model/entry.ts';
 import type { HandshakeFrame } from '../consensus/model/handshake.ts';
 import { NONCE_BYTES } from '../consensus/model/handshake.ts';
 import type { ClusterId, NodeId } from '../consensus/model/ids.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
-import type { Epochs } from '../crypto/epochs.ts';
-import { Acceptor } from '../crypto/acceptor.ts';
-import { Initiator } from '../crypto/initiator.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import { HandshakeAcceptor } from '../crypto/acceptor.ts';
+import { HandshakeInitiator } from '../crypto/initiator.ts';
 import type { HandshakeDeps } from '../crypto/handshake.ts';
 import type { WireContext } from '../wire/context.ts';
 import { decodeHandshake, encodeHandshake } from '../wire/handshake.ts';
@@ -19,7 +19,7 @@ export interface HandshakesOptions {
   readonly self: NodeId;
   readonly clusterId: ClusterId;
   /** The epochs known from handshakes, which may be newer than this node's log (L1). */
-  readonly epochs: Epochs;
+  readonly epochs: EpochHistory;
 }
 
 export interface HandshakesDeps extends Pick<HandshakeDeps, 'sign'> {
@@ -28,18 +28,18 @@ export interface HandshakesDeps extends Pick<HandshakeDeps, 'sign'> {
   readonly randomBytes: (count: number) => Uint8Array;
 }
 
-export interface Handshakes {
+export interface HandshakeFactory {
   /** `channel`: see `AcceptorOptions`. */
-  readonly accept: (channel: string | null) => Acceptor;
-  readonly initiate: (acceptor: NodeId, channel: string | null) => Initiator;
+  readonly accept: (channel: string | null) => HandshakeAcceptor;
+  readonly initiate: (acceptor: NodeId, channel: string | null) => HandshakeInitiator;
   /** The context for decoding frames of a handshake. */
   readonly context: WireContext;
 }
 
-export function makeHandshakes(
+export function createHandshakeFactory(
   { self, clusterId, epochs }: HandshakesOptions,
   { sign, ed25519, randomBytes }: HandshakesDeps,
-): Handshakes {
+): HandshakeFactory {
   const digest = nativeDigest;
   const ours: HandshakeDeps = {
     sign,
@@ -47,10 +47,13 @@ export function makeHandshakes(
   };
   const nonce = (): string => toHex(randomBytes(NONCE_BYTES));
   return {
-    accept: (channel) => new Acceptor({ clusterId, self, nonce: nonce(), channel }, ours),
+    accept: (channel) => new HandshakeAcceptor({ clusterId, self, nonce: nonce(), channel }, ours),
     initiate: (acceptor, channel) =>
-      new Initiator({ clusterId, role: 'peer', id: self, acceptor, nonce: nonce(), channel }, ours),
-    context: { clusterId, digest, naming: hashChain(digest) },
+      new HandshakeInitiator(
+        { clusterId, role: 'peer', id: self, acceptor, nonce: nonce(), channel },
+        ours,
+      ),
+    context: { clusterId, digest, naming: chainHasher(digest) },
   };
 }
 
@@ -58,27 +61,27 @@ export function makeHandshakes(
  * The handlers of an unauthenticated connection. They decode handshake frames, and reject all other or excessive input.
  */
 export function handshakeHandlers(
-  side: Pick<Initiator | Acceptor, 'takesEpochs'>,
+  side: Pick<HandshakeInitiator | HandshakeAcceptor, 'takesEpochs'>,
   context: WireContext,
   receive: (frame: HandshakeFrame) => void,
   malformed: (reason: string) => void,
 ): ConnectionHandlers {
-  let bytesHeard = 0;
+  let bytesReceived = 0;
   return {
     frame: (bytes) => {
       const decoded = decodeHandshake(bytes, side.takesEpochs ? context : null);
       // The count starts again, because each proof is checked before the next one is read.
-      if (decoded.ok && decoded.value.kind === 'epoch') bytesHeard = 0;
+      if (decoded.ok && decoded.value.kind === 'epoch') bytesReceived = 0;
       if (decoded.ok) receive(decoded.value);
       else malformed(decoded.reason);
     },
     heard: (bytes, isControl) => {
-      bytesHeard += bytes;
+      bytesReceived += bytes;
       const max = limits.handshakeBytesMax + (side.takesEpochs ? limits.epochProofBytesMax : 0);
       // Thousands of control frames would fit into the limit, and honest nodes and clients send none during a
       // handshake.
       if (isControl) malformed('a control frame within the handshake');
-      else if (bytesHeard > max) malformed(`over ${max} bytes of handshake`);
+      else if (bytesReceived > max) malformed(`over ${max} bytes of handshake`);
       return 0;
     },
     malformed,
@@ -90,6 +93,9 @@ export function handshakeHandlers(
  * Sends frames in order. If the queue cannot hold all epochs, the other end learns the first ones now, and the rest
  * when it dials again.
  */
-export function sendAll(connection: Connection, frames: readonly HandshakeFrame[]): void {
+export function sendHandshakeFrames(
+  connection: Connection,
+  frames: readonly HandshakeFrame[],
+): void {
   frames.every((frame) => connection.send(encodeHandshake(frame), limits.peerQueueBytesMax));
 }

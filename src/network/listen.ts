@@ -16,7 +16,7 @@ async function resolveName(host: string): Promise<readonly string[]> {
  *
  * @throws the error of the operating system
  */
-export async function listenAt(
+export async function listenOnAllAddresses(
   server: Server,
   { host, port }: Address,
   resolve: typeof resolveName = resolveName,

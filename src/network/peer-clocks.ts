@@ -3,7 +3,7 @@
  * unsolicited WebSocket pong (RFC 6455, 5.5.3). Earlier releases do not send such pongs, and ignore them.
  */
 import type { NodeId } from '../consensus/model/ids.ts';
-import { compareClocks, describeDifference } from '../replica/clocks.ts';
+import { compareClocks, describeClockSkew } from '../replica/clocks.ts';
 import type { ClockReading } from '../replica/clocks.ts';
 import type { Clock, Log } from '../replica/ports.ts';
 import type { HandshakesOptions } from './handshakes.ts';
@@ -46,7 +46,7 @@ export class PeerClocks {
   }
 
   /** Handles the payload of a pong. Returns false if it contains no time, as in an answer to a ping. */
-  heard(peer: NodeId, payload: Uint8Array): boolean {
+  onPong(peer: NodeId, payload: Uint8Array): boolean {
     if (payload.length !== TIME_BYTES) return false;
     const peerMs = Buffer.from(payload).readUIntBE(0, TIME_BYTES);
     const aheadMs = peerMs - this.#deps.clock.now().wallMs;
@@ -73,7 +73,7 @@ export class PeerClocks {
       checks.set(subject, count);
       if (count !== CHECKS_BEFORE_LOG) continue;
       const whose = isOutvoted && node === self ? `this node's clock is wrong: ` : '';
-      const text = `${whose}${describeDifference(difference)}`;
+      const text = `${whose}${describeClockSkew(difference)}`;
       this.#deps.log('warn', 'clock-differs', text, { peer: node, aheadMs, others });
     }
     this.#checks = checks;

@@ -8,12 +8,12 @@ import { equalBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type { Address } from './address.ts';
-import { originOf, parseAddress } from './address.ts';
-import { CLOSE } from './connection.ts';
+import { sourceAddressOf, parseAddress } from './address.ts';
+import { CLOSE_CODES } from './connection.ts';
 import type { Connection } from './connection.ts';
 import { Dialer } from './dialer.ts';
 import type { DialerDeps } from './dialer.ts';
-import type { Feature } from '../replica/ports.ts';
+import type { PeerFeature } from '../replica/ports.ts';
 import type { HandshakesOptions } from './handshakes.ts';
 
 export interface Peer {
@@ -30,7 +30,7 @@ export interface Peer {
   origin: string;
   lastHeardMs: number | null;
   /** The features that the peer has announced over this link. */
-  knows: Set<Feature>;
+  knows: Set<PeerFeature>;
   /** The dashboard port that the peer has announced for its listed host. */
   adminPort?: number | undefined;
 }
@@ -40,7 +40,7 @@ export interface PeersDeps extends DialerDeps {
   readonly addressOf?: ((peer: NodeId) => Address) | undefined;
 }
 
-export function replacedKey(id: NodeId): string {
+export function describeReplacedKey(id: NodeId): string {
   return `this key of ${id} is not listed any more`;
 }
 
@@ -53,13 +53,13 @@ export class Peers {
   constructor(options: HandshakesOptions, deps: PeersDeps) {
     this.#options = options;
     this.#deps = deps;
-    this.meet();
+    this.refresh();
   }
 
   /** Starts to dial all peers, including those that are added later. */
   start(): void {
     this.#isDialing = true;
-    this.meet();
+    this.refresh();
   }
 
   stop(): void {
@@ -71,14 +71,14 @@ export class Peers {
    * Updates the set of peers after a new epoch or the end of a link. A removed node keeps its link as long as it needs
    * it, and must redial on its own (G8), so that no node dials a machine that may be switched off.
    */
-  meet(): void {
+  refresh(): void {
     const { self, epochs } = this.#options;
     const listed = new Set(epochs.configuration.members.map(({ id }) => id));
     listed.delete(self);
     for (const [id, { connection, dialer, key }] of this.all) {
       // L1: the owner of the new key dials again with it.
       if (key !== null && !epochs.isLatestKey(id, key))
-        connection?.close(CLOSE.policy, replacedKey(id));
+        connection?.close(CLOSE_CODES.policy, describeReplacedKey(id));
       if (listed.has(id) || connection !== null) continue;
       dialer.stop();
       this.all.delete(id);
@@ -143,7 +143,7 @@ export class Peers {
       upSinceMs: 0,
       key: null,
       missingSinceMs: this.#deps.nowMs(),
-      origin: originOf(address().host),
+      origin: sourceAddressOf(address().host),
       lastHeardMs: null,
       knows: new Set(),
     };

@@ -6,16 +6,16 @@
 import { get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { utf8 } from '../base/bytes.ts';
-import { fieldsOf, JsonError, parseJson } from '../base/json.ts';
+import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
 import { formatEpochs, parseEpochs } from '../client/epochs.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
-import type { Epochs, VerifiedEpochs } from '../crypto/epochs.ts';
+import type { EpochHistory, VerifiedEpochs } from '../crypto/epochs.ts';
 import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
 import { formatGenesis, parseGenesis } from '../wire/genesis.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
-import { connectTo, keyed } from './tls/channel.ts';
+import { dialTls, listedKeyDialOptions } from './tls/channel.ts';
 
 const BYTES_MAX = 256 * 1024 * 1024;
 
@@ -33,14 +33,14 @@ function fingerprintsOf(genesis: Genesis, proofs: readonly EpochProof[]): readon
   return hashes.map((hash) => (last = digest(utf8(`tangaroa fingerprint\n${last}\n${hash}`))));
 }
 
-export function fingerprintOf(genesis: Genesis, proofs: readonly EpochProof[]): string {
+export function clusterFingerprint(genesis: Genesis, proofs: readonly EpochProof[]): string {
   return fingerprintsOf(genesis, proofs).at(-1) as string;
 }
 
 /** The server side. It serves the epochs that the fingerprint covers; the handshake proves later ones (L1). */
 export function servePublicFiles(
   genesis: Genesis,
-  epochs: Epochs,
+  epochs: EpochHistory,
 ): (fingerprint: string) => Uint8Array | null {
   let known: readonly string[] = [];
   let served: { readonly fingerprint: string; readonly bytes: Uint8Array } | null = null;
@@ -68,7 +68,7 @@ export async function fetchPublicFiles(
   signal: AbortSignal,
 ): Promise<PublicFiles | string> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const createConnection = () => connectTo(keyed(), address);
+    const createConnection = () => dialTls(listedKeyDialOptions(), address);
     get({ ...address, path: `/${fingerprint}`, createConnection, signal }, resolve).on(
       'error',
       reject,
@@ -86,13 +86,14 @@ export async function fetchPublicFiles(
     chunks.push(chunk);
   }
   const files = filesIn(Buffer.concat(chunks).toString());
-  const isWanted = files !== null && fingerprintOf(files.genesis, files.epochs) === fingerprint;
+  const isWanted =
+    files !== null && clusterFingerprint(files.genesis, files.epochs) === fingerprint;
   return isWanted ? files : 'sends other files than those of this fingerprint';
 }
 
 function filesIn(text: string): PublicFiles | null {
   try {
-    const { genesis: document, epochs: proofs } = fieldsOf(parseJson(text));
+    const { genesis: document, epochs: proofs } = toJsonFields(parseJson(text));
     if (typeof document !== 'string' || typeof proofs !== 'string') return null;
     const parsed = parseGenesis(document, digest);
     if (!parsed.ok) return null;

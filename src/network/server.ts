@@ -14,31 +14,31 @@ import './no-addons.ts';
 import { WebSocketServer } from 'ws';
 import type { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
-import { messageOf } from '../base/text.ts';
-import type { HandshakeFrame, Hello, Reject } from '../consensus/model/handshake.ts';
+import { errorText } from '../base/text.ts';
+import type { HandshakeFrame, HelloFrame, RejectFrame } from '../consensus/model/handshake.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
 import type { PublicKey } from '../consensus/model/ids.ts';
-import { reject } from '../crypto/handshake.ts';
+import { createRejectFrame } from '../crypto/handshake.ts';
 import type { AcceptorStep } from '../crypto/acceptor.ts';
 import type { Log } from '../replica/ports.ts';
-import { Admission } from './admission.ts';
-import { formatAddress, listenError, originOf } from './address.ts';
+import { ConnectionAdmission } from './admission.ts';
+import { formatAddress, toListenError, sourceAddressOf } from './address.ts';
 import type { Address } from './address.ts';
-import { CLOSE, Connection } from './connection.ts';
-import { handshakeHandlers, sendAll } from './handshakes.ts';
-import type { Handshakes } from './handshakes.ts';
-import { channelOf, isKeyed, KEYED_PROTOCOL } from './tls/channel.ts';
-import { beginsTls, Door, peekRecord } from './tls/door.ts';
-import type { DoorDeps, NodeTls } from './tls/door.ts';
-import { keyedServer } from './tls/keyed-server.ts';
+import { CLOSE_CODES, Connection } from './connection.ts';
+import { handshakeHandlers, sendHandshakeFrames } from './handshakes.ts';
+import type { HandshakeFactory } from './handshakes.ts';
+import { channelBindingOf, usesListedKeys, ALPN_WITH_LISTED_KEYS } from './tls/channel.ts';
+import { isTlsHandshake, TlsDemultiplexer, peekTlsRecord } from './tls/demultiplexer.ts';
+import type { TlsDemultiplexerDeps, NodeTls } from './tls/demultiplexer.ts';
+import { createListedKeyServer } from './tls/listed-key-server.ts';
 import { ENCRYPTION_HEADER, LOG_TIME_HEADER, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
-export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
+export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'context'> {
   readonly log: Log;
   readonly nowMs: () => number;
   /** Null while this node has no certificate. */
   readonly tls: () => NodeTls | null;
-  readonly ownerOf: DoorDeps['ownerOf'];
+  readonly ownerOf: TlsDemultiplexerDeps['ownerOf'];
   /** Whether the newest known configuration demands encrypted links. */
   readonly isEncrypted: () => boolean;
   /** G5: the public files of the cluster that have this fingerprint; null for any other text. */
@@ -48,7 +48,7 @@ export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
   /** N1: the log's time if it is ahead of this node's clock; otherwise null. */
   readonly logAheadUntilMs?: () => number | null;
   /** Explains why an authenticated node or client gets no link now; null if it gets one. */
-  readonly whyNot: (role: LinkRole, id: string) => Reject | null;
+  readonly refusalFor: (role: LinkRole, id: string) => RejectFrame | null;
   /**
    * Called when the link is up. The remote end has authenticated with `key`. The callee takes ownership of the
    * connection.
@@ -61,7 +61,7 @@ export interface ServerDeps extends Pick<Handshakes, 'accept' | 'context'> {
   ) => void;
 }
 
-interface Stranger {
+interface PendingConnection {
   readonly sinceMs: number;
   /** The TLS socket, once its handshake is complete. */
   socket: Socket;
@@ -70,7 +70,7 @@ interface Stranger {
   /** Null until the other end has asked for a WebSocket. */
   connection: Connection | null;
   /** The name that the other end claims. */
-  hello: Hello | null;
+  hello: HelloFrame | null;
   /** Whether the other end has sent `ENCRYPTION_HEADER`. */
   knowsEncryption: boolean;
 }
@@ -78,15 +78,18 @@ interface Stranger {
 /** RFC 9112, 2.1. */
 const HEAD_END = Buffer.from('\r\n\r\n');
 
-const ENCRYPTED = reject('version', 'the links of this cluster are encrypted');
-const UPGRADE = reject(
+const ENCRYPTED = createRejectFrame('version', 'the links of this cluster are encrypted');
+const UPGRADE = createRejectFrame(
   'version',
   'the links of this cluster are encrypted: upgrade to release 0.4.0 or later. A browser needs wss, and a node with a certificate',
 );
-const NOT_ENCRYPTED = reject('certificate', 'this node accepts only links with certificates');
+const NOT_ENCRYPTED = createRejectFrame(
+  'certificate',
+  'this node accepts only links with certificates',
+);
 
 export class LinkServer {
-  readonly #deps: ServerDeps;
+  readonly #deps: LinkServerDeps;
   readonly #listener: NetServer;
   /** This server does not listen itself. It gets the admitted connections. */
   readonly #http: HttpServer;
@@ -96,21 +99,21 @@ export class LinkServer {
     clientTracking: false,
     autoPong: false,
   });
-  readonly #admission = new Admission();
+  readonly #admission = new ConnectionAdmission();
   /** Created once this node has a certificate. */
-  #door: Door | null = null;
+  #demultiplexer: TlsDemultiplexer | null = null;
   /** Created on first use, and only while this node has no certificate. */
   #keyed: TlsServer | null = null;
-  readonly #strangers = new Map<Socket, Stranger>();
+  readonly #pending = new Map<Socket, PendingConnection>();
 
-  constructor(deps: ServerDeps) {
+  constructor(deps: LinkServerDeps) {
     this.#deps = deps;
     // Paused, so that nothing is read from a refused connection.
     const options = { pauseOnConnect: true };
-    this.#listener = new NetServer(options, (socket) => this.#arrive(socket));
+    this.#listener = new NetServer(options, (socket) => this.#accept(socket));
     this.#http = new HttpServer({ maxHeaderSize: limits.handshakeBytesMax });
     this.#http.on('request', ({ socket, url = '' }, response) => {
-      const files = isKeyed(socket) ? deps.filesFor?.(url.slice(1)) : null;
+      const files = usesListedKeys(socket) ? deps.filesFor?.(url.slice(1)) : null;
       if (files) response.writeHead(200, { connection: 'close' }).end(files);
       else response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
     });
@@ -126,20 +129,20 @@ export class LinkServer {
   }
 
   /** Null while this node has no certificate. */
-  get #doorNow(): Door | null {
+  get #currentDemultiplexer(): TlsDemultiplexer | null {
     const { tls, ownerOf } = this.#deps;
     const options = tls();
     const secured = (socket: Socket): void => this.#secured(socket);
-    return (this.#door ??= options && new Door(options, { ownerOf, secured }));
+    return (this.#demultiplexer ??= options && new TlsDemultiplexer(options, { ownerOf, secured }));
   }
 
   /** @throws ListenError if it cannot listen on the address */
   async listen(at: Address): Promise<void> {
     this.#listener.listen({ host: at.host, port: at.port, exclusive: true });
     await once(this.#listener, 'listening').catch((error: Error) => {
-      throw listenError(formatAddress(at), error);
+      throw toListenError(formatAddress(at), error);
     });
-    this.#listener.on('error', (error) => this.#deps.log('error', 'listen', messageOf(error)));
+    this.#listener.on('error', (error) => this.#deps.log('error', 'listen', errorText(error)));
   }
 
   /** The port on which this node listens. If any free port was requested, this is the real one. */
@@ -147,8 +150,8 @@ export class LinkServer {
     return (this.#listener.address() as AddressInfo).port;
   }
 
-  get strangers(): number {
-    return this.#strangers.size;
+  get unauthenticated(): number {
+    return this.#pending.size;
   }
 
   /** Called once a second, to let admission charges decay. */
@@ -158,11 +161,11 @@ export class LinkServer {
 
   /** Called every second. Ends slow handshakes, but allows more time while few connections are unauthenticated. */
   check(): void {
-    const isFull = this.#strangers.size > limits.strangersMax;
+    const isFull = this.#pending.size > limits.unauthenticatedMax;
     const boundMs = isFull ? limits.handshakeTimeoutMs : limits.slowHandshakeMs;
     const nowMs = this.#deps.nowMs();
-    for (const stranger of [...this.#strangers.values()])
-      if (nowMs - stranger.sinceMs >= boundMs) this.#late(stranger);
+    for (const pending of [...this.#pending.values()])
+      if (nowMs - pending.sinceMs >= boundMs) this.#timeOut(pending);
   }
 
   /**
@@ -171,13 +174,13 @@ export class LinkServer {
    */
   close(): void {
     this.#listener.close();
-    for (const socket of this.#strangers.keys()) socket.destroy();
+    for (const socket of this.#pending.keys()) socket.destroy();
   }
 
-  #arrive(socket: Socket): void {
+  #accept(socket: Socket): void {
     const { log, isPeerMissing } = this.#deps;
-    const address = originOf(socket.remoteAddress);
-    const authenticated = this.#admission.arrive(address, () => isPeerMissing(address));
+    const address = sourceAddressOf(socket.remoteAddress);
+    const authenticated = this.#admission.admit(address, () => isPeerMissing(address));
     if (authenticated === null) {
       log('debug', 'refused', 'too many connections that did not authenticate', { address });
       // A reset also frees the kernel's state of the connection.
@@ -185,7 +188,7 @@ export class LinkServer {
       return;
     }
     const sinceMs = this.#deps.nowMs();
-    const stranger: Stranger = {
+    const pending: PendingConnection = {
       sinceMs,
       socket,
       authenticated,
@@ -193,39 +196,40 @@ export class LinkServer {
       hello: null,
       knowsEncryption: false,
     };
-    this.#strangers.set(socket, stranger);
+    this.#pending.set(socket, pending);
     socket.on('error', () => socket.destroy());
-    socket.once('close', () => this.#strangers.delete(stranger.socket));
+    socket.once('close', () => this.#pending.delete(pending.socket));
     socket
       .once('data', (first: Buffer) => {
         socket.pause();
-        if (!beginsTls(first)) {
+        if (!isTlsHandshake(first)) {
           // Node's http server expects this setting.
           socket.allowHalfOpen = true;
           socket.unshift(first);
           this.#readHead(socket);
-        } else peekRecord(socket, first, (record) => this.#beginTls(socket, record));
+        } else peekTlsRecord(socket, first, (record) => this.#beginTls(socket, record));
       })
       .resume();
   }
 
   #beginTls(socket: Socket, record: Buffer): void {
-    if (this.#doorNow !== null) return this.#doorNow.enter(socket, record);
-    if (!record.includes(KEYED_PROTOCOL)) return void socket.destroy();
-    this.#keyed ??= keyedServer((secure) => this.#secured(secure));
+    if (this.#currentDemultiplexer !== null)
+      return this.#currentDemultiplexer.accept(socket, record);
+    if (!record.includes(ALPN_WITH_LISTED_KEYS)) return void socket.destroy();
+    this.#keyed ??= createListedKeyServer((secure) => this.#secured(secure));
     this.#keyed.emit('connection', socket);
   }
 
   /** Called when the TLS handshake on an admitted socket is complete. */
   #secured(secure: Socket): void {
     const { remoteAddress, remotePort } = secure;
-    const stranger = [...this.#strangers.values()].find(
+    const pending = [...this.#pending.values()].find(
       ({ socket }) => socket.remoteAddress === remoteAddress && socket.remotePort === remotePort,
     );
-    if (stranger === undefined) return void secure.destroy();
-    this.#strangers.delete(stranger.socket);
-    this.#strangers.set(secure, stranger);
-    stranger.socket = secure;
+    if (pending === undefined) return void secure.destroy();
+    this.#pending.delete(pending.socket);
+    this.#pending.set(secure, pending);
+    pending.socket = secure;
     secure.on('error', () => secure.destroy());
     this.#readHead(secure);
   }
@@ -253,79 +257,80 @@ export class LinkServer {
   }
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const stranger = this.#strangers.get(request.socket);
-    if (stranger === undefined) return void socket.destroy();
-    stranger.knowsEncryption = ENCRYPTION_HEADER in request.headers;
-    this.#upgrader.handleUpgrade(request, socket, head, (ws) => this.#greet(ws, stranger));
+    const pending = this.#pending.get(request.socket);
+    if (pending === undefined) return void socket.destroy();
+    pending.knowsEncryption = ENCRYPTION_HEADER in request.headers;
+    this.#upgrader.handleUpgrade(request, socket, head, (ws) => this.#startHandshake(ws, pending));
   }
 
-  #greet(ws: WebSocket, stranger: Stranger): void {
-    const acceptor = this.#deps.accept(channelOf(stranger.socket));
+  #startHandshake(ws: WebSocket, pending: PendingConnection): void {
+    const acceptor = this.#deps.accept(channelBindingOf(pending.socket));
     const handlers = handshakeHandlers(
       acceptor,
       this.#deps.context,
       (frame) => {
-        if (frame.kind === 'hello') stranger.hello ??= frame;
-        this.#answer(stranger, connection, acceptor.receive(frame));
+        if (frame.kind === 'hello') pending.hello ??= frame;
+        this.#answer(pending, connection, acceptor.receive(frame));
       },
-      (reason) => this.#refuse(stranger, connection, reject('malformed', reason)),
+      (reason) => this.#refuse(pending, connection, createRejectFrame('malformed', reason)),
     );
-    const connection = new Connection(ws, stranger.socket, handlers, this.#deps.nowMs);
-    stranger.connection = connection;
+    const connection = new Connection(ws, pending.socket, handlers, this.#deps.nowMs);
+    pending.connection = connection;
   }
 
-  #answer(stranger: Stranger, connection: Connection, step: AcceptorStep): void {
+  #answer(pending: PendingConnection, connection: Connection, step: AcceptorStep): void {
     if (step.type === 'rejected')
-      return this.#refuse(stranger, connection, step.reject, step.frames);
-    const outdated = this.#outdatedWay(stranger);
+      return this.#refuse(pending, connection, step.reject, step.frames);
+    const outdated = this.#checkTransport(pending);
     const fault =
-      outdated ?? (stranger.hello && this.#doorNow?.refusal(stranger.socket, stranger.hello));
+      outdated ??
+      (pending.hello && this.#currentDemultiplexer?.refusal(pending.socket, pending.hello));
     // The remote end may have missed a configuration change. It first gets the epoch proofs, and then redials with the
     // right transport.
     if (fault && (outdated === null || outdated === UPGRADE))
-      return this.#refuse(stranger, connection, fault);
+      return this.#refuse(pending, connection, fault);
     if (fault && step.type === 'accepted') {
       const proofs = step.frames.filter(({ kind }) => kind === 'epoch');
-      return this.#refuse(stranger, connection, fault, [...proofs, fault]);
+      return this.#refuse(pending, connection, fault, [...proofs, fault]);
     }
-    const refusal = step.type === 'accepted' ? this.#deps.whyNot(step.role, step.id) : null;
-    if (refusal !== null) return this.#refuse(stranger, connection, refusal);
-    sendAll(connection, step.frames);
+    const refusal = step.type === 'accepted' ? this.#deps.refusalFor(step.role, step.id) : null;
+    if (refusal !== null) return this.#refuse(pending, connection, refusal);
+    sendHandshakeFrames(connection, step.frames);
     if (step.type === 'challenge') return;
-    this.#strangers.delete(stranger.socket);
-    stranger.authenticated();
+    this.#pending.delete(pending.socket);
+    pending.authenticated();
     this.#deps.authenticated(connection, step.role, step.id, step.key);
   }
 
   /** L1: explains why this kind of connection does not fit the newest configuration; null if it does. */
-  #outdatedWay({ socket, knowsEncryption }: Stranger): Reject | null {
+  #checkTransport({ socket, knowsEncryption }: PendingConnection): RejectFrame | null {
     if (this.#deps.isEncrypted()) {
       if (!(socket instanceof TLSSocket)) return knowsEncryption ? ENCRYPTED : UPGRADE;
       // An earlier release could not read the proofs. Browsers also omit the header, but are recognised by their
       // missing channel binding.
-      return knowsEncryption || channelOf(socket) === null ? null : UPGRADE;
+      return knowsEncryption || channelBindingOf(socket) === null ? null : UPGRADE;
     }
     // An upgrade must not disable the certificate checks on which an operator relies.
-    return isKeyed(socket) && this.#deps.tls()?.plain === false ? NOT_ENCRYPTED : null;
+    return usesListedKeys(socket) && this.#deps.tls()?.plain === false ? NOT_ENCRYPTED : null;
   }
 
-  #late(stranger: Stranger): void {
+  #timeOut(pending: PendingConnection): void {
     const reason = 'the handshake took too long';
-    if (stranger.connection === null) stranger.socket.destroy();
-    else this.#refuse(stranger, stranger.connection, reject('timeout', reason));
+    if (pending.connection === null) pending.socket.destroy();
+    else this.#refuse(pending, pending.connection, createRejectFrame('timeout', reason));
   }
 
   /** Does nothing if the connection was refused before, or has authenticated. */
   #refuse(
-    { socket }: Stranger,
+    { socket }: PendingConnection,
     connection: Connection,
-    frame: Reject,
+    frame: RejectFrame,
     frames: readonly HandshakeFrame[] = [frame],
   ): void {
-    if (!this.#strangers.delete(socket)) return;
+    if (!this.#pending.delete(socket)) return;
     const { code, reason } = frame;
     this.#deps.log('info', 'handshake-rejected', reason, { code, remote: connection.remote });
-    sendAll(connection, frames);
-    connection.close(CLOSE.policy, `${code}: ${reason}`);
+    sendHandshakeFrames(connection, frames);
+    connection.close(CLOSE_CODES.policy, `${code}: ${reason}`);
   }
 }

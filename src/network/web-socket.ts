@@ -5,9 +5,9 @@ import type { ClientOptions, RawData } from 'ws';
 import { connect } from 'node:net';
 import type { Socket, TcpSocketConnectOpts } from 'node:net';
 import { limits } from '../base/limits.ts';
-import { isError, messageOf, networkFault } from '../base/text.ts';
-import { connectTo, tlsFault } from './tls/channel.ts';
-import type { DialedOverTls } from './tls/channel.ts';
+import { isError, errorText, describeNetworkError } from '../base/text.ts';
+import { dialTls, describeTlsError } from './tls/channel.ts';
+import type { TlsDialOptions } from './tls/channel.ts';
 
 export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number } = {
   perMessageDeflate: false,
@@ -30,12 +30,12 @@ const AT_ONCE = 4;
  * hundreds of handshakes run together on a slow machine, all of them are late. (RFC 6455, 4.1, asks for one at a time.
  * That would make the clients of a distant cluster wait for many round trips.)
  */
-export class Turns {
+export class DialLimiter {
   /** The queue for each address, in order of arrival. The first `AT_ONCE` connections in it have started. */
   readonly #all = new Map<string, Set<() => void>>();
 
   /** Calls `begin` when a slot is free. Returns a function that releases the slot, or cancels the wait. */
-  take(address: string, begin: () => void): () => void {
+  acquire(address: string, begin: () => void): () => void {
     const queue = this.#all.get(address) ?? new Set();
     this.#all.set(address, queue.add(begin));
     if (queue.size <= AT_ONCE) begin();
@@ -49,7 +49,7 @@ export class Turns {
 }
 
 /** Shared by all connections of this process. */
-const turns = new Turns();
+const dialLimiter = new DialLimiter();
 
 /**
  * Dials a WebSocket. Returns null if a URL cannot contain `address`. The caller has to limit the duration of the
@@ -58,7 +58,7 @@ const turns = new Turns();
 export function dialWebSocket(
   address: string,
   options: ClientOptions = {},
-  tls: DialedOverTls | null = null,
+  tls: TlsDialOptions | null = null,
   begun: () => void = () => undefined,
 ): WebSocket | null {
   let begin = (): void => undefined;
@@ -85,7 +85,7 @@ export function dialWebSocket(
         ClientOptions['createConnection']
       >,
     });
-    const end = turns.take(address, begin);
+    const end = dialLimiter.acquire(address, begin);
     return ws.once('open', end).once('close', end);
   } catch (error) {
     if (isError(error) && error.name === 'SyntaxError') return null;
@@ -93,9 +93,9 @@ export function dialWebSocket(
   }
 }
 
-function openSocket(to: TcpSocketConnectOpts, tls: DialedOverTls | null): Socket {
+function openSocket(to: TcpSocketConnectOpts, tls: TlsDialOptions | null): Socket {
   const { host = '', port, localAddress } = to;
-  const socket = tls === null ? connect({ host, port, localAddress }) : connectTo(tls, to);
+  const socket = tls === null ? connect({ host, port, localAddress }) : dialTls(tls, to);
   const late = Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' });
   return socket
     .setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(late))
@@ -105,7 +105,7 @@ function openSocket(to: TcpSocketConnectOpts, tls: DialedOverTls | null): Socket
 /**
  * The data of a message as a Uint8Array instead of a Buffer, because `slice` must copy and that of a Buffer does not.
  */
-export function plainBytes(data: RawData): Uint8Array {
+export function rawDataToBytes(data: RawData): Uint8Array {
   const buffer = Array.isArray(data) ? Buffer.concat(data) : data;
   return ArrayBuffer.isView(buffer)
     ? new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength)
@@ -113,8 +113,8 @@ export function plainBytes(data: RawData): Uint8Array {
 }
 
 /** Explains why a connection could not be made. */
-export function dialFault(error: NodeJS.ErrnoException): string {
-  return tlsFault(error) ?? networkFault(error.code ?? '') ?? messageOf(error);
+export function describeDialError(error: NodeJS.ErrnoException): string {
+  return describeTlsError(error) ?? describeNetworkError(error.code ?? '') ?? errorText(error);
 }
 
 /**

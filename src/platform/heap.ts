@@ -6,6 +6,6 @@ import { setFlagsFromString } from 'node:v8';
  * bytes of frames as heap, and a node's heap is small. So V8 would otherwise collect after every three megabytes
  * received, which costs more than reading them. Must be called before a node starts.
  */
-export function collectSeldom(): void {
+export function reduceGcFrequency(): void {
   setFlagsFromString('--heap-growing-percent=300');
 }

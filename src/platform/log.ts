@@ -1,7 +1,7 @@
 /** Log lines for operators: JSON by pino, by default to standard error. */
 import { destination, pino } from 'pino';
-import { withoutControls } from '../base/text.ts';
-import type { Level } from '../consensus/core.ts';
+import { escapeControls } from '../base/text.ts';
+import type { CoreLogLevel } from '../consensus/core.ts';
 import type { Log } from '../replica/ports.ts';
 
 const STANDARD_ERROR = 2;
@@ -17,7 +17,7 @@ const RETRY_MS = 50;
  * and tried again. `fd` must not block (as pipes and terminals may), so that a slow reader cannot stop a node.
  */
 export function makeLog(
-  options: { readonly level: Level | 'silent' },
+  options: { readonly level: CoreLogLevel | 'silent' },
   fd: number = STANDARD_ERROR,
 ): Log {
   const lines = destination({
@@ -33,7 +33,7 @@ export function makeLog(
       messageKey: 'text',
       timestamp: () => `,"time":"${new Date().toISOString()}"`,
       // JSON leaves some control characters as they are, and lines may quote peers and clients.
-      hooks: { streamWrite: withoutControls },
+      hooks: { streamWrite: escapeControls },
       formatters: { level: (label) => ({ level: label }) },
     },
     lines,
@@ -50,11 +50,11 @@ export function makeLog(
   lines.on('drop', () => lost++);
   lines.on('drain', () => {
     if (lost === 0) return;
-    const told = lost;
-    const text = `${told} lines of this log were lost: no program read it, or its disk was full`;
+    const reported = lost;
+    const text = `${reported} lines of this log were lost: no program read it, or its disk was full`;
     logger.warn({ code: 'log-lost' }, text);
     // If this line is dropped too, the next one reports the number.
-    lost = lost === told ? 0 : told;
+    lost = lost === reported ? 0 : reported;
   });
   return (level, code, text, detail) => logger[level]({ ...detail, code }, text);
 }

@@ -7,23 +7,23 @@ import { errorCode, PathError } from './error-code.ts';
 import { syncDirectory } from './replace-file.ts';
 
 /** Creates a directory and its parents. Node's `recursive` option would report ENOENT on a read-only file system. */
-export async function makePath(path: string, mode = 0o777): Promise<void> {
+export async function makeDirectories(path: string, mode = 0o777): Promise<void> {
   await mkdir(path, { mode }).catch(async (error: unknown) => {
     const isThere = errorCode(error) === 'EEXIST' && (await stat(path)).isDirectory();
     if (isThere) return;
     if (errorCode(error) !== 'ENOENT' || dirname(path) === path) throw error;
-    await makePath(dirname(path), mode);
+    await makeDirectories(dirname(path), mode);
     await mkdir(path, { mode });
   });
 }
 
 /** Temporary files are later deleted by name, so this name must not collide with a user's own files. */
-export function nameMeanwhile(kind: 'copies' | 'new'): string {
+export function temporaryName(kind: 'copies' | 'new'): string {
   return `tangaroa.${process.pid}.${kind}`;
 }
 
 /** Whether another running process has this id. In containers, successive commands often get the same id. */
-function isAnother(pid: number): boolean {
+function isOtherProcess(pid: number): boolean {
   if (pid === process.pid) return false;
   try {
     return process.kill(pid, 0);
@@ -36,13 +36,13 @@ function isAnother(pid: number): boolean {
  * Removes the temporary files of killed processes, which may hold secret keys. Their names differ from `own` only in
  * the process id, as in `cluster.tangaroa.4711.new`.
  */
-export async function removeLeft(own: string): Promise<void> {
+export async function removeStaleTemporaries(own: string): Promise<void> {
   const [before = '', after = ''] = basename(own).split(/\d+(?=\.[a-z]+$)/u);
   const folder = dirname(own);
   for (const name of existsSync(folder) ? await readdir(folder) : []) {
     const pid = name.slice(before.length, -after.length);
     const isLike = name === before + pid + after && /^\d+$/u.test(pid);
-    if (isLike && !isAnother(Number(pid)))
+    if (isLike && !isOtherProcess(Number(pid)))
       await rm(join(folder, name), { recursive: true, force: true });
   }
 }
@@ -60,11 +60,12 @@ const CREATED_BY_SYSTEMS: ReadonlySet<string> = new Set([
 ]);
 
 /** Lists a directory without the names that systems create, so that the root of a new disk counts as empty. */
-export async function contentOf(directory: string): Promise<readonly string[]> {
+export async function listUserFiles(directory: string): Promise<readonly string[]> {
   return (await readdir(directory)).filter((name) => !CREATED_BY_SYSTEMS.has(name));
 }
 
-export class FilledError extends PathError<'data-exists'> {
+export class DirectoryNotEmptyError extends PathError<'data-exists'> {
+  /** Programs that call `restore` may compare this name. */
   override readonly name = 'FilledError';
 }
 
@@ -75,30 +76,34 @@ export class FilledError extends PathError<'data-exists'> {
  *
  * @throws DirectoryNotEmptyError
  */
-export async function makeDirectory(
+export async function createDirectoryAtomically(
   directory: string,
   last: string,
-  fill: (workshop: string) => Promise<void>,
+  fill: (staging: string) => Promise<void>,
 ): Promise<void> {
-  const name = nameMeanwhile('new');
-  await removeLeft(join(directory, name));
-  const names = existsSync(directory) ? await contentOf(directory) : null;
+  const name = temporaryName('new');
+  await removeStaleTemporaries(join(directory, name));
+  const names = existsSync(directory) ? await listUserFiles(directory) : null;
   if (names !== null && names.length > 0)
-    throw new FilledError('data-exists', directory, 'is not empty; nothing is overwritten');
-  const workshop = names === null ? `${directory}.${name}` : join(directory, name);
-  await removeLeft(workshop);
+    throw new DirectoryNotEmptyError(
+      'data-exists',
+      directory,
+      'is not empty; nothing is overwritten',
+    );
+  const staging = names === null ? `${directory}.${name}` : join(directory, name);
+  await removeStaleTemporaries(staging);
   try {
-    await makePath(workshop);
-    await fill(workshop);
-    if (names === null) await rename(workshop, directory);
+    await makeDirectories(staging);
+    await fill(staging);
+    if (names === null) await rename(staging, directory);
     else {
-      const content = (await readdir(workshop)).filter((each) => each !== last);
+      const content = (await readdir(staging)).filter((each) => each !== last);
       for (const each of [...content, last])
-        await rename(join(workshop, each), join(directory, each));
+        await rename(join(staging, each), join(directory, each));
     }
     // The new names must be durable before the directory counts as created.
     await syncDirectory(names === null ? dirname(directory) : directory);
   } finally {
-    await rm(workshop, { recursive: true, force: true });
+    await rm(staging, { recursive: true, force: true });
   }
 }

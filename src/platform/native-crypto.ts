@@ -6,15 +6,15 @@
  */
 import { createPrivateKey, createPublicKey, hash, randomBytes, sign, verify } from 'node:crypto';
 import { createRequire } from 'node:module';
-import type { Digest, Hash, PublicKey } from '../consensus/model/ids.ts';
+import type { HashFunction, Hash, PublicKey } from '../consensus/model/ids.ts';
 import type { Ed25519, NativeEd25519 } from '../crypto/ed25519.ts';
-import { withChecks } from '../crypto/ed25519.ts';
+import { withEncodingChecks } from '../crypto/ed25519.ts';
 
 /** SHA-256 of `bytes`, 64 lower-case hexadecimal digits. */
-export const nativeDigest: Digest = (bytes) => hash('sha256', bytes, 'hex') as Hash;
+export const nativeDigest: HashFunction = (bytes) => hash('sha256', bytes, 'hex') as Hash;
 
 /** Random bytes for keys and nonces. Not a Buffer, which would be a view of a shared pool. */
-export function freshBytes(count: number): Uint8Array {
+export function secureRandomBytes(count: number): Uint8Array {
   return new Uint8Array(randomBytes(count));
 }
 
@@ -47,7 +47,7 @@ export function loadSodium(): NativeEd25519 | null {
  * Caches the result of `make`, which costs as much as a verification. The cache is by identity, because a configuration
  * reuses the arrays of its keys.
  */
-function remembered<T>(make: (key: Uint8Array) => T): (key: Uint8Array) => T {
+function memoizeByKey<T>(make: (key: Uint8Array) => T): (key: Uint8Array) => T {
   const known = new WeakMap<Uint8Array, T>();
   return (key) => {
     const made = known.get(key) ?? make(key);
@@ -58,7 +58,7 @@ function remembered<T>(make: (key: Uint8Array) => T): (key: Uint8Array) => T {
 
 function sodiumEd25519(sodium: Sodium): NativeEd25519 {
   // libsodium signs with the seed and the public key together.
-  const expand = remembered((seed) => {
+  const expand = memoizeByKey((seed) => {
     const secretKey64 = new Uint8Array(64);
     sodium.crypto_sign_seed_keypair(new Uint8Array(32), secretKey64, seed);
     return secretKey64;
@@ -82,10 +82,10 @@ const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** OpenSSL through node:crypto, which is always available. */
 export function nodeCryptoEd25519(): NativeEd25519 {
-  const publicObject = remembered((key) =>
+  const publicObject = memoizeByKey((key) =>
     createPublicKey({ key: Buffer.concat([SPKI_PREFIX, key]), format: 'der', type: 'spki' }),
   );
-  const privateObject = remembered((seed) =>
+  const privateObject = memoizeByKey((seed) =>
     createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, seed]), format: 'der', type: 'pkcs8' }),
   );
   return {
@@ -105,7 +105,7 @@ export function nodeCryptoEd25519(): NativeEd25519 {
 
 /** The fastest native library that is available, with L3's checks. */
 export function nodeEd25519(): Ed25519 {
-  return withChecks(loadSodium() ?? nodeCryptoEd25519());
+  return withEncodingChecks(loadSodium() ?? nodeCryptoEd25519());
 }
 
 export interface KeyPair {
@@ -114,6 +114,6 @@ export interface KeyPair {
   readonly publicKey: PublicKey;
 }
 
-export function pairOf(secretKey: Uint8Array): KeyPair {
+export function deriveKeyPair(secretKey: Uint8Array): KeyPair {
   return { secretKey, publicKey: nodeEd25519().publicKey(secretKey) };
 }

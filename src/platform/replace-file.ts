@@ -57,14 +57,14 @@ async function writeBeside(
 const UNFINISHED = '.new';
 
 /** Whether this is the temporary name that a replacement file has until it is complete. */
-export function isUnfinished(name: string): boolean {
+export function isUnfinishedFile(name: string): boolean {
   return /\.\d+\.new$/u.test(name);
 }
 
 /** Removes unfinished files of a killed process. No other process may write to the directory now. */
-export async function removeUnfinished(directory: string): Promise<void> {
+export async function removeUnfinishedFiles(directory: string): Promise<void> {
   for (const name of await readdir(directory))
-    if (isUnfinished(name)) await rm(join(directory, name), { force: true });
+    if (isUnfinishedFile(name)) await rm(join(directory, name), { force: true });
 }
 
 /** A new file is only durable once its directory is synced. */

@@ -70,7 +70,9 @@ export class EncodingError extends Error {
  *
  * @throws EncodingError for damaged UTF-16, and for compressed files
  */
-export async function* inUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* transcodeToUtf8(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
   let start: Uint8Array = new Uint8Array();
   let decoder: TextDecoder | null = null;
   let isKnown = false;

@@ -1,27 +1,27 @@
 /** C8: queries of clients that wait until this node has applied an entry. */
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
-import type { Read } from '../consensus/model/message.ts';
-import type { ReplyKinds } from './reply-kinds.ts';
+import type { ReadRequest } from '../consensus/model/message.ts';
+import type { ReplyModeRegistry } from './reply-kinds.ts';
 
-interface Waiting {
-  readonly read: Read;
+interface WaitingRead {
+  readonly read: ReadRequest;
   /** The query waits until the entry at this index is applied. */
   readonly index: number;
   readonly untilMs: number;
 }
 
 export interface AwaitedReadsDeps {
-  readonly replyKinds: Pick<ReplyKinds, 'readsWaiting'>;
+  readonly replyKinds: Pick<ReplyModeRegistry, 'readsWaiting'>;
   readonly nowMs: () => number;
   /** Answers the read. Called when the entry is applied or the waiting time is over. */
-  readonly answer: (read: Read) => void;
+  readonly answer: (read: ReadRequest) => void;
 }
 
 export class AwaitedReads {
   readonly #deps: AwaitedReadsDeps;
   /** The waiting reads by client, and then by nonce. */
-  readonly #waiting = new Map<ClientId, Map<string, Waiting>>();
+  readonly #waiting = new Map<ClientId, Map<string, WaitingRead>>();
   #length = 0;
   /** A lower bound for the awaited indexes. */
   #lowest = Infinity;
@@ -35,9 +35,9 @@ export class AwaitedReads {
   }
 
   /** Returns false if a limit is reached. The caller then answers the query at once, and the client retries later. */
-  add(read: Read, index: number): boolean {
+  add(read: ReadRequest, index: number): boolean {
     const { client, nonce } = read.statement;
-    const ofClient = this.#waiting.get(client) ?? new Map<string, Waiting>();
+    const ofClient = this.#waiting.get(client) ?? new Map<string, WaitingRead>();
     // The client repeated its query.
     if (ofClient.has(nonce)) return true;
     if (ofClient.size >= limits.awaitedReadsPerClientMax) return false;
@@ -70,8 +70,8 @@ export class AwaitedReads {
     for (const client of [...this.#waiting.keys()]) this.drop(client);
   }
 
-  #release(isDue: (one: Waiting) => boolean): void {
-    const due: Read[] = [];
+  #release(isDue: (one: WaitingRead) => boolean): void {
+    const due: ReadRequest[] = [];
     this.#lowest = Infinity;
     for (const [client, ofClient] of this.#waiting) {
       for (const [nonce, one] of ofClient) {

@@ -13,7 +13,7 @@ const DELAY_WEIGHT = 0.1;
 const BUSY_MS = 1_000;
 /** A client counts as active for this long after its last charge. */
 const ACTIVE_MS = 200;
-const LOOK_MS = 10;
+const SHARE_UPDATE_MS = 10;
 /** How far a client may get ahead of the others. */
 const BURST_US = 10_000;
 /** How far above the average usage a client may be, because honest clients differ and should not wait. */
@@ -38,13 +38,13 @@ class Account {
 }
 
 /** Accounts of all clients. Times are monotonic milliseconds. */
-export class ClientAccounts {
+export class ClientFairScheduler {
   readonly #accounts = new Map<ClientId, Account>();
   /** The usage at which a new or idle client starts, so that idle time is not saved up. */
   #fairUs = 0;
   /** The usage of all clients since the last check. */
   #spentUs = 0;
-  #lookedMs = 0;
+  #updatedMs = 0;
   /** The average delay of the event loop. */
   #lateMs = 0;
   #busyUntilMs = -Infinity;
@@ -62,10 +62,10 @@ export class ClientAccounts {
     this.#turnUs = 0;
     this.#lateMs += DELAY_WEIGHT * (lateMs - this.#lateMs);
     if (this.#lateMs > limits.turnLateMs) this.#busyUntilMs = nowMs + BUSY_MS;
-    if (nowMs - this.#lookedMs >= LOOK_MS) this.#look(nowMs);
+    if (nowMs - this.#updatedMs >= SHARE_UPDATE_MS) this.#updateShares(nowMs);
   }
 
-  #look(nowMs: number): void {
+  #updateShares(nowMs: number): void {
     for (const [client, { chargedMs }] of this.#accounts)
       if (nowMs - chargedMs > WAIT_MS_MAX) this.#accounts.delete(client);
     const accounts = [...this.#accounts.values()];
@@ -73,12 +73,12 @@ export class ClientAccounts {
     this.#isShared = nowMs < this.#busyUntilMs && active.length > 1;
     if (this.#isShared) {
       const least = Math.min(...active.map(({ usedUs }) => usedUs));
-      const freeUs = FREE_SHARE * 1_000 * (nowMs - this.#lookedMs);
+      const freeUs = FREE_SHARE * 1_000 * (nowMs - this.#updatedMs);
       const shareUs = Math.max(TOLERANCE * this.#spentUs, freeUs) / active.length;
       this.#fairUs = Math.max(this.#fairUs + shareUs, least);
     } else this.#fairUs = Math.max(this.#fairUs, ...accounts.map(({ usedUs }) => usedUs));
     this.#spentUs = 0;
-    this.#lookedMs = nowMs;
+    this.#updatedMs = nowMs;
   }
 
   charge(client: ClientId, us: number, nowMs: number): void {

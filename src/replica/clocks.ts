@@ -4,7 +4,7 @@
  * in the same direction, because at least one of them belongs to an honest node.
  */
 import type { NodeId } from '../consensus/model/ids.ts';
-import { list } from '../base/text.ts';
+import { formatList } from '../base/text.ts';
 import { isBlockingSet } from '../consensus/model/quorum.ts';
 
 /** Bounds on how far a clock is ahead of the observer's clock. */
@@ -72,11 +72,11 @@ function span(ms: number): string {
 }
 
 /** Describes the difference in a sentence without the final full stop. */
-export function describeDifference(difference: ClockDifference): string {
+export function describeClockSkew(difference: ClockDifference): string {
   const { node, aheadMs: ms, others, isOutvoted, allowedMs } = difference;
   const by = span(Math.abs(ms));
   const text = isOutvoted
-    ? `${node}'s clock is ${by} ${ms > 0 ? 'ahead of' : 'behind'} those of ${list(others)}`
-    : `the clocks of ${node} and ${list(others)} differ by ${by}`;
+    ? `${node}'s clock is ${by} ${ms > 0 ? 'ahead of' : 'behind'} those of ${formatList(others)}`
+    : `the clocks of ${node} and ${formatList(others)} differ by ${by}`;
   return `${text}, according to each node's own report (allowed: ${span(allowedMs)})`;
 }

@@ -2,17 +2,20 @@
 import type { Entry } from '../consensus/model/entry.ts';
 import type { Hash, LogIndex, Term } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
-import type { Outcome } from '../machine/machine.ts';
-import { BEGIN_EARLY_REPLIES, encodeEarlyReply, sessionNonce } from '../wire/early-reply.ts';
-import type { Answers } from './answers.ts';
+import type { RequestOutcome } from '../machine/machine.ts';
+import { EARLY_REPLIES_QUERY, encodeEarlyReply, sessionNonce } from '../wire/early-reply.ts';
+import type { ClientResponder } from './client-responder.ts';
 import { requestsOf } from './machine-entry.ts';
-import type { PartDeps } from './replica-deps.ts';
+import type { ReplicaComponentDeps } from './replica-deps.ts';
 
-export interface EarlyRepliesDeps extends Pick<PartDeps, 'context' | 'machine' | 'replyKinds'> {
-  readonly answers: Pick<Answers, 'readReply'>;
+export interface EarlyRepliesDeps extends Pick<
+  ReplicaComponentDeps,
+  'context' | 'machine' | 'replyKinds'
+> {
+  readonly answers: Pick<ClientResponder, 'readReply'>;
 }
 
-interface Answered {
+interface AnsweredEntry {
   /** The hash of the entry. */
   readonly hash: Hash;
   readonly term: Term;
@@ -21,12 +24,12 @@ interface Answered {
 
 export class EarlyReplies {
   readonly #deps: EarlyRepliesDeps;
-  readonly #question: Hash;
-  readonly #answered = new Map<LogIndex, Answered>();
+  readonly #queryDigest: Hash;
+  readonly #answered = new Map<LogIndex, AnsweredEntry>();
 
   constructor(deps: EarlyRepliesDeps) {
     this.#deps = deps;
-    this.#question = deps.context.digest(BEGIN_EARLY_REPLIES);
+    this.#queryDigest = deps.context.digest(EARLY_REPLIES_QUERY);
   }
 
   get isWanted(): boolean {
@@ -34,7 +37,7 @@ export class EarlyReplies {
   }
 
   /** This voter has prepared the entry in `term`, and executed it. */
-  executed(entry: Entry, outcomes: readonly Outcome[], term: Term): void {
+  executed(entry: Entry, outcomes: readonly RequestOutcome[], term: Term): void {
     const { answers, replyKinds, machine } = this.#deps;
     const { index } = entry.header;
     const digests = new Set<Hash>();
@@ -51,7 +54,7 @@ export class EarlyReplies {
       digests.add(digest);
       const reply = encodeEarlyReply({ term, index, requestDigest: digest, results });
       const nonce = sessionNonce(session);
-      const asked = { kind: 'read', client, nonce, queryDigest: this.#question } as const;
+      const asked = { kind: 'read', client, nonce, queryDigest: this.#queryDigest } as const;
       answers.readReply({ statement: asked }, machine.applied.index as LogIndex, reply);
     }
   }

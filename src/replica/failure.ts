@@ -1,5 +1,5 @@
 /** The failures that stop a host. */
-import { messageOf } from '../base/text.ts';
+import { errorText } from '../base/text.ts';
 
 /** Why a running node has stopped, by code. */
 export const HOST_FAILURES = {
@@ -23,8 +23,8 @@ export class HostFailure extends Error {
 }
 
 /** Returns a rejection handler that wraps the error in a HostFailure with this code. */
-export function failedAs(code: HostFailureCode): (error: unknown) => never {
+export function rethrowAsHostFailure(code: HostFailureCode): (error: unknown) => never {
   return (error) => {
-    throw new HostFailure(code, messageOf(error), error);
+    throw new HostFailure(code, errorText(error), error);
   };
 }

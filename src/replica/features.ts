@@ -2,11 +2,11 @@
  * Features that nodes of earlier releases do not support. Each node announces its features over each link. Nodes of
  * earlier releases announce none.
  */
-import type { Configuration, Novelty } from '../consensus/model/configuration.ts';
+import type { Configuration, GatedFeature } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import type { ReplicatedMachine } from '../machine/machine.ts';
-import type { Links, Feature } from './ports.ts';
+import type { Links, PeerFeature } from './ports.ts';
 
 type Voting = Pick<Configuration, 'voters'> & { readonly self: NodeId };
 
@@ -14,13 +14,13 @@ interface Deps {
   readonly links: Pick<Links, 'peers'>;
 }
 
-export function lacking(feature: Feature, { links }: Deps): readonly NodeId[] {
+export function linkedPeersWithout(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
   return [...links.peers()].flatMap(([id, { connected, knows }]) =>
     connected && knows?.has(feature) === false ? [id] : [],
   );
 }
 
-export function knowing(feature: Feature, { links }: Deps): readonly NodeId[] {
+export function linkedPeersWith(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
   return [...links.peers()].flatMap(([id, { connected, knows }]) =>
     connected && knows?.has(feature) !== false ? [id] : [],
   );
@@ -30,10 +30,14 @@ export function knowing(feature: Feature, { links }: Deps): readonly NodeId[] {
  * Whether the first entry that uses the feature may be appended. All connected nodes must support the feature, and they
  * must form a quorum. A node that was offline needs the new release when it returns.
  */
-export function isKnownToAll(feature: Feature, { self, voters }: Voting, deps: Deps): boolean {
+export function isSupportedByAll(
+  feature: PeerFeature,
+  { self, voters }: Voting,
+  deps: Deps,
+): boolean {
   const linked = [...deps.links.peers()].filter(([, { connected }]) => connected);
   return (
-    lacking(feature, deps).length === 0 &&
+    linkedPeersWithout(feature, deps).length === 0 &&
     isQuorum(voters, new Set([self, ...linked.map(([id]) => id)]))
   );
 }
@@ -42,16 +46,16 @@ export function isKnownToAll(feature: Feature, { self, voters }: Voting, deps: D
  * C2: whether to accept per-process sessions. Once the log has a request in such a session, all nodes that follow the
  * log can read further ones.
  */
-export function takesSessions(
+export function acceptsProcessSessions(
   voting: Voting,
   deps: Deps & { readonly machine: Pick<ReplicatedMachine, 'hasProcesses'> },
 ): boolean {
-  return deps.machine.hasProcesses || isKnownToAll('sessions', voting, deps);
+  return deps.machine.hasProcesses || isSupportedByAll('sessions', voting, deps);
 }
 
 const OLD_OR_AWAY = 'a node of this cluster is of an earlier release or away, and could not read';
 /** Why a node refuses a change whose feature not all nodes support. */
-export const UNSUPPORTED_FEATURE: Readonly<Record<Novelty, string>> = {
+export const UNSUPPORTED_FEATURE: Readonly<Record<GatedFeature, string>> = {
   prefixes: `${OLD_OR_AWAY} prefixes in roles and limits`,
   exchanges: `${OLD_OR_AWAY} that standbys replace convicted voters`,
   sealing: `${OLD_OR_AWAY} which keys have sealed values`,

@@ -1,20 +1,23 @@
 /** Answers to fetches of committed entries, read from the store (F5). */
 import { limits } from '../base/limits.ts';
-import type { Effect, ServeProof } from '../consensus/core.ts';
+import type { Effect, CommittedEntriesProof } from '../consensus/core.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import { certifiedPosition, firstHeader } from '../consensus/model/certificate.ts';
 import { positionOf } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
 import type { EntriesBody } from '../consensus/model/message.ts';
-import { signaturesIn } from '../wire/entry.ts';
-import type { Epochs } from '../crypto/epochs.ts';
+import { countEntrySignatures } from '../wire/entry.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
 import type { LogStore } from './ports.ts';
 
 /** See the core's `serve` effect. */
 export type FetchRequest = Pick<Extract<Effect, { type: 'serve' }>, 'from' | 'proof'>;
 
-export type Reads = Pick<LogStore, 'readCommitted' | 'readHeaders' | 'readCertificate'>;
+export type CommittedLogReader = Pick<
+  LogStore,
+  'readCommitted' | 'readHeaders' | 'readCertificate'
+>;
 
 export interface FetchAnswer {
   /** Null if no certificate covers the entry `from`, or if the next certificate is too far above it. */
@@ -26,10 +29,10 @@ export interface FetchAnswer {
 const NOTHING: FetchAnswer = { body: null, read: [] };
 
 /** Reads as many entries as fit, and the headers from the last entry to the certificate that proves it. */
-export async function readAnswer(
-  store: Reads,
+export async function readFetchAnswer(
+  store: CommittedLogReader,
   { from, proof }: FetchRequest,
-  epochs: Pick<Epochs, 'endAbove'>,
+  epochs: Pick<EpochHistory, 'endAbove'>,
 ): Promise<FetchAnswer> {
   const end = epochs.endAbove(from);
   const highest = end === null ? proof : proofByEnd(end);
@@ -54,7 +57,11 @@ export async function readAnswer(
 }
 
 /** N2: all entries of an answer belong to one epoch, and a certificate of that epoch proves them. */
-function proofByEnd({ entry, headers: between, certificate: commit }: EpochProof): ServeProof {
+function proofByEnd({
+  entry,
+  headers: between,
+  certificate: commit,
+}: EpochProof): CommittedEntriesProof {
   const certified = firstHeader(commit);
   const headers = certified.index > entry.header.index ? [...between, certified] : [];
   return { committed: positionOf(entry), headers, leader: null, commit };
@@ -62,20 +69,26 @@ function proofByEnd({ entry, headers: between, certificate: commit }: EpochProof
 
 /** Reads only as many entries as can be read and encoded without blocking the event loop for long. */
 async function readEntries(
-  store: Reads,
+  store: CommittedLogReader,
   from: LogIndex,
-  { committed, commit }: ServeProof,
+  { committed, commit }: CommittedEntriesProof,
 ): Promise<readonly Entry[]> {
   const { fetchEntriesTarget, fetchBytesMax, fetchSignaturesMax, unprovenSignaturesMax } = limits;
   const signaturesMax = commit === null ? unprovenSignaturesMax : fetchSignaturesMax;
   const read = await store.readCommitted(from, committed, fetchEntriesTarget, fetchBytesMax);
   let signatures = 0;
-  const end = read.findIndex((entry) => (signatures += signaturesIn(entry)) > signaturesMax);
+  const end = read.findIndex(
+    (entry) => (signatures += countEntrySignatures(entry)) > signaturesMax,
+  );
   return end < 0 ? read : read.slice(0, Math.max(1, end));
 }
 
 /** The lowest stored certificate at or above an index, or `highest`. */
-async function nearest(store: Reads, index: LogIndex, highest: ServeProof): Promise<ServeProof> {
+async function nearest(
+  store: CommittedLogReader,
+  index: LogIndex,
+  highest: CommittedEntriesProof,
+): Promise<CommittedEntriesProof> {
   // Without a certificate, the peer relies on the leader's signed head, and may not accept a certificate instead.
   const commit = highest.commit === null ? null : await store.readCertificate(index);
   if (commit === null) return highest;

@@ -4,25 +4,25 @@
  * peer repeats a fetch if the answer was lost, but fetching in a loop would take most of a processor core.
  */
 import { limits } from '../base/limits.ts';
-import type { Core, Effect, Ticket } from '../consensus/core.ts';
+import type { Core, Effect, WriteTicket } from '../consensus/core.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { Epoch, NodeId, Term } from '../consensus/model/ids.ts';
 import type { EntriesBody } from '../consensus/model/message.ts';
-import { readAnswer } from './fetch-answer.ts';
-import type { FetchAnswer, FetchRequest, Reads } from './fetch-answer.ts';
-import type { Epochs } from '../crypto/epochs.ts';
-import type { PeerAccounts } from './peer-accounts.ts';
-import { WORK_US } from './work.ts';
+import { readFetchAnswer } from './fetch-answer.ts';
+import type { FetchAnswer, FetchRequest, CommittedLogReader } from './fetch-answer.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import type { PeerRateLimiter } from './peer-accounts.ts';
+import { WORK_COST_US } from './work.ts';
 
 /** The pause after an answer that was not full, because even the smallest answer takes 0.5 ms. */
 const INTERVAL_MS = 50;
 
 /** An answer that the core made from entries above its commit index. */
-type Held = Pick<Extract<Effect, { type: 'answer' }>, 'body' | 'after'>;
+type UncommittedAnswer = Pick<Extract<Effect, { type: 'answer' }>, 'body' | 'after'>;
 
-class Lane {
+class PeerFetchState {
   /** The latest fetch without an answer. A new one replaces it. */
-  waiting: FetchRequest | Held | null = null;
+  waiting: FetchRequest | UncommittedAnswer | null = null;
   serving = false;
   nextAtMs = 0;
   /** The highest entry read for the peer by this process. Everything below counts as repeated. */
@@ -40,14 +40,14 @@ class Lane {
 }
 
 export interface FetchServerDeps {
-  readonly store: Reads;
-  readonly epochs: Pick<Epochs, 'configuration' | 'endAbove'>;
+  readonly store: CommittedLogReader;
+  readonly epochs: Pick<EpochHistory, 'configuration' | 'endAbove'>;
   /** L1: whether a peer may read entries of an epoch. */
   readonly mayRead: (peer: NodeId, epoch: Epoch) => boolean;
-  readonly accounts: Pick<PeerAccounts, 'charge' | 'mayRepeat'>;
+  readonly accounts: Pick<PeerRateLimiter, 'charge' | 'mayRepeat'>;
   readonly core: Pick<Core, 'basicStatus'>;
   readonly nowMs: () => number;
-  readonly send: (to: NodeId, body: EntriesBody, after: Ticket | null) => void;
+  readonly send: (to: NodeId, body: EntriesBody, after: WriteTicket | null) => void;
   readonly onIdle: () => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -55,7 +55,7 @@ export interface FetchServerDeps {
 export class FetchServer {
   readonly #deps: FetchServerDeps;
   /** The fetch state of each peer, in round-robin order. */
-  readonly #lanes = new Map<NodeId, Lane>();
+  readonly #lanes = new Map<NodeId, PeerFetchState>();
   #serving = 0;
 
   constructor(deps: FetchServerDeps) {
@@ -67,16 +67,16 @@ export class FetchServer {
     return this.#serving === 0;
   }
 
-  ask(to: NodeId, question: FetchRequest | Held): void {
+  ask(to: NodeId, request: FetchRequest | UncommittedAnswer): void {
     const { core, epochs, mayRead } = this.#deps;
-    const ended = 'body' in question ? null : epochs.endAbove(question.from);
+    const ended = 'body' in request ? null : epochs.endAbove(request.from);
     if (!mayRead(to, ended?.entry.header.epoch ?? epochs.configuration.epoch)) return;
     const { term } = core.basicStatus();
-    const lane = this.#lanes.get(to) ?? new Lane();
+    const lane = this.#lanes.get(to) ?? new PeerFetchState();
     this.#lanes.set(to, lane);
     if (lane.servedIn !== term) lane.served = new WeakSet();
     lane.servedIn = term;
-    lane.waiting = question;
+    lane.waiting = request;
     this.serveWaiting();
   }
 
@@ -96,13 +96,18 @@ export class FetchServer {
     }
   }
 
-  #serve(to: NodeId, lane: Lane, question: FetchRequest | Held, isRepeat: boolean): void {
+  #serve(
+    to: NodeId,
+    lane: PeerFetchState,
+    request: FetchRequest | UncommittedAnswer,
+    isRepeat: boolean,
+  ): void {
     const { accounts, nowMs, send, onIdle, onFailure } = this.#deps;
     lane.waiting = null;
     lane.serving = true;
     lane.nextAtMs = nowMs() + INTERVAL_MS;
     this.#serving++;
-    this.#answer(lane, question)
+    this.#answer(lane, request)
       .finally(() => {
         lane.serving = false;
         this.#serving--;
@@ -110,7 +115,7 @@ export class FetchServer {
       .then(({ body, read, after }) => {
         const records = read.length + (body?.headers.length ?? 0);
         const bytes = read.reduce((sum, { payload }) => sum + payload.length, 0);
-        const us = records * WORK_US.recordServed + bytes * WORK_US.byteAnswered;
+        const us = records * WORK_COST_US.recordServed + bytes * WORK_COST_US.byteAnswered;
         if (isRepeat || body === null) accounts.charge(to, us, nowMs());
         // The answer was full, so the peer will ask for more at once.
         const { fetchEntriesTarget, fetchBytesMax } = limits;
@@ -123,22 +128,25 @@ export class FetchServer {
   }
 
   async #answer(
-    lane: Lane,
-    question: FetchRequest | Held,
-  ): Promise<FetchAnswer & { readonly after: Ticket | null }> {
-    if ('body' in question) {
-      for (const entry of question.body.entries) lane.served.add(entry);
-      return { ...question, read: question.body.entries };
+    lane: PeerFetchState,
+    request: FetchRequest | UncommittedAnswer,
+  ): Promise<FetchAnswer & { readonly after: WriteTicket | null }> {
+    if ('body' in request) {
+      for (const entry of request.body.entries) lane.served.add(entry);
+      return { ...request, read: request.body.entries };
     }
-    const answer = await readAnswer(this.#deps.store, question, this.#deps.epochs);
+    const answer = await readFetchAnswer(this.#deps.store, request, this.#deps.epochs);
     const last = (answer.body?.entries ?? answer.read).at(-1)?.header.index ?? 0;
     if (last > lane.servedUpTo) lane.servedUpTo = last;
     return { ...answer, after: null };
   }
 }
 
-function wasServed({ served, servedUpTo }: Lane, question: FetchRequest | Held): boolean {
-  return 'body' in question
-    ? question.body.entries.some((entry) => served.has(entry))
-    : question.from <= servedUpTo;
+function wasServed(
+  { served, servedUpTo }: PeerFetchState,
+  request: FetchRequest | UncommittedAnswer,
+): boolean {
+  return 'body' in request
+    ? request.body.entries.some((entry) => served.has(entry))
+    : request.from <= servedUpTo;
 }

@@ -4,32 +4,35 @@
  */
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
-import type { Ticket } from '../consensus/core.ts';
+import type { WriteTicket } from '../consensus/core.ts';
 import type { StoreRecord } from '../consensus/model/record.ts';
-import type { PartDeps } from './replica-deps.ts';
+import type { ReplicaComponentDeps } from './replica-deps.ts';
 
-export interface GroupWriterDeps extends Pick<PartDeps, 'store' | 'syncs' | 'nowMs'> {
+export interface GroupCommitWriterDeps extends Pick<
+  ReplicaComponentDeps,
+  'store' | 'syncs' | 'nowMs'
+> {
   /** All effects up to this ticket are durable. */
-  readonly onDurable: (ticket: Ticket) => void;
+  readonly onDurable: (ticket: WriteTicket) => void;
   /** Called after a failed write. The writer writes nothing more. */
   readonly onFailure: (error: unknown) => void;
 }
 
-export class GroupWriter {
-  readonly #deps: GroupWriterDeps;
+export class GroupCommitWriter {
+  readonly #deps: GroupCommitWriterDeps;
   #waiting: StoreRecord[] = [];
   /** The payload bytes of queued entries. They use memory even if the core has dropped these entries. */
   #waitingBytes = 0;
   #writingBytes = 0;
-  #highest: Ticket = 0;
-  #durable: Ticket = 0;
+  #highest: WriteTicket = 0;
+  #durable: WriteTicket = 0;
   #state: 'idle' | 'writing' | 'failed' = 'idle';
 
-  constructor(deps: GroupWriterDeps) {
+  constructor(deps: GroupCommitWriterDeps) {
     this.#deps = deps;
   }
 
-  get durable(): Ticket {
+  get durable(): WriteTicket {
     return this.#durable;
   }
 
@@ -50,7 +53,7 @@ export class GroupWriter {
     return this.#waitingBytes + this.#writingBytes > limits.writesBytesMax;
   }
 
-  add(ticket: Ticket, records: readonly StoreRecord[]): void {
+  add(ticket: WriteTicket, records: readonly StoreRecord[]): void {
     assert(ticket >= this.#highest, 'tickets ascend');
     this.#highest = ticket;
     for (const record of records) {

@@ -1,7 +1,7 @@
 /** Converts log entries for the machine, and the machine's outcomes for the core. */
 import { assert } from '../base/assert.ts';
-import type { Executed } from '../consensus/core.ts';
-import type { Recovered } from '../consensus/model/record.ts';
+import type { FinishedRequest } from '../consensus/core.ts';
+import type { RecoveredState } from '../consensus/model/record.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
@@ -9,15 +9,15 @@ import type { ClientRequest } from '../consensus/model/request.ts';
 import { limits } from '../base/limits.ts';
 import { hasDuty } from '../base/role.ts';
 import { isSnapshotCommand } from '../machine/host-query.ts';
-import type { ReplicatedMachine, MachineEntry, Outcome } from '../machine/machine.ts';
-import type { Epochs } from '../crypto/epochs.ts';
-import { failedAs } from './failure.ts';
+import type { ReplicatedMachine, MachineEntry, RequestOutcome } from '../machine/machine.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import { rethrowAsHostFailure } from './failure.ts';
 import type { LogStore } from './ports.ts';
 
 /** The role of a client (C1); null if the configuration does not list the client. */
-export type RoleOf = (client: ClientId) => string | null;
+export type RoleLookup = (client: ClientId) => string | null;
 
-export function rolesOf(configuration: Configuration): RoleOf {
+export function createRoleLookup(configuration: Configuration): RoleLookup {
   const roles = new Map(configuration.clients.map(({ id, role }) => [id, role]));
   return (client) => roles.get(client) ?? null;
 }
@@ -42,10 +42,10 @@ export function requestsOf({ header, content }: Entry): readonly ClientRequest[]
  *
  * @throws Error if the entry cannot be read
  */
-export function machineEntry(
+export function toMachineEntry(
   entry: Entry,
   configuration: Configuration,
-  roleOf: RoleOf = rolesOf(configuration),
+  roleOf: RoleLookup = createRoleLookup(configuration),
 ): MachineEntry {
   const { header, hash } = entry;
   return {
@@ -71,9 +71,9 @@ export function machineEntry(
  * B1: whether a client with the right to make backups requested a snapshot in this entry. Repeated requests do not
  * count, or a faulty leader could trigger any number of snapshots.
  */
-export function ordersSnapshot(
+export function requestsSnapshot(
   { index, requests }: MachineEntry,
-  outcomes: readonly Outcome[],
+  outcomes: readonly RequestOutcome[],
 ): boolean {
   return requests.some(
     ({ role, commands }, i) =>
@@ -88,16 +88,19 @@ function removedBy(
 ): readonly ClientId[] {
   if (content.kind !== 'configuration' || header.term === 0) return [];
   assert(content.configuration.epoch === epoch + 1, 'a configuration follows that of its epoch');
-  const roleIn = rolesOf(content.configuration);
+  const roleIn = createRoleLookup(content.configuration);
   return clients.flatMap(({ id }) => (roleIn(id) === null ? [id] : []));
 }
 
 /** The executed requests for the core: one for each request of the entry, in order. */
-export function executedOf(entry: Entry, outcomes: readonly Outcome[]): readonly Executed[] {
+export function toExecutedRequests(
+  entry: Entry,
+  outcomes: readonly RequestOutcome[],
+): readonly FinishedRequest[] {
   const requests = requestsOf(entry);
   assert(outcomes.length === requests.length, 'an outcome for each request');
   return requests.map(({ statement, digest }, i) => {
-    const outcome = outcomes[i] as Outcome;
+    const outcome = outcomes[i] as RequestOutcome;
     assert(outcome.digest === digest, 'outcomes are in the order of the requests');
     const { client, session, first, count } = statement;
     const index = outcome.index as LogIndex;
@@ -111,7 +114,7 @@ export interface RequestLoad {
 }
 
 /** The requests that an entry executed for the first time. A faulty leader may repeat a request, also within an entry. */
-export function newLoadOf(entry: Entry, outcomes: readonly Outcome[]): RequestLoad {
+export function countNewRequests(entry: Entry, outcomes: readonly RequestOutcome[]): RequestLoad {
   const seen = new Set<string>();
   let bytes = 0;
   for (const [at, request] of requestsOf(entry).entries()) {
@@ -129,7 +132,7 @@ export function newLoadOf(entry: Entry, outcomes: readonly Outcome[]): RequestLo
  * @throws HostFailure
  */
 export async function replayCommitted(
-  options: { readonly recovered: Recovered; readonly epochs: Epochs },
+  options: { readonly recovered: RecoveredState; readonly epochs: EpochHistory },
   deps: { readonly machine: ReplicatedMachine; readonly store: LogStore },
 ): Promise<void> {
   const { committed } = options.recovered;
@@ -139,11 +142,13 @@ export async function replayCommitted(
     const { fetchEntriesMax, fetchBytesMax } = limits;
     const entries = await store
       .readCommitted(from, committed, fetchEntriesMax, fetchBytesMax)
-      .catch(failedAs('store-failed'));
+      .catch(rethrowAsHostFailure('store-failed'));
     assert(entries.length > 0, 'what is committed is stored');
     for (const entry of entries) {
       const configuration = options.epochs.configurationOf(entry.header.epoch);
-      await machine.apply(machineEntry(entry, configuration)).catch(failedAs('machine-failed'));
+      await machine
+        .apply(toMachineEntry(entry, configuration))
+        .catch(rethrowAsHostFailure('machine-failed'));
     }
   }
 }

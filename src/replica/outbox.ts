@@ -1,14 +1,14 @@
 /** Sends messages to peers: at once, or when the data that they promise is durable (N3). */
 import { limits } from '../base/limits.ts';
-import type { Effect, Ticket } from '../consensus/core.ts';
+import type { Effect, WriteTicket } from '../consensus/core.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
-import type { PeerWire } from './protocol.ts';
-import type { PartDeps } from './replica-deps.ts';
+import type { PeerMessageCodec } from './protocol.ts';
+import type { ReplicaComponentDeps } from './replica-deps.ts';
 
 type Send<M> = Extract<Effect<M>, { type: 'send' }>;
 
-interface OutboxDeps<M> extends Pick<PartDeps, 'links' | 'counters'> {
-  readonly wire: Pick<PeerWire<M>, 'encode'>;
+interface OutboxDeps<M> extends Pick<ReplicaComponentDeps, 'links' | 'counters'> {
+  readonly wire: Pick<PeerMessageCodec<M>, 'encode'>;
 }
 
 export class Outbox<M> {
@@ -24,7 +24,7 @@ export class Outbox<M> {
     this.#deps = deps;
   }
 
-  send(effect: Send<M>, durable: Ticket): void {
+  send(effect: Send<M>, durable: WriteTicket): void {
     if (effect.after !== null && effect.after > durable) this.#hold(effect);
     else this.#transmit(effect);
   }
@@ -33,7 +33,7 @@ export class Outbox<M> {
    * Adds a newly linked peer to the recipients of broadcasts. If this node is behind, the peer may be a member of a
    * later epoch.
    */
-  meet(peer: NodeId): void {
+  addPeer(peer: NodeId): void {
     if (!this.#all.includes(peer)) this.#all = [...this.#all, peer];
   }
 
@@ -57,7 +57,7 @@ export class Outbox<M> {
   }
 
   /** Sends the messages that waited for tickets up to `durable`, in order. */
-  release(durable: Ticket): void {
+  release(durable: WriteTicket): void {
     const held = this.#held;
     this.#held = held.filter(({ after }) => after !== null && after > durable);
     for (const effect of held)

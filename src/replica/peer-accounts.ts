@@ -2,11 +2,11 @@
  * L2: a token bucket for each peer. Useful work for peers is never delayed. Useless work is charged to the peer that
  * caused it. The node stops reading from a peer whose bucket is empty, until it has refilled.
  */
-import { Allowance } from '../base/allowance.ts';
+import { TokenBucket } from '../base/token-bucket.ts';
 import { limits } from '../base/limits.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { RequestLoad } from './machine-entry.ts';
-import { WORK_US } from './work.ts';
+import { WORK_COST_US } from './work.ts';
 
 const RATE = { max: limits.peerWasteUsMax, perSecond: limits.peerWasteUsPerSecond };
 /**
@@ -18,14 +18,14 @@ const WAIT_MS = 50;
  * The credit for an entry: the cost of reading two Responses. Each voter sends two Responses for each entry (N3), and a
  * node that is behind reads thousands that it cannot use.
  */
-const ENTRY_US = 2 * (WORK_US.frame + WORK_US.signatureRead + WORK_US.signature);
+const ENTRY_US = 2 * (WORK_COST_US.frame + WORK_COST_US.signatureRead + WORK_COST_US.signature);
 
 /** The cost of reading a Forward with one request, without the request's bytes. */
-const FORWARD_US = WORK_US.frame + 2 * WORK_US.signatureRead;
+const FORWARD_US = WORK_COST_US.frame + 2 * WORK_COST_US.signatureRead;
 
 /** Accounts of all peers. Times are monotonic milliseconds. */
-export class PeerAccounts {
-  readonly #accounts = new Map<NodeId, Allowance>();
+export class PeerRateLimiter {
+  readonly #accounts = new Map<NodeId, TokenBucket>();
   /** The highest index for which Responses were credited. */
   #certified = 0;
 
@@ -51,17 +51,17 @@ export class PeerAccounts {
     const grown = index - this.#certified;
     this.#certified = index;
     if (grown <= 0) return;
-    for (const account of this.#accounts.values()) account.give(grown * ENTRY_US);
+    for (const account of this.#accounts.values()) account.refund(grown * ENTRY_US);
   }
 
   /** C11: each voter may forward a request that it received from a client, even if the leader already has it. */
   creditForwards({ requests, bytes }: RequestLoad): void {
-    const us = requests * FORWARD_US + bytes * WORK_US.byteRead;
-    for (const account of this.#accounts.values()) account.give(us);
+    const us = requests * FORWARD_US + bytes * WORK_COST_US.byteRead;
+    for (const account of this.#accounts.values()) account.refund(us);
   }
 
-  #of(peer: NodeId): Allowance {
-    const account = this.#accounts.get(peer) ?? new Allowance(RATE);
+  #of(peer: NodeId): TokenBucket {
+    const account = this.#accounts.get(peer) ?? new TokenBucket(RATE);
     this.#accounts.set(peer, account);
     return account;
   }

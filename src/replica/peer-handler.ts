@@ -7,17 +7,17 @@ import { limits } from '../base/limits.ts';
 import type { Core, CoreEvent } from '../consensus/core.ts';
 import type { ClientId, NodeId, Term } from '../consensus/model/ids.ts';
 import type { RequestLoad } from './machine-entry.ts';
-import type { PeerAccounts } from './peer-accounts.ts';
+import type { PeerRateLimiter } from './peer-accounts.ts';
 import type { Links } from './ports.ts';
-import type { AnyMessage, Arrival, PeerWire } from './protocol.ts';
-import type { Counters, Queues } from '../wire/report.ts';
-import { WORK_US } from './work.ts';
+import type { AnyPeerMessage, InboundPeerMessage, PeerMessageCodec } from './protocol.ts';
+import type { ReportCounters, QueueSizes } from '../wire/report.ts';
+import { WORK_COST_US } from './work.ts';
 
 export interface PeerHandlerDeps<M> {
-  readonly wire: Omit<PeerWire<M>, 'encode' | 'entries'>;
+  readonly wire: Omit<PeerMessageCodec<M>, 'encode' | 'entries'>;
   readonly links: Pick<Links, 'closePeer'>;
-  readonly accounts: PeerAccounts;
-  readonly counters: Counters;
+  readonly accounts: PeerRateLimiter;
+  readonly counters: ReportCounters;
   /** Monotonic milliseconds. */
   readonly nowMs: () => number;
   readonly core: Pick<Core<M>, 'wants' | 'basicStatus' | 'proven' | 'certified'>;
@@ -25,18 +25,18 @@ export interface PeerHandlerDeps<M> {
 }
 
 /** A decoded message, and the cost of decoding it. */
-interface Read<M> extends Arrival<M> {
+interface DecodedArrival<M> extends InboundPeerMessage<M> {
   readonly bytes: number;
   readonly us: number;
 }
 
-interface Forwarded {
+interface ForwardedLoad {
   readonly term: Term;
   bytes: number;
   readonly requests: Map<ClientId, number>;
 }
 
-export class PeerHandler<M extends AnyMessage> {
+export class PeerHandler<M extends AnyPeerMessage> {
   readonly #deps: PeerHandlerDeps<M>;
   /** S4: how many bytes of requests a voter may forward. */
   readonly #shareBytes: number;
@@ -48,7 +48,7 @@ export class PeerHandler<M extends AnyMessage> {
    * S4: forwarded requests that this node did not need in the last term that it led, by voter: their bytes, and their
    * number for each client.
    */
-  readonly #forwarded = new Map<NodeId, Forwarded>();
+  readonly #forwarded = new Map<NodeId, ForwardedLoad>();
   /** Peers whose link was closed in this drain. Their other frames are ignored. */
   readonly #closed = new Set<NodeId>();
 
@@ -57,7 +57,7 @@ export class PeerHandler<M extends AnyMessage> {
     this.#deps = deps;
   }
 
-  get queued(): Pick<Queues, 'peerFrames' | 'peerBytes'> {
+  get queued(): Pick<QueueSizes, 'peerFrames' | 'peerBytes'> {
     return { peerFrames: this.#inbox.length, peerBytes: this.#inbox.bytes };
   }
 
@@ -92,19 +92,22 @@ export class PeerHandler<M extends AnyMessage> {
     const { accounts, core, wire } = this.#deps;
     this.#closed.clear();
     accounts.certified(core.certified());
-    const arrivals: Read<M>[] = [];
+    const arrivals: DecodedArrival<M>[] = [];
     for (let us = 0; us < limits.turnUs;) {
       const next = this.#inbox.take((peer) => this.#mayServe(peer, nowMs));
       if (next === null) break;
       const { key: from, item: frame, bytes } = next;
       const message = this.#decode(from, frame, nowMs);
       const signatures = message === null ? 0 : wire.signatures(message);
-      const readUs = WORK_US.frame + bytes * WORK_US.byteRead + signatures * WORK_US.signatureRead;
-      us += readUs + signatures * WORK_US.signature;
+      const readUs =
+        WORK_COST_US.frame +
+        bytes * WORK_COST_US.byteRead +
+        signatures * WORK_COST_US.signatureRead;
+      us += readUs + signatures * WORK_COST_US.signature;
       if (message !== null) arrivals.push({ from, message, bytes, us: readUs });
     }
     for (const read of wire.arrange(arrivals))
-      if (!this.#closed.has(read.from)) this.#judge(read, nowMs);
+      if (!this.#closed.has(read.from)) this.#verifyAndDeliver(read, nowMs);
   }
 
   #mayServe(peer: NodeId, nowMs: number): boolean {
@@ -115,23 +118,27 @@ export class PeerHandler<M extends AnyMessage> {
     if (this.#closed.has(from)) return null;
     const decoded = this.#deps.wire.decode(frame);
     if (decoded.ok) return decoded.value;
-    this.#deps.accounts.charge(from, WORK_US.frame + frame.length * WORK_US.byteRead, nowMs);
+    this.#deps.accounts.charge(
+      from,
+      WORK_COST_US.frame + frame.length * WORK_COST_US.byteRead,
+      nowMs,
+    );
     this.#reject(from, `malformed frame: ${decoded.reason}`);
     return null;
   }
 
-  #judge({ from, message, bytes, us }: Read<M>, nowMs: number): void {
+  #verifyAndDeliver({ from, message, bytes, us }: DecodedArrival<M>, nowMs: number): void {
     const { accounts, core, counters, wire, happened } = this.#deps;
     if (!core.wants(message, from)) {
       counters.unwanted++;
-      const isOfShare = message.kind === 'forward' && this.#isOfShare(from, message, bytes);
-      if (!isOfShare) accounts.charge(from, us, nowMs);
+      const isWithinQuota = message.kind === 'forward' && this.#isWithinQuota(from, message, bytes);
+      if (!isWithinQuota) accounts.charge(from, us, nowMs);
       return;
     }
     const before = wire.checked();
     const verdict = wire.verify(message, () => core.proven());
     if (verdict.type !== 'verified' || !wire.isNews(message, core.basicStatus().term))
-      accounts.charge(from, us + (wire.checked() - before) * WORK_US.signature, nowMs);
+      accounts.charge(from, us + (wire.checked() - before) * WORK_COST_US.signature, nowMs);
     switch (verdict.type) {
       case 'verified':
         counters.verified++;
@@ -155,12 +162,13 @@ export class PeerHandler<M extends AnyMessage> {
    * S4: whether a Forward is within its voter's free quota. After an election, every voter forwards all its requests at
    * once, and the leader already has most of them. Charging for these would delay the Responses of honest voters.
    */
-  #isOfShare(from: NodeId, message: M, bytes: number): boolean {
+  #isWithinQuota(from: NodeId, message: M, bytes: number): boolean {
     const { core, wire } = this.#deps;
     const { role, term } = core.basicStatus();
     if (role !== 'leader') return false;
     const known = this.#forwarded.get(from);
-    const share: Forwarded = known?.term === term ? known : { term, bytes: 0, requests: new Map() };
+    const share: ForwardedLoad =
+      known?.term === term ? known : { term, bytes: 0, requests: new Map() };
     this.#forwarded.set(from, share);
     share.bytes += bytes;
     for (const { statement } of wire.forwarded(message)) {

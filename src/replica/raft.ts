@@ -1,12 +1,16 @@
 /** Plain Raft's messages for the host. They are unsigned, and trusted because the link authenticates their sender. */
 import { AssertionError } from '../base/assert.ts';
 import type { RaftMessage } from '../consensus/raft/message.ts';
-import { believed } from '../crypto/verdict.ts';
+import { assumeVerified } from '../crypto/verdict.ts';
 import type { WireContext } from '../wire/context.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '../wire/raft.ts';
-import type { PeerWire } from './protocol.ts';
+import type { PeerMessageCodec } from './protocol.ts';
 
-export function raftWire({ context }: { readonly context: WireContext }): PeerWire<RaftMessage> {
+export function raftMessageCodec({
+  context,
+}: {
+  readonly context: WireContext;
+}): PeerMessageCodec<RaftMessage> {
   return {
     encode: encodeRaftMessage,
     decode: (frame) => decodeRaftMessage(frame, context),
@@ -16,7 +20,7 @@ export function raftWire({ context }: { readonly context: WireContext }): PeerWi
     checked: () => 0,
     forwarded: () => [],
     isNews: () => true,
-    verify: believed,
+    verify: assumeVerified,
     entries: () => {
       throw new AssertionError('a leader of plain Raft sends old entries itself (`load`)');
     },

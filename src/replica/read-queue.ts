@@ -5,7 +5,7 @@
 import { FairQueue } from '../base/fair-queue.ts';
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
-import type { ClientAccounts } from './client-accounts.ts';
+import type { ClientFairScheduler } from './client-accounts.ts';
 
 /** The queue calls exactly one of the two functions, unless it is cleared first. */
 export interface QueuedRead {
@@ -15,7 +15,7 @@ export interface QueuedRead {
 }
 
 export interface ReadQueueDeps {
-  readonly accounts: Pick<ClientAccounts, 'isTurnOver'>;
+  readonly accounts: Pick<ClientFairScheduler, 'isTurnOver'>;
   readonly mayServe: (client: ClientId) => boolean;
   /** Called when a read has ended. */
   readonly wake: () => void;

@@ -2,30 +2,30 @@
 import { limits } from '../base/limits.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { Entry } from '../consensus/model/entry.ts';
-import type { Header } from '../consensus/model/header.ts';
+import type { EntryHeader } from '../consensus/model/header.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { RequestStatement } from '../consensus/model/statement.ts';
 import { SESSION_BYTES } from '../consensus/model/signing.ts';
 import { encodeError } from '../machine/error-result.ts';
-import type { Lookup, Outcome } from '../machine/machine.ts';
-import type { Asker } from '../machine/raw.ts';
+import type { SessionLookup, RequestOutcome } from '../machine/machine.ts';
+import type { RequestingClient } from '../machine/raw.ts';
 import { sessionNonce } from '../wire/early-reply.ts';
 import { encodeExecution, encodeReceiptQuery } from '../wire/receipt.ts';
 import { requestDigest } from '../wire/request.ts';
-import type { Answers } from './answers.ts';
-import { failedAs } from './failure.ts';
-import type { AnswerFromDisk } from './ports.ts';
-import type { PartDeps } from './replica-deps.ts';
-import { WORK_US } from './work.ts';
+import type { ClientResponder } from './client-responder.ts';
+import { rethrowAsHostFailure } from './failure.ts';
+import type { DiskQueryResult } from './ports.ts';
+import type { ReplicaComponentDeps } from './replica-deps.ts';
+import { WORK_COST_US } from './work.ts';
 
-type Known = Extract<Lookup, { readonly type: 'known' }>;
+type KnownRequest = Extract<SessionLookup, { readonly type: 'known' }>;
 
 export interface ReceiptHandlerDeps extends Pick<
-  PartDeps,
+  ReplicaComponentDeps,
   'context' | 'machine' | 'store' | 'replyKinds'
 > {
-  readonly answers: Pick<Answers, 'readReply'>;
+  readonly answers: Pick<ClientResponder, 'readReply'>;
   /** The last entry that the machine was given: committed, and durable on this node. */
   readonly committed: () => Position;
   readonly charge: (client: ClientId, us: number) => void;
@@ -37,14 +37,14 @@ export class ReceiptHandler {
    * The headers of the newest entries. Clients ask for receipts right after execution, and reading the log would take a
    * turn of the event loop.
    */
-  readonly #headers = new Map<LogIndex, Header>();
+  readonly #headers = new Map<LogIndex, EntryHeader>();
 
   constructor(deps: ReceiptHandlerDeps) {
     this.#deps = deps;
   }
 
   /** Caches the header of an executed entry. */
-  note({ header }: Entry): void {
+  cacheHeader({ header }: Entry): void {
     this.#headers.set(header.index, header);
     this.#headers.delete((header.index - limits.recentHeaders) as LogIndex);
   }
@@ -53,7 +53,11 @@ export class ReceiptHandler {
    * R2: sends an unsolicited receipt reply instead of the usual reply, if the session has asked for that. Returns false
    * if the usual reply is still needed.
    */
-  tell(request: ClientRequest, { index, results }: Outcome, header: Header): boolean {
+  sendIfWanted(
+    request: ClientRequest,
+    { index, results }: RequestOutcome,
+    header: EntryHeader,
+  ): boolean {
     const { statement } = request;
     const { context, machine, replyKinds, answers } = this.#deps;
     const { client, session, count } = statement;
@@ -62,14 +66,18 @@ export class ReceiptHandler {
       return false;
     if (replyKinds.of(request, [request]) !== 'receipt') return false;
     const queryDigest = context.digest(encodeReceiptQuery(statement));
-    const question = { kind: 'read', client, nonce: sessionNonce(session), queryDigest } as const;
+    const read = { kind: 'read', client, nonce: sessionNonce(session), queryDigest } as const;
     const answer = encodeExecution({ header, results });
-    answers.readReply({ statement: question }, machine.applied.index as LogIndex, answer);
+    answers.readReply({ statement: read }, machine.applied.index as LogIndex, answer);
     return true;
   }
 
   /** R1: answers a query for the receipt of `request`. */
-  async answer(request: RequestStatement, asker: Asker, nonce: string): Promise<AnswerFromDisk> {
+  async answer(
+    request: RequestStatement,
+    asker: RequestingClient,
+    nonce: string,
+  ): Promise<DiskQueryResult> {
     const { client } = request;
     if (client !== asker.id) return { result: encodeError('forbidden') };
     const found = await this.#find(request, nonce.slice(0, 2 * SESSION_BYTES));
@@ -85,7 +93,7 @@ export class ReceiptHandler {
    * but its nonce begins with the session. The digest ensures that the session recorded exactly this request with these
    * commands.
    */
-  async #find(request: RequestStatement, process: string): Promise<Known | null> {
+  async #find(request: RequestStatement, process: string): Promise<KnownRequest | null> {
     const { context, machine } = this.#deps;
     const { client, first, count } = request;
     for (const session of [process, undefined]) {
@@ -97,14 +105,14 @@ export class ReceiptHandler {
   }
 
   /** Null if the log begins above this entry (K4, K6). */
-  async #headerAt(index: LogIndex, client: ClientId): Promise<Header | null> {
+  async #headerAt(index: LogIndex, client: ClientId): Promise<EntryHeader | null> {
     const recent = this.#headers.get(index);
     if (recent !== undefined) return recent;
     const { store, committed, charge } = this.#deps;
     const read = store.readCommitted(index, committed(), 1, 1);
-    const [entry] = await read.catch(failedAs('store-failed'));
+    const [entry] = await read.catch(rethrowAsHostFailure('store-failed'));
     if (entry === undefined) return null;
-    charge(client, WORK_US.recordServed + entry.payload.length * WORK_US.byteRead);
+    charge(client, WORK_COST_US.recordServed + entry.payload.length * WORK_COST_US.byteRead);
     return entry.header;
   }
 }

@@ -3,19 +3,19 @@
  * form a receipt (R2), or replies that share a signature (C10).
  */
 import { limits } from '../base/limits.ts';
-import type { Waiting } from '../consensus/core.ts';
+import type { WaitingVoters } from '../consensus/core.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { ClientId, NodeId } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
-import type { ReplyWish } from '../wire/early-reply.ts';
+import type { ReplyMode } from '../wire/early-reply.ts';
 
 /** How a voter replies to one request. With `spared`, it replies only if the client sent the request to this voter. */
-export type ReplyKind = Exclude<ReplyWish, 'early-shared' | 'early-spared'> | 'spared';
+export type ReplyKind = Exclude<ReplyMode, 'early-shared' | 'early-spared'> | 'spared';
 
 /** The reply modes of connected clients, by session. They remain valid when the epoch changes. */
-export class ReplyKinds {
-  readonly #wishes = new Map<ClientId, Map<string, ReplyWish>>();
+export class ReplyModeRegistry {
+  readonly #modes = new Map<ClientId, Map<string, ReplyMode>>();
   readonly #crowd: number;
   /** C8: how many queries wait until this node has applied more entries. */
   readsWaiting = 0;
@@ -26,8 +26,8 @@ export class ReplyKinds {
   }
 
   get hasEarly(): boolean {
-    return [...this.#wishes.values()].some((ofClient) =>
-      [...ofClient.values()].some((wish) => wish.startsWith('early')),
+    return [...this.#modes.values()].some((ofClient) =>
+      [...ofClient.values()].some((mode) => mode.startsWith('early')),
     );
   }
 
@@ -36,19 +36,19 @@ export class ReplyKinds {
     { statement: { client, session } }: ClientRequest,
     { length }: readonly ClientRequest[],
   ): ReplyKind {
-    const wish = session === undefined ? undefined : this.#wishes.get(client)?.get(session);
+    const mode = session === undefined ? undefined : this.#modes.get(client)?.get(session);
     const isCrowded = length >= this.#crowd;
-    if (wish === 'early-shared') return isCrowded ? 'shared' : 'early';
-    if (wish === 'early-spared') return isCrowded ? 'spared' : 'early';
-    return wish ?? 'usual';
+    if (mode === 'early-shared') return isCrowded ? 'shared' : 'early';
+    if (mode === 'early-spared') return isCrowded ? 'spared' : 'early';
+    return mode ?? 'usual';
   }
 
-  set(client: ClientId, session: string, wish: ReplyWish): void {
-    const ofClient = this.#wishes.get(client) ?? new Map<string, ReplyWish>();
-    this.#wishes.set(client, ofClient);
+  set(client: ClientId, session: string, mode: ReplyMode): void {
+    const ofClient = this.#modes.get(client) ?? new Map<string, ReplyMode>();
+    this.#modes.set(client, ofClient);
     // Running processes repeat their mode, so the oldest entries belong to processes that have ended.
     ofClient.delete(session);
-    if (wish !== 'usual') ofClient.set(session, wish);
+    if (mode !== 'usual') ofClient.set(session, mode);
     const [oldest] = ofClient.keys();
     if (ofClient.size > limits.connectionsPerClientMax) ofClient.delete(oldest as string);
   }
@@ -60,7 +60,7 @@ export class ReplyKinds {
    * - Otherwise, each node whose own client has written something: programs on that node read and watch its state
    *   (W10).
    */
-  awaitedBy(entries: readonly Entry[], nodes: ReadonlyMap<ClientId, NodeId>): Waiting {
+  awaitedBy(entries: readonly Entry[], nodes: ReadonlyMap<ClientId, NodeId>): WaitingVoters {
     if (this.readsWaiting > 0) return 'all';
     const waiting = new Set<NodeId>();
     for (const { content } of entries) {
@@ -76,12 +76,15 @@ export class ReplyKinds {
 
   /** The last connection of the client has ended. */
   disconnected(client: ClientId): void {
-    this.#wishes.delete(client);
+    this.#modes.delete(client);
   }
 }
 
 /** W1: maps each client that is named after a node to that node. */
-export function clientsOfNodes({ clients, members }: Configuration): ReadonlyMap<ClientId, NodeId> {
+export function nodesByOwnClient({
+  clients,
+  members,
+}: Configuration): ReadonlyMap<ClientId, NodeId> {
   const nodes = new Map<string, NodeId>(members.map(({ id }) => [id, id]));
   return new Map(
     clients.flatMap(({ id, name }) => {

@@ -2,15 +2,15 @@
 import type { ClientRequest } from '../consensus/model/request.ts';
 
 /** The most requests that are remembered until they are executed. */
-export const ASKED_MAX = 65_536;
+export const DIRECT_REQUESTS_MAX = 65_536;
 
-export class ReplyToAsker {
+export class DirectRequestTracker {
   readonly #digests = new Set<string>();
 
   /** Records that a client sent this request to this node. */
   asked({ digest }: ClientRequest): void {
     this.#digests.add(digest);
-    if (this.#digests.size <= ASKED_MAX) return;
+    if (this.#digests.size <= DIRECT_REQUESTS_MAX) return;
     // Evicts the oldest request. Its client will retry, and the session has the result.
     for (const oldest of this.#digests) return void this.#digests.delete(oldest);
   }

@@ -2,11 +2,11 @@
 import type { Entry } from '../consensus/model/entry.ts';
 import type { Hash } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
-import type { Outcome } from '../machine/machine.ts';
-import type { Answers, SharedResult } from './answers.ts';
+import type { RequestOutcome } from '../machine/machine.ts';
+import type { ClientResponder, SharedResult } from './client-responder.ts';
 import { requestsOf } from './machine-entry.ts';
-import type { PartDeps } from './replica-deps.ts';
-import { ReplyToAsker } from './reply-policy.ts';
+import type { ReplicaComponentDeps } from './replica-deps.ts';
+import { DirectRequestTracker } from './reply-policy.ts';
 
 /**
  * A larger result gets a usual reply. Its Merkle path might not fit into the frame, and signing is a small part of its
@@ -14,13 +14,16 @@ import { ReplyToAsker } from './reply-policy.ts';
  */
 const RESULT_BYTES_MAX = 65_536;
 
-export interface SharedRepliesDeps extends Pick<PartDeps, 'replyKinds' | 'replyPolicy'> {
-  readonly answers: Pick<Answers, 'shared'>;
+export interface SharedRepliesDeps extends Pick<
+  ReplicaComponentDeps,
+  'replyKinds' | 'replyPolicy'
+> {
+  readonly answers: Pick<ClientResponder, 'shared'>;
 }
 
 export class SharedReplies {
   readonly #deps: SharedRepliesDeps;
-  readonly #asked = new ReplyToAsker();
+  readonly #asked = new DirectRequestTracker();
 
   constructor(deps: SharedRepliesDeps) {
     this.#deps = deps;
@@ -35,7 +38,7 @@ export class SharedReplies {
    * Sends the shared replies. Returns the requests that need no other reply, because they got a shared one, or other
    * voters answer them.
    */
-  tell(entry: Entry, outcomes: readonly Outcome[]): ReadonlySet<Hash> {
+  send(entry: Entry, outcomes: readonly RequestOutcome[]): ReadonlySet<Hash> {
     const { answers, replyKinds, replyPolicy } = this.#deps;
     // Plain Raft signs nothing, so there is nothing to share.
     if (replyPolicy !== undefined) return new Set();
@@ -45,15 +48,15 @@ export class SharedReplies {
     for (const [at, request] of requests.entries()) {
       const { digest, statement } = request;
       const wasAsked = this.#asked.repliesTo(digest);
-      const { index, results } = outcomes[at] as Outcome;
+      const { index, results } = outcomes[at] as RequestOutcome;
       // A request that was void, or that was executed before, gets a usual reply.
       if (index !== entry.header.index || results === null) continue;
       const kind = replyKinds.of(request, requests);
       if (kind !== 'shared' && kind !== 'spared') continue;
-      const isTold = kind === 'shared' || wasAsked;
-      if (isTold && bytesOf(results) > RESULT_BYTES_MAX) continue;
+      const mustReply = kind === 'shared' || wasAsked;
+      if (mustReply && bytesOf(results) > RESULT_BYTES_MAX) continue;
       done.add(digest);
-      if (isTold) shared.push({ client: statement.client, requestDigest: digest, results });
+      if (mustReply) shared.push({ client: statement.client, requestDigest: digest, results });
     }
     answers.shared(entry.header, shared);
     return done;

@@ -1,25 +1,25 @@
 /** Tangaroa's messages for the host. */
 import type { Term } from '../consensus/model/ids.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
-import type { Signer } from '../crypto/sign.ts';
-import type { Verifier } from '../crypto/verify.ts';
+import type { NodeSigner } from '../crypto/sign.ts';
+import type { MessageVerifier } from '../crypto/verify.ts';
 import type { WireContext } from '../wire/context.ts';
-import { signaturesOf } from '../wire/effort.ts';
+import { countMessageSignatures } from '../wire/signature-count.ts';
 import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
-import type { Arrival, PeerWire } from './protocol.ts';
+import type { InboundPeerMessage, PeerMessageCodec } from './protocol.ts';
 
 /** Messages are signed by their senders (M1), and verified before they are used. */
-export function tangaroaWire(deps: {
+export function tangaroaMessageCodec(deps: {
   readonly context: WireContext;
-  readonly verifier: Pick<Verifier, 'checked' | 'peerMessage'>;
-  readonly signer: Pick<Signer, 'signBody'>;
-}): PeerWire<PeerMessage> {
+  readonly verifier: Pick<MessageVerifier, 'checked' | 'peerMessage'>;
+  readonly signer: Pick<NodeSigner, 'signBody'>;
+}): PeerMessageCodec<PeerMessage> {
   const { context, verifier, signer } = deps;
   return {
     encode: encodePeerMessage,
     decode: (frame) => decodePeerMessage(frame, context),
     arrange: newestResponsesFirst,
-    signatures: (message) => signaturesOf(message, context.digest),
+    signatures: (message) => countMessageSignatures(message, context.digest),
     checked: () => verifier.checked,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
     isNews,
@@ -47,23 +47,23 @@ function isNews(message: PeerMessage, term: Term): boolean {
  * M6: reverses the order of the Responses that have the same signer, epoch and term. After the latest is counted, the
  * core can usually skip the earlier ones. All other messages keep their positions.
  */
-export function newestResponsesFirst<A extends Arrival<PeerMessage>>(
+export function newestResponsesFirst<A extends InboundPeerMessage<PeerMessage>>(
   arrivals: readonly A[],
 ): readonly A[] {
   if (arrivals.length < 2) return arrivals;
-  const places = new Map<string, number[]>();
-  arrivals.forEach(({ message }, place) => {
+  const slots = new Map<string, number[]>();
+  arrivals.forEach(({ message }, slot) => {
     if (message.kind !== 'append-entries-response') return;
     const { signer, statement } = message.signed;
     const key = `${statement.epoch} ${statement.term} ${signer}`;
-    const known = places.get(key);
-    if (known === undefined) places.set(key, [place]);
-    else known.push(place);
+    const known = slots.get(key);
+    if (known === undefined) slots.set(key, [slot]);
+    else known.push(slot);
   });
   const ordered = [...arrivals];
-  for (const of of places.values())
-    of.forEach((place, i) => {
-      ordered[place] = arrivals[of[of.length - 1 - i] as number] as A;
+  for (const of of slots.values())
+    of.forEach((slot, i) => {
+      ordered[slot] = arrivals[of[of.length - 1 - i] as number] as A;
     });
   return ordered;
 }

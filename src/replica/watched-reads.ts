@@ -6,36 +6,36 @@ import { equalBytes, prefixRange } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import { PrefixTree } from '../base/prefix-tree.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
-import type { Read } from '../consensus/model/message.ts';
-import { encodeChanged, seenOf } from '../wire/watch-query.ts';
-import type { Watched, WatchQuery } from '../wire/watch-query.ts';
-import type { Answers } from './answers.ts';
+import type { ReadRequest } from '../consensus/model/message.ts';
+import { encodeWatchNotification, resultDigestPrefix } from '../wire/watch-query.ts';
+import type { WatchedRead, WatchQuery } from '../wire/watch-query.ts';
+import type { ClientResponder } from './client-responder.ts';
 import type { QueuedRead } from './read-queue.ts';
-import type { PartDeps } from './replica-deps.ts';
-import { WORK_US } from './work.ts';
+import type { ReplicaComponentDeps } from './replica-deps.ts';
+import { WORK_COST_US } from './work.ts';
 
 /** A client's watch request, and those of its queries that have not been reported as changed. */
-interface Question {
-  readonly read: Read;
+interface Subscription {
+  readonly read: ReadRequest;
   readonly since: number;
   readonly untilMs: number;
-  readonly watched: readonly Watched[];
-  readonly open: Map<number, Watched>;
+  readonly watched: readonly WatchedRead[];
+  readonly open: Map<number, WatchedRead>;
   /** The indexes of the queries whose results may have changed. */
   readonly due: Set<number>;
   /** X3: when a record in a query's result expires, by the query's index. */
   readonly expiries: Map<number, number>;
-  isLooking: boolean;
+  isEvaluating: boolean;
 }
 
 /** For each subscription, the indexes of its queries that depend on the same keys. */
-type Watchers = Map<Question, Set<number>>;
+type Watchers = Map<Subscription, Set<number>>;
 
 export interface WatchedReadsDeps extends Pick<
-  PartDeps,
+  ReplicaComponentDeps,
   'machine' | 'context' | 'roleOf' | 'nowMs'
 > {
-  readonly answers: Pick<Answers, 'readReply'>;
+  readonly answers: Pick<ClientResponder, 'readReply'>;
   readonly charge: (client: ClientId, us: number) => void;
   /** Queues a read for the client. */
   readonly readSoon: (client: ClientId, read: QueuedRead) => void;
@@ -43,53 +43,66 @@ export interface WatchedReadsDeps extends Pick<
 
 export class WatchedReads {
   readonly #deps: WatchedReadsDeps;
-  readonly #questions = new Map<ClientId, Map<string, Question>>();
+  readonly #subscriptions = new Map<ClientId, Map<string, Subscription>>();
   /** The queries for single keys. */
   readonly #keys = new PrefixTree<Watchers>();
   /** The queries for all keys with a prefix. */
   readonly #prefixes = new PrefixTree<Watchers>();
   /** The watchers that are already marked for the current entry, which may write many keys with the same prefix. */
   readonly #marked = new Set<Watchers>();
-  readonly #due = new Set<Question>();
+  readonly #due = new Set<Subscription>();
   #bytes = 0;
 
   constructor(deps: WatchedReadsDeps) {
     this.#deps = deps;
   }
 
-  subscribe(read: Read, query: WatchQuery): void {
-    if (!this.#add(read, query)) this.#tell(read, []);
+  subscribe(read: ReadRequest, query: WatchQuery): void {
+    if (!this.#add(read, query)) this.#notify(read, []);
   }
 
   /** Returns false if a limit is reached. */
-  #add(read: Read, { since, watched }: WatchQuery): boolean {
+  #add(read: ReadRequest, { since, watched }: WatchQuery): boolean {
     const { client, nonce } = read.statement;
-    const ofClient = this.#questions.get(client) ?? new Map<string, Question>();
+    const ofClient = this.#subscriptions.get(client) ?? new Map<string, Subscription>();
     // A client repeats its subscription over a new link, because notifications may have been lost.
     const earlier = ofClient.get(nonce);
-    if (earlier !== undefined) this.#forget(client, earlier);
-    const { watchQuestionsPerClientMax, watchedBytesMax, watchedMs } = limits;
+    if (earlier !== undefined) this.#remove(client, earlier);
+    const {
+      subscriptionsPerClientMax: watchQuestionsPerClientMax,
+      watchedBytesMax,
+      watchedMs,
+    } = limits;
     if (ofClient.size >= watchQuestionsPerClientMax) return false;
     if (this.#bytes + read.query.length > watchedBytesMax) return false;
     const open = new Map(watched.entries());
     const untilMs = this.#deps.nowMs() + watchedMs;
     const due = new Set(open.keys());
     const expiries = new Map<number, number>();
-    const question = { read, since, untilMs, watched, open, due, expiries, isLooking: false };
-    this.#questions.set(client, ofClient.set(nonce, question));
+    const subscription = {
+      read,
+      since,
+      untilMs,
+      watched,
+      open,
+      due,
+      expiries,
+      isEvaluating: false,
+    };
+    this.#subscriptions.set(client, ofClient.set(nonce, subscription));
     this.#bytes += read.query.length;
-    for (const [place, one] of watched.entries()) {
-      const watchers = this.#register(question, place, one);
-      if (isUnchanged(one, question, watchers)) due.delete(place);
+    for (const [queryIndex, one] of watched.entries()) {
+      const watchers = this.#register(subscription, queryIndex, one);
+      if (isUnchanged(one, subscription, watchers)) due.delete(queryIndex);
     }
     // The queries are registered before they are evaluated, so that no write is missed.
-    if (due.size > 0) this.#look(question);
+    if (due.size > 0) this.#scheduleEvaluation(subscription);
     return true;
   }
 
   /** Called when an entry writes or deletes a key. */
   wrote(key: Uint8Array): void {
-    if (this.#questions.size === 0) return;
+    if (this.#subscriptions.size === 0) return;
     this.#mark(this.#keys.get(key));
     this.#prefixes.visitPrefixes(key, this.#mark);
   }
@@ -97,7 +110,7 @@ export class WatchedReads {
   /** Called when reads see all writes of the last entry. */
   applied(): void {
     this.#marked.clear();
-    for (const question of this.#due) this.#look(question);
+    for (const subscription of this.#due) this.#scheduleEvaluation(subscription);
   }
 
   /**
@@ -106,119 +119,119 @@ export class WatchedReads {
    */
   tick(): void {
     const nowMs = this.#deps.nowMs();
-    for (const [client, ofClient] of this.#questions)
-      for (const question of ofClient.values())
-        if (question.untilMs <= nowMs) this.#forget(client, question);
-        else this.#expire(question, nowMs);
+    for (const [client, ofClient] of this.#subscriptions)
+      for (const subscription of ofClient.values())
+        if (subscription.untilMs <= nowMs) this.#remove(client, subscription);
+        else this.#expire(subscription, nowMs);
     this.applied();
   }
 
-  #expire(question: Question, nowMs: number): void {
-    for (const [place, expiresMs] of question.expiries)
+  #expire(subscription: Subscription, nowMs: number): void {
+    for (const [queryIndex, expiresMs] of subscription.expiries)
       if (expiresMs <= nowMs) {
-        question.expiries.delete(place);
-        question.due.add(place);
-        this.#due.add(question);
+        subscription.expiries.delete(queryIndex);
+        subscription.due.add(queryIndex);
+        this.#due.add(subscription);
       }
   }
 
   drop(client: ClientId): void {
-    for (const question of this.#questions.get(client)?.values() ?? [])
-      this.#forget(client, question);
+    for (const subscription of this.#subscriptions.get(client)?.values() ?? [])
+      this.#remove(client, subscription);
   }
 
   clear(): void {
-    for (const client of this.#questions.keys()) this.drop(client);
+    for (const client of this.#subscriptions.keys()) this.drop(client);
   }
 
   /** The tree that indexes the queries for this range, and their key in that tree. */
-  #groupOf({ start, end }: Watched): readonly [PrefixTree<Watchers>, Uint8Array] {
+  #groupOf({ start, end }: WatchedRead): readonly [PrefixTree<Watchers>, Uint8Array] {
     const isKey = end?.at(-1) === 0 && equalBytes(end.subarray(0, -1), start);
     return isKey ? [this.#keys, start] : [this.#prefixes, prefixOf(start, end)];
   }
 
   /** Returns all queries for the same keys. */
-  #register(question: Question, place: number, watched: Watched): Watchers {
+  #register(subscription: Subscription, queryIndex: number, watched: WatchedRead): Watchers {
     const [group, name] = this.#groupOf(watched);
     let watchers = group.get(name);
     if (watchers === undefined) group.set(name, (watchers = new Map()));
-    const places = watchers.get(question) ?? new Set();
-    return watchers.set(question, places.add(place));
+    const queryIndexes = watchers.get(subscription) ?? new Set();
+    return watchers.set(subscription, queryIndexes.add(queryIndex));
   }
 
-  #unregister(question: Question, watched: Watched): void {
+  #unregister(subscription: Subscription, watched: WatchedRead): void {
     const [group, name] = this.#groupOf(watched);
     const watchers = group.get(name);
-    watchers?.delete(question);
+    watchers?.delete(subscription);
     if (watchers?.size === 0) group.delete(name);
   }
 
-  #forget(client: ClientId, question: Question): void {
-    const ofClient = this.#questions.get(client);
-    const { nonce } = question.read.statement;
+  #remove(client: ClientId, subscription: Subscription): void {
+    const ofClient = this.#subscriptions.get(client);
+    const { nonce } = subscription.read.statement;
     // The client may have replaced the subscription in the meantime.
-    if (ofClient?.get(nonce) !== question) return;
+    if (ofClient?.get(nonce) !== subscription) return;
     ofClient.delete(nonce);
-    if (ofClient.size === 0) this.#questions.delete(client);
-    for (const watched of question.watched) this.#unregister(question, watched);
-    question.open.clear();
-    this.#due.delete(question);
-    this.#bytes -= question.read.query.length;
+    if (ofClient.size === 0) this.#subscriptions.delete(client);
+    for (const watched of subscription.watched) this.#unregister(subscription, watched);
+    subscription.open.clear();
+    this.#due.delete(subscription);
+    this.#bytes -= subscription.read.query.length;
   }
 
   readonly #mark = (watchers: Watchers | undefined): void => {
     if (watchers === undefined || this.#marked.has(watchers)) return;
     this.#marked.add(watchers);
-    for (const [question, places] of watchers) {
-      for (const place of places) question.due.add(place);
-      this.#due.add(question);
+    for (const [subscription, queryIndexes] of watchers) {
+      for (const queryIndex of queryIndexes) subscription.due.add(queryIndex);
+      this.#due.add(subscription);
     }
   };
 
-  #look(question: Question): void {
-    this.#due.add(question);
-    if (question.isLooking || this.#deps.machine.applied.index < question.since) return;
-    const { client } = question.read.statement;
-    question.isLooking = true;
+  #scheduleEvaluation(subscription: Subscription): void {
+    this.#due.add(subscription);
+    if (subscription.isEvaluating || this.#deps.machine.applied.index < subscription.since) return;
+    const { client } = subscription.read.statement;
+    subscription.isEvaluating = true;
     this.#deps.readSoon(client, {
-      run: () => this.#evaluate(question),
+      run: () => this.#evaluate(subscription),
       // The subscription is still due, so the next `tick` tries again.
-      refuse: () => (question.isLooking = false),
+      refuse: () => (subscription.isEvaluating = false),
     });
   }
 
   /** Evaluates the queries with the client's present rights. */
-  async #evaluate(question: Question): Promise<void> {
-    const { read, open, due } = question;
+  async #evaluate(subscription: Subscription): Promise<void> {
+    const { read, open, due } = subscription;
     const { machine, context, roleOf, charge, nowMs } = this.#deps;
     const { client } = read.statement;
-    const places = [...due];
+    const queryIndexes = [...due];
     due.clear();
-    this.#due.delete(question);
+    this.#due.delete(subscription);
     const changed: number[] = [];
-    for (const place of places) {
-      const watched = open.get(place);
+    for (const queryIndex of queryIndexes) {
+      const watched = open.get(queryIndex);
       if (watched === undefined) continue;
       const asker = { id: client, role: roleOf(client) ?? '' };
       const { result, work, holdsMs = Infinity } = await machine.query(watched.query, asker);
-      charge(client, work * WORK_US.operation);
-      question.expiries.delete(place);
-      if (holdsMs < Infinity) question.expiries.set(place, nowMs() + holdsMs);
-      if (seenOf(context.digest(result)) === watched.seen) continue;
-      open.delete(place);
-      question.expiries.delete(place);
-      changed.push(place);
+      charge(client, work * WORK_COST_US.operation);
+      subscription.expiries.delete(queryIndex);
+      if (holdsMs < Infinity) subscription.expiries.set(queryIndex, nowMs() + holdsMs);
+      if (resultDigestPrefix(context.digest(result)) === watched.seen) continue;
+      open.delete(queryIndex);
+      subscription.expiries.delete(queryIndex);
+      changed.push(queryIndex);
     }
-    question.isLooking = false;
-    if (changed.length > 0) this.#tell(read, changed);
+    subscription.isEvaluating = false;
+    if (changed.length > 0) this.#notify(read, changed);
     // All queries were reported as changed, so the client will subscribe again.
-    if (open.size === 0) this.#forget(client, question);
-    else if (due.size > 0) this.#look(question);
+    if (open.size === 0) this.#remove(client, subscription);
+    else if (due.size > 0) this.#scheduleEvaluation(subscription);
   }
 
-  #tell(read: Read, changed: readonly number[]): void {
+  #notify(read: ReadRequest, changed: readonly number[]): void {
     const { machine, answers } = this.#deps;
-    answers.readReply(read, machine.applied.index as LogIndex, encodeChanged(changed));
+    answers.readReply(read, machine.applied.index as LogIndex, encodeWatchNotification(changed));
   }
 }
 
@@ -226,13 +239,18 @@ export class WatchedReads {
  * Whether the subscription that this one renews shows that the result is unchanged, so that it need not be recomputed.
  * A result that can expire is always recomputed, because this node's clock may have been adjusted.
  */
-function isUnchanged({ query, seen }: Watched, question: Question, watchers: Watchers): boolean {
-  const { client } = question.read.statement;
+function isUnchanged(
+  { query, seen }: WatchedRead,
+  subscription: Subscription,
+  watchers: Watchers,
+): boolean {
+  const { client } = subscription.read.statement;
   // Only the first query of each subscription for these keys is compared, which bounds the work.
-  for (const [other, [place = 0]] of watchers) {
-    if (other === question || other.isLooking || other.read.statement.client !== client) continue;
-    const same = other.open.get(place);
-    const isCertain = !other.due.has(place) && !other.expiries.has(place);
+  for (const [other, [queryIndex = 0]] of watchers) {
+    if (other === subscription || other.isEvaluating || other.read.statement.client !== client)
+      continue;
+    const same = other.open.get(queryIndex);
+    const isCertain = !other.due.has(queryIndex) && !other.expiries.has(queryIndex);
     if (isCertain && same?.seen === seen && equalBytes(same.query, query)) return true;
   }
   return false;

@@ -2,7 +2,7 @@
  * The cost of work, in microseconds on a machine of 2020, rounded up (L2). Rate limits and the event loop's time budget
  * use this table, on real nodes and in the simulator, so only the proportions matter.
  */
-export const WORK_US = {
+export const WORK_COST_US = {
   /** A frame or a ping: read from the stream, decoded, and checked by the core. */
   frame: 25,
   /** A byte that is read from a socket, copied, decoded and collected as garbage. */

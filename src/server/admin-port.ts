@@ -1,16 +1,16 @@
 /** Connects a node to its admin port. The port can open before the node's components exist. */
-import { readListen } from '../network/typed-address.ts';
+import { parseListenAddress } from '../network/user-address.ts';
 import type { Log } from '../replica/ports.ts';
-import { reportOf } from '../replica/status.ts';
-import { faultsOf } from '../wire/protocol.ts';
+import { toWireReport } from '../replica/status.ts';
+import { faultModelOf } from '../wire/protocol.ts';
 import { KeyFileError } from '../storage/key-files.ts';
 import { readSealingFiles } from '../storage/sealing-files.ts';
 import type { NodeData } from '../storage/node-data.ts';
 import type { AdminPort } from '../monitoring/port/admin-port.ts';
 import { missingSealingKeys } from './missing-sealing-keys.ts';
-import type { NodeParts } from './node-parts.ts';
+import type { NodeComponents } from './node-components.ts';
 
-const FRESH_MS = 10_000;
+const CACHE_MS = 10_000;
 
 /** @throws ListenError if it cannot listen on the address */
 export async function openAdminPort(
@@ -19,12 +19,12 @@ export async function openAdminPort(
   log: Log,
 ): Promise<AdminPort> {
   // Loaded on demand, because most nodes have no admin port.
-  const [{ AdminPort: Port }, { page }] = await Promise.all([
+  const [{ AdminPort: Port }, { loadDashboardFile: page }] = await Promise.all([
     import('../monitoring/port/admin-port.ts'),
     import('../monitoring/port/page.ts'),
   ]);
   const options = {
-    listen: readListen(listen, 'the admin port'),
+    listen: parseListenAddress(listen, 'the admin port'),
     node: self,
     cluster: genesis.document.name,
     protocol: genesis.document.protocol,
@@ -36,11 +36,11 @@ export async function openAdminPort(
 }
 
 /** Returns a cached lookup of the prefixes for which the node has sealing keys. */
-function prefixesAt(directory: string): () => readonly string[] {
+function cachedSealingPrefixes(directory: string): () => readonly string[] {
   let known: readonly string[] = [];
   let readMs = -Infinity;
   return () => {
-    if (performance.now() - readMs < FRESH_MS) return known;
+    if (performance.now() - readMs < CACHE_MS) return known;
     readMs = performance.now();
     try {
       known = readSealingFiles(directory).map(({ prefix }) => prefix);
@@ -56,17 +56,17 @@ function prefixesAt(directory: string): () => readonly string[] {
  * Reports the state of the node's components on the admin port. `missing`: returns why the node cannot serve
  * applications yet.
  */
-export function watchParts(
+export function connectAdminPort(
   admin: AdminPort,
-  parts: NodeParts,
+  parts: NodeComponents,
   missing: () => readonly string[],
 ): void {
   const { host, links, epochs, context, data } = parts;
-  const faults = faultsOf(data.genesis.document.protocol);
-  const knownPrefixes = prefixesAt(data.path);
+  const faults = faultModelOf(data.genesis.document.protocol);
+  const knownPrefixes = cachedSealingPrefixes(data.path);
   links.adminPort = admin.portAtListedHost;
   admin.watch({
-    report: () => reportOf(host.status(), context),
+    report: () => toWireReport(host.status(), context),
     membership: () => ({
       configuration: epochs.configuration,
       faults,

@@ -7,11 +7,11 @@ import { Rejected } from '../machine/api.ts';
 import type { Context, Machine, Reader, Row, Store } from '../machine/api.ts';
 
 /** A running command, and its first forbidden call. */
-interface Watched {
+interface CheckedCommand {
   fault: Rejected | null;
 }
 
-const watched = new AsyncLocalStorage<Watched>();
+const watched = new AsyncLocalStorage<CheckedCommand>();
 let isSet = false;
 
 /** Throws if a machine's command is running; otherwise does nothing. */
@@ -24,7 +24,7 @@ function refuse(call: string, instead: string): void {
 }
 
 const TIME = 'use context.now';
-const CHANCE = 'generate it in the client, and put it into the command';
+const RANDOMNESS = 'generate it in the client, and put it into the command';
 
 /**
  * Patches the clock and random functions for the lifetime of the process. They behave as before outside of commands.
@@ -47,9 +47,9 @@ function setTraps(): void {
   };
   trap(Date, 'now', 'Date.now()', TIME);
   trap(performance, 'now', 'performance.now()', TIME);
-  trap(Math, 'random', 'Math.random()', CHANCE);
-  trap(crypto, 'randomUUID', 'crypto.randomUUID()', CHANCE);
-  trap(crypto, 'getRandomValues', 'crypto.getRandomValues()', CHANCE);
+  trap(Math, 'random', 'Math.random()', RANDOMNESS);
+  trap(crypto, 'randomUUID', 'crypto.randomUUID()', RANDOMNESS);
+  trap(crypto, 'getRandomValues', 'crypto.getRandomValues()', RANDOMNESS);
   globalThis.Date = new Proxy(Date, {
     construct: (target, args, newTarget) => {
       if (args.length === 0) refuse('new Date()', TIME);
@@ -63,26 +63,26 @@ function setTraps(): void {
 }
 
 /** Runs the host's own code, which may read clocks, without the check. */
-function unwatched<T>(work: () => T): T {
+function unchecked<T>(work: () => T): T {
   return watched.run(undefined as never, work);
 }
 
-function outside(state: Reader & Partial<Store>): Store {
+function uncheckedStore(state: Reader & Partial<Store>): Store {
   return {
-    get: (key) => unwatched(() => state.get(key)),
-    put: (key, value) => unwatched(() => state.put?.(key, value)),
-    delete: (key) => unwatched(() => state.delete?.(key)),
-    scan: (start, end) => rowsOutside(unwatched(() => state.scan(start, end))),
-    list: (prefix) => rowsOutside(unwatched(() => state.list(prefix))),
+    get: (key) => unchecked(() => state.get(key)),
+    put: (key, value) => unchecked(() => state.put?.(key, value)),
+    delete: (key) => unchecked(() => state.delete?.(key)),
+    scan: (start, end) => uncheckedRows(unchecked(() => state.scan(start, end))),
+    list: (prefix) => uncheckedRows(unchecked(() => state.list(prefix))),
   };
 }
 
-function rowsOutside(all: AsyncIterable<Row>): AsyncIterable<Row> {
+function uncheckedRows(all: AsyncIterable<Row>): AsyncIterable<Row> {
   const rows = all[Symbol.asyncIterator]();
   const iterator: AsyncIterator<Row> = {
-    next: () => unwatched(() => rows.next()),
+    next: () => unchecked(() => rows.next()),
     return: async () => {
-      await unwatched(() => rows.return?.());
+      await unchecked(() => rows.return?.());
       return { done: true, value: undefined };
     },
   };
@@ -90,12 +90,12 @@ function rowsOutside(all: AsyncIterable<Row>): AsyncIterable<Row> {
 }
 
 /** Wraps the context instead of copying it, because some of its fields change while the command runs. */
-function within(context: Context): Context {
-  return Object.create(context, { state: { value: outside(context.state) } }) as Context;
+function uncheckedContext(context: Context): Context {
+  return Object.create(context, { state: { value: uncheckedStore(context.state) } }) as Context;
 }
 
 async function watch<T>(work: () => T | Promise<T>): Promise<T> {
-  const command: Watched = { fault: null };
+  const command: CheckedCommand = { fault: null };
   const answer = Promise.resolve(watched.run(command, async () => work()));
   const [settled] = await Promise.allSettled([answer]);
   // The command also fails if the machine has caught the error.
@@ -104,14 +104,14 @@ async function watch<T>(work: () => T | Promise<T>): Promise<T> {
   return settled.value;
 }
 
-export function watchedMachine(machine: Machine): Machine {
+export function trapNondeterminism(machine: Machine): Machine {
   setTraps();
   return {
     name: machine.name,
-    apply: (command, context) => watch(() => machine.apply(command, within(context))),
+    apply: (command, context) => watch(() => machine.apply(command, uncheckedContext(context))),
     ...(machine.query && {
       query: (query, state, context) =>
-        watch(() => machine.query?.(query, outside(state), context)),
+        watch(() => machine.query?.(query, uncheckedStore(state), context)),
     }),
   };
 }

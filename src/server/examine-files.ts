@@ -7,28 +7,28 @@ import { access, constants, copyFile, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { copyDatabase } from '../backup/stopped-node.ts';
-import { messageOf } from '../base/text.ts';
+import { errorText } from '../base/text.ts';
 import { PathError } from '../platform/error-code.ts';
-import { removeLeft } from '../platform/make-directory.ts';
+import { removeStaleTemporaries } from '../platform/make-directory.ts';
 import { nodeEd25519 } from '../platform/native-crypto.ts';
-import { refuseLocked } from '../storage/databases.ts';
+import { checkDirectoryUnlocked } from '../storage/databases.ts';
 import {
-  machineIn,
-  MACHINE,
-  MARK,
+  readMachineName,
+  MACHINE_NAME_FILE,
+  WRITE_COUNTER_FILE,
   openDataDirectory,
-  ownMachine,
-  SNAPSHOTS,
+  customMachineName,
+  SNAPSHOTS_DIRECTORY,
 } from '../storage/data-directory.ts';
-import type { Identity } from '../storage/data-directory.ts';
-import { DamagedPart, diskError, DiskError } from '../storage/disk-error.ts';
-import { LogError, LostEntries } from '../storage/log-errors.ts';
-import { recoverWith } from './catch-up.ts';
-import { hosted } from './hosted-machine.ts';
-import { openingFailure } from './node-failure.ts';
-import { openFiles } from './node-files.ts';
+import type { NodeIdentity } from '../storage/data-directory.ts';
+import { DamagedDatabaseError, toDiskError, DiskError } from '../storage/disk-error.ts';
+import { LogError, LostEntriesError } from '../storage/log-errors.ts';
+import { recoverLogAtStart } from './catch-up.ts';
+import { createHostedMachine } from './hosted-machine.ts';
+import { toStartupFailure } from './node-failure.ts';
+import { openNodeFiles } from './node-files.ts';
 
-export type Opening =
+export type StartupPrediction =
   /** `timeMs`: the timestamp of the last committed entry. */
   | { readonly type: 'opens'; readonly timeMs: number }
   /** The node is running, and uses its files. */
@@ -43,58 +43,72 @@ export type Opening =
  * The files that a starting node must be able to write. The copies belong to the user who runs `doctor`, so they would
  * not show a wrong owner.
  */
-const WRITTEN = ['log', 'log/LOCK', 'state', 'state/LOCK', SNAPSHOTS, MARK];
+const WRITABLE_PATHS = [
+  'log',
+  'log/LOCK',
+  'state',
+  'state/LOCK',
+  SNAPSHOTS_DIRECTORY,
+  WRITE_COUNTER_FILE,
+];
 
 async function checkWritable(path: string): Promise<void> {
   if (!existsSync(path)) return;
   await access(path, constants.R_OK | constants.W_OK).catch((error: unknown) => {
-    throw diskError(path, error);
+    throw toDiskError(path, error);
   });
 }
 
-export async function examineFiles(path: string, identity: Identity): Promise<Opening> {
+export async function predictStartup(
+  path: string,
+  identity: NodeIdentity,
+): Promise<StartupPrediction> {
   // The copies are on the same file system, so that LevelDB tables can be hard-linked instead of copied.
   const copy = join(path, `doctor.${process.pid}.copies`);
   try {
-    await refuseLocked(path);
-    for (const name of WRITTEN) await checkWritable(join(path, name));
-    await removeLeft(copy);
+    await checkDirectoryUnlocked(path);
+    for (const name of WRITABLE_PATHS) await checkWritable(join(path, name));
+    await removeStaleTemporaries(copy);
     await mkdir(copy, { mode: 0o700 });
     for (const part of ['log', 'state'])
       if (existsSync(join(path, part))) await copyDatabase(join(path, part), join(copy, part));
-    for (const file of [MARK, MACHINE])
+    for (const file of [WRITE_COUNTER_FILE, MACHINE_NAME_FILE])
       if (existsSync(join(path, file))) await copyFile(join(path, file), join(copy, file));
     return await openCopy(copy, identity);
   } catch (error) {
-    const failure = openingFailure(copy, error);
+    const failure = toStartupFailure(copy, error);
     if (failure instanceof DiskError && failure.code === 'data-locked') return { type: 'runs' };
     if (!(failure instanceof PathError || failure instanceof LogError)) throw failure;
-    const reason = messageOf(failure).replaceAll(copy, path);
-    return { type: failure instanceof DamagedPart ? 'mends' : 'refuses', reason };
+    const reason = errorText(failure).replaceAll(copy, path);
+    return { type: failure instanceof DamagedDatabaseError ? 'mends' : 'refuses', reason };
   } finally {
     await rm(copy, { recursive: true, force: true });
   }
 }
 
-async function openCopy(copy: string, identity: Identity): Promise<Opening> {
+async function openCopy(copy: string, identity: NodeIdentity): Promise<StartupPrediction> {
   const { service = 'key-value' } = identity.genesis.document;
   // The log of a node that has never run is not bound to a state machine yet.
-  const own = existsSync(join(copy, MARK))
-    ? ownMachine(service, await machineIn(copy, service))
+  const own = existsSync(join(copy, WRITE_COUNTER_FILE))
+    ? customMachineName(service, await readMachineName(copy, service))
     : undefined;
   await using data = await openDataDirectory(copy, own, identity);
   const log = (): void => undefined;
-  const machine = hosted(undefined, identity.genesis.document, { log });
-  const files = await openFiles(data, machine, { log, ed25519: nodeEd25519() });
+  const machine = createHostedMachine(undefined, identity.genesis.document, { log });
+  const files = await openNodeFiles(data, machine, { log, ed25519: nodeEd25519() });
   let damage = data.damage.log ?? data.damage.state;
   let timeMs = 0;
   try {
-    const { recent } = await recoverWith(files, data.damage.log, (reason) => (damage = reason));
+    const { recent } = await recoverLogAtStart(
+      files,
+      data.damage.log,
+      (reason) => (damage = reason),
+    );
     timeMs = recent.at(-1)?.header.timestamp ?? 0;
   } catch (error) {
     // Plain Raft has no message with which a follower could request lost entries.
     const isRaft = identity.genesis.document.protocol === 'raft';
-    if (!(error instanceof LostEntries) || isRaft) throw error;
+    if (!(error instanceof LostEntriesError) || isRaft) throw error;
     damage = `${error.record} is lost, and peers are asked for it`;
   }
   if (damage !== null) return { type: 'mends', reason: damage };

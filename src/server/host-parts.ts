@@ -1,31 +1,31 @@
 /** The dependencies of a node's host, real or simulated. */
 import type { Epoch } from '../consensus/model/ids.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
-import type { Epochs } from '../crypto/epochs.ts';
-import type { Signer } from '../crypto/sign.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import type { NodeSigner } from '../crypto/sign.ts';
 import type { ReplicatedMachine } from '../machine/machine.ts';
 import type { HostDeps } from '../replica/host.ts';
 import type { Clock, Links, LoadedLog } from '../replica/ports.ts';
-import type { LogData } from '../storage/level-log.ts';
+import type { NodeLogData } from '../storage/level-log.ts';
 import type { WireContext } from '../wire/context.ts';
 
-export interface HostPartDeps extends Omit<
+export interface HostComponentDeps extends Omit<
   HostDeps,
   'catchUp' | 'snapshots' | 'removal' | 'epochs' | 'links' | 'whyRemoved'
 > {
-  readonly data: LogData;
+  readonly data: NodeLogData;
   readonly machine: ReplicatedMachine;
   readonly loaded: LoadedLog;
   readonly links: Links;
   /** All known epochs, including those that peers have proven and this log has not reached yet. */
-  readonly newest: Epochs;
+  readonly newest: EpochHistory;
   /** The links for snapshot messages, if they differ from `links`. */
   readonly snapshotLinks?: Links;
   readonly clock: Clock;
   readonly context: WireContext;
   readonly ed25519: Ed25519;
-  readonly signer: Signer;
+  readonly signer: NodeSigner;
   /** Called after a snapshot from peers has replaced the state. */
   readonly onInstalled?: (() => void) | undefined;
-  readonly whyRemoved: (newest: Epochs, settled: () => Epoch | null) => string | null;
+  readonly whyRemoved: (newest: EpochHistory, settled: () => Epoch | null) => string | null;
 }

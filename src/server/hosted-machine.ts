@@ -1,29 +1,29 @@
 /** Chooses a node's state machine, and wraps it with error handling and optional determinism checks. */
 import { inspect } from 'node:util';
 import { isError } from '../base/text.ts';
-import type { Edition } from '../etcd/machine/transaction-layout.ts';
+import type { EtcdFormatVersion } from '../etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../etcd/machine/machine.ts';
 import type { Log } from '../replica/ports.ts';
 import { keyValueMachine } from '../key-value/machine.ts';
-import type { Edition as KeyValueEdition } from '../key-value/value.ts';
+import type { FormatVersion as KeyValueEdition } from '../key-value/value.ts';
 import type { Machine } from '../machine/api.ts';
-import { framed, type FaultReporter } from '../machine/framed.ts';
+import { toRawMachine, type MachineErrorReporter } from '../machine/framed.ts';
 import type { RawMachine } from '../machine/raw.ts';
-import { twice } from '../machine/twice.ts';
+import { withDeterminismCheck } from '../machine/determinism-check.ts';
 import { systemClock } from '../platform/clock.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
-import { watchedMachine } from './determinism.ts';
-import { containErrors } from './machine-errors.ts';
-import { queryLimitOf } from './query-limit.ts';
+import { trapNondeterminism } from './determinism.ts';
+import { catchUnawaitedErrors } from './machine-errors.ts';
+import { createQueryTimeLimit } from './query-limit.ts';
 
 /** `machine`: the embedding program's own; default: the machine of the service that the genesis names. */
-export function hosted(
+export function createHostedMachine(
   machine: Machine | RawMachine | undefined,
   { service, edition = 1 }: Pick<GenesisDocument, 'service' | 'edition'>,
   options: { readonly checkDeterminism?: boolean | undefined; readonly log: Log },
 ): RawMachine {
   const { checkDeterminism = false, log } = options;
-  const report: FaultReporter = (code, error) =>
+  const report: MachineErrorReporter = (code, error) =>
     log('warn', code, `${machine?.name}: ${error.message}`, { stack: error.stack });
   const onError = (error: unknown): void => {
     const { message, stack } = isError(error) ? error : new Error(inspect(error));
@@ -31,18 +31,18 @@ export function hosted(
     log('warn', 'unawaited-error', text, { stack });
   };
   const own = (given: Machine): RawMachine =>
-    framed(
-      checkDeterminism ? watchedMachine(given) : given,
+    toRawMachine(
+      checkDeterminism ? trapNondeterminism(given) : given,
       report,
-      queryLimitOf(systemClock, log),
+      createQueryTimeLimit(systemClock, log),
     );
   const ofService = (): RawMachine =>
     service === 'etcd'
-      ? etcdMachine(edition as Edition)
+      ? etcdMachine(edition as EtcdFormatVersion)
       : keyValueMachine(edition as KeyValueEdition);
   const chosen =
     machine === undefined
       ? ofService()
-      : containErrors('raw' in machine ? machine : own(machine), onError);
-  return checkDeterminism ? twice(chosen) : chosen;
+      : catchUnawaitedErrors('raw' in machine ? machine : own(machine), onError);
+  return checkDeterminism ? withDeterminismCheck(chosen) : chosen;
 }

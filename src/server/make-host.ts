@@ -1,21 +1,21 @@
 /** Creates the host of a node, real or simulated, and the components that outlive its replicas. */
 import { Host } from '../replica/host.ts';
 import type { HostDeps } from '../replica/host.ts';
-import type { Snapshots } from '../replica/snapshots/snapshots.ts';
-import { CatchUp } from './catch-up.ts';
-import type { HostPartDeps } from './host-parts.ts';
-import { MissingEntries } from './missing-entries.ts';
-import { RemovalWatch } from './removal-watch.ts';
+import type { SnapshotManager } from '../replica/snapshots/snapshots.ts';
+import { NodeCatchUp } from './catch-up.ts';
+import type { HostComponentDeps } from './host-parts.ts';
+import { LostEntryFetcher } from './missing-entries.ts';
+import { RemovalDetector } from './removal-detector.ts';
 import type { NodeSnapshots } from './snapshots.ts';
 
-export interface MakeHostDeps extends HostPartDeps {
+export interface MakeHostDeps extends HostComponentDeps {
   /** The snapshots of the node; null in plain Raft. */
   readonly kept: NodeSnapshots | null;
 }
 
 export async function makeHost(
   deps: MakeHostDeps,
-): Promise<{ readonly host: Host; readonly snapshots: Snapshots | null }> {
+): Promise<{ readonly host: Host; readonly snapshots: SnapshotManager | null }> {
   const { data, loaded, machine, links, newest, kept, snapshotLinks = links } = deps;
   const { clock, log, context, ed25519, signer, onInstalled } = deps;
   const hostDeps = { links: snapshotLinks, newest, host: () => host, catchUp: () => catchUp };
@@ -24,9 +24,9 @@ export async function makeHost(
   const isRaft = data.genesis.document.protocol === 'raft';
   const entries = isRaft
     ? null
-    : new MissingEntries({ store: loaded.store, newest, links, signer, context, clock, log });
+    : new LostEntryFetcher({ store: loaded.store, newest, links, signer, context, clock, log });
   const states = kept && snapshots && { kept, snapshots };
-  const catchUp = new CatchUp({
+  const catchUp = new NodeCatchUp({
     data,
     loaded,
     machine,
@@ -50,7 +50,7 @@ export async function makeHost(
     whyRemoved,
     ...(snapshots && {
       snapshots,
-      removal: new RemovalWatch({
+      removal: new RemovalDetector({
         newest,
         links,
         signer,

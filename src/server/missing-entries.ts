@@ -3,32 +3,32 @@
  * knows the hash of the highest lost entry. So it detects a false answer, which only costs another request.
  */
 import { backoffMs } from '../base/backoff.ts';
-import { messageOf } from '../base/text.ts';
+import { errorText } from '../base/text.ts';
 import { limits } from '../base/limits.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../consensus/model/ids.ts';
 import type { EntriesBody, FetchEntriesBody } from '../consensus/model/message.ts';
-import { isChain, isOnChain, linksOf } from '../crypto/chain.ts';
-import type { Signer } from '../crypto/sign.ts';
+import { isHashChain, isOnChain, hashHeaders } from '../crypto/chain.ts';
+import type { NodeSigner } from '../crypto/sign.ts';
 import { FetchServer } from '../replica/fetch-server.ts';
-import { PeerAccounts } from '../replica/peer-accounts.ts';
-import type { CutLogStore, Links } from '../replica/ports.ts';
-import { parentOf } from '../storage/log-entries.ts';
-import { LostEntries } from '../storage/log-errors.ts';
+import { PeerRateLimiter } from '../replica/peer-accounts.ts';
+import type { CompactableLogStore, Links } from '../replica/ports.ts';
+import { parentPositionOf } from '../storage/log-entries.ts';
+import { LostEntriesError } from '../storage/log-errors.ts';
 import type { WireContext } from '../wire/context.ts';
 import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
-import type { HostPartDeps } from './host-parts.ts';
+import type { HostComponentDeps } from './host-parts.ts';
 
-export interface MissingEntriesDeps extends Pick<
-  HostPartDeps,
+export interface LostEntryFetcherDeps extends Pick<
+  HostComponentDeps,
   'newest' | 'clock' | 'log' | 'context'
 > {
-  readonly store: CutLogStore;
+  readonly store: CompactableLogStore;
   readonly links: Pick<Links, 'peers' | 'sendToPeer'>;
-  readonly signer: Pick<Signer, 'signBody'>;
+  readonly signer: Pick<NodeSigner, 'signBody'>;
 }
 
-type Gap = Pick<LostEntries, 'from' | 'to'>;
+type Gap = Pick<LostEntriesError, 'from' | 'to'>;
 
 /** How long a peer may take to answer. The time doubles once all peers have failed. */
 const ANSWER_TIMEOUT = { minMs: 1_000, maxMs: 60_000 } as const;
@@ -36,18 +36,18 @@ const PAUSE_MS = 250;
 /** The node logs a warning after this many attempts without an answer, then after twice as many, and so on. */
 const WARN_AFTER = 4;
 
-export class MissingEntries {
-  readonly #deps: MissingEntriesDeps;
+export class LostEntryFetcher {
+  readonly #deps: LostEntryFetcherDeps;
   readonly #server: FetchServer;
   #gaps: Gap[] = [];
-  #asked: { readonly peer: NodeId; readonly body: FetchEntriesBody } | null = null;
+  #pending: { readonly peer: NodeId; readonly body: FetchEntriesBody } | null = null;
   #nextAtMs = 0;
   #attempts = 0;
   /** The number of requests without a useful answer. */
   #failures = 0;
   #end: { readonly found: () => void; readonly failed: (error: unknown) => void } | null = null;
 
-  constructor(deps: MissingEntriesDeps) {
+  constructor(deps: LostEntryFetcherDeps) {
     const { store, newest, clock, log, links, signer } = deps;
     this.#deps = deps;
     this.#server = new FetchServer({
@@ -56,7 +56,7 @@ export class MissingEntries {
       // is needed.
       epochs: { configuration: newest.configuration, endAbove: () => null },
       mayRead: (peer, epoch) => newest.isListedSince(peer, epoch),
-      accounts: new PeerAccounts(),
+      accounts: new PeerRateLimiter(),
       core: { basicStatus: () => ({ role: 'follower', term: 0 as Term, prepared: 0 as LogIndex }) },
       nowMs: () => clock.now().monotonicMs,
       send: (to, body) => {
@@ -66,8 +66,8 @@ export class MissingEntries {
       onIdle: () => undefined,
       onFailure: (error) => {
         // This node has lost some of these entries, too.
-        if (!(error instanceof LostEntries))
-          log('warn', 'entries-unread', `entries cannot be read for a peer: ${messageOf(error)}`);
+        if (!(error instanceof LostEntriesError))
+          log('warn', 'entries-unread', `entries cannot be read for a peer: ${errorText(error)}`);
       },
     });
   }
@@ -75,7 +75,7 @@ export class MissingEntries {
   /** Resolves when all entries of the gap are durable, however long that takes. */
   find(gap: Gap): Promise<void> {
     this.#gaps = [gap];
-    this.#asked = null;
+    this.#pending = null;
     this.#attempts = 0;
     return new Promise((found, failed) => (this.#end = { found, failed }));
   }
@@ -87,8 +87,8 @@ export class MissingEntries {
     const { monotonicMs: now } = clock.now();
     const gap = this.#gaps.at(-1);
     if (gap === undefined || now < this.#nextAtMs) return;
-    if (this.#asked !== null) this.#failures++;
-    this.#asked = null;
+    if (this.#pending !== null) this.#failures++;
+    this.#pending = null;
     this.#nextAtMs = now + PAUSE_MS;
     const peers = [...links.peers()].filter(([, { connected }]) => connected);
     const { to: head } = gap;
@@ -103,7 +103,7 @@ export class MissingEntries {
     // entries.
     const span = Math.max(1, limits.fetchEntriesTarget >> Math.min(this.#failures, 31));
     const body = { from: Math.max(gap.from, head.index - span + 1) as LogIndex, head };
-    this.#asked = { peer, body };
+    this.#pending = { peer, body };
     const rounds = Math.floor(this.#failures / peers.length);
     this.#nextAtMs = now + backoffMs(ANSWER_TIMEOUT, rounds);
     links.sendToPeer(peer, encodePeerMessage(signer.signBody({ kind: 'fetch-entries', body })));
@@ -120,23 +120,23 @@ export class MissingEntries {
     if (message.kind === 'fetch-entries') {
       const proof = { committed: message.body.head, headers: [], leader: null, commit: null };
       this.#server.ask(from, { from: message.body.from, proof });
-    } else if (message.kind === 'entries' && from === this.#asked?.peer)
-      this.#answered(message.body, this.#asked.body);
+    } else if (message.kind === 'entries' && from === this.#pending?.peer)
+      this.#onAnswer(message.body, this.#pending.body);
   }
 
-  #answered(body: EntriesBody, wanted: FetchEntriesBody): void {
+  #onAnswer(body: EntriesBody, wanted: FetchEntriesBody): void {
     const { store, log, clock } = this.#deps;
-    const entries = wantedOf(body, wanted, this.#deps.context);
+    const entries = verifiedEntriesOf(body, wanted, this.#deps.context);
     const [first] = entries;
     const gap = this.#gaps.at(-1);
     this.#nextAtMs = clock.now().monotonicMs + (first === undefined ? PAUSE_MS : 0);
     if (first === undefined || gap === undefined) return;
-    const peer = this.#asked?.peer;
+    const peer = this.#pending?.peer;
     const text = `${peer} returned ${entries.length} lost entries`;
     log('info', 'entries-repaired', text, { peer, from: first.header.index });
-    this.#asked = null;
+    this.#pending = null;
     this.#gaps.pop();
-    const below = parentOf(first);
+    const below = parentPositionOf(first);
     const above = (first.header.index + entries.length) as LogIndex;
     if (below.index >= gap.from) this.#gaps.push({ from: gap.from, to: below });
     if (above <= gap.to.index) this.#gaps.push({ from: above, to: gap.to });
@@ -149,12 +149,12 @@ export class MissingEntries {
 }
 
 /** The requested entries in an answer; empty unless they form a hash chain up to the requested head. */
-function wantedOf(
+function verifiedEntriesOf(
   { entries, headers }: EntriesBody,
   { from, head }: FetchEntriesBody,
   { digest }: WireContext,
 ): readonly Entry[] {
-  const links = [...entries, ...linksOf(headers, digest)];
-  if (!isChain(links) || !isOnChain(links, head)) return [];
+  const links = [...entries, ...hashHeaders(headers, digest)];
+  if (!isHashChain(links) || !isOnChain(links, head)) return [];
   return entries.filter(({ header: { index } }) => index >= from && index <= head.index);
 }

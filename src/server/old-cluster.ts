@@ -5,21 +5,25 @@
 import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
-import type { Origin } from '../backup/origin.ts';
+import type { RestoreInput } from '../backup/restore-input.ts';
 import { equalBytes, toHex } from '../base/bytes.ts';
 import type { Role } from '../base/role.ts';
 import type { ClientRecord } from '../consensus/model/configuration.ts';
-import { clientCertificateFile, ROOT, ROOT_KEY } from '../network/certificates/files.ts';
+import {
+  clientCertificateFile,
+  ROOT_CERTIFICATE_FILE,
+  ROOT_KEY_FILE,
+} from '../network/certificates/files.ts';
 import { etcdCertificateFile } from '../network/certificates/self-signed.ts';
-import { pairOf } from '../platform/native-crypto.ts';
-import { GENESIS, readGenesis } from '../storage/data-directory.ts';
+import { deriveKeyPair } from '../platform/native-crypto.ts';
+import { GENESIS_FILE_NAME, readGenesis } from '../storage/data-directory.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY, KEY_SUFFIX, readKeyFile } from '../storage/key-files.ts';
 import { copySealingFiles } from '../storage/sealing-files.ts';
 import type { PlannedNode } from '../storage/cluster-files.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
 
 /** What a restored cluster inherits from the old one. `configuration`: its newest configuration. */
-export type OldCluster = Pick<Origin, 'genesis' | 'configuration'>;
+export type SourceCluster = Pick<RestoreInput, 'genesis' | 'configuration'>;
 
 type KnownClients = NonNullable<GenesisDocument['clients']>;
 
@@ -27,8 +31,8 @@ type KnownClients = NonNullable<GenesisDocument['clients']>;
  * The clients that the restored cluster keeps. This omits those in `replaced`, and the nodes' own clients, which get
  * new keys (W1).
  */
-export function clientsOf(
-  { configuration, genesis }: OldCluster,
+export function inheritedClients(
+  { configuration, genesis }: SourceCluster,
   replaced: readonly string[],
 ): KnownClients {
   const isOfNode = ({ name }: ClientRecord): boolean =>
@@ -42,14 +46,16 @@ export function clientsOf(
  * W1: returns a lookup of the role of each node's own client. An old node keeps its role, or has no client if it had
  * none. A new node gets a writer.
  */
-export function ownRoleIn({ configuration }: OldCluster): (node: string) => Role | null {
+export function inheritedNodeRoles({
+  configuration,
+}: SourceCluster): (node: string) => Role | null {
   return (node) => {
     if (!configuration.members.some(({ id }) => id === node)) return 'writer';
     return configuration.clients.find(({ name }) => name === node)?.role ?? null;
   };
 }
 
-export function votersOf({ configuration }: OldCluster): readonly PlannedNode[] {
+export function inheritedVoters({ configuration }: SourceCluster): readonly PlannedNode[] {
   const { members, voters } = configuration;
   return members
     .filter(({ id }) => voters.includes(id))
@@ -57,15 +63,22 @@ export function votersOf({ configuration }: OldCluster): readonly PlannedNode[] 
 }
 
 /** Whether `directory` contains the genesis document of the old cluster. */
-export async function isOf({ genesis }: OldCluster, directory: string): Promise<boolean> {
-  const found = await readGenesis(path.join(directory, GENESIS)).catch(() => null);
+export async function isDirectoryOfCluster(
+  { genesis }: SourceCluster,
+  directory: string,
+): Promise<boolean> {
+  const found = await readGenesis(path.join(directory, GENESIS_FILE_NAME)).catch(() => null);
   return found?.clusterId === genesis.clusterId;
 }
 
 /** Copies the existing keys and certificates of these clients, the authority, and the sealing keys. */
-export async function copySecrets(from: string, to: string, clients: KnownClients): Promise<void> {
+export async function copyClusterSecrets(
+  from: string,
+  to: string,
+  clients: KnownClients,
+): Promise<void> {
   await copyClientSecrets(from, to, clients);
-  for (const name of [ROOT, ROOT_KEY])
+  for (const name of [ROOT_CERTIFICATE_FILE, ROOT_KEY_FILE])
     if (existsSync(path.join(from, name)))
       await copyFile(path.join(from, name), path.join(to, name));
 }
@@ -84,7 +97,7 @@ export async function copyClientSecrets(
     if (!files.includes(`${name}${KEY_SUFFIX}`)) continue;
     const file = clientKeyFile(from, name);
     const { secretKey } = await readKeyFile(file, 'client');
-    if (toHex(pairOf(secretKey).publicKey) !== publicKey) continue;
+    if (toHex(deriveKeyPair(secretKey).publicKey) !== publicKey) continue;
     await copyFile(file, clientKeyFile(to, name));
     for (const fileOf of [clientCertificateFile, etcdCertificateFile])
       if (existsSync(fileOf(from, name))) await copyFile(fileOf(from, name), fileOf(to, name));
@@ -92,10 +105,10 @@ export async function copyClientSecrets(
   await copySealingFiles(from, to);
 }
 
-export function clientWith(
+export function findClientBySecretKey(
   secretKey: Uint8Array,
   clients: readonly ClientRecord[],
 ): ClientRecord | undefined {
-  const { publicKey } = pairOf(secretKey);
+  const { publicKey } = deriveKeyPair(secretKey);
   return clients.find((client) => equalBytes(client.publicKey, publicKey));
 }

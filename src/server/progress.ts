@@ -14,21 +14,21 @@ export interface Progress {
   readonly statesInstalled: number;
 }
 
-export interface ProgressDeps {
+export interface NodeProgressFeedDeps {
   readonly applied: () => number;
   readonly leader: () => NodeId | null;
   /** Runs a callback after the messages that have already arrived are handled (see `Clock`). */
   readonly defer: (callback: () => void) => void;
 }
 
-export class ProgressFeed {
-  readonly #deps: ProgressDeps;
+export class NodeProgressFeed {
+  readonly #deps: NodeProgressFeedDeps;
   readonly #listeners = new Set<(progress: Progress) => void>();
   readonly #onEmptied = new Set<() => void>();
   #now: Omit<Progress, 'applied'> = { term: 0, leader: null, statesInstalled: 0 };
-  #willTell = false;
+  #isScheduled = false;
 
-  constructor(deps: ProgressDeps) {
+  constructor(deps: NodeProgressFeedDeps) {
     this.#deps = deps;
   }
 
@@ -64,10 +64,10 @@ export class ProgressFeed {
   /** Listeners are called once per turn of the event loop, however many entries were applied in it. */
   #change(change: Partial<Progress>): void {
     this.#now = { ...this.#now, ...change };
-    if (this.#willTell || this.#listeners.size === 0) return;
-    this.#willTell = true;
+    if (this.#isScheduled || this.#listeners.size === 0) return;
+    this.#isScheduled = true;
     this.#deps.defer(() => {
-      this.#willTell = false;
+      this.#isScheduled = false;
       const { now } = this;
       for (const listener of this.#listeners) listener(now);
     });

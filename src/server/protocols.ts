@@ -5,9 +5,9 @@
  */
 import { randomBytes } from 'node:crypto';
 import { Random } from '../base/random.ts';
-import type { Recovered } from '../consensus/model/record.ts';
+import type { RecoveredState } from '../consensus/model/record.ts';
 import { configurationIn } from '../consensus/model/entry.ts';
-import type { Naming } from '../consensus/model/entry.ts';
+import type { EntryHasher } from '../consensus/model/entry.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import { createRaft } from '../consensus/raft/core.ts';
 import type { RaftMessage } from '../consensus/raft/message.ts';
@@ -15,40 +15,45 @@ import { createTangaroa } from '../consensus/tangaroa/core.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeSigner } from '../crypto/sign.ts';
-import { Verifier } from '../crypto/verify.ts';
-import { clientsOfNodes } from '../replica/reply-kinds.ts';
-import { ReplyToAsker } from '../replica/reply-policy.ts';
+import { MessageVerifier } from '../crypto/verify.ts';
+import { nodesByOwnClient } from '../replica/reply-kinds.ts';
+import { DirectRequestTracker } from '../replica/reply-policy.ts';
 import type { AnyReplica } from '../replica/host.ts';
 import { Replica } from '../replica/replica.ts';
 import type { ReplicaDeps } from '../replica/replica-deps.ts';
-import type { AnyMessage, Protocol } from '../replica/protocol.ts';
-import { raftWire } from '../replica/raft.ts';
-import { tangaroaWire } from '../replica/tangaroa.ts';
+import type { AnyPeerMessage, ConsensusProtocol } from '../replica/protocol.ts';
+import { raftMessageCodec } from '../replica/raft.ts';
+import { tangaroaMessageCodec } from '../replica/tangaroa.ts';
 import { encodeBody } from '../wire/body.ts';
-import { namingOf } from '../wire/protocol.ts';
-import { encodeContent } from '../wire/payload.ts';
+import { entryHasherOf } from '../wire/protocol.ts';
+import { encodeEntryContent } from '../wire/payload.ts';
 import type { NodeData } from '../storage/node-data.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { signingKeys } from './membership.ts';
-import type { KnownKeys } from './membership.ts';
+import type { NodeKeyLookup } from './membership.ts';
 
 /** The dependencies of a replica that belong to the node, and do not depend on the protocol. */
-export type Surroundings = Omit<ReplicaDeps<AnyMessage>, keyof Protocol<AnyMessage>>;
+export type SharedReplicaDeps = Omit<
+  ReplicaDeps<AnyPeerMessage>,
+  keyof ConsensusProtocol<AnyPeerMessage>
+>;
 
-export interface Composition {
-  readonly naming: Naming;
+export interface ReplicaFactory {
+  readonly naming: EntryHasher;
   /** `recovered`: the data that was stored when the previous replica ended. Its genesis contains the configuration. */
-  readonly makeReplica: (recovered: Recovered, surroundings: Surroundings) => AnyReplica;
+  readonly makeReplica: (recovered: RecoveredState, shared: SharedReplicaDeps) => AnyReplica;
 }
 
 /** Replaces components of an honest node, for benchmarks and for attacks on test clusters. */
-type Alter<M extends AnyMessage> = (honest: Protocol<M>) => Protocol<M>;
+type ProtocolOverride<M extends AnyPeerMessage> = (
+  honest: ConsensusProtocol<M>,
+) => ConsensusProtocol<M>;
 
 /** The node for which a replica is built. */
-type Member = Pick<NodeData, 'self' | 'genesis'> & { readonly keys: KnownKeys };
+type Member = Pick<NodeData, 'self' | 'genesis'> & { readonly keys: NodeKeyLookup };
 
 /** Uses the protocol that the genesis document names. */
-export function compose(data: Member, ed25519: Ed25519): Composition {
+export function composeProtocol(data: Member, ed25519: Ed25519): ReplicaFactory {
   return data.genesis.document.protocol === 'raft'
     ? composeRaft(data)
     : composeTangaroa(data, ed25519);
@@ -57,21 +62,21 @@ export function compose(data: Member, ed25519: Ed25519): Composition {
 export function composeTangaroa(
   { self, keys, genesis: { clusterId } }: Member,
   ed25519: Ed25519,
-  alter: Alter<PeerMessage> = (honest) => honest,
+  alter: ProtocolOverride<PeerMessage> = (honest) => honest,
   // Whether the node stops if peers show it a message that it has signed but does not remember (B6). False for nodes
   // that an attack test controls.
   noticesCopies = true,
-): Composition {
+): ReplicaFactory {
   const digest = nativeDigest;
   return {
-    naming: namingOf('tangaroa', digest),
+    naming: entryHasherOf('tangaroa', digest),
     makeReplica: (recovered, deps) => {
       const configuration = configurationIn(recovered.genesis);
       const { votes, ...secrets } = signingKeys(self, configuration, keys);
       const options = { self, configuration, votes, noticesCopies };
-      const nodes = clientsOfNodes(configuration);
+      const nodes = nodesByOwnClient(configuration);
       const keyring = new Keyring({ configuration, genesis: recovered.genesis });
-      const verifier = new Verifier(
+      const verifier = new MessageVerifier(
         {
           keyring,
           clusterId,
@@ -96,7 +101,7 @@ export function composeTangaroa(
         options,
         {
           digest,
-          encodeContent,
+          encodeContent: encodeEntryContent,
           sign: signer.sign,
           signBody: signer.signBody,
           proofOf: (epoch) => deps.epochs.proofOf(epoch),
@@ -106,7 +111,7 @@ export function composeTangaroa(
         recovered,
         deps.clock.now(),
       );
-      const wire = tangaroaWire({ context: deps.context, verifier, signer });
+      const wire = tangaroaMessageCodec({ context: deps.context, verifier, signer });
       const protocol = alter({ core, wire, verifier, signer });
       return new Replica<PeerMessage>(options, { ...deps, ...protocol });
     },
@@ -115,11 +120,11 @@ export function composeTangaroa(
 
 export function composeRaft(
   { self, keys, genesis: { clusterId } }: Member,
-  alter: Alter<RaftMessage> = (honest) => honest,
+  alter: ProtocolOverride<RaftMessage> = (honest) => honest,
   random: Random = new Random(randomBytes(4).readUInt32LE()),
-): Composition {
+): ReplicaFactory {
   const digest = nativeDigest;
-  const naming = namingOf('raft', digest);
+  const naming = entryHasherOf('raft', digest);
   return {
     naming,
     makeReplica: (recovered, deps) => {
@@ -127,14 +132,19 @@ export function composeRaft(
       const options = { self, configuration };
       const keyring = new Keyring({ configuration, genesis: recovered.genesis });
       const protocol = alter({
-        core: createRaft(options, { naming, encodeContent, random }, recovered, deps.clock.now()),
-        wire: raftWire(deps),
-        verifier: new Verifier({ keyring, clusterId, digest }, { ed25519: null }),
+        core: createRaft(
+          options,
+          { naming, encodeContent: encodeEntryContent, random },
+          recovered,
+          deps.clock.now(),
+        ),
+        wire: raftMessageCodec(deps),
+        verifier: new MessageVerifier({ keyring, clusterId, digest }, { ed25519: null }),
         signer: makeSigner(
           { self, secretKey: keys.present.secretKey, clusterId, digest },
           { ed25519: null, encodeBody },
         ),
-        replyPolicy: new ReplyToAsker(),
+        replyPolicy: new DirectRequestTracker(),
       });
       return new Replica<RaftMessage>(options, { ...deps, ...protocol });
     },

@@ -4,16 +4,16 @@
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { foundCluster } from '../backup/found-cluster.ts';
-import type { FoundOptions } from '../backup/found-cluster.ts';
-import { refuseOtherCluster } from '../backup/proven-snapshot.ts';
+import { writeRestoredCluster } from '../backup/restored-cluster.ts';
+import type { RestoredClusterOptions } from '../backup/restored-cluster.ts';
+import { requireSameCluster } from '../backup/proven-snapshot.ts';
 import { hasDuty } from '../base/role.ts';
-import { refusedHere } from '../client/errors.ts';
+import { notSentError } from '../client/errors.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
-import { makeDirectory, nameMeanwhile } from '../platform/make-directory.ts';
+import { createDirectoryAtomically, temporaryName } from '../platform/make-directory.ts';
 import { planCluster, writeCluster } from '../storage/cluster-files.ts';
-import { GENESIS, readGenesis } from '../storage/data-directory.ts';
+import { GENESIS_FILE_NAME, readGenesis } from '../storage/data-directory.ts';
 import {
   clientKeyFile,
   CLIENTS_DIRECTORY,
@@ -21,7 +21,12 @@ import {
   readKeyFile,
 } from '../storage/key-files.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { clientsOf, copySecrets, ownRoleIn, votersOf } from './old-cluster.ts';
+import {
+  inheritedClients,
+  copyClusterSecrets,
+  inheritedNodeRoles,
+  inheritedVoters,
+} from './old-cluster.ts';
 import { openRestoreSource } from './restore-source.ts';
 
 export async function restoreCluster(
@@ -29,22 +34,22 @@ export async function restoreCluster(
   { machine, to, cluster: old, addresses = {} }: RestoreOptions,
 ): Promise<Genesis> {
   const target = resolve(to);
-  const copies = `${target}.${nameMeanwhile('copies')}`;
+  const copies = `${target}.${temporaryName('copies')}`;
   await using source = await openRestoreSource(sources, copies, machine);
   const { genesis, configuration, recovery } = source;
-  const described = join(old, GENESIS);
+  const described = join(old, GENESIS_FILE_NAME);
   if (existsSync(described))
-    refuseOtherCluster(sources[0] ?? '', genesis, {
+    requireSameCluster(sources[0] ?? '', genesis, {
       genesis: await readGenesis(described),
       of: old,
     });
-  const known = clientsOf(source, []);
-  const nodes = votersOf(source);
-  const stranger = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));
-  if (stranger !== undefined)
-    throw refusedHere(
+  const known = inheritedClients(source, []);
+  const nodes = inheritedVoters(source);
+  const unknownNode = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));
+  if (unknownNode !== undefined)
+    throw notSentError(
       'invalid-argument',
-      `restore: addresses names ${stranger}, which is no voter`,
+      `restore: addresses names ${unknownNode}, which is no voter`,
     );
   const voters = nodes.map((node) => ({ ...node, address: addresses[node.id] ?? node.address }));
   const { administrators, limits, sealed, encrypted, parameters } = configuration;
@@ -58,16 +63,16 @@ export async function restoreCluster(
     voters,
     clients: [],
     known,
-    ownRole: ownRoleIn(source),
+    ownRole: inheritedNodeRoles(source),
   };
   const planned = planCluster(plan, Date.now());
-  if (!planned.ok) throw refusedHere('invalid-argument', `restore: ${planned.reason}`);
+  if (!planned.ok) throw notSentError('invalid-argument', `restore: ${planned.reason}`);
   const { cluster } = planned;
-  await makeDirectory(target, GENESIS, async (workshop) => {
-    await writeCluster(workshop, cluster);
-    await copySecrets(old, workshop, known);
-    const administrator = await administratorIn(workshop, cluster.genesis, old);
-    await foundCluster(workshop, cluster, await source.origin(), { administrator });
+  await createDirectoryAtomically(target, GENESIS_FILE_NAME, async (staging) => {
+    await writeCluster(staging, cluster);
+    await copyClusterSecrets(old, staging, known);
+    const administrator = await administratorIn(staging, cluster.genesis, old);
+    await writeRestoredCluster(staging, cluster, await source.origin(), { administrator });
     await recovery?.retire();
   });
   return cluster.genesis;
@@ -75,18 +80,18 @@ export async function restoreCluster(
 
 /** Finds the key that signs for the new cluster: that of any administrator whose key was copied. */
 async function administratorIn(
-  workshop: string,
+  staging: string,
   { configuration: { clients } }: Genesis,
   old: string,
-): Promise<FoundOptions['administrator']> {
+): Promise<RestoredClusterOptions['administrator']> {
   const admins = clients.filter(({ role }) => hasDuty(role, 'signer'));
-  const found = admins.find(({ name }) => existsSync(clientKeyFile(workshop, name)));
+  const found = admins.find(({ name }) => existsSync(clientKeyFile(staging, name)));
   if (found === undefined) {
     const names = admins.map(({ name }) => name).join(', ') || 'none is listed';
     const text = `there is no key of an administrator (${names})`;
     throw new KeyFileError('key-missing', join(old, CLIENTS_DIRECTORY), text);
   }
-  const { secretKey } = await readKeyFile(clientKeyFile(workshop, found.name), 'client');
+  const { secretKey } = await readKeyFile(clientKeyFile(staging, found.name), 'client');
   return { id: found.id, secretKey };
 }
 

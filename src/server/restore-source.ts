@@ -3,18 +3,18 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { openBackup } from '../backup/backup-directory.ts';
 import { BackupError } from '../backup/backup-error.ts';
-import { BACKUP } from '../backup/foreign-files.ts';
-import type { Origin } from '../backup/origin.ts';
+import { BACKUP_FILE } from '../backup/special-files.ts';
+import type { RestoreInput } from '../backup/restore-input.ts';
 import { openRecovery } from '../backup/recovery.ts';
-import type { Recovery } from '../backup/recovery.ts';
-import { quoted } from '../base/text.ts';
+import type { ClusterRecovery } from '../backup/recovery.ts';
+import { quoteValue } from '../base/text.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
-import { ownMachine } from '../storage/data-directory.ts';
-import { hosted } from './hosted-machine.ts';
-import type { OldCluster } from './old-cluster.ts';
+import { customMachineName } from '../storage/data-directory.ts';
+import { createHostedMachine } from './hosted-machine.ts';
+import type { SourceCluster } from './old-cluster.ts';
 
-export interface RestoreSource extends OldCluster, AsyncDisposable {
+export interface RestoreSource extends SourceCluster, AsyncDisposable {
   /**
    * The name of the custom state machine; undefined for the built-in one of the cluster's service. No node has signed
    * this name.
@@ -23,12 +23,12 @@ export interface RestoreSource extends OldCluster, AsyncDisposable {
   /** The index of the last entry that the new cluster keeps. */
   readonly index: number;
   /** The recovered logs of nodes; null for a backup. */
-  readonly recovery: Recovery | null;
+  readonly recovery: ClusterRecovery | null;
   /**
    * Returns the state from which the new cluster starts. `onProgress`: called when entry `index` of `last` was
    * executed.
    */
-  origin(onProgress?: (index: number, last: number) => void): Promise<Origin>;
+  origin(onProgress?: (index: number, last: number) => void): Promise<RestoreInput>;
 }
 
 /**
@@ -39,21 +39,21 @@ export interface RestoreSource extends OldCluster, AsyncDisposable {
  */
 export async function openRestoreSource(
   paths: readonly string[],
-  workshop: string,
+  scratch: string,
   machine?: Machine | RawMachine,
 ): Promise<RestoreSource> {
   const [first = ''] = paths;
   if (
     paths.length === 1 &&
-    (existsSync(path.join(first, BACKUP)) || !existsSync(path.join(first, 'log')))
+    (existsSync(path.join(first, BACKUP_FILE)) || !existsSync(path.join(first, 'log')))
   ) {
     const origin = await openBackup(first);
-    const own = ownMachine(origin.genesis.document.service, origin.machine);
+    const own = customMachineName(origin.genesis.document.service, origin.machine);
     if (machine !== undefined && own !== machine.name)
       throw new BackupError(
         'unsupported',
         first,
-        `names the machine ${quoted(origin.machine)}, and this program has ${quoted(machine.name)}`,
+        `names the machine ${quoteValue(origin.machine)}, and this program has ${quoteValue(machine.name)}`,
       );
     return {
       ...origin,
@@ -64,16 +64,16 @@ export async function openRestoreSource(
       [Symbol.asyncDispose]: () => Promise.resolve(),
     };
   }
-  const backup = paths.find((each) => existsSync(path.join(each, BACKUP)));
+  const backup = paths.find((each) => existsSync(path.join(each, BACKUP_FILE)));
   if (backup !== undefined)
     throw new BackupError(
       'unsupported',
       backup,
       'is a backup: name it alone, or only directories of nodes',
     );
-  const recovery = await openRecovery(paths, workshop);
+  const recovery = await openRecovery(paths, scratch);
   const { genesis, choice } = recovery;
-  const own = ownMachine(genesis.document.service, recovery.machine);
+  const own = customMachineName(genesis.document.service, recovery.machine);
   return {
     genesis,
     ownMachine: own,
@@ -87,7 +87,7 @@ export async function openRestoreSource(
           first,
           `has commands of the machine ${recovery.machine}, which only a program that has it can execute: it calls restore() of the package`,
         );
-      const executing = hosted(machine, genesis.document, { log: () => undefined });
+      const executing = createHostedMachine(machine, genesis.document, { log: () => undefined });
       return recovery.origin(executing, onProgress);
     },
     [Symbol.asyncDispose]: () => recovery[Symbol.asyncDispose](),

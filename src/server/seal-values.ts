@@ -11,9 +11,9 @@ import { TangaroaError } from '../client/errors.ts';
 import type { CallOptions } from '../client/ports.ts';
 import { SealError } from '../client/sealing/seal-error.ts';
 import type { Sealer } from '../client/sealing/sealer.ts';
-import { decodeDone, encodeCommand } from '../etcd/machine/command.ts';
+import { decodeCommandResult, encodeCommand } from '../etcd/machine/command.ts';
 import { decodeAnswer, encodeQuery } from '../etcd/machine/query.ts';
-import type { Write } from '../etcd/machine/write.ts';
+import type { KeyWrite } from '../etcd/machine/write.ts';
 import type { ServiceName } from '../wire/service.ts';
 
 /** Items in a page, which is also the number of writes in flight. */
@@ -61,17 +61,17 @@ export interface SealSummary {
   reason: string | null;
   /** How many values are still plain or have an older key. `named` lists the first of them. */
   left: number;
-  readonly named: { readonly key: Uint8Array; readonly why: Obstacle }[];
+  readonly named: { readonly key: Uint8Array; readonly why: SealFailureReason }[];
 }
 
-export type Obstacle = 'changed' | 'counters' | 'tooLarge' | 'noSpace' | 'unopened';
+export type SealFailureReason = 'changed' | 'counters' | 'tooLarge' | 'noSpace' | 'unopened';
 
 interface Page {
   readonly items: readonly StoredValue[];
   readonly next: Uint8Array | null;
 }
 
-async function pageOfKeyValue(
+async function readKeyValuePage(
   client: TangaroaClient,
   { prefix, call }: SealValuesOptions,
   start: Uint8Array,
@@ -89,7 +89,7 @@ async function pageOfKeyValue(
   return { items, next: page.next };
 }
 
-async function pageOfEtcd(
+async function readEtcdPage(
   client: TangaroaClient,
   { prefix, call }: SealValuesOptions,
   start: Uint8Array,
@@ -116,27 +116,32 @@ async function pageOfEtcd(
   return { items, next: decoded.value.next };
 }
 
-function pageOf(
+function readPage(
   client: TangaroaClient,
   options: SealValuesOptions,
   start: Uint8Array,
   limit: number = PAGE_ITEMS,
 ): Promise<Page> {
-  return (options.service === 'etcd' ? pageOfEtcd : pageOfKeyValue)(client, options, start, limit);
+  return (options.service === 'etcd' ? readEtcdPage : readKeyValuePage)(
+    client,
+    options,
+    start,
+    limit,
+  );
 }
 
 /** The ids of the sealing keys that the first page of values under the prefix uses. */
-export async function keyIdsBelow(
+export async function sampleSealingKeyIds(
   options: SealValuesOptions,
   client: TangaroaClient,
 ): Promise<readonly string[]> {
-  const { items } = await pageOf(client, options, utf8(options.prefix));
+  const { items } = await readPage(client, options, utf8(options.prefix));
   return [...new Set(items.flatMap(({ value }) => (value && parseSealed(value)?.keyId) ?? []))];
 }
 
 async function replaceInEtcd(
   client: TangaroaClient,
-  { key, revision }: Write,
+  { key, revision }: KeyWrite,
   value: Uint8Array,
   call: CallOptions,
 ): Promise<boolean> {
@@ -147,7 +152,7 @@ async function replaceInEtcd(
     then: [{ type: 'put', key, value, lease: null }],
     else: [],
   });
-  const done = decodeDone((await client.propose(command, call)).result);
+  const done = decodeCommandResult((await client.propose(command, call)).result);
   return done.ok && done.value.steps[0] === 1;
 }
 
@@ -171,7 +176,7 @@ async function sealOne(
   first: StoredValue,
   options: SealValuesOptions,
   deps: SealValuesDeps,
-): Promise<Obstacle | 'sealed' | 'skipped'> {
+): Promise<SealFailureReason | 'sealed' | 'skipped'> {
   let item = first;
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     if (item.value === null) return 'counters';
@@ -179,7 +184,7 @@ async function sealOne(
     if (sealed === null) return 'skipped';
     if (sealed.length > limits.valueBytesMax) return 'tooLarge';
     if (await item.replace(sealed)) return 'sealed';
-    const [newer] = (await pageOf(deps.client, options, item.key, 1)).items;
+    const [newer] = (await readPage(deps.client, options, item.key, 1)).items;
     if (newer === undefined || !equalBytes(newer.key, item.key)) return 'skipped';
     item = newer;
   }
@@ -203,7 +208,7 @@ export async function sealValues(
     left: 0,
     named: [],
   };
-  const obstacleOf = (error: unknown): Obstacle => {
+  const reasonOf = (error: unknown): SealFailureReason => {
     if (error instanceof TangaroaError && error.code === 'no-space') return 'noSpace';
     if (!(error instanceof SealError)) throw error;
     summary.reason ??= error.message;
@@ -211,14 +216,14 @@ export async function sealValues(
   };
   const count = async (item: StoredValue): Promise<void> => {
     summary.found++;
-    const outcome = await sealOne(item, options, deps).catch(obstacleOf);
+    const outcome = await sealOne(item, options, deps).catch(reasonOf);
     if (outcome !== 'skipped') summary[outcome]++;
     if (outcome === 'skipped' || outcome === 'sealed') return;
     if (summary.left++ < NAMED_MAX) summary.named.push({ key: item.key, why: outcome });
   };
   let start: Uint8Array | null = utf8(options.prefix);
   while (start !== null) {
-    const page: Page = await pageOf(deps.client, options, start);
+    const page: Page = await readPage(deps.client, options, start);
     const results = await Promise.allSettled(page.items.map(count));
     await deps.onProgress(summary);
     for (const result of results) if (result.status === 'rejected') throw result.reason;

@@ -5,23 +5,23 @@
  */
 import { rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '../base/text.ts';
+import { errorText } from '../base/text.ts';
 import { limits } from '../base/limits.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
-import { appliedIn } from '../machine/executor.ts';
+import { readAppliedPosition } from '../machine/executor.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
-import { failedAs } from '../replica/failure.ts';
-import type { Clock, CutLogStore, Log } from '../replica/ports.ts';
-import type { PartStore } from '../replica/snapshots/ports.ts';
+import { rethrowAsHostFailure } from '../replica/failure.ts';
+import type { Clock, CompactableLogStore, Log } from '../replica/ports.ts';
+import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
-import { bytesIn } from '../storage/disk-use.ts';
+import { directorySize } from '../storage/disk-use.ts';
 import { openLog } from '../storage/level-log.ts';
 import { DamageError } from '../storage/log-errors.ts';
-import { oldStatesIn, type OldState } from '../storage/outdated-state.ts';
+import { listArchivedStates, type ArchivedState } from '../storage/outdated-state.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
 import type { NodeFilesDeps } from './node-files.ts';
-import { compose } from './protocols.ts';
+import { composeProtocol } from './protocols.ts';
 
 const MIB = 1_048_576;
 /** The space for a new state: a multiple of the old one's size, and more for compactions and the log's growth. */
@@ -31,7 +31,7 @@ const REPORT_MS = 2_000;
 const OUTDATED =
   'an earlier release wrote the state, and its LevelDB could restore deleted keys and old values';
 
-export interface RebuildDeps extends NodeFilesDeps {
+export interface StateRebuildDeps extends NodeFilesDeps {
   readonly clock: Clock;
   readonly stop: AbortSignal;
 }
@@ -42,15 +42,19 @@ export interface RebuildDeps extends NodeFilesDeps {
  *
  * @throws HostFailure, DiskError
  */
-export async function replaceOutdatedState(data: DataDirectory, deps: RebuildDeps): Promise<void> {
+export async function replaceOutdatedState(
+  data: DataDirectory,
+  deps: StateRebuildDeps,
+): Promise<void> {
   if (!data.isStateOutdated) return;
   const { log } = deps;
   const applied = await Promise.resolve(data.state)
     .then(positionOf)
-    .catch(failedAs('machine-failed'));
+    .catch(rethrowAsHostFailure('machine-failed'));
   if (applied.index > 0) {
     log('info', 'rebuilding', `${OUTDATED}: checking whether the node can rebuild it`);
-    const obstacle = (await lackOfSpace(data.path)) ?? (await lackOfData(data, applied, deps));
+    const obstacle =
+      (await checkFreeSpace(data.path)) ?? (await findMissingData(data, applied, deps));
     if (obstacle !== null) {
       const text = `${OUTDATED}. The node goes on with this state, because it cannot rebuild it: ${obstacle}`;
       return log('error', 'rebuild-postponed', text);
@@ -60,13 +64,13 @@ export async function replaceOutdatedState(data: DataDirectory, deps: RebuildDep
 }
 
 function positionOf(state: DataDirectory['state']): Position {
-  const { index, hash } = appliedIn(state);
+  const { index, hash } = readAppliedPosition(state);
   return { index: index as LogIndex, hash: hash as Hash };
 }
 
-async function lackOfSpace(directory: string): Promise<string | null> {
+async function checkFreeSpace(directory: string): Promise<string | null> {
   const { bavail, bsize, blocks } = await statfs(directory);
-  const needed = SPACE.factor * (await bytesIn(join(directory, 'state'))) + SPACE.extraBytes;
+  const needed = SPACE.factor * (await directorySize(join(directory, 'state'))) + SPACE.extraBytes;
   // Some network file systems report no size at all.
   if (blocks === 0 || bavail * bsize >= needed) return null;
   const free = Math.floor((bavail * bsize) / MIB);
@@ -74,22 +78,22 @@ async function lackOfSpace(directory: string): Promise<string | null> {
 }
 
 /** Reads everything that the rebuild will need. Returns what is missing, or null. */
-async function lackOfData(
+async function findMissingData(
   data: DataDirectory,
   applied: Position,
-  deps: RebuildDeps,
+  deps: StateRebuildDeps,
 ): Promise<string | null> {
-  const { naming } = (deps.compose ?? compose)(data, deps.ed25519);
+  const { naming } = (deps.compose ?? composeProtocol)(data, deps.ed25519);
   const context = { clusterId: data.genesis.clusterId, digest: nativeDigest, naming };
   const opening = openLog(data, { machine: { applied }, context });
-  const { store } = await opening.catch(failedAs('store-failed'));
+  const { store } = await opening.catch(rethrowAsHostFailure('store-failed'));
   // The node would replace a state from below the beginning of its log anyway (K4).
   if (applied.index < (store.base?.header.index ?? 0)) return null;
-  const lack =
-    (await lackInSnapshot(store, await data.openParts(), deps.stop)) ??
-    (await lackInLog(store, applied, deps.stop).catch(failedAs('store-failed')));
+  const problem =
+    (await checkSnapshot(store, await data.openParts(), deps.stop)) ??
+    (await checkLog(store, applied, deps.stop).catch(rethrowAsHostFailure('store-failed')));
   deps.stop.throwIfAborted();
-  if (lack === null) return null;
+  if (problem === null) return null;
   const isRaft = data.genesis.document.protocol === 'raft';
   const hasPeers = !isRaft && data.known.configuration.members.length > 1;
   const advice = hasPeers
@@ -97,27 +101,27 @@ async function lackOfData(
     : isRaft
       ? 'Export the data, and import it into a new cluster'
       : 'Restart the node after its next snapshot, or take a backup and restore it';
-  return `${lack}. ${advice}`;
+  return `${problem}. ${advice}`;
 }
 
-async function lackInSnapshot(
-  { base }: CutLogStore,
-  parts: PartStore,
+async function checkSnapshot(
+  { base }: CompactableLogStore,
+  parts: SnapshotPartStore,
   stop: AbortSignal,
 ): Promise<string | null> {
   const named = base?.checkpoints[0]?.statement;
   if (named === undefined) return null;
-  const lack = `its snapshot at entry ${named.index} is incomplete or damaged`;
+  const problem = `its snapshot at entry ${named.index} is incomplete or damaged`;
   const bytes = await parts.read(named.snapshot);
   const manifest = bytes === null ? null : decodeManifest(bytes);
-  if (manifest?.ok !== true) return lack;
+  if (manifest?.ok !== true) return problem;
   for (const part of manifest.value.parts)
-    if (stop.aborted || (await parts.read(part)) === null) return lack;
+    if (stop.aborted || (await parts.read(part)) === null) return problem;
   return null;
 }
 
-async function lackInLog(
-  store: CutLogStore,
+async function checkLog(
+  store: CompactableLogStore,
   applied: Position,
   stop: AbortSignal,
 ): Promise<string | null> {
@@ -138,11 +142,11 @@ async function lackInLog(
 }
 
 /** Reports the progress of a rebuild, also after a restart, and deletes the old state once the new one has caught up. */
-export class RebuildWatch {
+export class StateRebuildMonitor {
   readonly #data: Pick<DataDirectory, 'path' | 'state'>;
   readonly #log: Log;
   readonly #clock: Clock;
-  readonly #old: readonly OldState[];
+  readonly #old: readonly ArchivedState[];
   /** The index of the last entry that the old state had applied. */
   readonly #target: number;
   readonly #stopTimer: () => void;
@@ -152,12 +156,19 @@ export class RebuildWatch {
   #working: Promise<void> | null = null;
 
   /** Returns null if no rebuild is in progress. */
-  static async start(data: DataDirectory, deps: RebuildDeps): Promise<RebuildWatch | null> {
-    const old = await oldStatesIn(data.path);
-    return old.length === 0 ? null : new RebuildWatch(data, old, deps);
+  static async start(
+    data: DataDirectory,
+    deps: StateRebuildDeps,
+  ): Promise<StateRebuildMonitor | null> {
+    const old = await listArchivedStates(data.path);
+    return old.length === 0 ? null : new StateRebuildMonitor(data, old, deps);
   }
 
-  private constructor(data: DataDirectory, old: readonly OldState[], { log, clock }: RebuildDeps) {
+  private constructor(
+    data: DataDirectory,
+    old: readonly ArchivedState[],
+    { log, clock }: StateRebuildDeps,
+  ) {
     this.#data = data;
     this.#log = log;
     this.#clock = clock;
@@ -190,7 +201,7 @@ export class RebuildWatch {
    */
   #applied(): number {
     try {
-      return appliedIn(this.#data.state).index;
+      return readAppliedPosition(this.#data.state).index;
     } catch {
       return 0;
     }
@@ -206,7 +217,7 @@ export class RebuildWatch {
     const nowMs = this.#clock.now().monotonicMs;
     if (nowMs - this.#reportedMs < REPORT_MS) return;
     this.#reportedMs = nowMs;
-    const bytes = await bytesIn(join(this.#data.path, 'state'));
+    const bytes = await directorySize(join(this.#data.path, 'state'));
     const text = `${this.#progress(applied)}, ${Math.round(bytes / MIB)} MiB are written`;
     this.#log('info', 'rebuilding', text, { applied, entries: this.#target, bytes });
   }
@@ -218,7 +229,7 @@ export class RebuildWatch {
       for (const { name } of this.#old) await rm(join(this.#data.path, name), { recursive: true });
       this.#log('info', 'rebuilt', 'the state is rebuilt, and the old one is deleted');
     } catch (error) {
-      const text = `the state is rebuilt. Delete the old one yourself: ${messageOf(error)}`;
+      const text = `the state is rebuilt. Delete the old one yourself: ${errorText(error)}`;
       this.#log('warn', 'rebuilt', text);
     }
   }

@@ -6,7 +6,7 @@ import { checkArguments } from '../client/errors.ts';
 import { DEFAULT_PARAMETERS } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { openClient } from '../network/client-transport.ts';
-import { freePorts } from '../network/free-ports.ts';
+import { findFreePorts } from '../network/free-ports.ts';
 import { systemClock } from '../platform/clock.ts';
 import type { Clock, Log } from '../replica/ports.ts';
 import { planCluster } from '../storage/cluster-files.ts';
@@ -43,7 +43,7 @@ const CLIENTS_OF_ROLE = 16;
 async function quietLog(): Promise<Log> {
   // Loaded on demand, because clients do not need it.
   const { makeLog } = await import('../platform/log.ts');
-  return testLog(makeLog({ level: 'warn' }), () => performance.now());
+  return filterTestClusterLog(makeLog({ level: 'warn' }), () => performance.now());
 }
 
 /** Starts nodes on free ports of this machine. By default it checks that commands are deterministic. */
@@ -54,7 +54,7 @@ export async function startTestCluster(
   checkArguments('startTestCluster', arguments);
   const { log = await quietLog(), stop: signal } = deps;
   const { nodes: count = 4, machine, checkDeterminism = true } = options;
-  const voters = (await freePorts(HOST, count)).map((port, i) => {
+  const voters = (await findFreePorts(HOST, count)).map((port, i) => {
     return { id: `node${i + 1}` as NodeId, address: `${HOST}:${port}` };
   });
   const roles = PLAIN_ROLES.flatMap((role) =>
@@ -121,19 +121,19 @@ export async function startTestCluster(
 
 const REPEAT_MS = 1_000;
 /** The log codes that report faults of a state machine. */
-const OF_MACHINE = ['command-failed', 'late-access', 'query-timeout', 'unawaited-error'];
+const MACHINE_FAULT_CODES = ['command-failed', 'late-access', 'query-timeout', 'unawaited-error'];
 
 /**
  * Passes on only errors and faults of the state machine, because tests start and stop clusters all the time. Every node
  * reports the same fault, so repetitions are dropped.
  */
-export function testLog(log: Log, nowMs: () => number): Log {
-  const saidAtMs = new Map<string, number>();
+export function filterTestClusterLog(log: Log, nowMs: () => number): Log {
+  const loggedAtMs = new Map<string, number>();
   return (level, code, text, detail) => {
-    if (OF_MACHINE.includes(code)) {
+    if (MACHINE_FAULT_CODES.includes(code)) {
       const now = nowMs();
-      if (now - (saidAtMs.get(text) ?? -Infinity) < REPEAT_MS) return;
-      saidAtMs.set(text, now);
+      if (now - (loggedAtMs.get(text) ?? -Infinity) < REPEAT_MS) return;
+      loggedAtMs.set(text, now);
     } else if (level !== 'error') return;
     log(level, code, text, detail);
   };

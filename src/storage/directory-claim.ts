@@ -11,12 +11,12 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DiskError } from './disk-error.ts';
 
-export const CLAIM = 'claim';
+export const DIRECTORY_LOCK_FILE = 'claim';
 const DESCRIPTORS = process.platform === 'linux' ? '/proc/self/fd' : '/dev/fd';
 /** Two threads that claim at the same moment may each see the other. So both try again after a random pause. */
 const [ATTEMPTS, PAUSE_MS_MAX] = [4, 20];
 
-export interface DirectoryClaim {
+export interface InProcessDirectoryLock {
   close(): void;
 }
 
@@ -25,10 +25,13 @@ export interface DirectoryClaim {
  *
  * @throws DiskError `data-locked`, and errors of the file system
  */
-export async function claimDirectory(directory: string, create: boolean): Promise<DirectoryClaim> {
+export async function lockDirectoryInProcess(
+  directory: string,
+  create: boolean,
+): Promise<InProcessDirectoryLock> {
   const flags = constants.O_RDONLY | constants.O_NONBLOCK | (create ? constants.O_CREAT : 0);
   for (let attempt = 1; ; attempt++) {
-    let file: number | null = openSync(join(directory, CLAIM), flags, 0o644);
+    let file: number | null = openSync(join(directory, DIRECTORY_LOCK_FILE), flags, 0o644);
     const close = (): void => {
       // After the first call, the descriptor number may belong to another file.
       if (file !== null) closeSync(file);

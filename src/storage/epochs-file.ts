@@ -1,12 +1,12 @@
 /** The file `epochs.json` (`client/epochs.ts`). */
 import { join } from 'node:path';
-import { checkedEpochs, formatEpochs, parseEpochs } from '../client/epochs.ts';
+import { requireValidEpochs, formatEpochs, parseEpochs } from '../client/epochs.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { VerifiedEpochs } from '../crypto/epochs.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { nativeDigest, nodeEd25519 } from '../platform/native-crypto.ts';
 import { replaceFile } from '../platform/replace-file.ts';
-import { DiskError, diskError, readIfThere } from './disk-error.ts';
+import { DiskError, toDiskError, readFileIfExists } from './disk-error.ts';
 import { decodeText } from '../platform/text-file.ts';
 
 export const EPOCHS_FILE = 'epochs.json';
@@ -16,9 +16,9 @@ export const EPOCHS_FILE = 'epochs.json';
  *
  * @throws DiskError
  */
-export async function readEpochs(directory: string, genesis: Genesis): Promise<VerifiedEpochs> {
+export async function readEpochsFile(directory: string, genesis: Genesis): Promise<VerifiedEpochs> {
   const path = join(directory, EPOCHS_FILE);
-  const bytes = await readIfThere(path);
+  const bytes = await readFileIfExists(path);
   if (bytes === null) return noEpochs(genesis);
   const decoded = decodeText(bytes);
   const deps = { digest: nativeDigest, ed25519: nodeEd25519() };
@@ -30,16 +30,16 @@ export async function readEpochs(directory: string, genesis: Genesis): Promise<V
 }
 
 function noEpochs(genesis: Genesis): VerifiedEpochs {
-  return checkedEpochs(genesis, [], { digest: nativeDigest, ed25519: nodeEd25519() });
+  return requireValidEpochs(genesis, [], { digest: nativeDigest, ed25519: nodeEd25519() });
 }
 
 /** Reads the proofs of epochs. A damaged file counts as missing. @throws DiskError */
-export async function readKnownEpochs(
+export async function readEpochsFileLeniently(
   path: string,
   genesis: Genesis,
 ): Promise<{ readonly proofs: VerifiedEpochs; readonly damage: string | null }> {
   try {
-    return { proofs: await readEpochs(path, genesis), damage: null };
+    return { proofs: await readEpochsFile(path, genesis), damage: null };
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'epochs-invalid') throw error;
     return { proofs: noEpochs(genesis), damage: error.message };
@@ -47,9 +47,12 @@ export async function readKnownEpochs(
 }
 
 /** Replaces the file atomically. */
-export async function writeEpochs(directory: string, proofs: readonly EpochProof[]): Promise<void> {
+export async function writeEpochsFile(
+  directory: string,
+  proofs: readonly EpochProof[],
+): Promise<void> {
   const path = join(directory, EPOCHS_FILE);
   await replaceFile(path, formatEpochs(proofs)).catch((error: unknown) => {
-    throw diskError(path, error);
+    throw toDiskError(path, error);
   });
 }

@@ -3,15 +3,18 @@
  * for it (D7).
  */
 import { compareBytes } from '../base/bytes.ts';
-import type { DatabaseIterator, KeysBetween } from '../machine/database.ts';
-import { RECORDS } from '../machine/layout.ts';
+import type { DatabaseIterator, DatabaseKeyRange } from '../machine/database.ts';
+import { STATE_RECORDS_RANGE } from '../machine/layout.ts';
 import type { FrozenState } from '../replica/snapshots/ports.ts';
-import type { StateTables } from './restore-state.ts';
+import type { StateDatabase } from './restore-state.ts';
 
 /** The ranges must be read one after another. A batch of rows ends early when it has `roundBytes`. */
-export function freeze(database: Pick<StateTables, 'iterator'>, roundBytes: number): FrozenState {
-  const records = database.iterator({ ...RECORDS, highWaterMarkBytes: roundBytes });
-  const iterator = ({ gte, lt }: KeysBetween): DatabaseIterator => {
+export function openFrozenState(
+  database: Pick<StateDatabase, 'iterator'>,
+  roundBytes: number,
+): FrozenState {
+  const records = database.iterator({ ...STATE_RECORDS_RANGE, highWaterMarkBytes: roundBytes });
+  const iterator = ({ gte, lt }: DatabaseKeyRange): DatabaseIterator => {
     records.seek(gte);
     let hasEnded = false;
     return {

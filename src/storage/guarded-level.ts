@@ -14,16 +14,16 @@
 import { readdir } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
-import type { DatabaseSnapshot, KeysBetween } from '../machine/database.ts';
+import type { DatabaseSnapshot, DatabaseKeyRange } from '../machine/database.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 import type { LogBatch, ScanRange } from './log-database.ts';
-import { OpenSnapshots } from './open-snapshots.ts';
+import { LevelDbSnapshotTracker } from './open-snapshots.ts';
 import type { IteratorOptions, SeekingIterator } from './restore-state.ts';
 
-export type Level = ClassicLevel<Uint8Array, Uint8Array>;
-type LevelSnapshot = ReturnType<Level['snapshot']>;
+export type RawLevelDb = ClassicLevel<Uint8Array, Uint8Array>;
+type LevelSnapshot = ReturnType<RawLevelDb['snapshot']>;
 
-export interface GuardedBatch extends LogBatch {
+export interface SafeLevelDbBatch extends LogBatch {
   write(options?: { readonly sync: boolean }): Promise<void>;
 }
 
@@ -50,7 +50,7 @@ class RegisteredSnapshot implements DatabaseSnapshot {
   readonly inner: LevelSnapshot;
   readonly #unregister: () => void;
 
-  constructor(level: Level, snapshots: OpenSnapshots) {
+  constructor(level: RawLevelDb, snapshots: LevelDbSnapshotTracker) {
     this.#unregister = snapshots.register();
     try {
       this.inner = level.snapshot();
@@ -70,11 +70,11 @@ function innerOf(snapshot: DatabaseSnapshot): LevelSnapshot {
 }
 
 /** Reads a database. A thread that does not write it gets `snapshots` from `SafeLevelDb.addReader`. */
-export class GuardedReader implements AsyncDisposable {
-  readonly #level: Level;
-  readonly #snapshots: OpenSnapshots;
+export class SafeLevelDbReader implements AsyncDisposable {
+  readonly #level: RawLevelDb;
+  readonly #snapshots: LevelDbSnapshotTracker;
 
-  constructor(level: Level, snapshots: OpenSnapshots) {
+  constructor(level: RawLevelDb, snapshots: LevelDbSnapshotTracker) {
     this.#level = level;
     this.#snapshots = snapshots;
   }
@@ -121,11 +121,11 @@ export class GuardedReader implements AsyncDisposable {
 }
 
 /** Reads and writes a database. */
-export class GuardedLevel extends GuardedReader {
-  readonly #level: Level;
+export class SafeLevelDb extends SafeLevelDbReader {
+  readonly #level: RawLevelDb;
   readonly #tableBytes: number;
   /** The snapshots of each thread. */
-  readonly #readers: Set<OpenSnapshots>;
+  readonly #readers: Set<LevelDbSnapshotTracker>;
   #memtableBytes = 0;
   /** The size of the memtable at which the next flush is attempted. */
   #flushAtBytes: number;
@@ -137,8 +137,8 @@ export class GuardedLevel extends GuardedReader {
   #queue: Promise<unknown> = Promise.resolve();
 
   /** `tableBytes`: the size at which the memtable is flushed. */
-  constructor(level: Level, tableBytes: number) {
-    const own = new OpenSnapshots();
+  constructor(level: RawLevelDb, tableBytes: number) {
+    const own = new LevelDbSnapshotTracker();
     super(level, own);
     this.#level = level;
     this.#readers = new Set([own]);
@@ -148,7 +148,7 @@ export class GuardedLevel extends GuardedReader {
 
   /** Prepares for another thread that reads the database. Call `remove` when that thread has ended. */
   addReader(): { readonly buffer: SharedArrayBuffer; readonly remove: () => void } {
-    const snapshots = new OpenSnapshots();
+    const snapshots = new LevelDbSnapshotTracker();
     this.#readers.add(snapshots);
     return { buffer: snapshots.buffer, remove: () => void this.#readers.delete(snapshots) };
   }
@@ -162,7 +162,7 @@ export class GuardedLevel extends GuardedReader {
     return this.#level.approximateSize(start, end);
   }
 
-  batch(): GuardedBatch {
+  batch(): SafeLevelDbBatch {
     const batch = this.#level.batch();
     let bytes = 0;
     return {
@@ -189,7 +189,7 @@ export class GuardedLevel extends GuardedReader {
   }
 
   /** Deletes a range. classic-level's own `clear` would hold a snapshot while it writes. */
-  async clear(range: KeysBetween): Promise<void> {
+  async clear(range: DatabaseKeyRange): Promise<void> {
     const keys = this.iterator({ ...range, values: false, highWaterMarkBytes: CLEAR_ROUND.bytes });
     try {
       for (;;) {

@@ -22,7 +22,7 @@ const REJECTED = 1;
 /** Signals that come from outside the process, and so do not indicate a damaged table. */
 const ENDED: readonly unknown[] = ['SIGHUP', 'SIGINT', 'SIGKILL', 'SIGTERM'];
 /** LevelDB's repair moves the files that it has replaced to this folder. */
-export const LOST = 'lost';
+export const LEVELDB_LOST_DIRECTORY = 'lost';
 
 /** Repairs a database. Tables in which nothing can be read are moved to `lost/`. */
 export async function repairDatabase(path: string, Level: typeof ClassicLevel): Promise<void> {
@@ -47,8 +47,8 @@ function tryRepair(path: string): Promise<'repaired' | 'failed' | 'aborted'> {
 
 /** Repairs each table alone, and moves those away that abort the repair. */
 async function setAsideUnreadable(path: string): Promise<void> {
-  await mkdir(join(path, LOST), { recursive: true });
-  const alone = join(path, LOST, 'alone');
+  await mkdir(join(path, LEVELDB_LOST_DIRECTORY), { recursive: true });
+  const alone = join(path, LEVELDB_LOST_DIRECTORY, 'alone');
   // A node that was stopped during this may have left the folder.
   await rm(alone, { recursive: true, force: true });
   for (const name of await readdir(path)) {
@@ -57,6 +57,7 @@ async function setAsideUnreadable(path: string): Promise<void> {
     await copyFile(join(path, name), join(alone, name));
     const outcome = await tryRepair(alone);
     await rm(alone, { recursive: true });
-    if (outcome === 'aborted') await rename(join(path, name), join(path, LOST, name));
+    if (outcome === 'aborted')
+      await rename(join(path, name), join(path, LEVELDB_LOST_DIRECTORY, name));
   }
 }

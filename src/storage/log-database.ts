@@ -2,9 +2,9 @@
  * The part of the interface of abstract-level databases that the log uses. `classic-level` and `memory-level` implement
  * it.
  */
-import type { DatabaseIterator, KeysBetween } from '../machine/database.ts';
+import type { DatabaseIterator, DatabaseKeyRange } from '../machine/database.ts';
 
-export interface ScanRange extends KeysBetween {
+export interface ScanRange extends DatabaseKeyRange {
   /** Returns the pairs from the last to the first. */
   readonly reverse?: boolean;
 }
@@ -12,7 +12,7 @@ export interface ScanRange extends KeysBetween {
 export interface LogDatabase {
   iterator(range: ScanRange): DatabaseIterator;
   /** Deletes all pairs of a range. */
-  clear(range: KeysBetween): Promise<void>;
+  clear(range: DatabaseKeyRange): Promise<void>;
   /** Frees the space of deleted pairs now, instead of at LevelDB's next compaction. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
   /** How many bytes of tables the pairs of a range take. */
@@ -28,7 +28,7 @@ export interface LogBatch {
 }
 
 /** How many pairs are read at once. LevelDB returns fewer if they are large. */
-const ROUND = 32;
+const SCAN_BATCH_ROWS = 32;
 
 /** Converts LevelDB's Buffers to plain arrays. A Buffer's `slice` and equality behave differently. */
 function plain(bytes: Uint8Array): Uint8Array {
@@ -39,21 +39,24 @@ function plain(bytes: Uint8Array): Uint8Array {
  * Reads one value with an iterator. LevelDB's `get` does not check the checksums of its filters, and after a repair it
  * assumes that the table written last is the newest one.
  */
-export async function read(database: LogDatabase, key: Uint8Array): Promise<Uint8Array | null> {
-  for await (const [, value] of scan(database, { gte: key, lt: Uint8Array.of(...key, 0) }))
+export async function readLogValue(
+  database: LogDatabase,
+  key: Uint8Array,
+): Promise<Uint8Array | null> {
+  for await (const [, value] of scanLogRange(database, { gte: key, lt: Uint8Array.of(...key, 0) }))
     return value;
   return null;
 }
 
 /** The pairs of a range in order, a few at a time. */
-export async function* scan(
+export async function* scanLogRange(
   database: LogDatabase,
   range: ScanRange,
 ): AsyncGenerator<readonly [key: Uint8Array, value: Uint8Array], void, undefined> {
   const iterator = database.iterator(range);
   try {
     for (;;) {
-      const pairs = await iterator.nextv(ROUND);
+      const pairs = await iterator.nextv(SCAN_BATCH_ROWS);
       if (pairs.length === 0) return;
       for (const [key, value] of pairs) yield [plain(key), plain(value)];
     }

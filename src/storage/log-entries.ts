@@ -1,16 +1,16 @@
 /** Reads entries from the log's database, where several entries (siblings) may have the same index. */
-import type { Linked } from '../consensus/model/entry.ts';
-import type { Header } from '../consensus/model/header.ts';
-import type { Decoded } from '../base/binary.ts';
+import type { HashedHeader } from '../consensus/model/entry.ts';
+import type { EntryHeader } from '../consensus/model/header.ts';
+import type { DecodeResult } from '../base/binary.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
-import type { Ancestors } from '../replica/ports.ts';
-import { scan } from './log-database.ts';
+import type { AncestorHeaders } from '../replica/ports.ts';
+import { scanLogRange } from './log-database.ts';
 import type { LogDatabase, ScanRange } from './log-database.ts';
-import { LostEntries } from './log-errors.ts';
-import { entryRange, positionOfKey } from './log-records.ts';
+import { LostEntriesError } from './log-errors.ts';
+import { entryKeyRange, positionOfKey } from './log-records.ts';
 
-export interface StoredEntry<T extends Linked> {
+export interface StoredEntry<T extends HashedHeader> {
   readonly position: Position;
   /** Null if the record does not contain the entry that its key names. */
   readonly entry: T | null;
@@ -19,14 +19,14 @@ export interface StoredEntry<T extends Linked> {
 }
 
 /** Decodes an entry's record, or part of it. */
-export type DecodeEntry<T extends Linked> = (record: Uint8Array) => Decoded<T>;
+export type EntryDecoder<T extends HashedHeader> = (record: Uint8Array) => DecodeResult<T>;
 
-export async function* entriesIn<T extends Linked>(
+export async function* scanEntries<T extends HashedHeader>(
   database: LogDatabase,
   range: ScanRange,
-  decode: DecodeEntry<T>,
+  decode: EntryDecoder<T>,
 ): AsyncGenerator<StoredEntry<T>, void, undefined> {
-  for await (const [key, value] of scan(database, range)) {
+  for await (const [key, value] of scanLogRange(database, range)) {
     const position = positionOfKey(key);
     if (position === null) continue;
     const decoded = decode(value);
@@ -38,7 +38,7 @@ export async function* entriesIn<T extends Linked>(
   }
 }
 
-export function parentOf({ header: { index, parent } }: Linked): Position {
+export function parentPositionOf({ header: { index, parent } }: HashedHeader): Position {
   return { index: (index - 1) as LogIndex, hash: parent };
 }
 
@@ -47,7 +47,7 @@ export function parentOf({ header: { index, parent } }: Linked): Position {
  *
  * @throws LostEntriesError
  */
-export function chainTo<T extends Linked>(
+export function selectChain<T extends HashedHeader>(
   stored: ReadonlyMap<Hash, T>,
   head: Position,
   from: number,
@@ -56,9 +56,9 @@ export function chainTo<T extends Linked>(
   for (let next = head; next.index >= from;) {
     const entry = stored.get(next.hash);
     if (entry?.header.index !== next.index)
-      throw new LostEntries(next.index, next, 'is missing or damaged');
+      throw new LostEntriesError(next.index, next, 'is missing or damaged');
     chain.push(entry);
-    next = parentOf(entry);
+    next = parentPositionOf(entry);
   }
   return chain.reverse();
 }
@@ -78,13 +78,13 @@ export interface ChainBounds {
  *
  * @throws LostEntriesError
  */
-export async function readChain<T extends Linked>(
+export async function readChain<T extends HashedHeader>(
   database: LogDatabase,
   { from, to, countMax, bytesMax }: ChainBounds,
-  decode: DecodeEntry<T>,
+  decode: EntryDecoder<T>,
 ): Promise<readonly T[]> {
   const stored = new Map<Hash, T>();
-  const entries = entriesIn(database, entryRange(from, to.index), decode);
+  const entries = scanEntries(database, entryKeyRange(from, to.index), decode);
   let last: Position | null = null;
   let siblings = 0;
   let size = 0;
@@ -92,32 +92,32 @@ export async function readChain<T extends Linked>(
     size += bytes;
     if (position.index !== last?.index) {
       if (last !== null && siblings === 1 && (stored.size >= countMax || size > bytesMax))
-        return chainTo(stored, last, from);
+        return selectChain(stored, last, from);
       siblings = 0;
     }
     if (entry !== null) stored.set(entry.hash, entry);
     siblings++;
     last = position;
   }
-  return chainTo(stored, to, from);
+  return selectChain(stored, to, from);
 }
 
 /** `to` comes from a peer, so a missing entry does not indicate damage. */
 export async function readAncestors(
   database: LogDatabase,
   { from, to, bytesMax }: Omit<ChainBounds, 'countMax'>,
-  decode: DecodeEntry<Linked>,
-): Promise<Ancestors> {
-  const headers: Header[] = [];
+  decode: EntryDecoder<HashedHeader>,
+): Promise<AncestorHeaders> {
+  const headers: EntryHeader[] = [];
   let bytes = 0;
   let next = to;
-  const range = { ...entryRange(from, to.index), reverse: true };
-  for await (const { position, entry, bytes: size } of entriesIn(database, range, decode)) {
+  const range = { ...entryKeyRange(from, to.index), reverse: true };
+  for await (const { position, entry, bytes: size } of scanEntries(database, range, decode)) {
     bytes += size;
     if (position.index < next.index) break;
     if (entry?.hash !== next.hash) continue;
     headers.push(entry.header);
-    next = parentOf(entry);
+    next = parentPositionOf(entry);
     if (bytes >= bytesMax) break;
   }
   return { headers, bytes };

@@ -1,5 +1,5 @@
 /** Errors of a log that cannot be opened or read (D1). Each names the record, and says what an operator can do. */
-import { isOfLaterRelease, USE_LATER_RELEASE } from '../base/later-release.ts';
+import { isOfLaterRelease, LATER_RELEASE_ADVICE } from '../base/later-release.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 
@@ -42,19 +42,19 @@ export class LaterLogError extends LogError {
   readonly code = 'later-release';
 
   constructor(record: string, reason: string) {
-    super(`${record} of the log ${reason}. ${USE_LATER_RELEASE}`);
+    super(`${record} of the log ${reason}. ${LATER_RELEASE_ADVICE}`);
   }
 }
 
 /** The error for a record that this release cannot decode. */
-export function errorOf(record: string, reason: string): LogError {
+export function undecodableRecordError(record: string, reason: string): LogError {
   return isOfLaterRelease(reason)
     ? new LaterLogError(record, reason)
     : new DamageError(record, `cannot be read: ${reason}`);
 }
 
 /** This node has lost entries. Their hashes are known, so peers can restore them (D6). */
-export class LostEntries extends DamageError {
+export class LostEntriesError extends DamageError {
   readonly from: LogIndex;
   /** The highest lost entry. */
   readonly to: Position;

@@ -6,10 +6,10 @@
 import { MemoryLevel } from 'memory-level';
 import { equalBytes } from '../base/bytes.ts';
 import type { Hash } from '../consensus/model/ids.ts';
-import { Epochs } from '../crypto/epochs.ts';
-import type { PartStore } from '../replica/snapshots/ports.ts';
+import { EpochHistory } from '../crypto/epochs.ts';
+import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { parseGenesis } from '../wire/genesis.ts';
-import { nativeDigest, pairOf } from '../platform/native-crypto.ts';
+import { nativeDigest, deriveKeyPair } from '../platform/native-crypto.ts';
 import { DiskError } from './disk-error.ts';
 import type { NodeData } from './node-data.ts';
 import { NodeKeys } from './node-keys.ts';
@@ -47,7 +47,7 @@ export async function openMemoryData(store: MemoryStore): Promise<NodeData> {
   if (!parsed.ok)
     throw new DiskError('genesis-invalid', PATH, `no genesis document: ${parsed.reason}`);
   const { genesis } = parsed;
-  const own = pairOf(secretKey);
+  const own = deriveKeyPair(secretKey);
   const { members } = genesis.configuration;
   const member = members.find((each) => equalBytes(each.publicKey, own.publicKey));
   if (member === undefined)
@@ -74,7 +74,7 @@ export async function openMemoryData(store: MemoryStore): Promise<NodeData> {
     genesis,
     self: member.id,
     keys,
-    known: new Epochs(genesis.entry),
+    known: new EpochHistory(genesis.entry),
     log,
     state,
     mark: {
@@ -94,7 +94,7 @@ export async function openMemoryData(store: MemoryStore): Promise<NodeData> {
   };
 }
 
-class MemoryParts implements PartStore {
+class MemoryParts implements SnapshotPartStore {
   readonly #parts = new Map<Hash, Uint8Array>();
 
   has(digest: Hash): boolean {

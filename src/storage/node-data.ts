@@ -1,14 +1,14 @@
 /** The stored data of a node, in a data directory or in memory. */
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
-import type { Epochs } from '../crypto/epochs.ts';
-import type { PartStore } from '../replica/snapshots/ports.ts';
-import type { DiskUse } from '../wire/report.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
+import type { DiskUsage } from '../wire/report.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { LogDatabase } from './log-database.ts';
-import type { LogMark } from './log-mark.ts';
+import type { LogWriteCounter } from './write-counter.ts';
 import type { NodeKeys } from './node-keys.ts';
-import type { StateTables } from './restore-state.ts';
+import type { StateDatabase } from './restore-state.ts';
 
 export interface NodeData extends AsyncDisposable {
   /** The path that messages name. */
@@ -17,14 +17,14 @@ export interface NodeData extends AsyncDisposable {
   readonly self: NodeId;
   readonly keys: NodeKeys;
   /** The newest epochs that are known outside the log. The log may contain a later one. */
-  readonly known: Epochs;
+  readonly known: EpochHistory;
   readonly log: LogDatabase;
-  readonly mark: LogMark;
-  readonly state: StateTables;
+  readonly mark: LogWriteCounter;
+  readonly state: StateDatabase;
   /** The parts of snapshots (K1). */
-  openParts(): Promise<PartStore>;
+  openParts(): Promise<SnapshotPartStore>;
   /** Returns null for a node in memory. */
-  measureDisk(): Promise<DiskUse | null>;
+  measureDisk(): Promise<DiskUsage | null>;
   /** The damage that was found in the files of the log and of the state, or null for each. */
   readonly damage: { readonly log: string | null; readonly state: string | null };
   /**

@@ -10,16 +10,16 @@ import { join } from 'node:path';
 import { equalBytes } from '../base/bytes.ts';
 import type { ClientId, PublicKey } from '../consensus/model/ids.ts';
 import { KEY_BYTES } from '../consensus/model/layout.ts';
-import { isUnfinishedKey, readKeyFile, writeKeyFile } from './key-files.ts';
-import { freshBytes, pairOf } from '../platform/native-crypto.ts';
+import { isTornKeyFile, readKeyFile, writeKeyFile } from './key-files.ts';
+import { secureRandomBytes, deriveKeyPair } from '../platform/native-crypto.ts';
 import type { KeyPair } from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 
-export const NODE_KEY = 'node.key';
+export const NODE_KEY_FILE = 'node.key';
 const NEXT = 'node.next.key';
 /** The old key's file while `settle` renames files. */
 const OLD = 'node.old.key';
-export const KEY_FILES: readonly string[] = [NODE_KEY, NEXT, OLD];
+export const NODE_KEY_FILES: readonly string[] = [NODE_KEY_FILE, NEXT, OLD];
 
 /**
  * The files of requested keys. Each administrator has a separate file, so that none can invalidate a change that
@@ -48,35 +48,41 @@ export class NodeKeys {
   /** Opens the keys of a data directory. @throws KeyFileError */
   static async open(path: string): Promise<NodeKeys> {
     // A crash may have interrupted `settle` between its renames.
-    if (!existsSync(join(path, NODE_KEY)) && existsSync(join(path, OLD)))
-      await rename(join(path, NEXT), join(path, NODE_KEY));
+    if (!existsSync(join(path, NODE_KEY_FILE)) && existsSync(join(path, OLD)))
+      await rename(join(path, NEXT), join(path, NODE_KEY_FILE));
     await syncDirectory(path);
     await erase(join(path, OLD));
-    const { name, secretKey } = await readKeyFile(join(path, NODE_KEY), 'node');
-    return new NodeKeys(path, name, pairOf(secretKey), await openNext(path, name)).#withRequested(
+    const { name, secretKey } = await readKeyFile(join(path, NODE_KEY_FILE), 'node');
+    return new NodeKeys(
       path,
-    );
+      name,
+      deriveKeyPair(secretKey),
+      await openNext(path, name),
+    ).#withRequested(path);
   }
 
   /** Reads the keys like `open`, but changes nothing. @throws KeyFileError */
   static async read(path: string): Promise<NodeKeys> {
     const at = (name: string): string => join(path, name);
-    const isRenamed = existsSync(at(NODE_KEY)) || !existsSync(at(OLD));
-    const { name, secretKey } = await readKeyFile(at(isRenamed ? NODE_KEY : NEXT), 'node');
-    const keys = NodeKeys.inMemory(name, pairOf(secretKey));
-    if (isRenamed && existsSync(at(NEXT)) && !(await isUnfinishedKey(at(NEXT))))
-      keys.#next = pairOf((await readKeyFile(at(NEXT), 'node')).secretKey);
+    const isRenamed = existsSync(at(NODE_KEY_FILE)) || !existsSync(at(OLD));
+    const { name, secretKey } = await readKeyFile(at(isRenamed ? NODE_KEY_FILE : NEXT), 'node');
+    const keys = NodeKeys.inMemory(name, deriveKeyPair(secretKey));
+    if (isRenamed && existsSync(at(NEXT)) && !(await isTornKeyFile(at(NEXT))))
+      keys.#next = deriveKeyPair((await readKeyFile(at(NEXT), 'node')).secretKey);
     return keys.#withRequested(path);
   }
 
   async #withRequested(path: string): Promise<this> {
     for (const name of await requestedIn(path))
-      this.#requested.set(name, pairOf((await readKeyFile(join(path, name), 'node')).secretKey));
+      this.#requested.set(
+        name,
+        deriveKeyPair((await readKeyFile(join(path, name), 'node')).secretKey),
+      );
     return this;
   }
 
   static inMemory(name: string, present: KeyPair): NodeKeys {
-    return new NodeKeys(null, name, present, pairOf(freshBytes(KEY_BYTES)));
+    return new NodeKeys(null, name, present, deriveKeyPair(secureRandomBytes(KEY_BYTES)));
   }
 
   /** The key that the configuration lists, or listed last. */
@@ -103,13 +109,13 @@ export class NodeKeys {
    * unless a configuration lists that one. @throws KeyFileError, DiskError
    */
   request(administrator: ClientId, isListed: (key: PublicKey) => boolean): Promise<KeyPair> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const name = `node.next-${administrator.slice(0, 16)}.key`;
       const last = this.#requested.get(name);
       if (last !== undefined && isListed(last.publicKey)) return last;
       // From here on, the node cannot report that it is ready to use the previous key, even if a change lists it.
       this.#requested.delete(name);
-      const pair = pairOf(freshBytes(KEY_BYTES));
+      const pair = deriveKeyPair(secureRandomBytes(KEY_BYTES));
       if (this.#path !== null) {
         const file = join(this.#path, name);
         // The key has signed nothing that counts, so deleting suffices. A crash in `erase` would leave a file of zeros,
@@ -126,24 +132,27 @@ export class NodeKeys {
    * Called when the configuration lists this key. If it is a candidate, it replaces the current key, which is erased.
    */
   settle(listed: PublicKey): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const [path, pair] = [this.#path, this.pairOf(listed)];
       if (pair === null || pair === this.#present) return;
       const [name] = [...this.#requested].find(([, each]) => each === pair) ?? [];
       if (path !== null) {
         if (name !== undefined) await rename(join(path, name), join(path, NEXT));
-        await rename(join(path, NODE_KEY), join(path, OLD));
-        await rename(join(path, NEXT), join(path, NODE_KEY));
+        await rename(join(path, NODE_KEY_FILE), join(path, OLD));
+        await rename(join(path, NEXT), join(path, NODE_KEY_FILE));
         await syncDirectory(path);
         await erase(join(path, OLD));
       }
       this.#present = pair;
       if (name !== undefined) this.#requested.delete(name);
-      this.#next = path === null ? pairOf(freshBytes(KEY_BYTES)) : await openNext(path, this.name);
+      this.#next =
+        path === null
+          ? deriveKeyPair(secureRandomBytes(KEY_BYTES))
+          : await openNext(path, this.name);
     });
   }
 
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+  #serialize<T>(change: () => Promise<T>): Promise<T> {
     // Without files, a change is complete when this returns.
     const done = this.#path === null ? change() : this.#changing.then(change);
     this.#changing = done.catch(() => undefined);
@@ -157,17 +166,18 @@ async function requestedIn(path: string): Promise<readonly string[]> {
 
 /** Erases all keys in a data directory. */
 export async function eraseKeys(path: string): Promise<void> {
-  for (const name of [...KEY_FILES, ...(await requestedIn(path))]) await erase(join(path, name));
+  for (const name of [...NODE_KEY_FILES, ...(await requestedIn(path))])
+    await erase(join(path, name));
   await syncDirectory(path);
 }
 
 async function openNext(path: string, name: string): Promise<KeyPair> {
   const file = join(path, NEXT);
   // An earlier release was killed while it wrote the file, so nothing was signed with that key.
-  if (existsSync(file) && (await isUnfinishedKey(file))) await rm(file);
+  if (existsSync(file) && (await isTornKeyFile(file))) await rm(file);
   if (!existsSync(file))
-    await writeKeyFile(file, { kind: 'node', name, secretKey: freshBytes(KEY_BYTES) });
-  return pairOf((await readKeyFile(file, 'node')).secretKey);
+    await writeKeyFile(file, { kind: 'node', name, secretKey: secureRandomBytes(KEY_BYTES) });
+  return deriveKeyPair((await readKeyFile(file, 'node')).secretKey);
 }
 
 /** Overwrites the file before it is deleted, because deleting leaves the content on the disk. */

@@ -7,7 +7,7 @@
 const [WRITES, OLDEST] = [0, 1];
 const NONE = 2n ** 63n - 1n;
 
-export class OpenSnapshots {
+export class LevelDbSnapshotTracker {
   readonly buffer: SharedArrayBuffer;
   readonly #numbers: BigInt64Array;
   /** From the oldest to the newest. */

@@ -3,15 +3,15 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Hash } from '../consensus/model/ids.ts';
-import type { PartStore } from '../replica/snapshots/ports.ts';
+import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
-import { diskError, readIfThere } from './disk-error.ts';
+import { toDiskError, readFileIfExists } from './disk-error.ts';
 
 const NAME = /^[0-9a-f]{64}$/u;
 const UNFINISHED = '.new';
 
-export class PartFiles implements PartStore {
+export class FileSnapshotPartStore implements SnapshotPartStore {
   readonly #path: string;
   readonly #names: Set<string>;
   /** Writes in progress, because a part may be built and downloaded at the same time. */
@@ -24,22 +24,22 @@ export class PartFiles implements PartStore {
     this.#names = new Set(names);
   }
 
-  static async open(path: string): Promise<PartFiles> {
+  static async open(path: string): Promise<FileSnapshotPartStore> {
     try {
       if (!existsSync(path)) await mkdir(path, { mode: 0o700 });
       const names = await readdir(path);
       for (const name of names.filter((each) => each.endsWith(UNFINISHED)))
         await rm(join(path, name), { force: true });
-      return await PartFiles.existing(path);
+      return await FileSnapshotPartStore.existing(path);
     } catch (error) {
-      throw diskError(path, error);
+      throw toDiskError(path, error);
     }
   }
 
   /** Opens the files for reading only, and changes nothing. */
-  static async existing(path: string): Promise<PartFiles> {
+  static async existing(path: string): Promise<FileSnapshotPartStore> {
     const names = existsSync(path) ? await readdir(path) : [];
-    return new PartFiles(
+    return new FileSnapshotPartStore(
       path,
       names.filter((name) => NAME.test(name)),
     );
@@ -51,7 +51,7 @@ export class PartFiles implements PartStore {
 
   async read(digest: Hash): Promise<Uint8Array | null> {
     if (!this.#names.has(digest)) return null;
-    const bytes = await readIfThere(join(this.#path, digest));
+    const bytes = await readFileIfExists(join(this.#path, digest));
     if (bytes !== null && nativeDigest(bytes) === digest) return bytes;
     // The part is damaged, and will be downloaded or made again.
     this.#names.delete(digest);

@@ -2,20 +2,20 @@
  * K6: replaces the machine's state by a snapshot. The applied position is written last, so an interrupted restore
  * leaves no valid state.
  */
-import { RecordReader } from '../replica/snapshots/parts.ts';
-import type { PartStore } from '../replica/snapshots/ports.ts';
-import { Writer } from '../base/writer.ts';
+import { SnapshotRecordReader } from '../replica/snapshots/parts.ts';
+import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
+import { ByteWriter } from '../base/writer.ts';
 import type { Hash } from '../consensus/model/ids.ts';
-import { APPLIED, APPLIED_KEY, RECORDS } from '../machine/layout.ts';
+import { APPLIED_LAYOUT, APPLIED_KEY, STATE_RECORDS_RANGE } from '../machine/layout.ts';
 import type {
   DatabaseIterator,
   DatabaseSnapshot,
-  KeysBetween,
+  DatabaseKeyRange,
   MachineDatabase,
 } from '../machine/database.ts';
-import type { Manifest } from '../wire/snapshot.ts';
+import type { SnapshotManifest } from '../wire/snapshot.ts';
 
-export interface IteratorOptions extends KeysBetween {
+export interface IteratorOptions extends DatabaseKeyRange {
   readonly snapshot?: DatabaseSnapshot;
   /** If false, the values are empty. */
   readonly values?: boolean;
@@ -29,47 +29,47 @@ export interface SeekingIterator extends DatabaseIterator {
 }
 
 /** The state's database, with functions that only LevelDB has. */
-export interface StateTables extends MachineDatabase {
-  clear(range: KeysBetween): Promise<void>;
+export interface StateDatabase extends MachineDatabase {
+  clear(range: DatabaseKeyRange): Promise<void>;
   iterator(options: IteratorOptions): SeekingIterator;
   /** Compacts the tables with keys from `start` to `end`. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
 }
 
-const ALL: KeysBetween = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
+const ALL: DatabaseKeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
 const BATCH_BYTES = 4_194_304;
 
 /**
  * Flushes LevelDB's memtable, because the next start does not read the state's journals. The range is empty, so no
  * tables are compacted.
  */
-export async function flush(database: Pick<StateTables, 'compactRange'>): Promise<void> {
+export async function flushMemtable(database: Pick<StateDatabase, 'compactRange'>): Promise<void> {
   await database.compactRange?.(ALL.lt, ALL.lt);
 }
 
 /** Deletes a state that has no applied position. It was never complete, so nothing in it may be read. */
-export async function dropUnfinished(database: StateTables): Promise<void> {
+export async function dropIncompleteState(database: StateDatabase): Promise<void> {
   if (database.getSync(APPLIED_KEY) === undefined) await database.clear(ALL);
 }
 
-export interface RestoreDeps {
-  readonly database: StateTables;
-  readonly store: Pick<PartStore, 'has' | 'read'>;
+export interface RestoreStateDeps {
+  readonly database: StateDatabase;
+  readonly store: Pick<SnapshotPartStore, 'has' | 'read'>;
   /** Called when the old state is no longer valid, before the new one is written. */
   readonly onEmptied?: () => void;
 }
 
 /** Restores the state. Returns false if a part is missing. */
 export async function restoreState(
-  { header, stateDigest, parts }: Manifest,
+  { header, stateDigest, parts }: SnapshotManifest,
   hash: Hash,
-  { database, store, onEmptied }: RestoreDeps,
+  { database, store, onEmptied }: RestoreStateDeps,
 ): Promise<boolean> {
   if (parts.some((part) => !store.has(part))) return false;
   await database.clear({ ...ALL, lt: Uint8Array.of(1) });
   onEmptied?.();
-  await database.clear(RECORDS);
-  const reader = new RecordReader();
+  await database.clear(STATE_RECORDS_RANGE);
+  const reader = new SnapshotRecordReader();
   let batch = database.batch();
   let bytes = 0;
   for (const part of parts) {
@@ -83,8 +83,8 @@ export async function restoreState(
     bytes = 0;
   }
   const applied = { index: header.index, hash, digest: stateDigest };
-  batch.put(APPLIED_KEY, APPLIED.encode(new Writer(), applied));
+  batch.put(APPLIED_KEY, APPLIED_LAYOUT.encode(new ByteWriter(), applied));
   await batch.write();
-  await flush(database);
+  await flushMemtable(database);
   return reader.isAtEnd;
 }

@@ -16,27 +16,27 @@ import {
 } from 'node:fs';
 import { copyFile, mkdir, symlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { Sealer, type KeyFileState } from '../client/sealing/sealer.ts';
+import { Sealer, type SealingKeyFileState } from '../client/sealing/sealer.ts';
 import { errorCode, errorCodes } from '../platform/error-code.ts';
-import { freshBytes, nativeDigest } from '../platform/native-crypto.ts';
+import { secureRandomBytes, nativeDigest } from '../platform/native-crypto.ts';
 import { createFile, syncDirectory } from '../platform/replace-file.ts';
 import { decodeText } from '../platform/text-file.ts';
 import {
   formatSealingFile,
   makeSealingKey,
-  oldestFirst,
+  sortSealingKeys,
   parseSealingFile,
-  superseding,
-  wholeSeconds,
+  supersedingKeys,
+  floorToSeconds,
   type SealingKeys,
 } from '../wire/sealing-file.ts';
-import { GENESIS } from './data-directory.ts';
+import { GENESIS_FILE_NAME } from './data-directory.ts';
 import {
   KEY_SUFFIX,
   KeyFileError,
-  keyFilesAmong,
-  refuseUnlessPrivate,
-  unreadableKey,
+  filterKeyFiles,
+  checkKeyFilePermissions,
+  unreadableKeyError,
 } from './key-files.ts';
 
 const DIRECTORY = 'sealing';
@@ -79,7 +79,7 @@ function foldersOf(location: string): readonly [string, ...string[]] {
   const directory = resolve(isFile ? dirname(location) : location);
   const around = dirname(directory);
   const [own, other] = [directory, around].map((each) =>
-    attempt(() => readFileSync(join(each, GENESIS))),
+    attempt(() => readFileSync(join(each, GENESIS_FILE_NAME))),
   );
   const isInside = own && other && own.equals(other);
   return [join(directory, DIRECTORY), ...(isInside ? [join(around, DIRECTORY)] : [])];
@@ -97,7 +97,7 @@ function readSealingFile(path: string): SealingFile | UnusableFile {
     const decoded = decodeText(readFileSync(file));
     const parsed = decoded.ok ? parseSealingFile(decoded.text, nativeDigest) : decoded;
     prefix = parsed.ok ? parsed.sealing.prefix : undefined;
-    refuseUnlessPrivate(path, stats);
+    checkKeyFilePermissions(path, stats);
     if (parsed.ok) return { path, ...parsed.sealing };
     const advice = 'Copy it again from another machine, or from your copy offline';
     throw new KeyFileError('key-corrupted', path, `${parsed.reason}. ${advice}`);
@@ -109,7 +109,7 @@ function readSealingFile(path: string): SealingFile | UnusableFile {
 }
 
 function unreadable(path: string, error: unknown): KeyFileError {
-  if (errorCode(error) !== 'ENOENT') return unreadableKey(path, error);
+  if (errorCode(error) !== 'ENOENT') return unreadableKeyError(path, error);
   return new KeyFileError('key-missing', path, 'is a link whose target does not exist', error);
 }
 
@@ -123,7 +123,7 @@ function readFolder(folder: string): readonly (SealingFile | UnusableFile)[] {
       ['ENOENT', 'ENOTDIR'].includes(errorCode(error)) && attempt(() => lstatSync(folder)) === null;
     return isAbsent ? [] : [{ error: unreadable(folder, error) }];
   }
-  return keyFilesAmong(names).map((name) => readSealingFile(join(folder, name)));
+  return filterKeyFiles(names).map((name) => readSealingFile(join(folder, name)));
 }
 
 /** The sealing keys for a cluster's folder, its genesis document, or a node's data directory. @throws KeyFileError */
@@ -160,9 +160,9 @@ export async function createSealingFile(
   fromMs: number = Date.now(),
 ): Promise<SealingFile> {
   const known = readSealingFiles(location).filter((file) => file.prefix === prefix);
-  const key = makeSealingKey(freshBytes(32), wholeSeconds(fromMs), nativeDigest);
-  const sealing = { prefix, keys: superseding(key, known) };
-  const last = oldestFirst(known).at(-1);
+  const key = makeSealingKey(secureRandomBytes(32), floorToSeconds(fromMs), nativeDigest);
+  const sealing = { prefix, keys: supersedingKeys(key, known) };
+  const last = sortSealingKeys(known).at(-1);
   const newest = known.find(({ keys }) => last !== undefined && keys.includes(last))?.path;
   const folder = newest === undefined ? foldersOf(location)[0] : dirname(newest);
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -198,9 +198,9 @@ export async function copySealingFiles(location: string, directory: string): Pro
 export function openSealer(location: string): Sealer {
   const folders = foldersOf(location);
   const known = new Map(readSealingFiles(location).map((file) => [contentOf(file), file]));
-  let states: readonly KeyFileState[] = [...known.values()];
+  let states: readonly SealingKeyFileState[] = [...known.values()];
   let nextMs = performance.now() + FRESH_MS;
-  const present = (): readonly KeyFileState[] => {
+  const present = (): readonly SealingKeyFileState[] => {
     if (performance.now() < nextMs) return states;
     const files = folders.flatMap(readFolder);
     for (const file of files) if ('keys' in file) known.set(contentOf(file), file);
@@ -210,16 +210,19 @@ export function openSealer(location: string): Sealer {
     if (now.map(contentOf).join() !== states.map(contentOf).join()) states = now;
     return states;
   };
-  return new Sealer(present, { randomBytes: freshBytes, wallMs: () => Date.now() });
+  return new Sealer(present, { randomBytes: secureRandomBytes, wallMs: () => Date.now() });
 }
 
 /** Equal for files with the same keys or the same fault. */
-function contentOf({ prefix, keys, fault }: KeyFileState): string {
+function contentOf({ prefix, keys, fault }: SealingKeyFileState): string {
   return JSON.stringify([prefix, fault, keys.map(({ id, fromMs }) => [id, fromMs])]);
 }
 
 /** A file with an unknown prefix could apply to any key, so it blocks all writes. */
-function stateOf({ error, prefix }: UnusableFile, known: Map<string, SealingFile>): KeyFileState {
+function stateOf(
+  { error, prefix }: UnusableFile,
+  known: Map<string, SealingFile>,
+): SealingKeyFileState {
   const before = [...known.values()].findLast(({ path }) => path === error.path);
   return { prefix: prefix ?? before?.prefix ?? '', keys: [], fault: error.message };
 }

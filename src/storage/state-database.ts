@@ -6,23 +6,23 @@
  */
 import type {
   DatabaseIterator,
-  KeysBetween,
+  DatabaseKeyRange,
   MachineDatabase,
-  SnapshotSource,
+  SnapshotDatabase,
 } from '../machine/database.ts';
 import { APPLIED_KEY } from '../machine/layout.ts';
-import { flush } from './restore-state.ts';
-import type { StateTables } from './restore-state.ts';
+import { flushMemtable } from './restore-state.ts';
+import type { StateDatabase } from './restore-state.ts';
 
 /** One batch of a scan: at most `size` rows from the beginning of the range. */
-interface Round extends KeysBetween {
+interface ScanBatch extends DatabaseKeyRange {
   readonly size: number;
 }
 
 /** The size of a batch. LevelDB's default holds about 70 small items, and each batch waits for a thread. */
-const ROUND_BYTES = 131_072;
+const BATCH_BYTES = 131_072;
 /** The usual time for a batch, and for each of its rows without the value. */
-const [ROUND_MS, ROW_MS] = [0.5, 0.002];
+const [BATCH_MS, ROW_MS] = [0.5, 0.002];
 /** The least time that scans must lose before anything is compacted. */
 const LOST_MS_MIN = 50;
 /** How often a slow batch is read again, to find out whether reading or waiting took the time. */
@@ -30,21 +30,21 @@ const PROBES = 3;
 /** The most bytes that a probe reads. The keys of a batch are smaller, so that no probe ends early. */
 const PROBE_BYTES = 1_048_576;
 /** A key next to the machine's position that never exists. */
-const NOWHERE: Uint8Array = Uint8Array.of(...APPLIED_KEY, 0);
+const UNUSED_KEY: Uint8Array = Uint8Array.of(...APPLIED_KEY, 0);
 
-type ReadableTables = Pick<StateTables, 'getSync' | 'snapshot' | 'iterator'>;
+type ReadableTables = Pick<StateDatabase, 'getSync' | 'snapshot' | 'iterator'>;
 
-export interface CompactingDeps {
+export interface CompactingReaderDeps {
   readonly nowMs: () => number;
   /** Compacts a range, in the thread that writes the database. */
   readonly compact: (start: Uint8Array, end: Uint8Array) => Promise<void>;
 }
 
 /** Wraps a database in the thread that writes it. */
-export function compactingDatabase(database: StateTables, nowMs: () => number): MachineDatabase {
+export function compactingDatabase(database: StateDatabase, nowMs: () => number): MachineDatabase {
   const { idle, ...reader } = compactingReader(database, {
     nowMs,
-    compact: (start, end) => compact(database, start, end),
+    compact: (start, end) => compactStateRange(database, start, end),
   });
   return {
     ...reader,
@@ -52,7 +52,7 @@ export function compactingDatabase(database: StateTables, nowMs: () => number): 
     batch: () => database.batch(),
     close: async () => {
       await idle();
-      await flush(database);
+      await flushMemtable(database);
       await database.close();
     },
   };
@@ -64,8 +64,8 @@ export function compactingDatabase(database: StateTables, nowMs: () => number): 
  */
 export function compactingReader(
   database: ReadableTables,
-  deps: CompactingDeps,
-): SnapshotSource & { readonly idle: () => Promise<void> } {
+  deps: CompactingReaderDeps,
+): SnapshotDatabase & { readonly idle: () => Promise<void> } {
   const { nowMs } = deps;
   /** The time that all scans have lost since the last compaction. */
   let lostMs = 0;
@@ -73,14 +73,14 @@ export function compactingReader(
   let priceMs = LOST_MS_MIN;
   let compacting: Promise<void> = Promise.resolve();
 
-  const compactIfSlow = async (round: Round): Promise<void> => {
+  const compactIfSlow = async (round: ScanBatch): Promise<void> => {
     const [walks, waits]: [number[], number[]] = [[], []];
     let rows: Rows = [];
     while (walks.length < PROBES) {
       const beganMs = nowMs();
       rows = await probe(database, round);
       const walkedMs = nowMs();
-      await probe(database, { ...round, gte: NOWHERE, lt: NOWHERE });
+      await probe(database, { ...round, gte: UNUSED_KEY, lt: UNUSED_KEY });
       walks.push(walkedMs - beganMs);
       waits.push(nowMs() - walkedMs);
     }
@@ -100,7 +100,7 @@ export function compactingReader(
     snapshot: () => database.snapshot(),
     iterator: (options) => {
       const { gte, lt } = options;
-      const iterator = database.iterator({ ...options, highWaterMarkBytes: ROUND_BYTES });
+      const iterator = database.iterator({ ...options, highWaterMarkBytes: BATCH_BYTES });
       let from = gte;
       return {
         nextv: async (size) => {
@@ -108,7 +108,7 @@ export function compactingReader(
           const rows = await iterator.nextv(size);
           const round = { gte: from, lt, size: rows.length + 1 };
           from = rows.at(-1)?.[0] ?? lt;
-          lostMs += Math.max(0, nowMs() - beganMs - ROUND_MS);
+          lostMs += Math.max(0, nowMs() - beganMs - BATCH_MS);
           if (lostMs < priceMs) return rows;
           // Until the compaction ends, other scans lose time for the same reason.
           lostMs = -Infinity;
@@ -123,7 +123,7 @@ export function compactingReader(
 }
 
 /** Reads only the keys of a batch. */
-async function probe(database: ReadableTables, { gte, lt, size }: Round): Promise<Rows> {
+async function probe(database: ReadableTables, { gte, lt, size }: ScanBatch): Promise<Rows> {
   const options = { gte, lt, values: false, highWaterMarkBytes: PROBE_BYTES };
   const iterator = database.iterator(options);
   const rows = await iterator.nextv(size);
@@ -131,17 +131,17 @@ async function probe(database: ReadableTables, { gte, lt, size }: Round): Promis
   return rows;
 }
 
-export async function compact(
-  database: StateTables,
+export async function compactStateRange(
+  database: StateDatabase,
   start: Uint8Array,
   end: Uint8Array,
 ): Promise<void> {
   // Each entry writes the machine's position, so every uncompacted table contains that key. LevelDB compacts a table
   // only if another one overlaps it, so this write creates such a table.
   const batch = database.batch();
-  batch.del(NOWHERE);
+  batch.del(UNUSED_KEY);
   await batch.write();
-  await database.compactRange?.(APPLIED_KEY, NOWHERE);
+  await database.compactRange?.(APPLIED_KEY, UNUSED_KEY);
   await database.compactRange?.(start, end);
 }
 

@@ -5,7 +5,7 @@
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { storedChecksum } from './journal.ts';
-import { LOST } from './level-repair.ts';
+import { LEVELDB_LOST_DIRECTORY } from './level-repair.ts';
 
 const FOOTER_BYTES = 48;
 const MAGIC = 0xdb47_7524_8b80_fb57n;
@@ -28,8 +28,8 @@ export async function isolateDamage(directory: string, name: string): Promise<vo
   const table = await readFile(path);
   const blocks = findBlocks(table);
   if (blocks === null) {
-    await mkdir(join(directory, LOST), { recursive: true });
-    return rename(path, join(directory, LOST, name));
+    await mkdir(join(directory, LEVELDB_LOST_DIRECTORY), { recursive: true });
+    return rename(path, join(directory, LEVELDB_LOST_DIRECTORY, name));
   }
   const damaged = blocks.filter((block) => !isIntact(table, block));
   for (const { offset, size } of damaged) table[offset + size] = INVALID_TYPE;

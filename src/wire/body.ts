@@ -1,10 +1,10 @@
 /** Message bodies, whose digests are signed (M1). Each body has one encoding; see `BodyStatement.bodyDigest`. */
 import {
   bytes,
-  checked,
+  withCheck,
   clippedText,
   constant,
-  copied,
+  copyOnRead,
   encode,
   list,
   oneOf,
@@ -15,27 +15,30 @@ import {
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import { headerLayout } from '../consensus/model/header.ts';
-import { index, position } from '../consensus/model/layout.ts';
-import type { AnyBody, RefusalBody } from '../consensus/model/message.ts';
+import { indexCodec, positionCodec } from '../consensus/model/layout.ts';
+import type { DigestSignedBody, RefusalBody } from '../consensus/model/message.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { BodyStatement, Signed } from '../consensus/model/statement.ts';
-import { commitCertificate, termProof } from './certificate.ts';
-import { change } from './change.ts';
-import type { ClientContext, WireContext } from './context.ts';
-import { unprovenSignatures } from './effort.ts';
-import { entries } from './entry.ts';
-import { sentProof } from './epoch-proof.ts';
-import { evidence } from './evidence.ts';
-import { requestIn } from './request.ts';
-import { digested, signed } from './signed.ts';
+import { commitCertificateCodec, termProofCodec } from './certificate.ts';
+import { changeCodec } from './change.ts';
+import type { ClientWireContext, WireContext } from './context.ts';
+import { countUnprovenSignatures } from './signature-count.ts';
+import { entriesCodec } from './entry.ts';
+import { sentEpochProofCodec } from './epoch-proof.ts';
+import { evidenceCodec } from './evidence.ts';
+import { embeddedRequestCodec } from './request.ts';
+import { withSignedDigest, signedCodec } from './signed.ts';
 
 type Bodies = {
-  readonly [K in AnyBody['kind']]: Codec<(AnyBody & { readonly kind: K })['body'], WireContext>;
+  readonly [K in DigestSignedBody['kind']]: Codec<
+    (DigestSignedBody & { readonly kind: K })['body'],
+    WireContext
+  >;
 };
 
 const headers = list(headerLayout, { min: 0, max: limits.fetchHeadersMax, what: 'headers' });
 
-export const refusal: Codec<RefusalBody> = struct({
+export const refusalCodec: Codec<RefusalBody> = struct({
   code: oneOf(
     ['overloaded', 'invalid-request', 'unknown-client', 'forbidden', 'too-large', 'stopping'],
     'code of a refusal',
@@ -45,8 +48,8 @@ export const refusal: Codec<RefusalBody> = struct({
 });
 
 /** Reads copies, because a waiting request would otherwise keep the whole frame in memory. */
-export const forwardedRequests: Codec<readonly ClientRequest[], ClientContext> = list(
-  requestIn(copied(bytes(limits.requestBytesMax))),
+export const forwardedRequestsCodec: Codec<readonly ClientRequest[], ClientWireContext> = list(
+  embeddedRequestCodec(copyOnRead(bytes(limits.requestBytesMax))),
   {
     min: 1,
     max: limits.requestsPerBatchTarget,
@@ -54,39 +57,39 @@ export const forwardedRequests: Codec<readonly ClientRequest[], ClientContext> =
   },
 );
 
-export const BODIES: Bodies = {
-  'fetch-entries': struct({ from: index, head: position }),
-  entries: checked(
+export const BODY_CODECS: Bodies = {
+  'fetch-entries': struct({ from: indexCodec, head: positionCodec }),
+  entries: withCheck(
     struct({
-      entries: entries(limits.fetchEntriesMax, limits.fetchSignaturesMax),
+      entries: entriesCodec(limits.fetchEntriesMax, limits.fetchSignaturesMax),
       headers,
-      leader: optional(signed('append-entries')),
-      commit: optional(commitCertificate),
+      leader: optional(signedCodec('append-entries')),
+      commit: optional(commitCertificateCodec),
     }),
     (body, { digest }) => {
       const max = limits.unprovenSignaturesMax;
-      return unprovenSignatures(body, digest) > max
+      return countUnprovenSignatures(body, digest) > max
         ? `entries that no certificate proves, with more than ${max} signatures`
         : null;
     },
   ),
-  forward: struct({ requests: forwardedRequests }),
-  'forward-change': change,
-  proof: struct({ term: termProof, commit: optional(commitCertificate) }),
-  succession: sentProof,
-  evidence,
-  refusal,
+  forward: struct({ requests: forwardedRequestsCodec }),
+  'forward-change': changeCodec,
+  proof: struct({ term: termProofCodec, commit: optional(commitCertificateCodec) }),
+  succession: sentEpochProofCodec,
+  evidence: evidenceCodec,
+  refusal: refusalCodec,
 };
 
-export function encodeBody({ kind, body }: AnyBody): Uint8Array {
-  return encode(BODIES[kind] as Codec<typeof body, WireContext>, body);
+export function encodeBody({ kind, body }: DigestSignedBody): Uint8Array {
+  return encode(BODY_CODECS[kind] as Codec<typeof body, WireContext>, body);
 }
 
 /** A message whose sender signed the digest of its body. */
-export function withBody<K extends AnyBody['kind'], B, C extends ClientContext>(
+export function signedBodyCodec<K extends DigestSignedBody['kind'], B, C extends ClientWireContext>(
   kind: K,
   body: Codec<B, C>,
 ): Codec<{ readonly kind: K; readonly signed: Signed<BodyStatement>; readonly body: B }, C> {
-  const head = struct({ kind: constant(kind), signed: signed<BodyStatement['kind']>(kind) });
-  return digested(head, 'body', body, (message) => message.signed.statement.bodyDigest);
+  const head = struct({ kind: constant(kind), signed: signedCodec<BodyStatement['kind']>(kind) });
+  return withSignedDigest(head, 'body', body, (message) => message.signed.statement.bodyDigest);
 }

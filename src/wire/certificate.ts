@@ -1,9 +1,9 @@
 /** Certificates, vote bundles and proofs of terms. Derived values, such as a certificate's hash, are not sent. */
 import { assert } from '../base/assert.ts';
 import {
-  checked,
+  withCheck,
   constant,
-  converted,
+  mapCodec,
   list,
   oneOf,
   optional,
@@ -12,30 +12,30 @@ import {
 } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { baseOf, certifiedPosition } from '../consensus/model/certificate.ts';
+import { electionBaseOf, certifiedPosition } from '../consensus/model/certificate.ts';
 import type {
-  Base,
+  ElectionBase,
   Certificate,
   CommitCertificate,
   SuspicionCertificate,
 } from '../consensus/model/certificate.ts';
 import type { VoteBundle } from '../consensus/model/entry.ts';
-import type { Header } from '../consensus/model/header.ts';
+import type { EntryHeader } from '../consensus/model/header.ts';
 import { hashHeader, headerLayout } from '../consensus/model/header.ts';
-import { index, position, rank } from '../consensus/model/layout.ts';
+import { indexCodec, positionCodec, rankCodec } from '../consensus/model/layout.ts';
 import type { TermProof } from '../consensus/model/message.ts';
 import { samePosition } from '../consensus/model/position.ts';
 import type { CheckpointCommit } from '../consensus/model/record.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
-import type { ClientContext } from './context.ts';
-import { signed } from './signed.ts';
+import type { ClientWireContext } from './context.ts';
+import { signedCodec } from './signed.ts';
 
 /** Signatures must be strictly ascending by signer, so that there is one encoding and each signer counts once. */
-export function signatures<K extends NodeStatement['kind']>(
+export function signaturesCodec<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<readonly Signed<NodeStatement & StatementOf<K>>[]> {
-  const all = list(signed(kind), { min: 1, max: limits.votersMax, what: 'signatures' });
-  return checked(all, (items) =>
+  const all = list(signedCodec(kind), { min: 1, max: limits.votersMax, what: 'signatures' });
+  return withCheck(all, (items) =>
     items.every(({ signer }, i) => i === 0 || signer > (items[i - 1] as Signed).signer)
       ? null
       : 'signers do not ascend',
@@ -44,8 +44,10 @@ export function signatures<K extends NodeStatement['kind']>(
 
 type Phase = Certificate['phase'];
 
-function certificateWith<P extends Phase>(phase: Codec<P>): Codec<Certificate<P>, ClientContext> {
-  return converted(
+function certificateWith<P extends Phase>(
+  phase: Codec<P>,
+): Codec<Certificate<P>, ClientWireContext> {
+  return mapCodec(
     struct({
       phase,
       headers: list(headerLayout, {
@@ -53,12 +55,12 @@ function certificateWith<P extends Phase>(phase: Codec<P>): Codec<Certificate<P>
         max: limits.certificateHeadersMax,
         what: 'headers of a certificate',
       }),
-      responses: signatures('append-entries-response'),
+      responses: signaturesCodec('append-entries-response'),
     }),
     (value) => value,
-    (fields, { digest }: ClientContext) => ({
+    (fields, { digest }: ClientWireContext) => ({
       ...fields,
-      hash: hashHeader(fields.headers[0] as Header, digest),
+      hash: hashHeader(fields.headers[0] as EntryHeader, digest),
     }),
   );
 }
@@ -66,39 +68,41 @@ function certificateWith<P extends Phase>(phase: Codec<P>): Codec<Certificate<P>
 const anyPhase = oneOf<Phase>(['prepare', 'commit'], 'phase of a certificate');
 
 function only<P extends Phase>(phase: P): Codec<P> {
-  return checked(anyPhase, (found) =>
+  return withCheck(anyPhase, (found) =>
     found === phase ? null : `a ${found} certificate in place of a ${phase} one`,
   ) as unknown as Codec<P>;
 }
 
 /** A certificate of either phase. `crypto/` checks its quorum and chain. */
-export const certificate: Codec<Certificate, ClientContext> = certificateWith(anyPhase);
-export const commitCertificate: Codec<CommitCertificate, ClientContext> = certificateWith(
+export const certificateCodec: Codec<Certificate, ClientWireContext> = certificateWith(anyPhase);
+export const commitCertificateCodec: Codec<CommitCertificate, ClientWireContext> = certificateWith(
   only('commit'),
 );
 
-export const suspicion: Codec<SuspicionCertificate> = struct({ suspects: signatures('suspect') });
+export const suspicionCodec: Codec<SuspicionCertificate> = struct({
+  suspects: signaturesCodec('suspect'),
+});
 
-export const bundle: Codec<VoteBundle> = struct({ votes: signatures('vote') });
+export const voteBundleCodec: Codec<VoteBundle> = struct({ votes: signaturesCodec('vote') });
 
-export const termProof: Codec<TermProof, ClientContext> = union(
+export const termProofCodec: Codec<TermProof, ClientWireContext> = union(
   'type',
   { genesis: 0, suspicion: 1, bundle: 2, prepare: 3, commit: 4 },
   {
     genesis: struct({ type: constant('genesis') }),
-    suspicion: struct({ type: constant('suspicion'), certificate: suspicion }),
-    bundle: struct({ type: constant('bundle'), bundle }),
+    suspicion: struct({ type: constant('suspicion'), certificate: suspicionCodec }),
+    bundle: struct({ type: constant('bundle'), bundle: voteBundleCodec }),
     prepare: struct({ type: constant('prepare'), certificate: certificateWith(only('prepare')) }),
-    commit: struct({ type: constant('commit'), certificate: commitCertificate }),
+    commit: struct({ type: constant('commit'), certificate: commitCertificateCodec }),
   },
   'no proof of a term',
 );
 
-const certificateOfBase = optional(certificate);
-const genesisBase = struct({ rank, position });
+const certificateOfBase = optional(certificateCodec);
+const genesisBase = struct({ rank: rankCodec, position: positionCodec });
 
 /** A base's rank and position are derived from its certificate, so they cannot disagree. */
-export const base: Codec<Base, ClientContext> = {
+export const electionBaseCodec: Codec<ElectionBase, ClientWireContext> = {
   write: (writer, value) => {
     certificateOfBase.write(writer, value.certificate);
     if (value.certificate === null) genesisBase.write(writer, value);
@@ -110,13 +114,13 @@ export const base: Codec<Base, ClientContext> = {
   },
   read: (reader, context) => {
     const proof = certificateOfBase.read(reader, context);
-    if (proof !== null) return baseOf(proof);
+    if (proof !== null) return electionBaseOf(proof);
     return { ...genesisBase.read(reader, context), certificate: null };
   },
 };
 
 /** K4: the index of a checkpoint entry, and the certificate that commits it. */
-export const checkpointCommit: Codec<CheckpointCommit, ClientContext> = struct({
-  index,
-  certificate: optional(commitCertificate),
+export const checkpointCommitCodec: Codec<CheckpointCommit, ClientWireContext> = struct({
+  index: indexCodec,
+  certificate: optional(commitCertificateCodec),
 });

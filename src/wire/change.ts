@@ -1,37 +1,37 @@
 /** Encodings of configuration changes (G3), and of configurations that follow another (G5). */
 import { decode, DecodeError } from '../base/binary.ts';
-import { bytes, checked, constant, converted, list, struct, union } from '../base/codec.ts';
+import { bytes, withCheck, constant, mapCodec, list, struct, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
-import { Writer } from '../base/writer.ts';
+import { ByteWriter } from '../base/writer.ts';
 import { limits } from '../base/limits.ts';
-import type { Change, Reason } from '../consensus/model/change.ts';
+import type { ConfigurationChange, ChangeReason } from '../consensus/model/change.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
-import type { Digest, Hash } from '../consensus/model/ids.ts';
-import { clientId, clusterId, signature } from '../consensus/model/layout.ts';
-import { signatures } from './certificate.ts';
-import { configuration } from './configuration.ts';
-import type { ClientContext } from './context.ts';
-import { evidence } from './evidence.ts';
-import { signed } from './signed.ts';
+import type { HashFunction, Hash } from '../consensus/model/ids.ts';
+import { clientIdCodec, clusterIdCodec, signatureCodec } from '../consensus/model/layout.ts';
+import { signaturesCodec } from './certificate.ts';
+import { configurationCodec } from './configuration.ts';
+import type { ClientWireContext } from './context.ts';
+import { evidenceCodec } from './evidence.ts';
+import { signedCodec } from './signed.ts';
 
 /** Uses a new writer, because the enclosing message may be using the shared one. */
 function bytesOf(value: Configuration): Uint8Array {
-  const writer = new Writer(4_096);
-  configuration.write(writer, value);
+  const writer = new ByteWriter(4_096);
+  configurationCodec.write(writer, value);
   return writer.finish();
 }
 
 /** The digest that administrators sign. */
-export function configurationDigest(value: Configuration, digest: Digest): Hash {
+export function configurationDigest(value: Configuration, digest: HashFunction): Hash {
   return digest(bytesOf(value));
 }
 
 /** The configuration has its own length prefix, because its digest is signed. */
-export const change: Codec<Change, ClientContext> = converted(
+export const changeCodec: Codec<ConfigurationChange, ClientWireContext> = mapCodec(
   struct({
     encoded: bytes(limits.configurationBytesMax),
-    signatures: checked(
-      list(struct({ client: clientId, signature }), {
+    signatures: withCheck(
+      list(struct({ client: clientIdCodec, signature: signatureCodec }), {
         min: 1,
         max: limits.clientsMax,
         what: 'signatures',
@@ -42,54 +42,62 @@ export const change: Codec<Change, ClientContext> = converted(
           : 'signers do not ascend',
     ),
   }),
-  (value: Change) => ({
+  (value: ConfigurationChange) => ({
     encoded: bytesOf(value.configuration),
     signatures: value.signatures,
   }),
   ({ encoded, ...by }, context) => {
-    const decoded = decode(encoded, (reader) => configuration.read(reader, context));
+    const decoded = decode(encoded, (reader) => configurationCodec.read(reader, context));
     if (!decoded.ok) throw new DecodeError(`configuration: ${decoded.reason}`);
     return { configuration: decoded.value, digest: context.digest(encoded), ...by };
   },
 );
 
 /** A configuration after the first one, and the reason that justifies it. */
-export interface Successor {
+export interface NextConfiguration {
   readonly configuration: Configuration;
-  readonly reason: Exclude<Reason, { type: 'genesis' }>;
+  readonly reason: Exclude<ChangeReason, { type: 'genesis' }>;
 }
 
-type Layout = Successor['reason'] & Pick<Successor, 'configuration'>;
+type Layout = NextConfiguration['reason'] & Pick<NextConfiguration, 'configuration'>;
 
-const layout = union<Layout, 'type', ClientContext>(
+const layout = union<Layout, 'type', ClientWireContext>(
   'type',
   { signed: 1, ready: 2, dead: 3, convicted: 4, restored: 5 },
   {
-    signed: converted(
-      change,
+    signed: mapCodec(
+      changeCodec,
       (value) => value,
       (value) => ({ type: 'signed' as const, ...value }),
     ),
-    ready: struct({ type: constant('ready'), configuration, ready: signatures('ready') }),
+    ready: struct({
+      type: constant('ready'),
+      configuration: configurationCodec,
+      ready: signaturesCodec('ready'),
+    }),
     dead: struct({
       type: constant('dead'),
-      configuration,
-      silent: signatures('silent'),
-      ready: signed('ready'),
+      configuration: configurationCodec,
+      silent: signaturesCodec('silent'),
+      ready: signedCodec('ready'),
     }),
     convicted: struct({
       type: constant('convicted'),
-      configuration,
-      evidence,
-      ready: signed('ready'),
+      configuration: configurationCodec,
+      evidence: evidenceCodec,
+      ready: signedCodec('ready'),
     }),
-    restored: struct({ type: constant('restored'), configuration, from: clusterId }),
+    restored: struct({
+      type: constant('restored'),
+      configuration: configurationCodec,
+      from: clusterIdCodec,
+    }),
   },
   'no reason of a change',
 );
 
-export const successor: Codec<Successor, ClientContext> = converted(
+export const nextConfigurationCodec: Codec<NextConfiguration, ClientWireContext> = mapCodec(
   layout,
-  ({ configuration: next, reason }: Successor) => ({ configuration: next, ...reason }),
+  ({ configuration: next, reason }: NextConfiguration) => ({ configuration: next, ...reason }),
   ({ configuration: next, ...reason }) => ({ configuration: next, reason }),
 );

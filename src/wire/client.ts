@@ -1,43 +1,47 @@
 /** Messages between clients and nodes: version ‖ kind ‖ signer ‖ statement ‖ signature ‖ body, as between nodes. */
-import type { Decoded } from '../base/binary.ts';
-import { constant, copied, encode, rest, struct, union } from '../base/codec.ts';
+import type { DecodeResult } from '../base/binary.ts';
+import { constant, copyOnRead, encode, restBytes, struct, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import type { Digest } from '../consensus/model/ids.ts';
-import { signature } from '../consensus/model/layout.ts';
+import type { HashFunction } from '../consensus/model/ids.ts';
+import { signatureCodec } from '../consensus/model/layout.ts';
 import type {
   ClientMessage,
   NodeToClientMessage,
   SharedReply,
 } from '../consensus/model/message.ts';
-import { STATEMENTS, STATEMENT_CODE } from '../consensus/model/signing.ts';
-import { refusal, withBody } from './body.ts';
-import { change } from './change.ts';
-import type { ClientContext, WireContext } from './context.ts';
-import { sentProof } from './epoch-proof.ts';
+import { STATEMENT_CODECS, STATEMENT_CODE } from '../consensus/model/signing.ts';
+import { refusalCodec, signedBodyCodec } from './body.ts';
+import { changeCodec } from './change.ts';
+import type { ClientWireContext, WireContext } from './context.ts';
+import { sentEpochProofCodec } from './epoch-proof.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
-import { requestIn } from './request.ts';
+import { embeddedRequestCodec } from './request.ts';
 import { resultsLayout } from './results.ts';
-import { answerWith, isShared, sharedIn } from './shared-reply.ts';
-import { digested, signed } from './signed.ts';
+import { wrapSharedReply, isSharedReply, unwrapSharedReply } from './shared-reply.ts';
+import { withSignedDigest, signedCodec } from './signed.ts';
 
-const clientMessages: Codec<ClientMessage, ClientContext> = union(
+const clientMessages: Codec<ClientMessage, ClientWireContext> = union(
   'kind',
   STATEMENT_CODE,
   {
     'client-request': struct({
       kind: constant('client-request'),
       // Reads a copy, because a request waits in the core, and would otherwise keep a socket's whole buffer in memory.
-      request: requestIn(copied(rest(limits.requestBytesMax, 'request'))),
+      request: embeddedRequestCodec(copyOnRead(restBytes(limits.requestBytesMax, 'request'))),
     }),
     // The statement names the client, so the signer is omitted.
-    read: digested(
-      struct({ kind: constant('read'), statement: STATEMENTS.read, signature }),
+    read: withSignedDigest(
+      struct({
+        kind: constant('read'),
+        statement: STATEMENT_CODECS.read,
+        signature: signatureCodec,
+      }),
       'query',
-      copied(rest(limits.requestBytesMax, 'query')),
+      copyOnRead(restBytes(limits.requestBytesMax, 'query')),
       ({ statement }) => statement.queryDigest,
     ),
-    change: struct({ kind: constant('change'), change }),
+    change: struct({ kind: constant('change'), change: changeCodec }),
   },
   'nothing that a client sends',
 );
@@ -46,20 +50,20 @@ const nodeMessages: Codec<Exclude<NodeToClientMessage, SharedReply>, WireContext
   'kind',
   STATEMENT_CODE,
   {
-    'client-reply': digested(
-      struct({ kind: constant('client-reply'), signed: signed('client-reply') }),
+    'client-reply': withSignedDigest(
+      struct({ kind: constant('client-reply'), signed: signedCodec('client-reply') }),
       'results',
       resultsLayout,
       (reply) => reply.signed.statement.resultsDigest,
     ),
-    'read-reply': digested(
-      struct({ kind: constant('read-reply'), signed: signed('read-reply') }),
+    'read-reply': withSignedDigest(
+      struct({ kind: constant('read-reply'), signed: signedCodec('read-reply') }),
       'result',
-      rest(limits.answerBytesMax, 'result'),
+      restBytes(limits.answerBytesMax, 'result'),
       (reply) => reply.signed.statement.resultDigest,
     ),
-    refusal: withBody('refusal', refusal),
-    succession: withBody('succession', sentProof),
+    refusal: signedBodyCodec('refusal', refusalCodec),
+    succession: signedBodyCodec('succession', sentEpochProofCodec),
   },
   'nothing that a node sends to a client',
 );
@@ -79,16 +83,16 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
  */
 export function decodeClientMessage(
   frame: Uint8Array,
-  context: ClientContext,
-): Decoded<ClientMessage> {
+  context: ClientWireContext,
+): DecodeResult<ClientMessage> {
   return decodeFrame(clientMessages, frame, context);
 }
 
 export function encodeNodeToClientMessage(
   message: NodeToClientMessage,
-  digest: Digest,
+  digest: HashFunction,
 ): Uint8Array {
-  const sent = message.kind === 'shared-reply' ? answerWith(message, digest) : message;
+  const sent = message.kind === 'shared-reply' ? wrapSharedReply(message, digest) : message;
   return encodeFrame(nodeMessages, sent);
 }
 
@@ -96,11 +100,11 @@ export function encodeNodeToClientMessage(
 export function decodeNodeToClientMessage(
   frame: Uint8Array,
   context: WireContext,
-): Decoded<NodeToClientMessage> {
+): DecodeResult<NodeToClientMessage> {
   const decoded = decodeFrame(nodeMessages, new Uint8Array(frame), context);
-  if (!decoded.ok || decoded.value.kind !== 'read-reply' || !isShared(decoded.value))
+  if (!decoded.ok || decoded.value.kind !== 'read-reply' || !isSharedReply(decoded.value))
     return decoded;
-  return sharedIn(decoded.value, context.digest);
+  return unwrapSharedReply(decoded.value, context.digest);
 }
 
 /** The number by which a refusal identifies the refused message. Of a read's nonce, only the first half fits. */

@@ -1,26 +1,26 @@
-import type { Naming } from '../consensus/model/entry.ts';
-import type { ClusterId, Digest } from '../consensus/model/ids.ts';
-import { namingOf } from './protocol.ts';
+import type { EntryHasher } from '../consensus/model/entry.ts';
+import type { ClusterId, HashFunction } from '../consensus/model/ids.ts';
+import { entryHasherOf } from './protocol.ts';
 import type { ProtocolName } from './protocol.ts';
 
 /** What decoders need besides the bytes. They always recompute derived values, such as hashes. */
 export interface WireContext {
   readonly clusterId: ClusterId;
-  readonly digest: Digest;
-  readonly naming: Naming;
+  readonly digest: HashFunction;
+  readonly naming: EntryHasher;
 }
 
-export function contextOf(
+export function createWireContext(
   {
     clusterId,
     document,
   }: Pick<WireContext, 'clusterId'> & {
     readonly document: { readonly protocol: ProtocolName };
   },
-  digest: Digest,
+  digest: HashFunction,
 ): WireContext {
-  return { clusterId, digest, naming: namingOf(document.protocol, digest) };
+  return { clusterId, digest, naming: entryHasherOf(document.protocol, digest) };
 }
 
 /** The part of the context that messages without entries need, such as those between clients and nodes. */
-export type ClientContext = Omit<WireContext, 'naming'>;
+export type ClientWireContext = Omit<WireContext, 'naming'>;

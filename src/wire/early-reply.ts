@@ -3,12 +3,12 @@
  * replies that form a receipt (R2), or replies that share a signature (C10). The voter sends each early reply or
  * receipt as an answer to this query, so that clients of earlier releases with the same key ignore them.
  */
-import type { Decoded } from '../base/binary.ts';
+import type { DecodeResult } from '../base/binary.ts';
 import { decode } from '../base/binary.ts';
 import { encode, struct, type Codec } from '../base/codec.ts';
-import { NODE_CODES } from '../base/node-codes.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
 import type { Hash, LogIndex, Term } from '../consensus/model/ids.ts';
-import { hash, index, term } from '../consensus/model/layout.ts';
+import { hashCodec, indexCodec, termCodec } from '../consensus/model/layout.ts';
 import { resultsLayout } from './results.ts';
 
 /**
@@ -16,19 +16,30 @@ import { resultsLayout } from './results.ts';
  * with `early-spared` the voter replies only if the client sent the request to it. Nodes answer unknown modes with an
  * error.
  */
-const WISHES = ['usual', 'early', 'receipt', 'shared', 'early-shared', 'early-spared'] as const;
+const REPLY_MODES = [
+  'usual',
+  'early',
+  'receipt',
+  'shared',
+  'early-shared',
+  'early-spared',
+] as const;
 
-export type ReplyWish = (typeof WISHES)[number];
+export type ReplyMode = (typeof REPLY_MODES)[number];
 
-export const BEGIN_EARLY_REPLIES: Uint8Array = askFor('early');
+export const EARLY_REPLIES_QUERY: Uint8Array = encodeReplyModeQuery('early');
 
-export function askFor(wish: ReplyWish): Uint8Array {
-  return Uint8Array.of(NODE_CODES.replies, WISHES.indexOf(wish));
+export function encodeReplyModeQuery(mode: ReplyMode): Uint8Array {
+  return Uint8Array.of(NODE_OPCODES.replies, REPLY_MODES.indexOf(mode));
 }
 
 /** Returns null for any other query. */
-export function replyWishIn([code, wish = WISHES.length, ...rest]: Uint8Array): ReplyWish | null {
-  return code === NODE_CODES.replies && rest.length === 0 ? (WISHES[wish] ?? null) : null;
+export function decodeReplyModeQuery([
+  code,
+  mode = REPLY_MODES.length,
+  ...rest
+]: Uint8Array): ReplyMode | null {
+  return code === NODE_OPCODES.replies && rest.length === 0 ? (REPLY_MODES[mode] ?? null) : null;
 }
 
 /** Repeats the session id, because a refusal identifies a query by the first half of its nonce. */
@@ -45,9 +56,9 @@ export interface EarlyReply {
 }
 
 const layout: Codec<EarlyReply> = struct({
-  term,
-  index,
-  requestDigest: hash,
+  term: termCodec,
+  index: indexCodec,
+  requestDigest: hashCodec,
   results: resultsLayout,
 });
 
@@ -55,6 +66,6 @@ export function encodeEarlyReply(reply: EarlyReply): Uint8Array {
   return encode(layout, reply);
 }
 
-export function decodeEarlyReply(bytes: Uint8Array): Decoded<EarlyReply> {
+export function decodeEarlyReply(bytes: Uint8Array): DecodeResult<EarlyReply> {
   return decode(bytes, (reader) => layout.read(reader, null));
 }

@@ -5,13 +5,13 @@
 import { assert } from '../base/assert.ts';
 import { toBase64 } from '../base/base64.ts';
 import { limits } from '../base/limits.ts';
-import { quoted } from '../base/text.ts';
-import { evidenceId, hashSaid, subjectOf } from '../consensus/model/evidence.ts';
+import { quoteValue } from '../base/text.ts';
+import { evidenceId, claimedHashAt, evidenceSubjectOf } from '../consensus/model/evidence.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
 import type { EvidenceBody } from '../consensus/model/testimony.ts';
-import type { ClusterId, Digest } from '../consensus/model/ids.ts';
+import type { ClusterId, HashFunction } from '../consensus/model/ids.ts';
 import { decodeEvidence, encodeEvidence } from './evidence.ts';
-import { headOf, LineError, parseProofLine } from './proof-line.ts';
+import { proofLineHeader, ProofLineError, parseProofLine } from './proof-line.ts';
 import type { ProofFormat, ProofLine, ProofLineResult } from './proof-line.ts';
 
 /** 64-bit numbers are strings, so that programs do not round them. */
@@ -27,15 +27,15 @@ export interface EvidenceLine {
   readonly body: EvidenceBody;
 }
 
-type Said = string | readonly (string | null)[];
+type FieldValue = string | readonly (string | null)[];
 
 /** The readable fields of a piece of evidence. */
 function describeEvidence(
   clusterId: ClusterId,
   body: EvidenceBody,
-  digest: Digest,
-): Readonly<Record<string, Said>> {
-  const subject = subjectOf(body);
+  digest: HashFunction,
+): Readonly<Record<string, FieldValue>> {
+  const subject = evidenceSubjectOf(body);
   const { culprit, epoch, term, kind, index } = subject;
   return {
     id: evidenceId(clusterId, subject, digest),
@@ -44,7 +44,7 @@ function describeEvidence(
     term: String(term),
     kind,
     index: String(index),
-    hashes: [hashSaid(body.first, index, digest), hashSaid(body.second, index, digest)],
+    hashes: [claimedHashAt(body.first, index, digest), claimedHashAt(body.second, index, digest)],
   };
 }
 
@@ -52,10 +52,10 @@ function describeEvidence(
 export function formatEvidenceLine(
   clusterId: ClusterId,
   body: EvidenceBody,
-  digest: Digest,
+  digest: HashFunction,
 ): string {
   const line = JSON.stringify({
-    ...headOf(FORMAT, clusterId),
+    ...proofLineHeader(FORMAT, clusterId),
     ...describeEvidence(clusterId, body, digest),
     bytes: toBase64(encodeEvidence(body)),
   });
@@ -64,29 +64,32 @@ export function formatEvidenceLine(
 }
 
 /** Returns the line's content, or an error that names the invalid field. */
-export function parseEvidenceLine(text: string, digest: Digest): ProofLineResult<EvidenceLine> {
+export function parseEvidenceLine(
+  text: string,
+  digest: HashFunction,
+): ProofLineResult<EvidenceLine> {
   return parseProofLine(text, FORMAT, (line) => readEvidence(line, digest));
 }
 
-function readEvidence({ clusterId, bytes, fields }: ProofLine, digest: Digest): EvidenceLine {
+function readEvidence({ clusterId, bytes, fields }: ProofLine, digest: HashFunction): EvidenceLine {
   const decoded = decodeEvidence(bytes);
-  if (!decoded.ok) throw new LineError(`evidence.bytes holds no evidence: ${decoded.reason}`);
+  if (!decoded.ok) throw new ProofLineError(`evidence.bytes holds no evidence: ${decoded.reason}`);
   const body = decoded.value;
-  const said = describeEvidence(clusterId, body, digest);
-  for (const [name, value] of Object.entries(said)) checkField(name, fields[name], value);
-  return { clusterId, id: said['id'] as EvidenceId, body };
+  const expected = describeEvidence(clusterId, body, digest);
+  for (const [name, value] of Object.entries(expected)) checkField(name, fields[name], value);
+  return { clusterId, id: expected['id'] as EvidenceId, body };
 }
 
-function checkField(name: string, written: unknown, said: Said): void {
+function checkField(name: string, written: unknown, expected: FieldValue): void {
   const isSame =
-    typeof said === 'string'
-      ? written === said
+    typeof expected === 'string'
+      ? written === expected
       : Array.isArray(written) &&
-        written.length === said.length &&
-        said.every((each, i) => each === written[i]);
+        written.length === expected.length &&
+        expected.every((each, i) => each === written[i]);
   if (!isSame)
-    throw new LineError(
-      `evidence.${name} is ${quoted(written)}, but its bytes say ${JSON.stringify(said)}`,
+    throw new ProofLineError(
+      `evidence.${name} is ${quoteValue(written)}, but its bytes say ${JSON.stringify(expected)}`,
       'not-proven',
     );
 }

@@ -1,77 +1,77 @@
 /** The canonical encoding of evidence (V1), and the query by which a client asks a node for one piece. */
 import { DecodeError, decode } from '../base/binary.ts';
-import { NODE_CODES } from '../base/node-codes.ts';
-import { Writer } from '../base/writer.ts';
-import type { Decoded } from '../base/binary.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
+import { ByteWriter } from '../base/writer.ts';
+import type { DecodeResult } from '../base/binary.ts';
 import { encode, list, oneOf, optional, struct } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
-import type { EvidenceBody, Testimony } from '../consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../consensus/model/testimony.ts';
 import { headerLayout } from '../consensus/model/header.ts';
-import { epoch, HASH_BYTES, index, nodeId } from '../consensus/model/layout.ts';
-import { signed } from './signed.ts';
+import { epochCodec, HASH_BYTES, indexCodec, nodeIdCodec } from '../consensus/model/layout.ts';
+import { signedCodec } from './signed.ts';
 
 const headers = list(headerLayout, { min: 0, max: limits.fetchHeadersMax, what: 'headers' });
 
 const testimonyKind = oneOf(['append-entries', 'append-entries-response'], 'kind of testimony');
 const testimonies = {
-  'append-entries': struct({ signed: signed('append-entries'), headers }),
-  'append-entries-response': struct({ signed: signed('append-entries-response'), headers }),
+  'append-entries': struct({ signed: signedCodec('append-entries'), headers }),
+  'append-entries-response': struct({ signed: signedCodec('append-entries-response'), headers }),
 };
-const testimony: Codec<Testimony> = {
+const testimony: Codec<ConflictingStatement> = {
   write: (writer, value) => {
     const { kind } = value.signed.statement;
     testimonyKind.write(writer, kind);
-    (testimonies[kind] as Codec<Testimony>).write(writer, value);
+    (testimonies[kind] as Codec<ConflictingStatement>).write(writer, value);
   },
   read: (reader, context) => testimonies[testimonyKind.read(reader, context)].read(reader, context),
 };
 
 /** Evidence in a message, and in the entry that replaces a convicted voter (G10). */
-export const evidence: Codec<EvidenceBody> = struct({
-  culprit: nodeId,
-  epoch,
-  index,
+export const evidenceCodec: Codec<EvidenceBody> = struct({
+  culprit: nodeIdCodec,
+  epoch: epochCodec,
+  index: indexCodec,
   first: testimony,
   second: testimony,
 });
 
 /** The host answers this query itself, without the state machine. */
-export const EVIDENCE_QUERY: number = NODE_CODES.evidence;
+export const EVIDENCE_OPCODE: number = NODE_OPCODES.evidence;
 
 export function encodeEvidence(body: EvidenceBody): Uint8Array {
-  return encode(evidence, body);
+  return encode(evidenceCodec, body);
 }
 
 /** Checks the form and limits only; `crypto/` checks whether the evidence is valid. */
-export function decodeEvidence(bytes: Uint8Array): Decoded<EvidenceBody> {
-  return decodeWithin(limits.evidenceBytesMax, bytes, evidence);
+export function decodeEvidence(bytes: Uint8Array): DecodeResult<EvidenceBody> {
+  return decodeWithin(limits.evidenceBytesMax, bytes, evidenceCodec);
 }
 
 export function encodeEvidenceQuery(id: EvidenceId): Uint8Array {
-  return new Writer(1 + HASH_BYTES).u8(EVIDENCE_QUERY).hex(id).finish();
+  return new ByteWriter(1 + HASH_BYTES).u8(EVIDENCE_OPCODE).hex(id).finish();
 }
 
-export function decodeEvidenceQuery(bytes: Uint8Array): Decoded<EvidenceId> {
+export function decodeEvidenceQuery(bytes: Uint8Array): DecodeResult<EvidenceId> {
   return decode(bytes, (reader) => {
-    if (reader.u8() !== EVIDENCE_QUERY) throw new DecodeError('not a query for evidence');
+    if (reader.u8() !== EVIDENCE_OPCODE) throw new DecodeError('not a query for evidence');
     return reader.hex(HASH_BYTES) as EvidenceId;
   });
 }
 
 /** Null if the node does not have the requested evidence. */
-const answer = optional(evidence);
+const answer = optional(evidenceCodec);
 
 export function encodeEvidenceAnswer(body: EvidenceBody | null): Uint8Array {
   return encode(answer, body);
 }
 
-export function decodeEvidenceAnswer(bytes: Uint8Array): Decoded<EvidenceBody | null> {
+export function decodeEvidenceAnswer(bytes: Uint8Array): DecodeResult<EvidenceBody | null> {
   return decodeWithin(limits.evidenceBytesMax + 1, bytes, answer);
 }
 
-function decodeWithin<T>(max: number, bytes: Uint8Array, codec: Codec<T>): Decoded<T> {
+function decodeWithin<T>(max: number, bytes: Uint8Array, codec: Codec<T>): DecodeResult<T> {
   return bytes.length > max
     ? { ok: false, reason: `longer than ${limits.evidenceBytesMax} bytes` }
     : decode(bytes, (reader) => codec.read(reader, null));

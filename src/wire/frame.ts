@@ -1,15 +1,17 @@
 /** Data frames: the protocol's version, then a message, which begins with the code of its kind. */
 import { assert } from '../base/assert.ts';
 import { DecodeError, decode } from '../base/binary.ts';
-import { Writer } from '../base/writer.ts';
-import type { Decoded } from '../base/binary.ts';
+import { ByteWriter } from '../base/writer.ts';
+import type { DecodeResult } from '../base/binary.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import { PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 
 /** Encodes a message. Messages are created within `limits`, so the frame fits its bound. */
 export function encodeFrame<M, C>(messages: Codec<M, C>, message: M): Uint8Array {
-  const frame = Writer.written((writer) => messages.write(writer.u8(PROTOCOL_VERSION), message));
+  const frame = ByteWriter.toBytes((writer) =>
+    messages.write(writer.u8(PROTOCOL_VERSION), message),
+  );
   assert(frame.length <= limits.frameBytesMax, `a frame of ${frame.length} bytes`);
   return frame;
 }
@@ -18,7 +20,7 @@ export function decodeFrame<M, C>(
   messages: Codec<M, C>,
   bytes: Uint8Array,
   context: C,
-): Decoded<M> {
+): DecodeResult<M> {
   const max = limits.frameBytesMax;
   if (bytes.length > max)
     return {

@@ -4,33 +4,47 @@
  */
 import { assert } from '../base/assert.ts';
 import { DecodeError, decode } from '../base/binary.ts';
-import { Writer } from '../base/writer.ts';
-import type { Decoded } from '../base/binary.ts';
-import { checked, clippedText, constant, hex, oneOf, struct, text, union } from '../base/codec.ts';
+import { ByteWriter } from '../base/writer.ts';
+import type { DecodeResult } from '../base/binary.ts';
+import {
+  withCheck,
+  clippedText,
+  constant,
+  hex,
+  oneOf,
+  struct,
+  text,
+  union,
+} from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import { NONCE_BYTES, PROTOCOL_VERSION, REJECT_CODES } from '../consensus/model/handshake.ts';
-import type { HandshakeFrame, Hello } from '../consensus/model/handshake.ts';
+import type { HandshakeFrame, HelloFrame } from '../consensus/model/handshake.ts';
 import { isNodeId } from '../consensus/model/ids.ts';
-import { clusterId, epoch, nodeId, signature } from '../consensus/model/layout.ts';
+import {
+  clusterIdCodec,
+  epochCodec,
+  nodeIdCodec,
+  signatureCodec,
+} from '../consensus/model/layout.ts';
 import { STATEMENT_CODE } from '../consensus/model/signing.ts';
 import type { WireContext } from './context.ts';
-import { sentProof } from './epoch-proof.ts';
+import { sentEpochProofCodec } from './epoch-proof.ts';
 
 const CLIENT_ID = /^[0-9a-f]{64}$/u;
 const nonce = hex(NONCE_BYTES);
 
 /** The fields of a Hello after the version, with which the frame begins. */
-const hello = struct<Omit<Hello, 'version'>>({
+const hello = struct<Omit<HelloFrame, 'version'>>({
   kind: constant('hello'),
-  clusterId,
+  clusterId: clusterIdCodec,
   role: oneOf(['peer', 'client'], 'role of a link'),
   id: text(),
   nonce,
-  epoch,
+  epoch: epochCodec,
 });
 
-type Fields = Exclude<HandshakeFrame, Hello> | Omit<Hello, 'version'>;
+type Fields = Exclude<HandshakeFrame, HelloFrame> | Omit<HelloFrame, 'version'>;
 
 const CODES = {
   hello: 0,
@@ -46,18 +60,18 @@ const frames: Codec<Fields, WireContext | null> = union(
   'kind',
   CODES,
   {
-    hello: checked(hello, ({ role, id }) =>
+    hello: withCheck(hello, ({ role, id }) =>
       (role === 'peer' ? isNodeId(id) : CLIENT_ID.test(id)) ? null : `not the id of a ${role}`,
     ),
-    challenge: struct({ kind: constant('challenge'), id: nodeId, nonce, epoch }),
-    answer: struct({ kind: constant('answer'), signature }),
-    welcome: struct({ kind: constant('welcome'), signature }),
+    challenge: struct({ kind: constant('challenge'), id: nodeIdCodec, nonce, epoch: epochCodec }),
+    answer: struct({ kind: constant('answer'), signature: signatureCodec }),
+    welcome: struct({ kind: constant('welcome'), signature: signatureCodec }),
     turn: struct({ kind: constant('turn') }),
     epoch: {
-      write: (writer, { proof }) => sentProof.write(writer, proof),
+      write: (writer, { proof }) => sentEpochProofCodec.write(writer, proof),
       read: (reader, context) => {
         if (context === null) throw new DecodeError('an unrequested proof of an epoch');
-        return { kind: 'epoch', proof: sentProof.read(reader, context) };
+        return { kind: 'epoch', proof: sentEpochProofCodec.read(reader, context) };
       },
     },
     reject: struct({
@@ -72,7 +86,7 @@ const frames: Codec<Fields, WireContext | null> = union(
 /** The reason of a Reject is truncated to 255 bytes. */
 export function encodeHandshake(frame: HandshakeFrame): Uint8Array {
   const version = frame.kind === 'hello' ? frame.version : versionOf(CODES[frame.kind]);
-  const bytes = Writer.written((writer) =>
+  const bytes = ByteWriter.toBytes((writer) =>
     frames.write(writer.u8(version).u8(STATEMENT_CODE.handshake), frame),
   );
   assert(bytes.length <= frameBytesMax(frame.kind === 'epoch'), 'a handshake frame is small');
@@ -95,7 +109,7 @@ function frameBytesMax(takesEpochs: boolean): number {
 export function decodeHandshake(
   bytes: Uint8Array,
   context: WireContext | null = null,
-): Decoded<HandshakeFrame> {
+): DecodeResult<HandshakeFrame> {
   if (bytes.length > frameBytesMax(context !== null))
     return { ok: false, reason: `${bytes.length} bytes are too many for a handshake` };
   return decode(bytes, (reader): HandshakeFrame => {

@@ -3,25 +3,25 @@
  * sibling hashes on the path from a leaf to the root prove that leaf. Leaves and inner nodes are hashed with different
  * prefix bytes, so that neither can pass for the other.
  */
-import { Writer } from '../base/writer.ts';
-import type { Digest, Hash } from '../consensus/model/ids.ts';
+import { ByteWriter } from '../base/writer.ts';
+import type { HashFunction, Hash } from '../consensus/model/ids.ts';
 
 const LEAF = 0;
 const INNER = 1;
 
 /** The hashes of all leaves, then those of the nodes above them, and so on up to the root. */
-export type HashTree = readonly (readonly Hash[])[];
+export type MerkleTree = readonly (readonly Hash[])[];
 
-export function hashLeaf(leaf: Uint8Array, digest: Digest): Hash {
-  return Writer.passing((writer) => writer.u8(LEAF).raw(leaf), digest);
+export function hashLeaf(leaf: Uint8Array, digest: HashFunction): Hash {
+  return ByteWriter.withShared((writer) => writer.u8(LEAF).raw(leaf), digest);
 }
 
-function hashPair(left: Hash, right: Hash, digest: Digest): Hash {
-  return Writer.passing((writer) => writer.u8(INNER).hex(left).hex(right), digest);
+function hashPair(left: Hash, right: Hash, digest: HashFunction): Hash {
+  return ByteWriter.withShared((writer) => writer.u8(INNER).hex(left).hex(right), digest);
 }
 
 /** Needs at least one leaf. At the end of a row, a node without a sibling moves up unchanged. */
-export function treeOf(leaves: readonly Hash[], digest: Digest): HashTree {
+export function buildMerkleTree(leaves: readonly Hash[], digest: HashFunction): MerkleTree {
   const rows = [leaves];
   for (let row = leaves; row.length > 1;) {
     const above: Hash[] = [];
@@ -35,33 +35,33 @@ export function treeOf(leaves: readonly Hash[], digest: Digest): HashTree {
   return rows;
 }
 
-export function rootOf(tree: HashTree): Hash {
+export function merkleRootOf(tree: MerkleTree): Hash {
   return tree.at(-1)?.[0] as Hash;
 }
 
 /** The sibling hashes on the path from a leaf to the root, lowest first. */
-export function pathFrom(place: number, tree: HashTree): readonly Hash[] {
-  return tree.slice(0, -1).flatMap((row, height) => row[neighbour(place >> height)] ?? []);
+export function inclusionProof(place: number, tree: MerkleTree): readonly Hash[] {
+  return tree.slice(0, -1).flatMap((row, height) => row[siblingIndex(place >> height)] ?? []);
 }
 
 /** The root of a tree of `count` leaves that has this leaf at index `place`; null if the path does not fit. */
-export function rootFrom(
+export function rootFromInclusionProof(
   leaf: Hash,
   { place, count, path }: { place: number; count: number; path: readonly Hash[] },
-  digest: Digest,
+  digest: HashFunction,
 ): Hash | null {
   if (place >= count) return null;
-  const beside = [...path];
+  const siblings = [...path];
   let hash = leaf;
   for (let [at, width] = [place, count]; width > 1; [at, width] = [at >> 1, (width + 1) >> 1]) {
-    if (neighbour(at) >= width) continue;
-    const other = beside.shift();
+    if (siblingIndex(at) >= width) continue;
+    const other = siblings.shift();
     if (other === undefined) return null;
     hash = at % 2 === 0 ? hashPair(hash, other, digest) : hashPair(other, hash, digest);
   }
-  return beside.length === 0 ? hash : null;
+  return siblings.length === 0 ? hash : null;
 }
 
-function neighbour(place: number): number {
+function siblingIndex(place: number): number {
   return place ^ 1;
 }

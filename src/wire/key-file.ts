@@ -5,8 +5,8 @@
  *     <64 hexadecimal characters of the secret> <16 of the checksum>
  */
 import { concatBytes, fromHex, toHex, utf8 } from '../base/bytes.ts';
-import { laterFormat } from '../base/later-release.ts';
-import type { Digest } from '../consensus/model/ids.ts';
+import { describeLaterFormat } from '../base/later-release.ts';
+import type { HashFunction } from '../consensus/model/ids.ts';
 
 export type KeyKind = 'node' | 'client';
 
@@ -24,11 +24,11 @@ export type KeyFileResult =
 const HEADER = /^tangaroa-key 1 (node|client) ([a-z0-9][a-z0-9._-]{0,31})$/u;
 const SECRET = /^([0-9a-f]{64}) ([0-9a-f]{16})$/u;
 
-function checksum(header: string, secretKey: Uint8Array, digest: Digest): string {
+function checksum(header: string, secretKey: Uint8Array, digest: HashFunction): string {
   return digest(concatBytes(utf8(`${header}\n`), secretKey)).slice(0, 16);
 }
 
-export function formatKeyFile(key: KeyFile, digest: Digest): string {
+export function formatKeyFile(key: KeyFile, digest: HashFunction): string {
   const header = `tangaroa-key 1 ${key.kind} ${key.name}`;
   if (!HEADER.test(header)) throw new RangeError(`not a name for a key: '${key.name}'`);
   if (key.secretKey.length !== 32) throw new RangeError('a secret key has 32 bytes');
@@ -36,13 +36,13 @@ export function formatKeyFile(key: KeyFile, digest: Digest): string {
 }
 
 /** The reason for an invalid file never quotes the text, which may contain the secret. */
-export function parseKeyFile(text: string, digest: Digest): KeyFileResult {
+export function parseKeyFile(text: string, digest: HashFunction): KeyFileResult {
   // Any white space separates words, because editors and mail programs may rewrap lines.
   const words = text.split(/\s+/u).filter((word) => word !== '');
   const [header, body] = [words.slice(0, 4).join(' '), words.slice(4).join(' ')];
   const head = HEADER.exec(header);
   const [, format = '1'] = /^tangaroa-key (\d{1,9}) /u.exec(header) ?? [];
-  if (Number(format) > 1) return { ok: false, reason: laterFormat(Number(format), 1) };
+  if (Number(format) > 1) return { ok: false, reason: describeLaterFormat(Number(format), 1) };
   if (head === null)
     return { ok: false, reason: "it does not begin with 'tangaroa-key 1 <node|client> <name>'" };
   const parts = SECRET.exec(body);

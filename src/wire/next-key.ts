@@ -1,11 +1,15 @@
 /** G4: the query for a node's next key. The answer is the public key, and a signature by that key. */
 import { toHex, utf8 } from '../base/bytes.ts';
-import { NODE_CODES } from '../base/node-codes.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
 import type { ClusterId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 
-export const NEXT_KEY_QUERY: Uint8Array = Uint8Array.of(NODE_CODES.nextKey);
+export const NEXT_KEY_QUERY: Uint8Array = Uint8Array.of(NODE_OPCODES.nextKey);
 
 /** The bytes that the next key signs. They begin with a letter, so they differ from all other signed messages. */
-export function possessionBytes(cluster: ClusterId, node: NodeId, key: PublicKey): Uint8Array {
+export function proofOfPossessionBytes(
+  cluster: ClusterId,
+  node: NodeId,
+  key: PublicKey,
+): Uint8Array {
   return utf8(`tangaroa next key\n${cluster}\n${node}\n${toHex(key)}`);
 }

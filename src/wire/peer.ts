@@ -1,23 +1,23 @@
 /** Messages between nodes: version ‖ kind ‖ signer ‖ signed statement ‖ signature ‖ other fields (M1). */
-import type { Decoded } from '../base/binary.ts';
+import type { DecodeResult } from '../base/binary.ts';
 import { constant, optional, struct, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import { STATEMENT_CODE } from '../consensus/model/signing.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
-import { BODIES, withBody } from './body.ts';
-import { certificate, commitCertificate, suspicion } from './certificate.ts';
+import { BODY_CODECS, signedBodyCodec } from './body.ts';
+import { certificateCodec, commitCertificateCodec, suspicionCodec } from './certificate.ts';
 import type { WireContext } from './context.ts';
-import { entries } from './entry.ts';
+import { entriesCodec } from './entry.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
-import { signed } from './signed.ts';
+import { signedCodec } from './signed.ts';
 
 /** A message whose statement is its only field. */
 function alone<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<{ readonly kind: K; readonly signed: Signed<NodeStatement & StatementOf<K>> }> {
-  const layout = signed(kind);
+  const layout = signedCodec(kind);
   return {
     write: (writer, message) => layout.write(writer, message.signed),
     read: (reader, context) => ({ kind, signed: layout.read(reader, context) }),
@@ -30,9 +30,9 @@ const messages: Codec<PeerMessage, WireContext> = union(
   {
     'append-entries': struct({
       kind: constant('append-entries'),
-      signed: signed('append-entries'),
-      entries: entries(limits.acceptAheadMax, limits.unprovenSignaturesMax),
-      commit: optional(commitCertificate),
+      signed: signedCodec('append-entries'),
+      entries: entriesCodec(limits.acceptAheadMax, limits.unprovenSignaturesMax),
+      commit: optional(commitCertificateCodec),
     }),
     'append-entries-response': alone('append-entries-response'),
     vote: alone('vote'),
@@ -41,27 +41,27 @@ const messages: Codec<PeerMessage, WireContext> = union(
     silent: alone('silent'),
     suspect: struct({
       kind: constant('suspect'),
-      signed: signed('suspect'),
-      certificate: optional(certificate),
+      signed: signedCodec('suspect'),
+      certificate: optional(certificateCodec),
     }),
     'request-vote': struct({
       kind: constant('request-vote'),
-      signed: signed('request-vote'),
-      certificate: optional(certificate),
-      suspicion: optional(suspicion),
+      signed: signedCodec('request-vote'),
+      certificate: optional(certificateCodec),
+      suspicion: optional(suspicionCodec),
     }),
     'vote-refusal': struct({
       kind: constant('vote-refusal'),
-      signed: signed('vote-refusal'),
-      certificate,
+      signed: signedCodec('vote-refusal'),
+      certificate: certificateCodec,
     }),
-    'fetch-entries': withBody('fetch-entries', BODIES['fetch-entries']),
-    entries: withBody('entries', BODIES.entries),
-    forward: withBody('forward', BODIES.forward),
-    'forward-change': withBody('forward-change', BODIES['forward-change']),
-    proof: withBody('proof', BODIES.proof),
-    succession: withBody('succession', BODIES.succession),
-    evidence: withBody('evidence', BODIES.evidence),
+    'fetch-entries': signedBodyCodec('fetch-entries', BODY_CODECS['fetch-entries']),
+    entries: signedBodyCodec('entries', BODY_CODECS.entries),
+    forward: signedBodyCodec('forward', BODY_CODECS.forward),
+    'forward-change': signedBodyCodec('forward-change', BODY_CODECS['forward-change']),
+    proof: signedBodyCodec('proof', BODY_CODECS.proof),
+    succession: signedBodyCodec('succession', BODY_CODECS.succession),
+    evidence: signedBodyCodec('evidence', BODY_CODECS.evidence),
   },
   'no message between peers',
 );
@@ -74,6 +74,9 @@ export function encodePeerMessage(message: PeerMessage): Uint8Array {
  * Decodes a frame. The message is then canonical and within limits, and its hashes are computed, but `crypto/` still
  * has to verify it. The message does not keep the frame in memory.
  */
-export function decodePeerMessage(frame: Uint8Array, context: WireContext): Decoded<PeerMessage> {
+export function decodePeerMessage(
+  frame: Uint8Array,
+  context: WireContext,
+): DecodeResult<PeerMessage> {
   return decodeFrame(messages, frame, context);
 }

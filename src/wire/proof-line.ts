@@ -3,8 +3,8 @@
  * the bytes of the proof.
  */
 import { fromBase64 } from '../base/base64.ts';
-import { fieldsOf, JsonError, parseJson } from '../base/json.ts';
-import { laterFormat } from '../base/later-release.ts';
+import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
+import { describeLaterFormat } from '../base/later-release.ts';
 import * as is from '../base/shape.ts';
 import type { ClusterId } from '../consensus/model/ids.ts';
 
@@ -33,17 +33,17 @@ export type ProofLineResult<T> =
     };
 
 /** Thrown by the `read` of `parseProofLine`, which catches it. */
-export class LineError extends Error {
+export class ProofLineError extends Error {
   readonly fault: 'unreadable' | 'not-proven';
 
-  constructor(reason: string, fault: LineError['fault'] = 'unreadable') {
+  constructor(reason: string, fault: ProofLineError['fault'] = 'unreadable') {
     super(reason);
     this.fault = fault;
   }
 }
 
 /** The first fields of each line; `bytes` is the last. */
-export function headOf(
+export function proofLineHeader(
   { name }: ProofFormat,
   clusterId: ClusterId,
 ): Readonly<Record<'tangaroa' | 'version' | 'clusterId', string | number>> {
@@ -58,33 +58,34 @@ export function parseProofLine<T>(
 ): ProofLineResult<T> {
   try {
     if (text.length > format.charactersMax)
-      throw new LineError(`longer than ${format.charactersMax} characters`);
+      throw new ProofLineError(`longer than ${format.charactersMax} characters`);
     return { ok: true, value: read(readLine(text, format)) };
   } catch (error) {
     if (error instanceof JsonError)
       return { ok: false, fault: 'unreadable', reason: error.message };
-    if (error instanceof LineError) return { ok: false, fault: error.fault, reason: error.message };
+    if (error instanceof ProofLineError)
+      return { ok: false, fault: error.fault, reason: error.message };
     throw error;
   }
 }
 
 function readLine(text: string, { name, fields }: ProofFormat): ProofLine {
   const json = parseJson(text);
-  const { tangaroa, version } = fieldsOf(json);
+  const { tangaroa, version } = toJsonFields(json);
   if (tangaroa === name && Number.isSafeInteger(version) && Number(version) > VERSION)
-    throw new LineError(`${name} ${laterFormat(Number(version), VERSION)}`);
+    throw new ProofLineError(`${name} ${describeLaterFormat(Number(version), VERSION)}`);
   const head = {
     tangaroa: is.oneOf([name]),
-    version: is.matching(`${VERSION}, which this program knows`, (value) => value === VERSION),
+    version: is.satisfying(`${VERSION}, which this program knows`, (value) => value === VERSION),
   };
-  const present = is.matching('there', (value) => value !== undefined);
+  const present = is.satisfying('there', (value) => value !== undefined);
   const others = Object.fromEntries(fields.map((field) => [field, present]));
   const whole = { ...head, clusterId: is.hash, ...others, bytes: is.text };
   // The name and version are checked first, because a file in another format or version has other fields, too.
-  const problem = is.all(is.having(head), whole)(json);
-  if (problem !== null) throw new LineError(name + problem);
+  const problem = is.allOf(is.objectWith(head), whole)(json);
+  if (problem !== null) throw new ProofLineError(name + problem);
   const line = json as Readonly<Record<string, unknown>> & Record<'clusterId' | 'bytes', string>;
   const bytes = fromBase64(line.bytes);
-  if (bytes === null) throw new LineError(`${name}.bytes is not base64`);
+  if (bytes === null) throw new ProofLineError(`${name}.bytes is not base64`);
   return { clusterId: line.clusterId as ClusterId, bytes, fields: line };
 }

@@ -1,10 +1,10 @@
 /** The protocols that a genesis document can name. A cluster never changes its protocol. */
-import { hashChain } from '../consensus/model/entry.ts';
-import type { Naming } from '../consensus/model/entry.ts';
-import type { Digest } from '../consensus/model/ids.ts';
+import { chainHasher } from '../consensus/model/entry.ts';
+import type { EntryHasher } from '../consensus/model/entry.ts';
+import type { HashFunction } from '../consensus/model/ids.ts';
 import { faultsTolerated, noByzantineFaults } from '../consensus/model/quorum.ts';
-import type { Faults } from '../consensus/model/quorum.ts';
-import { termNaming } from '../consensus/raft/naming.ts';
+import type { FaultModel } from '../consensus/model/quorum.ts';
+import { raftHasher } from '../consensus/raft/naming.ts';
 
 /** `tangaroa`: f of 3f+1 nodes may be faulty in any way. `raft`: nodes may only crash. */
 export type ProtocolName = 'tangaroa' | 'raft';
@@ -15,17 +15,17 @@ export function isProtocolName(text: string): text is ProtocolName {
   return (PROTOCOL_NAMES as readonly string[]).includes(text);
 }
 
-export function namingOf(protocol: ProtocolName, digest: Digest): Naming {
+export function entryHasherOf(protocol: ProtocolName, digest: HashFunction): EntryHasher {
   switch (protocol) {
     case 'tangaroa':
-      return hashChain(digest);
+      return chainHasher(digest);
     case 'raft':
-      return termNaming;
+      return raftHasher;
   }
 }
 
 /** How many voters may be faulty in a protocol. The size of quorums follows from it. */
-export function faultsOf(protocol: ProtocolName): Faults {
+export function faultModelOf(protocol: ProtocolName): FaultModel {
   switch (protocol) {
     case 'tangaroa':
       return faultsTolerated;

@@ -2,42 +2,42 @@
  * Plain Raft's messages between nodes: version ‖ kind ‖ fields, unsigned. Their kinds have codes of their own, so that
  * a node of the other protocol can refuse them by name.
  */
-import type { Decoded } from '../base/binary.ts';
-import { checked, constant, flag, list, oneOf, struct, union } from '../base/codec.ts';
+import type { DecodeResult } from '../base/binary.ts';
+import { withCheck, constant, flag, list, oneOf, struct, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { index, position, term } from '../consensus/model/layout.ts';
+import { indexCodec, positionCodec, termCodec } from '../consensus/model/layout.ts';
 import type {
-  Place,
+  IndexAndTerm,
   RaftAppendEntries,
   RaftAppendEntriesResponse,
   RaftMessage,
 } from '../consensus/raft/message.ts';
-import { forwardedRequests } from './body.ts';
+import { forwardedRequestsCodec } from './body.ts';
 import type { WireContext } from './context.ts';
-import { sentEntry } from './entry.ts';
+import { sentEntryCodec } from './entry.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
 
-const place = struct<Place>({ index, term });
+const indexAndTerm = struct<IndexAndTerm>({ index: indexCodec, term: termCodec });
 
 const answer = oneOf(['outdated', 'matched', 'missing'], 'answer');
 
 /** The term, the kind of answer, and then the matched position or the hint. */
 const response: Codec<RaftAppendEntriesResponse> = {
   write: (writer, { term: own, matched, hint }) => {
-    term.write(writer, own);
+    termCodec.write(writer, own);
     answer.write(writer, matched !== null ? 'matched' : hint !== null ? 'missing' : 'outdated');
-    if (matched !== null) position.write(writer, matched);
-    else if (hint !== null) place.write(writer, hint);
+    if (matched !== null) positionCodec.write(writer, matched);
+    else if (hint !== null) indexAndTerm.write(writer, hint);
   },
   read: (reader, context) => {
-    const own = term.read(reader, context);
+    const own = termCodec.read(reader, context);
     const found = answer.read(reader, context);
     return {
       kind: 'append-entries-response',
       term: own,
-      matched: found === 'matched' ? position.read(reader, context) : null,
-      hint: found === 'missing' ? place.read(reader, context) : null,
+      matched: found === 'matched' ? positionCodec.read(reader, context) : null,
+      hint: found === 'missing' ? indexAndTerm.read(reader, context) : null,
     };
   },
 };
@@ -53,38 +53,38 @@ const messages: Codec<RaftMessage, WireContext> = union(
     forward: 69,
   },
   {
-    'append-entries': checked(
+    'append-entries': withCheck(
       struct({
         kind: constant('append-entries'),
-        term,
-        previous: position,
-        previousTerm: term,
-        committed: index,
-        entries: list(sentEntry, { min: 0, max: limits.fetchEntriesMax, what: 'entries' }),
+        term: termCodec,
+        previous: positionCodec,
+        previousTerm: termCodec,
+        committed: indexCodec,
+        entries: list(sentEntryCodec, { min: 0, max: limits.fetchEntriesMax, what: 'entries' }),
       }),
-      disorderIn,
+      entriesOrderProblem,
     ),
     'append-entries-response': response,
-    'request-vote': checked(
+    'request-vote': withCheck(
       struct({
         kind: constant('request-vote'),
-        term,
+        term: termCodec,
         isPreVote: flag,
         isTransfer: flag,
-        last: place,
+        last: indexAndTerm,
       }),
       ({ isPreVote, isTransfer }) =>
         isPreVote && isTransfer ? 'a node that was told to campaign sends no pre-vote' : null,
     ),
-    vote: struct({ kind: constant('vote'), term, isPreVote: flag, granted: flag }),
-    'transfer-leadership': struct({ kind: constant('transfer-leadership'), term }),
-    forward: struct({ kind: constant('forward'), requests: forwardedRequests }),
+    vote: struct({ kind: constant('vote'), term: termCodec, isPreVote: flag, granted: flag }),
+    'transfer-leadership': struct({ kind: constant('transfer-leadership'), term: termCodec }),
+    forward: struct({ kind: constant('forward'), requests: forwardedRequestsCodec }),
   },
   'no kind of message',
 );
 
 /** Indexes must have no gaps, and terms must ascend up to the leader's. Returns the violation, or null. */
-function disorderIn({
+function entriesOrderProblem({
   term: own,
   previous,
   previousTerm,
@@ -114,6 +114,9 @@ export function encodeRaftMessage(message: RaftMessage): Uint8Array {
  * The decoded message is canonical and within limits, its hashes are computed, and its entries are consecutive. It does
  * not keep the frame in memory. The link identifies the sender, and `crypto/` checks the clients' signatures.
  */
-export function decodeRaftMessage(frame: Uint8Array, context: WireContext): Decoded<RaftMessage> {
+export function decodeRaftMessage(
+  frame: Uint8Array,
+  context: WireContext,
+): DecodeResult<RaftMessage> {
   return decodeFrame(messages, frame, context);
 }

@@ -1,12 +1,12 @@
 /** The operations that a Read can carry. The first byte of its query selects one (`base/node-codes.ts`). */
-import { NODE_CODES } from '../base/node-codes.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
 import type { RequestStatement } from '../consensus/model/statement.ts';
 import { decodeAwaitedQuery, type AwaitedQuery } from './awaited-query.ts';
-import { replyWishIn, type ReplyWish } from './early-reply.ts';
+import { decodeReplyModeQuery, type ReplyMode } from './early-reply.ts';
 import { decodeEvidenceQuery } from './evidence.ts';
 import { decodeReceiptQuery } from './receipt.ts';
-import { snapshotQuery, type SnapshotQuery } from './snapshot-query.ts';
+import { snapshotQueryCodec, type SnapshotQuery } from './snapshot-query.ts';
 import { decodeWatchQuery, type WatchQuery } from './watch-query.ts';
 
 /** An operation that reads the state or a file, and so waits in the read queue. An awaited query (C8) wraps one. */
@@ -21,7 +21,7 @@ export type ReadQuery =
   | { readonly type: 'status' }
   /** The id is null if it is malformed. The node then answers that it has no such evidence. */
   | { readonly type: 'evidence'; readonly id: EvidenceId | null }
-  | { readonly type: 'reply-mode'; readonly mode: ReplyWish }
+  | { readonly type: 'reply-mode'; readonly mode: ReplyMode }
   | { readonly type: 'awaited'; readonly awaited: AwaitedQuery }
   | { readonly type: 'watch'; readonly watch: WatchQuery };
 
@@ -34,21 +34,21 @@ const MACHINE_QUERY: StorageQuery = { type: 'machine' };
 /** Decodes a query as views of `bytes`; never throws. */
 export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
   switch (bytes[0] ?? 0) {
-    case NODE_CODES.status:
+    case NODE_OPCODES.status:
       return { type: 'status' };
-    case NODE_CODES.evidence: {
+    case NODE_OPCODES.evidence: {
       const id = decodeEvidenceQuery(bytes);
       return { type: 'evidence', id: id.ok ? id.value : null };
     }
-    case NODE_CODES.replies: {
-      const mode = replyWishIn(bytes);
+    case NODE_OPCODES.replies: {
+      const mode = decodeReplyModeQuery(bytes);
       return mode === null ? MACHINE_QUERY : { type: 'reply-mode', mode };
     }
-    case NODE_CODES.awaited: {
+    case NODE_OPCODES.awaited: {
       const awaited = decodeAwaitedQuery(bytes);
       return awaited.ok ? { type: 'awaited', awaited: awaited.value } : MACHINE_QUERY;
     }
-    case NODE_CODES.watch: {
+    case NODE_OPCODES.watch: {
       const watch = decodeWatchQuery(bytes);
       return watch.ok ? { type: 'watch', watch: watch.value } : MACHINE_QUERY;
     }
@@ -60,15 +60,15 @@ export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
 /** Like `decodeReadQuery`, for the query inside an awaited one. */
 export function decodeStorageQuery(bytes: Uint8Array): StorageQuery {
   switch (bytes[0] ?? 0) {
-    case NODE_CODES.receipt: {
+    case NODE_OPCODES.receipt: {
       const request = decodeReceiptQuery(bytes);
       return request.ok ? { type: 'receipt', request: request.value } : MACHINE_QUERY;
     }
-    case NODE_CODES.snapshot: {
-      const snapshot = snapshotQuery.decode(bytes);
+    case NODE_OPCODES.snapshot: {
+      const snapshot = snapshotQueryCodec.decode(bytes);
       return snapshot.ok ? { type: 'snapshot', snapshot: snapshot.value } : MACHINE_QUERY;
     }
-    case NODE_CODES.nextKey:
+    case NODE_OPCODES.nextKey:
       return bytes.length === 1 ? { type: 'next-key' } : MACHINE_QUERY;
     default:
       return MACHINE_QUERY;

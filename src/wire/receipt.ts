@@ -2,62 +2,62 @@
  * Receipts: a client's query about one of its requests, and the voters' answer (R1). Together with the signatures of a
  * quorum, they form a receipt that anyone can verify (R3).
  */
-import { decode, DecodeError, Reader } from '../base/binary.ts';
-import type { Decoded } from '../base/binary.ts';
-import { checked, encode, hex, struct, u8 } from '../base/codec.ts';
+import { decode, DecodeError, ByteReader } from '../base/binary.ts';
+import type { DecodeResult } from '../base/binary.ts';
+import { withCheck, encode, hex, struct, u8 } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { NODE_CODES } from '../base/node-codes.ts';
-import { Writer } from '../base/writer.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
+import { ByteWriter } from '../base/writer.ts';
 import { headerLayout } from '../consensus/model/header.ts';
-import type { Header } from '../consensus/model/header.ts';
-import type { Digest, Epoch } from '../consensus/model/ids.ts';
-import { epoch, index, nodeId, signature } from '../consensus/model/layout.ts';
+import type { EntryHeader } from '../consensus/model/header.ts';
+import type { HashFunction, Epoch } from '../consensus/model/ids.ts';
+import { epochCodec, indexCodec, nodeIdCodec, signatureCodec } from '../consensus/model/layout.ts';
 import type { ReadReplyStatement, RequestStatement, Signed } from '../consensus/model/statement.ts';
-import { READ_NONCE_BYTES, STATEMENTS } from '../consensus/model/signing.ts';
+import { READ_NONCE_BYTES, STATEMENT_CODECS } from '../consensus/model/signing.ts';
 import { resultsLayout } from './results.ts';
 import { commandsLayout } from './request.ts';
 
 /** The first byte of R1's query. Nodes of earlier releases answer with an error, which is shorter than any header. */
-export const RECEIPT_QUERY: number = NODE_CODES.receipt;
+export const RECEIPT_OPCODE: number = NODE_OPCODES.receipt;
 
 /** The request's statement in 82 bytes. It omits the session id (C2), because the query's nonce begins with that id. */
 const statement: Codec<RequestStatement> = {
   write: (writer, request) => {
-    STATEMENTS['client-request'].write(writer, { ...request, session: undefined });
+    STATEMENT_CODECS['client-request'].write(writer, { ...request, session: undefined });
   },
   read: (reader) => {
-    const read = STATEMENTS['client-request'].read(reader, null);
+    const read = STATEMENT_CODECS['client-request'].read(reader, null);
     if (read.session !== undefined) throw new DecodeError('a request that names its session');
     return read;
   },
 };
 
 /** R1: the entry that executed a request, and the results. */
-export interface Execution {
-  readonly header: Header;
+export interface RequestExecution {
+  readonly header: EntryHeader;
   readonly results: readonly Uint8Array[];
 }
 
-const execution: Codec<Execution> = struct({ header: headerLayout, results: resultsLayout });
+const execution: Codec<RequestExecution> = struct({ header: headerLayout, results: resultsLayout });
 
 export function encodeReceiptQuery(request: RequestStatement): Uint8Array {
-  return Writer.written((writer) => statement.write(writer.u8(RECEIPT_QUERY), request));
+  return ByteWriter.toBytes((writer) => statement.write(writer.u8(RECEIPT_OPCODE), request));
 }
 
-export function decodeReceiptQuery(bytes: Uint8Array): Decoded<RequestStatement> {
+export function decodeReceiptQuery(bytes: Uint8Array): DecodeResult<RequestStatement> {
   return decode(bytes, (reader) => {
-    if (reader.u8() !== RECEIPT_QUERY) throw new DecodeError('not a receipt query');
+    if (reader.u8() !== RECEIPT_OPCODE) throw new DecodeError('not a receipt query');
     return statement.read(reader, null);
   });
 }
 
 /** Null if the node does not know whether the request was executed. */
-export function encodeExecution(answer: Execution | null): Uint8Array {
+export function encodeExecution(answer: RequestExecution | null): Uint8Array {
   return answer === null ? new Uint8Array() : encode(execution, answer);
 }
 
-export function decodeExecution(bytes: Uint8Array): Decoded<Execution | null> {
+export function decodeExecution(bytes: Uint8Array): DecodeResult<RequestExecution | null> {
   if (bytes.length === 0) return { ok: true, value: null };
   return decode(bytes, (reader) => execution.read(reader, null));
 }
@@ -66,7 +66,7 @@ export function decodeExecution(bytes: Uint8Array): Decoded<Execution | null> {
 export type ReceiptSignature = Pick<ReadReplyStatement, 'nonce' | 'applied' | 'prepared'> &
   Pick<Signed, 'signer' | 'signature'>;
 
-export interface Receipt extends Execution {
+export interface Receipt extends RequestExecution {
   readonly request: RequestStatement;
   readonly commands: readonly Uint8Array[];
   /** The epoch in which the voters signed. It may be later than the entry's. */
@@ -79,12 +79,12 @@ export interface Receipt extends Execution {
 function framed<T>(inner: Codec<T>, max: number): Codec<T> {
   return {
     write: (writer, value) => {
-      const within = new Writer();
+      const within = new ByteWriter();
       inner.write(within, value);
       writer.bytes(within.finish());
     },
     read: (reader) => {
-      const within = new Reader(reader.bytes(max));
+      const within = new ByteReader(reader.bytes(max));
       const value = inner.read(within, null);
       within.end();
       return value;
@@ -93,11 +93,11 @@ function framed<T>(inner: Codec<T>, max: number): Codec<T> {
 }
 
 const oneSignature: Codec<ReceiptSignature> = struct({
-  signer: nodeId,
+  signer: nodeIdCodec,
   nonce: hex(READ_NONCE_BYTES),
-  applied: index,
-  prepared: index,
-  signature,
+  applied: indexCodec,
+  prepared: indexCodec,
+  signature: signatureCodec,
 });
 
 const signatures: Codec<readonly ReceiptSignature[]> = {
@@ -117,13 +117,13 @@ const signatures: Codec<readonly ReceiptSignature[]> = {
   },
 };
 
-const receipt: Codec<Receipt> = checked(
+const receipt: Codec<Receipt> = withCheck(
   struct({
     request: statement,
     commands: framed(commandsLayout, limits.requestBytesMax),
     header: headerLayout,
     results: framed(resultsLayout, limits.answerBytesMax),
-    epoch,
+    epoch: epochCodec,
     signatures,
   }),
   ({ request, commands, results }) =>
@@ -136,20 +136,20 @@ export function encodeReceipt(value: Receipt): Uint8Array {
   return encode(receipt, value);
 }
 
-export function decodeReceipt(bytes: Uint8Array): Decoded<Receipt> {
+export function decodeReceipt(bytes: Uint8Array): DecodeResult<Receipt> {
   return decode(bytes, (reader) => receipt.read(reader, null));
 }
 
 /** The statement that each voter signed (M1): its answer to R1's query. */
-export function testimoniesIn(
+export function receiptStatements(
   { request, header, results, epoch: of, signatures: all }: Receipt,
-  digest: Digest,
+  digest: HashFunction,
 ): readonly Signed<ReadReplyStatement>[] {
   const queryDigest = digest(encodeReceiptQuery(request));
   const resultDigest = digest(encodeExecution({ header, results }));
-  return all.map(({ signer, signature: signed, ...said }) => ({
+  return all.map(({ signer, signature: signed, ...fields }) => ({
     signer,
-    statement: { kind: 'read-reply', epoch: of, queryDigest, resultDigest, ...said },
+    statement: { kind: 'read-reply', epoch: of, queryDigest, resultDigest, ...fields },
     signature: signed,
   }));
 }

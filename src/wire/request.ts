@@ -5,23 +5,23 @@
  */
 import { assert } from '../base/assert.ts';
 import { DecodeError, decode } from '../base/binary.ts';
-import { Writer } from '../base/writer.ts';
-import type { Decoded, Reader } from '../base/binary.ts';
+import { ByteWriter } from '../base/writer.ts';
+import type { DecodeResult, ByteReader } from '../base/binary.ts';
 import { bytes, encode, list, struct } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import type { Hash, Signature } from '../consensus/model/ids.ts';
-import { SIGNATURE_BYTES, signature } from '../consensus/model/layout.ts';
+import { SIGNATURE_BYTES, signatureCodec } from '../consensus/model/layout.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { RequestStatement } from '../consensus/model/statement.ts';
-import { lastNumber } from '../consensus/model/request.ts';
+import { lastSequenceNumber } from '../consensus/model/request.ts';
 import {
   REQUEST_STATEMENT_BYTES,
   SESSION_BYTES,
-  STATEMENTS,
-  writeSigning,
+  STATEMENT_CODECS,
+  writeSigningBytes,
 } from '../consensus/model/signing.ts';
-import type { ClientContext } from './context.ts';
+import type { ClientWireContext } from './context.ts';
 
 export const commandsLayout: Codec<readonly Uint8Array[]> = list(bytes(limits.requestBytesMax), {
   min: 1,
@@ -29,8 +29,8 @@ export const commandsLayout: Codec<readonly Uint8Array[]> = list(bytes(limits.re
   what: 'commands',
 });
 const layout: Codec<Pick<ClientRequest, 'statement' | 'signature' | 'commands'>> = struct({
-  statement: STATEMENTS['client-request'],
-  signature,
+  statement: STATEMENT_CODECS['client-request'],
+  signature: signatureCodec,
   commands: commandsLayout,
 });
 const COMMANDS_AT: number = REQUEST_STATEMENT_BYTES + SIGNATURE_BYTES;
@@ -42,9 +42,9 @@ export function encodeCommands(commands: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Identifies a request (M1): the digest of the bytes that its client signs. */
-export function requestDigest(statement: RequestStatement, context: ClientContext): Hash {
-  return Writer.passing(
-    (writer) => writeSigning(writer, context.clusterId, statement.client, statement),
+export function requestDigest(statement: RequestStatement, context: ClientWireContext): Hash {
+  return ByteWriter.withShared(
+    (writer) => writeSigningBytes(writer, context.clusterId, statement.client, statement),
     context.digest,
   );
 }
@@ -57,7 +57,7 @@ export function makeRequest(
   statement: RequestStatement,
   signed: Signature,
   commands: readonly Uint8Array[],
-  context: ClientContext,
+  context: ClientWireContext,
 ): ClientRequest {
   const decoded = decodeRequest(
     encode(layout, { statement, signature: signed, commands }),
@@ -72,12 +72,17 @@ export function makeRequest(
  * numbers fit 64 bits. `crypto/` checks the signature, the client and the session's window (C1, C2). `bytes` and
  * `commands` are views of the input.
  */
-export function decodeRequest(encoded: Uint8Array, context: ClientContext): Decoded<ClientRequest> {
+export function decodeRequest(
+  encoded: Uint8Array,
+  context: ClientWireContext,
+): DecodeResult<ClientRequest> {
   return decode(encoded, (reader) => readRequest(reader, encoded, context));
 }
 
 /** A request within a larger message. `container` reads and writes its bytes. */
-export function requestIn(container: Codec<Uint8Array>): Codec<ClientRequest, ClientContext> {
+export function embeddedRequestCodec(
+  container: Codec<Uint8Array>,
+): Codec<ClientRequest, ClientWireContext> {
   return {
     write: (writer, request) => container.write(writer, request.bytes),
     read: (reader, context) => {
@@ -88,7 +93,11 @@ export function requestIn(container: Codec<Uint8Array>): Codec<ClientRequest, Cl
   };
 }
 
-function readRequest(reader: Reader, encoded: Uint8Array, context: ClientContext): ClientRequest {
+function readRequest(
+  reader: ByteReader,
+  encoded: Uint8Array,
+  context: ClientWireContext,
+): ClientRequest {
   if (encoded.length > limits.requestBytesMax)
     throw new DecodeError(
       `a request of ${encoded.length} bytes where at most ${limits.requestBytesMax} are allowed`,
@@ -98,7 +107,8 @@ function readRequest(reader: Reader, encoded: Uint8Array, context: ClientContext
   if (commands.length !== statement.count)
     throw new DecodeError(`${commands.length} commands where ${statement.count} are signed for`);
   if (statement.first === 0n) throw new DecodeError('sequence numbers begin at 1');
-  if (lastNumber(statement) > SEQUENCE_MAX) throw new DecodeError('sequence number above 64 bits');
+  if (lastSequenceNumber(statement) > SEQUENCE_MAX)
+    throw new DecodeError('sequence number above 64 bits');
   const commandsAt = COMMANDS_AT + (statement.session === undefined ? 0 : SESSION_BYTES);
   if (context.digest(encoded.subarray(commandsAt)) !== statement.commandsDigest)
     throw new DecodeError('the commands do not have the digest that is signed for');

@@ -5,9 +5,9 @@
  *     tangaroa-sealing-key 1 "acme/"
  *     1772355600 <64 hexadecimal characters of the secret> <16 of the checksum>
  */
-import { concatBytes, fromHex, hasHalfPair, toHex, utf8 } from '../base/bytes.ts';
-import { laterFormat } from '../base/later-release.ts';
-import type { Digest } from '../consensus/model/ids.ts';
+import { concatBytes, fromHex, hasLoneSurrogate, toHex, utf8 } from '../base/bytes.ts';
+import { describeLaterFormat } from '../base/later-release.ts';
+import type { HashFunction } from '../consensus/model/ids.ts';
 
 export interface SealingKey {
   /** 8 hexadecimal digits, by which a sealed value identifies its key. */
@@ -32,7 +32,11 @@ export type SealingFileResult =
 const MAGIC = 'tangaroa-sealing-key';
 const LINE = /^(\d{1,12}) ([0-9a-f]{64}) ([0-9a-f]{16})$/u;
 
-export function makeSealingKey(secret: Uint8Array, fromMs: number, digest: Digest): SealingKey {
+export function makeSealingKey(
+  secret: Uint8Array,
+  fromMs: number,
+  digest: HashFunction,
+): SealingKey {
   const id = digest(concatBytes(utf8('tangaroa sealing key'), secret)).slice(0, 8);
   return { id, secret, fromMs };
 }
@@ -53,7 +57,7 @@ function ranked(files: readonly SealingKeys[]): readonly Line[] {
 }
 
 /** The keys in the files of one prefix, the newest last. */
-export function oldestFirst(files: readonly SealingKeys[]): readonly SealingKey[] {
+export function sortSealingKeys(files: readonly SealingKeys[]): readonly SealingKey[] {
   return ranked(files).map(({ key }) => key);
 }
 
@@ -62,13 +66,16 @@ export function oldestFirst(files: readonly SealingKeys[]): readonly SealingKey[
  * future, and a departing user may have copied it. In that case, an extra first line with a still later time ranks the
  * new key above it.
  */
-export function superseding(key: SealingKey, files: readonly SealingKeys[]): readonly SealingKey[] {
+export function supersedingKeys(
+  key: SealingKey,
+  files: readonly SealingKeys[],
+): readonly SealingKey[] {
   const highestMs = ranked(files).at(-1)?.rankMs ?? -Infinity;
   if (key.fromMs > highestMs) return [key];
-  return [{ ...key, fromMs: wholeSeconds(highestMs) + 1_000 }, key];
+  return [{ ...key, fromMs: floorToSeconds(highestMs) + 1_000 }, key];
 }
 
-export function wholeSeconds(ms: number): number {
+export function floorToSeconds(ms: number): number {
   return ms - (ms % 1_000);
 }
 
@@ -90,11 +97,11 @@ function quotedPrefix(prefix: string): string {
   );
 }
 
-function checksum(header: string, line: string, digest: Digest): string {
+function checksum(header: string, line: string, digest: HashFunction): string {
   return digest(utf8(`${header}\n${line}`)).slice(0, 16);
 }
 
-export function formatSealingFile({ prefix, keys }: SealingKeys, digest: Digest): string {
+export function formatSealingFile({ prefix, keys }: SealingKeys, digest: HashFunction): string {
   const header = `${MAGIC} 1 ${quotedPrefix(prefix)}`;
   const lines = keys.map(({ secret, fromMs }) => {
     const line = `${Math.floor(fromMs / 1_000)} ${toHex(secret)}`;
@@ -104,14 +111,14 @@ export function formatSealingFile({ prefix, keys }: SealingKeys, digest: Digest)
 }
 
 /** The reason for an invalid file never quotes the text, which contains secrets. */
-export function parseSealingFile(text: string, digest: Digest): SealingFileResult {
+export function parseSealingFile(text: string, digest: HashFunction): SealingFileResult {
   // Any white space separates words, because editors and mail programs may rewrap lines.
   const words = text.split(/\s+/u).filter((word) => word !== '');
   const [magic, format = '', quoted = '', ...rest] = words;
   const fail = (reason: string): SealingFileResult => ({ ok: false, reason });
   if (magic !== MAGIC || !/^\d{1,9}$/u.test(format))
     return fail(`it does not begin with '${MAGIC} 1 "<prefix>"'`);
-  if (Number(format) > 1) return fail(laterFormat(Number(format), 1));
+  if (Number(format) > 1) return fail(describeLaterFormat(Number(format), 1));
   const prefix = unquoted(quoted);
   if (prefix === null) return fail('its first line does not end with the prefix in quotes');
   const keys: SealingKey[] = [];
@@ -130,7 +137,7 @@ export function parseSealingFile(text: string, digest: Digest): SealingFileResul
 function unquoted(text: string): string | null {
   try {
     const prefix: unknown = JSON.parse(text);
-    return typeof prefix === 'string' && !hasHalfPair(prefix) ? prefix : null;
+    return typeof prefix === 'string' && !hasLoneSurrogate(prefix) ? prefix : null;
   } catch {
     return null;
   }

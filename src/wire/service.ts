@@ -17,16 +17,18 @@ export function isServiceName(text: string): text is ServiceName {
  * cluster never changes its version, because all its nodes must execute the same commands. A release that does not know
  * a version cannot read a genesis that names it.
  */
-export const NEWEST_EDITION = { 'key-value': 2, etcd: 3 } as const;
+export const NEWEST_FORMAT_VERSION = { 'key-value': 2, etcd: 3 } as const;
 
-export interface Service {
+export interface VersionedService {
   readonly name: ServiceName;
   readonly edition: number;
 }
 
-export function isEdition(name: ServiceName, edition: unknown): boolean {
+export function isKnownFormatVersion(name: ServiceName, edition: unknown): boolean {
   return (
-    Number.isInteger(edition) && Number(edition) >= 1 && Number(edition) <= NEWEST_EDITION[name]
+    Number.isInteger(edition) &&
+    Number(edition) >= 1 &&
+    Number(edition) <= NEWEST_FORMAT_VERSION[name]
   );
 }
 
@@ -34,7 +36,7 @@ export function isEdition(name: ServiceName, edition: unknown): boolean {
  * The last field of a genesis. Version 1 of the key-value service writes nothing, because the field did not exist
  * before there were other services. Version 1 of any other service writes only the name.
  */
-export const service: Codec<Service> = {
+export const serviceCodec: Codec<VersionedService> = {
   write: (writer, { name, edition }) => {
     if (name === 'key-value' && edition === 1) return;
     writer.text(name);
@@ -46,7 +48,8 @@ export const service: Codec<Service> = {
     if (!isServiceName(name)) throw new DecodeError('an unknown service');
     if (reader.remaining === 0 && name !== 'key-value') return { name, edition: 1 };
     const edition = reader.u8();
-    if (edition === 1 || !isEdition(name, edition)) throw new DecodeError('an unknown edition');
+    if (edition === 1 || !isKnownFormatVersion(name, edition))
+      throw new DecodeError('an unknown edition');
     return { name, edition };
   },
 };

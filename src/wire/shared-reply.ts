@@ -5,56 +5,58 @@
  * that no query uses.
  */
 import { decode, DecodeError } from '../base/binary.ts';
-import type { Decoded } from '../base/binary.ts';
+import type { DecodeResult } from '../base/binary.ts';
 import { encode, list, struct, u16 } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
-import { Writer } from '../base/writer.ts';
-import type { Digest, Hash, Term } from '../consensus/model/ids.ts';
-import { hash, term } from '../consensus/model/layout.ts';
+import { ByteWriter } from '../base/writer.ts';
+import type { HashFunction, Hash, Term } from '../consensus/model/ids.ts';
+import { hashCodec, termCodec } from '../consensus/model/layout.ts';
 import type { ReadReply, SharedReply } from '../consensus/model/message.ts';
 import { READ_NONCE_BYTES } from '../consensus/model/signing.ts';
-import { hashLeaf, rootFrom } from './hash-tree.ts';
+import { hashLeaf, rootFromInclusionProof } from './hash-tree.ts';
 import { resultsLayout } from './results.ts';
 
 /** A tree has at most 2^16 leaves. */
 const PATH_MAX = 16;
 /** Processes choose their nonces at random, so no query has this one. */
-const UNASKED = 'ff'.repeat(READ_NONCE_BYTES);
+const SHARED_REPLY_NONCE = 'ff'.repeat(READ_NONCE_BYTES);
 
 /** The request's digest identifies the client, the session and the commands (M1). */
-export function leafOf(
+export function replyLeafHash(
   { requestDigest, results }: Pick<SharedReply, 'requestDigest' | 'results'>,
-  digest: Digest,
+  digest: HashFunction,
 ): Hash {
-  const leaf = Writer.written((writer) => resultsLayout.write(writer.hex(requestDigest), results));
+  const leaf = ByteWriter.toBytes((writer) =>
+    resultsLayout.write(writer.hex(requestDigest), results),
+  );
   return hashLeaf(leaf, digest);
 }
 
 /** The fields that do not fit into the statement of a ReadReply. */
-interface Rest extends Pick<SharedReply, 'place' | 'path' | 'results'> {
+interface SharedReplyFields extends Pick<SharedReply, 'place' | 'path' | 'results'> {
   readonly term: Term;
   readonly count: number;
   readonly root: Hash;
 }
 
-const layout: Codec<Rest> = struct({
-  term,
+const layout: Codec<SharedReplyFields> = struct({
+  term: termCodec,
   count: u16,
-  root: hash,
+  root: hashCodec,
   place: u16,
-  path: list(hash, { min: 0, max: PATH_MAX, what: 'hashes' }),
+  path: list(hashCodec, { min: 0, max: PATH_MAX, what: 'hashes' }),
   results: resultsLayout,
 });
 
 /** The ReadReply carries the signature of the shared statement. */
-export function answerWith(reply: SharedReply, digest: Digest): ReadReply {
+export function wrapSharedReply(reply: SharedReply, digest: HashFunction): ReadReply {
   const { signed, requestDigest } = reply;
   const { epoch, index } = signed.statement;
   const result = encode(layout, { ...reply, ...signed.statement });
   const statement = {
     kind: 'read-reply',
     epoch,
-    nonce: UNASKED,
+    nonce: SHARED_REPLY_NONCE,
     queryDigest: requestDigest,
     applied: index,
     prepared: index,
@@ -63,18 +65,21 @@ export function answerWith(reply: SharedReply, digest: Digest): ReadReply {
   return { kind: 'read-reply', signed: { ...signed, statement }, result };
 }
 
-export function isShared({ signed }: ReadReply): boolean {
-  return signed.statement.nonce === UNASKED;
+export function isSharedReply({ signed }: ReadReply): boolean {
+  return signed.statement.nonce === SHARED_REPLY_NONCE;
 }
 
 /** Fails unless the reply's path leads to the signed root. */
-export function sharedIn({ signed, result }: ReadReply, digest: Digest): Decoded<SharedReply> {
+export function unwrapSharedReply(
+  { signed, result }: ReadReply,
+  digest: HashFunction,
+): DecodeResult<SharedReply> {
   const { epoch, applied: index, prepared, queryDigest: requestDigest } = signed.statement;
   return decode(result, (reader) => {
     const { term: of, count, root, ...rest } = layout.read(reader, null);
     const reply = { requestDigest, ...rest };
     if (prepared !== index) throw new DecodeError('a shared reply about two entries');
-    if (rootFrom(leafOf(reply, digest), { ...reply, count }, digest) !== root)
+    if (rootFromInclusionProof(replyLeafHash(reply, digest), { ...reply, count }, digest) !== root)
       throw new DecodeError('the signed root does not cover the results');
     const statement = { kind: 'shared-reply', epoch, index, term: of, count, root } as const;
     return { kind: 'shared-reply', signed: { ...signed, statement }, ...reply };

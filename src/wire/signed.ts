@@ -2,23 +2,23 @@
 import { DecodeError } from '../base/binary.ts';
 import type { Codec } from '../base/codec.ts';
 import type { Hash } from '../consensus/model/ids.ts';
-import { nodeId, signature as signatureLayout } from '../consensus/model/layout.ts';
-import { STATEMENTS } from '../consensus/model/signing.ts';
+import { nodeIdCodec, signatureCodec as signatureLayout } from '../consensus/model/layout.ts';
+import { STATEMENT_CODECS } from '../consensus/model/signing.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
-import type { ClientContext } from './context.ts';
+import type { ClientWireContext } from './context.ts';
 
 /** Signer, statement, signature. The context determines the statement's kind. */
-export function signed<K extends NodeStatement['kind']>(
+export function signedCodec<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<Signed<NodeStatement & StatementOf<K>>> {
-  const statementLayout = STATEMENTS[kind];
+  const statementLayout = STATEMENT_CODECS[kind];
   return {
     write: (writer, { signer, statement, signature }) => {
       statementLayout.write(writer.text(signer), statement);
       writer.raw(signature);
     },
     read: (reader, context) => ({
-      signer: nodeId.read(reader, context),
+      signer: nodeIdCodec.read(reader, context),
       statement: statementLayout.read(reader, context),
       signature: signatureLayout.read(reader, context),
     }),
@@ -29,7 +29,12 @@ export function signed<K extends NodeStatement['kind']>(
  * A message whose last field is `name`. The sender signed the digest of this field, and `digestOf` finds the digest in
  * the other fields.
  */
-export function digested<H extends object, K extends string, V, C extends ClientContext>(
+export function withSignedDigest<
+  H extends object,
+  K extends string,
+  V,
+  C extends ClientWireContext,
+>(
   head: Codec<H, C>,
   name: K,
   field: Codec<V, C>,

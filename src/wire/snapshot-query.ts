@@ -4,20 +4,20 @@
  * these queries answer with an error.
  */
 import { decode, DecodeError } from '../base/binary.ts';
-import type { Decoded } from '../base/binary.ts';
+import type { DecodeResult } from '../base/binary.ts';
 import { fromUtf8, utf8 } from '../base/bytes.ts';
-import { bytes, constant, converted, flag, list, struct, u32, u53, union } from '../base/codec.ts';
+import { bytes, constant, mapCodec, flag, list, struct, u32, u53, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { NODE_CODES } from '../base/node-codes.ts';
-import { Writer } from '../base/writer.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
+import { ByteWriter } from '../base/writer.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
-import { hash, index } from '../consensus/model/layout.ts';
+import { hashCodec, indexCodec } from '../consensus/model/layout.ts';
 import type { CheckpointStatement, Signed } from '../consensus/model/statement.ts';
-import { signed } from './signed.ts';
+import { signedCodec } from './signed.ts';
 
 /** The first byte of a query, and of a node's answer about a snapshot. */
-const SNAPSHOT_QUERY: number = NODE_CODES.snapshot;
+const SNAPSHOT_OPCODE: number = NODE_OPCODES.snapshot;
 
 export type SnapshotQuery =
   /** Asks what the node knows about the snapshot after an entry. */
@@ -25,7 +25,7 @@ export type SnapshotQuery =
   /** Asks for a part or a manifest, from a certain byte on. */
   | { readonly type: 'piece'; readonly digest: Hash; readonly from: number };
 
-export interface AboutSnapshot {
+export interface SnapshotInfo {
   /** The name of the state machine that produced the state, as this node reports it. */
   readonly machine: string;
   /** Whether this node is going to take the snapshot. */
@@ -42,36 +42,41 @@ const queries = union<SnapshotQuery, 'type'>(
   'type',
   CODES,
   {
-    about: struct({ type: constant('about'), index }),
-    piece: struct({ type: constant('piece'), digest: hash, from: u32 }),
+    about: struct({ type: constant('about'), index: indexCodec }),
+    piece: struct({ type: constant('piece'), digest: hashCodec, from: u32 }),
   },
   'no query for a snapshot',
 );
 
-const name: Codec<string> = converted(
+const name: Codec<string> = mapCodec(
   bytes(limits.valueBytesMax),
   utf8,
   (read) => fromUtf8(read) ?? '',
 );
 
-const about: Codec<AboutSnapshot> = struct({
+const about: Codec<SnapshotInfo> = struct({
   machine: name,
   isDue: flag,
   bytes: u53,
-  checkpoints: list(signed('checkpoint'), { min: 0, max: limits.votersMax, what: 'signatures' }),
+  checkpoints: list(signedCodec('checkpoint'), {
+    min: 0,
+    max: limits.votersMax,
+    what: 'signatures',
+  }),
 });
 
-function marked<T>(codec: Codec<T>) {
+function withOpcode<T>(codec: Codec<T>) {
   return {
     encode: (value: T): Uint8Array =>
-      Writer.written((writer) => codec.write(writer.u8(SNAPSHOT_QUERY), value)),
-    decode: (encoded: Uint8Array): Decoded<T> =>
+      ByteWriter.toBytes((writer) => codec.write(writer.u8(SNAPSHOT_OPCODE), value)),
+    decode: (encoded: Uint8Array): DecodeResult<T> =>
       decode(encoded, (reader) => {
-        if (reader.u8() !== SNAPSHOT_QUERY) throw new DecodeError('not a snapshot query or answer');
+        if (reader.u8() !== SNAPSHOT_OPCODE)
+          throw new DecodeError('not a snapshot query or answer');
         return codec.read(reader, null);
       }),
   };
 }
 
-export const snapshotQuery: ReturnType<typeof marked<SnapshotQuery>> = marked(queries);
-export const aboutSnapshot: ReturnType<typeof marked<AboutSnapshot>> = marked(about);
+export const snapshotQueryCodec: ReturnType<typeof withOpcode<SnapshotQuery>> = withOpcode(queries);
+export const snapshotInfoCodec: ReturnType<typeof withOpcode<SnapshotInfo>> = withOpcode(about);

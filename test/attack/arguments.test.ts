@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { UsageError } from '../../bench/flags.ts';
-import type { PlayRequest } from '../../scripts/attack/arguments.ts';
-import { DEFAULTS, readArguments } from '../../scripts/attack/arguments.ts';
-import { commandOf, roundCommand } from '../../scripts/attack/report/command.ts';
-import { OPTIONS } from './reports.ts';
+import type { RunAttacksCommand } from '../../scripts/attack/arguments.ts';
+import { DEFAULT_ROUND_OPTIONS, parseLabArguments } from '../../scripts/attack/arguments.ts';
+import { formatRunCommand, formatRoundCommand } from '../../scripts/attack/report/command.ts';
+import { LAB_RUN_OPTIONS } from './reports.ts';
 
-const read = (...args: string[]) => readArguments(args);
+const read = (...args: string[]) => parseLabArguments(args);
 
 describe('requests', () => {
   test('a name alone runs the attack with the defaults', () => {
@@ -18,7 +18,7 @@ describe('requests', () => {
       html: null,
       verbose: false,
       evidence: null,
-      ...DEFAULTS,
+      ...DEFAULT_ROUND_OPTIONS,
     });
   });
 
@@ -92,7 +92,7 @@ describe('errors name the wrong argument', () => {
 
 test('the reported command repeats the run', () => {
   const options = {
-    ...OPTIONS,
+    ...LAB_RUN_OPTIONS,
     protocol: 'raft',
     nodes: 7,
     rogues: 2,
@@ -102,12 +102,12 @@ test('the reported command repeats the run', () => {
     inFlight: 64,
     clients: 8,
   } as const;
-  const asked = (command: string): PlayRequest =>
-    read(...command.replace('npm run attack -- ', '').split(' ')) as PlayRequest;
-  expect(asked(commandOf(options))).toMatchObject(options);
-  expect(commandOf(OPTIONS)).toBe('npm run attack -- all --seed 42');
-  expect(commandOf({ ...OPTIONS, standbys: 1 })).toContain(' --standbys 1');
-  expect(asked(roundCommand(options, { name: 'liar' }, 43))).toMatchObject({
+  const asked = (command: string): RunAttacksCommand =>
+    read(...command.replace('npm run attack -- ', '').split(' ')) as RunAttacksCommand;
+  expect(asked(formatRunCommand(options))).toMatchObject(options);
+  expect(formatRunCommand(LAB_RUN_OPTIONS)).toBe('npm run attack -- all --seed 42');
+  expect(formatRunCommand({ ...LAB_RUN_OPTIONS, standbys: 1 })).toContain(' --standbys 1');
+  expect(asked(formatRoundCommand(options, { name: 'liar' }, 43))).toMatchObject({
     ...options,
     name: 'liar',
     seed: 43,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Random } from '../../src/base/random.ts';
-import { cutJournal, flipBit } from '../../scripts/attack/lab/bits.ts';
+import { truncateJournal, flipBit } from '../../scripts/attack/lab/bits.ts';
 
 const FILES = ['000003.log', '000005.ldb', 'MANIFEST-000002', 'CURRENT', 'LOG', 'LOCK'];
 const BYTES = 100;
@@ -41,9 +41,9 @@ test('one bit of one file changes, but not in files without data or in the secon
 
 test('cutJournal truncates the newest journal, and no other file', () => {
   writeFileSync(path.join(directory, '000007.log'), new Uint8Array(BYTES));
-  cutJournal(directory, 0.75);
+  truncateJournal(directory, 0.75);
   expect(read('000007.log')).toHaveLength((3 * BYTES) / 4);
-  cutJournal(directory, 0);
+  truncateJournal(directory, 0);
   expect(read('000007.log')).toHaveLength(0);
   for (const name of FILES) expect(read(name)).toHaveLength(BYTES);
 });

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { attackOf } from '../../src/tools/simulator/adversary/catalogue.ts';
-import { raftAttackOf } from '../../src/tools/simulator/raft/adversary/catalogue.ts';
+import { getAttackByName } from '../../src/tools/simulator/adversary/catalogue.ts';
+import { getRaftAttackByName } from '../../src/tools/simulator/raft/adversary/catalogue.ts';
 import { limits } from '../../src/base/limits.ts';
-import { GROUPS, protocolsOf } from '../../scripts/attack/attack.ts';
-import { ATTACKS, attackNamed, attacksFor } from '../../scripts/attack/catalogue.ts';
+import { ATTACK_GROUPS, applicableProtocols } from '../../scripts/attack/attack.ts';
+import { LAB_ATTACKS, attackNamed, selectAttacks } from '../../scripts/attack/catalogue.ts';
 import { RULES } from '../docs/rules.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -14,17 +14,17 @@ const protocol = read('docs/protocol.md');
 const sections = new Set([...protocol.matchAll(/^## (\d+)\./gmu)].map(([, section]) => section));
 
 test('all names of attacks and groups are different', () => {
-  const names = [...ATTACKS.map(({ name }) => name), ...GROUPS, 'all'];
+  const names = [...LAB_ATTACKS.map(({ name }) => name), ...ATTACK_GROUPS, 'all'];
   expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([]);
   for (const name of names) expect(name).toMatch(/^[a-z]+(-[a-z]+)*$/u);
 });
 
-test.each(GROUPS)('the group %s has attacks', (group) => {
-  expect(attacksFor(group).length).toBeGreaterThan(0);
-  for (const attack of attacksFor(group)) expect(attack.group).toBe(group);
+test.each(ATTACK_GROUPS)('the group %s has attacks', (group) => {
+  expect(selectAttacks(group).length).toBeGreaterThan(0);
+  for (const attack of selectAttacks(group)) expect(attack.group).toBe(group);
 });
 
-describe.each(ATTACKS)('$name', (attack) => {
+describe.each(LAB_ATTACKS)('$name', (attack) => {
   test('cites existing rules or limits', () => {
     const cited = [...attack.holds.matchAll(/\b([A-Z]\d+)\b/gu)].map(([, rule]) => rule);
     const places = [...attack.holds.matchAll(/\bsection (\d+)/gu)].map(([, section]) => section);
@@ -42,29 +42,31 @@ describe.each(ATTACKS)('$name', (attack) => {
     const { tangaroa, raft = [] } = attack;
     const named = (deeds: readonly unknown[]) => deeds.filter((deed) => typeof deed === 'string');
     expect(tangaroa.length).toBeGreaterThan(0);
-    named(tangaroa).forEach(attackOf);
-    named(raft).forEach(raftAttackOf);
+    named(tangaroa).forEach(getAttackByName);
+    named(raft).forEach(getRaftAttackByName);
   });
 
   test('can be found, and attacks a protocol', () => {
     expect(attackNamed(attack.name)).toBe(attack);
-    expect(attacksFor(attack.name)).toEqual([attack]);
-    expect(protocolsOf(attack)).toContain('tangaroa');
+    expect(selectAttacks(attack.name)).toEqual([attack]);
+    expect(applicableProtocols(attack)).toContain('tangaroa');
   });
 });
 
 test('attacksFor finds all attacks, and refuses unknown names', () => {
-  expect(attacksFor('all')).toEqual(ATTACKS);
-  const named = attacksFor('equivocate nobody equivocate').map(({ name }) => name);
+  expect(selectAttacks('all')).toEqual(LAB_ATTACKS);
+  const named = selectAttacks('equivocate nobody equivocate').map(({ name }) => name);
   expect(named).toEqual(['nobody', 'equivocate']);
-  expect(() => attacksFor('nonsense')).toThrow(/there is no attack 'nonsense': --list names them/u);
-  expect(() => attacksFor('nonsense')).toThrow(RangeError);
+  expect(() => selectAttacks('nonsense')).toThrow(
+    /there is no attack 'nonsense': --list names them/u,
+  );
+  expect(() => selectAttacks('nonsense')).toThrow(RangeError);
   expect(() => attackNamed('all')).toThrow(RangeError);
 });
 
 test('dear-requests is an alias of expensive-requests', () => {
   const attack = attackNamed('dear-requests');
   expect(attack.name).toBe('expensive-requests');
-  expect(attacksFor('dear-requests')).toEqual([attack]);
-  expect(attacksFor('dear-requests expensive-requests')).toEqual([attack]);
+  expect(selectAttacks('dear-requests')).toEqual([attack]);
+  expect(selectAttacks('dear-requests expensive-requests')).toEqual([attack]);
 });

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { LoadClient } from '../../scripts/attack/load/client.ts';
-import { BIN_MS, curveOf, figuresOf } from '../../scripts/attack/load/figures.ts';
+import {
+  THROUGHPUT_BIN_MS,
+  throughputCurve,
+  computePhaseStatistics,
+} from '../../scripts/attack/load/figures.ts';
 
 type Operations = Pick<LoadClient, 'done' | 'failedAtMs' | 'liedToAtMs'>;
 
@@ -26,7 +30,7 @@ describe('figures of an interval', () => {
       ],
       { failedAtMs: [500, 1_500], liedToAtMs: [1_000, 3_000] },
     );
-    expect(figuresOf([one], stretch)).toEqual({
+    expect(computePhaseStatistics([one], stretch)).toEqual({
       acknowledged: 2,
       perSecond: 1,
       p50Ms: 10,
@@ -38,7 +42,7 @@ describe('figures of an interval', () => {
   });
 
   test('without an acknowledged operation, the interval is one gap, and has no latency', () => {
-    expect(figuresOf([client([])], stretch)).toMatchObject({
+    expect(computePhaseStatistics([client([])], stretch)).toMatchObject({
       acknowledged: 0,
       perSecond: 0,
       p50Ms: null,
@@ -49,21 +53,25 @@ describe('figures of an interval', () => {
 
   test('gaps are counted over all clients together, up to both ends', () => {
     const [a, b] = [client([[1_400, 1]]), client([[2_600, 1]])];
-    expect(figuresOf([a, b], stretch).gapMs).toBe(1_200);
-    expect(figuresOf([a], stretch).gapMs).toBe(1_600);
-    expect(figuresOf([b], stretch).gapMs).toBe(1_600);
+    expect(computePhaseStatistics([a, b], stretch).gapMs).toBe(1_200);
+    expect(computePhaseStatistics([a], stretch).gapMs).toBe(1_600);
+    expect(computePhaseStatistics([b], stretch).gapMs).toBe(1_600);
   });
 
   test('a gap that began before the interval counts from its beginning', () => {
-    expect(figuresOf([client([[100, 1]]), client([[1_400, 1]])], stretch).gapMs).toBe(1_600);
-    expect(figuresOf([client([[100, 1]]), client([[1_900, 1]])], stretch).gapMs).toBe(1_800);
+    expect(computePhaseStatistics([client([[100, 1]]), client([[1_400, 1]])], stretch).gapMs).toBe(
+      1_600,
+    );
+    expect(computePhaseStatistics([client([[100, 1]]), client([[1_900, 1]])], stretch).gapMs).toBe(
+      1_800,
+    );
   });
 });
 
 test('a curve has a bin for each tenth of a second, in operations a second', () => {
   const ends = [900, 1_000, 1_099, 1_100, 1_399, 1_400].map((atMs) => [atMs, 1] as const);
-  expect(BIN_MS).toBe(100);
-  expect(curveOf([client(ends.slice(0, 3)), client(ends.slice(3))], 1_000, 1_450)).toEqual([
+  expect(THROUGHPUT_BIN_MS).toBe(100);
+  expect(throughputCurve([client(ends.slice(0, 3)), client(ends.slice(3))], 1_000, 1_450)).toEqual([
     20, 10, 0, 10,
   ]);
 });

@@ -1,30 +1,30 @@
 /** Tests that the lab's floods contain what their names say. Otherwise its attacks would test nothing. */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { holdsWithCofactor } from '../../src/crypto/ed25519.ts';
+import { verifyCofactored } from '../../src/crypto/ed25519.ts';
 import { nativeDigest, nodeEd25519 } from '../../src/platform/native-crypto.ts';
 import { STATEMENT_CODE } from '../../src/consensus/model/signing.ts';
 import { decodeClientMessage } from '../../src/wire/client.ts';
 import { decodePeerMessage } from '../../src/wire/peer.ts';
-import { namingOf } from '../../src/wire/protocol.ts';
+import { entryHasherOf } from '../../src/wire/protocol.ts';
 import { binaryFrame, hostileEncodings } from '../../scripts/attack/rogue/frames.ts';
-import { cofactoredPen } from '../../scripts/attack/rogue/cofactored-pen.ts';
+import { smallOrderSigner } from '../../scripts/attack/rogue/small-order-signer.ts';
 import { makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
 
 test('L3: signatures with a point of small order satisfy only the cofactored equation', () => {
   const secretKey = testSecretKey(1);
   const message = utf8('whatever is signed');
-  const signature = cofactoredPen(secretKey)(message);
+  const signature = smallOrderSigner(secretKey)(message);
   const ed25519 = nodeEd25519();
   const publicKey = ed25519.publicKey(secretKey);
   expect(ed25519.verify(signature, message, publicKey)).toBe(false);
-  expect(holdsWithCofactor(signature, message, publicKey)).toBe(true);
-  expect(holdsWithCofactor(signature, utf8('something else'), publicKey)).toBe(false);
+  expect(verifyCofactored(signature, message, publicKey)).toBe(true);
+  expect(verifyCofactored(signature, utf8('something else'), publicKey)).toBe(false);
 });
 
 test('no decoder accepts a hostile encoding, whatever kind it claims', () => {
   const { clusterId } = makeTestCluster();
-  const ctx = { clusterId, digest: nativeDigest, naming: namingOf('tangaroa', nativeDigest) };
+  const ctx = { clusterId, digest: nativeDigest, naming: entryHasherOf('tangaroa', nativeDigest) };
   const kinds = Object.values(STATEMENT_CODE);
   const frames = ['node1', 'ab'.repeat(32)].flatMap((id) => hostileEncodings(kinds, id));
   const read = frames.filter(

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readReport, writeReport } from '../../scripts/attack/result.ts';
-import { aReport, aResult } from './reports.ts';
-import { aRound, LEADER, OUTSIDER } from './rounds.ts';
+import { readLabReport, serializeLabReport } from '../../scripts/attack/result.ts';
+import { makeLabReport, makeAttackResult } from './reports.ts';
+import { makeRound, LEADER_ATTACK, OUTSIDER_ATTACK } from './rounds.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-format-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -12,13 +12,16 @@ afterAll(() => rmSync(directory, { recursive: true }));
 function read(text: string) {
   const file = path.join(directory, 'report.json');
   writeFileSync(file, text);
-  return readReport(file);
+  return readLabReport(file);
 }
 
 test("a report is one line, is read back unchanged, and leaves out the lab's internal data", () => {
   const failures = [{ seed: 44, message: '"late"\n' }];
-  const report = aReport([aResult(LEADER, [aRound()], { failures }), aResult(OUTSIDER, [])]);
-  const text = writeReport(report);
+  const report = makeLabReport([
+    makeAttackResult(LEADER_ATTACK, [makeRound()], { failures }),
+    makeAttackResult(OUTSIDER_ATTACK, []),
+  ]);
+  const text = serializeLabReport(report);
   expect(text.match(/\n/gu)).toHaveLength(1);
   expect(read(text)).toEqual({ format: 'tangaroa-attack 2', ...report });
   for (const word of ['convicts', 'tangaroa":[', 'ledgers']) expect(text).not.toContain(word);
@@ -28,5 +31,5 @@ test('an error names a file that contains no report', () => {
   for (const text of ['[]', 'null', '{"format":"tangaroa-bench 1"}'])
     expect(() => read(text)).toThrow(/report\.json is not what --json wrote/u);
   expect(() => read('')).toThrow(RangeError);
-  expect(() => readReport(path.join(directory, 'none'))).toThrow(/none: ENOENT/u);
+  expect(() => readLabReport(path.join(directory, 'none'))).toThrow(/none: ENOENT/u);
 });

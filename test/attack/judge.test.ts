@@ -1,32 +1,46 @@
 import { describe, expect, test } from 'vitest';
 import type { LabAttack } from '../../scripts/attack/attack.ts';
-import { judge } from '../../scripts/attack/lab/judge.ts';
-import type { Round } from '../../scripts/attack/lab/round.ts';
-import { TARGETS } from '../../scripts/attack/lab/targets.ts';
-import type { Phases } from './rounds.ts';
-import { aRound, audited, FOLLOWER, honest, LEADER, load, OUTSIDER, view } from './rounds.ts';
+import { assessRound } from '../../scripts/attack/lab/judge.ts';
+import type { RoundMeasurements } from '../../scripts/attack/lab/round.ts';
+import { ATTACK_TOLERANCES } from '../../scripts/attack/lab/targets.ts';
+import type { PhaseOverrides } from './rounds.ts';
+import {
+  makeRound,
+  makeAudit,
+  FOLLOWER_ATTACK,
+  honestViews,
+  LEADER_ATTACK,
+  load,
+  OUTSIDER_ATTACK,
+  view,
+} from './rounds.ts';
 
-function broken(change: Partial<Round>, attack: LabAttack = LEADER): readonly string[] {
-  return judge(aRound(change), attack, 'tangaroa').broken;
+function broken(
+  change: Partial<RoundMeasurements>,
+  attack: LabAttack = LEADER_ATTACK,
+): readonly string[] {
+  return assessRound(makeRound(change), attack, 'tangaroa').broken;
 }
 
 /** The figures of all clients in each phase, then those of the targeted client. */
-const went = (all: Phases, victim: Phases = {}) => ({ load: load(all, victim) });
+const went = (all: PhaseOverrides, victim: PhaseOverrides = {}) => ({ load: load(all, victim) });
 const nothing = { did: {}, broke: [], said: [] };
 const culprits = ['node1'];
-const [first, second, third] = honest({ culprits }) as [Honest, Honest, Honest];
-type Honest = Round['honest'][number];
+const [first, second, third] = honestViews({ culprits }) as [Honest, Honest, Honest];
+type Honest = RoundMeasurements['honest'][number];
 const other = { node: 'node4', view: view({ culprits, stateDigest: 'eeee' }) };
 const behind = { node: 'node4', view: view({ culprits, applied: 90, stateDigest: 'eeee' }) };
 const lost = (kind: 'lost' | 'changed' | 'foreign') => ({
-  audits: [audited({ [kind]: 3, examples: ['lost load1 5'] })],
+  audits: [makeAudit({ [kind]: 3, examples: ['lost load1 5'] })],
 });
 const exchanged = ({ replaced = [], waiting = [] }: Record<string, string[]>) => ({
   exchanges: { replaced: replaced.map((node) => ({ node, by: 'node9' })), waiting, voters: 4 },
 });
-const ms = 800 * TARGETS.timeoutsMax;
+const ms = 800 * ATTACK_TOLERANCES.timeoutsMax;
 
-test.each<[what: string, change: Partial<Round>, promise: string | null, by?: LabAttack]>([
+test.each<
+  [what: string, change: Partial<RoundMeasurements>, promise: string | null, by?: LabAttack]
+>([
   ['a round in which everything held', {}, null],
   ['a lost write', lost('lost'), 'acknowledged write is missing at node2 (3 in all: lost load1'],
   ['a changed one', lost('changed'), 'another value than its client wrote at node2 (3 in all'],
@@ -67,24 +81,24 @@ test.each<[what: string, change: Partial<Round>, promise: string | null, by?: La
   ],
   [
     'evidence against an honest node, wherever it is held',
-    { honest: honest({ culprits: ['node1', 'node3'] }) },
+    { honest: honestViews({ culprits: ['node1', 'node3'] }) },
     'node2, node3, node4 held evidence against node3, which is honest',
   ],
   [
     'evidence that only some honest nodes hold',
-    { honest: [first, second, ...honest().slice(2)] },
+    { honest: [first, second, ...honestViews().slice(2)] },
     'evidence against node1 is held by node2, node3 and not by every honest node',
-    FOLLOWER,
+    FOLLOWER_ATTACK,
   ],
-  ['no evidence of a contradiction', { honest: honest() }, 'no honest node holds evidence'],
-  ['no evidence, if the attack may leave none', { honest: honest() }, null, FOLLOWER],
+  ['no evidence of a contradiction', { honest: honestViews() }, 'no honest node holds evidence'],
+  ['no evidence, if the attack may leave none', { honest: honestViews() }, null, FOLLOWER_ATTACK],
   [
     'no evidence, if the attacker is an outsider',
-    { honest: honest(), rogueIds: [] },
+    { honest: honestViews(), rogueIds: [] },
     null,
-    OUTSIDER,
+    OUTSIDER_ATTACK,
   ],
-  ['no evidence, if the attack did nothing', { honest: honest(), rogue: nothing }, null],
+  ['no evidence, if the attack did nothing', { honest: honestViews(), rogue: nothing }, null],
   ['a convicted node that a standby replaced', exchanged({ replaced: ['node1'] }), null],
   [
     'a convicted node that votes beside a standby',
@@ -94,7 +108,7 @@ test.each<[what: string, change: Partial<Round>, promise: string | null, by?: La
   [
     'a standby that is left when f nodes are replaced',
     {
-      honest: honest({ culprits: ['node1', 'node2'] }),
+      honest: honestViews({ culprits: ['node1', 'node2'] }),
       rogueIds: ['node1', 'node2'],
       ...exchanged({ replaced: ['node1'], waiting: ['node6'] }),
     },
@@ -109,26 +123,26 @@ test.each<[what: string, change: Partial<Round>, promise: string | null, by?: La
     'no write after the attack',
     went({ after: { acknowledged: 0 } }),
     'nothing was acknowledged after the attack',
-    FOLLOWER,
+    FOLLOWER_ATTACK,
   ],
   [
     'no write of the singled-out client',
     went({}, { after: { acknowledged: 0, gapMs: 1_000 } }),
     'no operation of the singled-out client was acknowledged after the attack',
-    FOLLOWER,
+    FOLLOWER_ATTACK,
   ],
   [
     'a gap without an attack, which the machine causes',
     went({ during: { gapMs: ms + 1 } }, { during: { gapMs: 2 * ms } }),
     null,
-    { ...OUTSIDER, group: 'control' },
+    { ...OUTSIDER_ATTACK, group: 'control' },
   ],
   [
     'a new client that got no answer',
     { load: { ...load(), turnedAway: ['no quorum'] } },
     'an honest client that connected during the attack got no answer: no quorum',
   ],
-  ['memory within the limit', { peakBytes: TARGETS.peakBytesMax }, null],
+  ['memory within the limit', { peakBytes: ATTACK_TOLERANCES.peakBytesMax }, null],
   ['memory that the system does not report', { peakBytes: null }, null],
   ['more memory', { peakBytes: 2 ** 30 }, 'an honest node used 1024 MiB, where 512 are allowed'],
 ])('%s', (_, change, promise, by) => {
@@ -138,13 +152,15 @@ test.each<[what: string, change: Partial<Round>, promise: string | null, by?: La
 });
 
 test('in plain Raft nobody signs, so there is no evidence', () => {
-  expect(judge(aRound({ honest: honest() }), LEADER, 'raft').broken).toEqual([]);
+  expect(assessRound(makeRound({ honest: honestViews() }), LEADER_ATTACK, 'raft').broken).toEqual(
+    [],
+  );
 });
 
 describe.each(['during', 'after'] as const)('%s an attack, writes continue', (phase) => {
   const gap = (gapMs: number) => ({ [phase]: { gapMs } });
 
-  test.each([LEADER, FOLLOWER])('for all clients: $name', (attack) => {
+  test.each([LEADER_ATTACK, FOLLOWER_ATTACK])('for all clients: $name', (attack) => {
     expect(broken(went(gap(ms)), attack)).toEqual([]);
     expect(broken(went(gap(ms + 1)), attack)).toEqual([
       `nothing was acknowledged for ${ms + 1} ms, where ${ms} ms (3 election timeouts) are allowed`,
@@ -152,7 +168,7 @@ describe.each(['during', 'after'] as const)('%s an attack, writes continue', (ph
   });
 
   test('for the targeted client', () => {
-    const longer = 800 * TARGETS.victimTimeoutsMax;
+    const longer = 800 * ATTACK_TOLERANCES.victimTimeoutsMax;
     expect(broken(went({}, gap(longer)))).toEqual([]);
     expect(broken(went({}, gap(longer + 1)))[0]).toContain(
       'singled-out client was acknowledged for 4001 ms',
@@ -161,17 +177,21 @@ describe.each(['during', 'after'] as const)('%s an attack, writes continue', (ph
 
   test('two traitors that lead in turn may take three times as long', () => {
     const rogueIds = ['node1', 'node2'];
-    const nodes = { rogueIds, honest: honest({ culprits }).slice(1) };
+    const nodes = { rogueIds, honest: honestViews({ culprits }).slice(1) };
     expect(broken({ ...went(gap(3 * ms)), ...nodes })).toEqual([]);
     expect(broken({ ...went(gap(3 * ms + 1)), ...nodes })[0]).toContain('(9 election timeouts)');
-    expect(broken({ ...went(gap(ms + 1)), ...nodes }, FOLLOWER)).toHaveLength(1);
+    expect(broken({ ...went(gap(ms + 1)), ...nodes }, FOLLOWER_ATTACK)).toHaveLength(1);
   });
 });
 
 test('the expected throughput is half-way between before and after, but not below before', () => {
   const taken = (...rates: [number, number, number]): number => {
     const [before, during, after] = rates.map((perSecond) => ({ perSecond }));
-    return judge(aRound(went({ before, during, after } as Phases)), LEADER, 'tangaroa').taken;
+    return assessRound(
+      makeRound(went({ before, during, after } as PhaseOverrides)),
+      LEADER_ATTACK,
+      'tangaroa',
+    ).taken;
   };
   expect(taken(1_000, 800, 900)).toBeCloseTo(0.2);
   expect(taken(500, 600, 1_000)).toBeCloseTo(0.2);
@@ -189,14 +209,19 @@ test.each([
   ['except for those that become idle', 0.5, 0.8, -0.5, -0.2 / 1.5],
   ['without figures from the system, none', null, null, null, 0],
 ])('%s', (_, idle, idleDuring, rogue, displaced) => {
-  const cores = { ...aRound().cores, idle, idleDuring, rogue };
-  expect(judge(aRound({ cores }), LEADER, 'tangaroa').displaced).toBeCloseTo(displaced);
+  const cores = { ...makeRound().cores, idle, idleDuring, rogue };
+  expect(assessRound(makeRound({ cores }), LEADER_ATTACK, 'tangaroa').displaced).toBeCloseTo(
+    displaced,
+  );
 });
 
 test('an attack took place if its members performed the action that it is named after, or if an outsider did anything', () => {
   const took = (did: Record<string, number>, attack: LabAttack): boolean =>
-    judge(aRound({ rogue: { ...nothing, did } }), attack, 'tangaroa').tookPlace;
+    assessRound(makeRound({ rogue: { ...nothing, did } }), attack, 'tangaroa').tookPlace;
   const counts = [{ liar: 1 }, { liar: 0, cheat: 1 }, {}];
-  expect(counts.map((did) => took(did, LEADER))).toEqual([true, false, false]);
-  expect([{ knock: 1 }, { knock: 0 }].map((did) => took(did, OUTSIDER))).toEqual([true, false]);
+  expect(counts.map((did) => took(did, LEADER_ATTACK))).toEqual([true, false, false]);
+  expect([{ knock: 1 }, { knock: 0 }].map((did) => took(did, OUTSIDER_ATTACK))).toEqual([
+    true,
+    false,
+  ]);
 });

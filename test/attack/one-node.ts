@@ -2,20 +2,24 @@
 import { assert } from '../../src/base/assert.ts';
 import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { RunningNode } from '../../src/server/node.ts';
 import { planCluster } from '../../src/storage/cluster-files.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
-import { claimOf, clientIdOf, penOf } from '../../scripts/attack/rogue/handshake.ts';
-import type { Claim } from '../../scripts/attack/rogue/handshake.ts';
+import {
+  claimIdentity,
+  clientIdOf,
+  signFunctionFor,
+} from '../../scripts/attack/rogue/handshake.ts';
+import type { ClaimedIdentity } from '../../scripts/attack/rogue/handshake.ts';
 
 /** Only `beta` runs. */
 const NAMES = ['alpha', 'beta', 'gamma', 'delta'] as NodeId[];
 export const BETA = 'beta' as NodeId;
 
-export class OneNode implements AsyncDisposable {
+export class SingleRunningNode implements AsyncDisposable {
   readonly genesis: Genesis;
   /** Secret keys of all nodes, and of `client`. */
   readonly keys: ReadonlyMap<string, Uint8Array>;
@@ -27,8 +31,8 @@ export class OneNode implements AsyncDisposable {
     this.#node = node;
   }
 
-  static async start(): Promise<OneNode> {
-    const ports = await freePorts('127.0.0.1', NAMES.length);
+  static async start(): Promise<SingleRunningNode> {
+    const ports = await findFreePorts('127.0.0.1', NAMES.length);
     const voters = NAMES.map((id, at) => ({ id, address: `127.0.0.1:${ports[at]}` }));
     const clients = [{ name: 'client', role: 'writer' }] as const;
     const plan = { name: 'harbour', voters, clients, parameters: DEFAULT_PARAMETERS };
@@ -40,7 +44,11 @@ export class OneNode implements AsyncDisposable {
     for (const { member, secretKey } of made) keys.set(member.name, secretKey);
     const secretKey = keys.get(BETA) as Uint8Array;
     const store = { genesis: formatGenesis(genesis.document), secretKey };
-    return new OneNode(genesis, keys, await startNode({ store }, { log: () => undefined }));
+    return new SingleRunningNode(
+      genesis,
+      keys,
+      await startNode({ store }, { log: () => undefined }),
+    );
   }
 
   get address(): string {
@@ -52,11 +60,16 @@ export class OneNode implements AsyncDisposable {
   }
 
   /** The claim of a node or of `client` under its own key, with the false details in `differing`. */
-  claim(name: string, differing: Partial<Claim> = {}): Claim {
+  claim(name: string, differing: Partial<ClaimedIdentity> = {}): ClaimedIdentity {
     const key = this.keys.get(name) as Uint8Array;
     const isClient = name === 'client';
     const id = isClient ? clientIdOf(key) : name;
-    const claim = claimOf(this.genesis, isClient ? 'client' : 'peer', id, penOf(key));
+    const claim = claimIdentity(
+      this.genesis,
+      isClient ? 'client' : 'peer',
+      id,
+      signFunctionFor(key),
+    );
     return { ...claim, ...differing };
   }
 

@@ -1,12 +1,22 @@
 import { describe, expect, test } from 'vitest';
 import { throughputChart } from '../../scripts/attack/report/curve.ts';
 import { htmlReport } from '../../scripts/attack/report/page.ts';
-import { aReport, aResult } from './reports.ts';
-import { aRound, audited, FOLLOWER, LEADER, load, OUTSIDER } from './rounds.ts';
+import { makeLabReport, makeAttackResult } from './reports.ts';
+import {
+  makeRound,
+  makeAudit,
+  FOLLOWER_ATTACK,
+  LEADER_ATTACK,
+  load,
+  OUTSIDER_ATTACK,
+} from './rounds.ts';
 
 const raft = { options: { protocol: 'raft' } } as const;
-const lost = aRound({ audits: [audited({ lost: 3, examples: ['lost load1 5'] })] });
-const tangaroa = aReport([aResult(LEADER, [aRound(), aRound()]), aResult(OUTSIDER, [aRound()])]);
+const lost = makeRound({ audits: [makeAudit({ lost: 3, examples: ['lost load1 5'] })] });
+const tangaroa = makeLabReport([
+  makeAttackResult(LEADER_ATTACK, [makeRound(), makeRound()]),
+  makeAttackResult(OUTSIDER_ATTACK, [makeRound()]),
+]);
 
 /** Counts the elements, and throws unless they are opened and closed in order. */
 function wellFormed(html: string): number {
@@ -37,10 +47,10 @@ test('a page is well-formed and self-contained, and has no script', () => {
 });
 
 test('the page describes each attack, its outcome, and how to reproduce it', () => {
-  const page = htmlReport([aReport([aResult(LEADER, [lost])])]);
+  const page = htmlReport([makeLabReport([makeAttackResult(LEADER_ATTACK, [lost])])]);
   for (const text of [
-    LEADER.tries,
-    LEADER.holds,
+    LEADER_ATTACK.tries,
+    LEADER_ATTACK.holds,
     'an acknowledged write is missing at node2 (3 in all: lost load1 5)',
     'node1 was convicted by its own signatures: 3 of 3 honest nodes hold the proof.',
     'Data was damaged: 3 acknowledged writes lost',
@@ -51,8 +61,11 @@ test('the page describes each attack, its outcome, and how to reproduce it', () 
 });
 
 test('two protocols are shown side by side, with each attack once', () => {
-  const other = aReport(
-    [aResult(LEADER, [lost], raft), aResult(FOLLOWER, [lost], raft)],
+  const other = makeLabReport(
+    [
+      makeAttackResult(LEADER_ATTACK, [lost], raft),
+      makeAttackResult(FOLLOWER_ATTACK, [lost], raft),
+    ],
     raft.options,
   );
   const page = htmlReport([tangaroa, other]);
@@ -66,16 +79,19 @@ test('two protocols are shown side by side, with each attack once', () => {
 
 test('the page escapes every text of a report file', () => {
   const evil = '"><script>alert(1)</script><img src=x>';
-  const round = aRound({
+  const round = makeRound({
     rogue: { did: { [evil]: 1 }, broke: [evil], said: [evil] },
     rogueIds: [evil],
-    audits: [audited({ lost: 1, examples: [evil] })],
+    audits: [makeAudit({ lost: 1, examples: [evil] })],
     fallen: [evil],
   });
-  const attack = { ...LEADER, name: evil, tries: evil, holds: evil };
-  const report = aReport([aResult(attack, [round], { failures: [{ seed: 1, message: evil }] })], {
-    name: evil,
-  });
+  const attack = { ...LEADER_ATTACK, name: evil, tries: evil, holds: evil };
+  const report = makeLabReport(
+    [makeAttackResult(attack, [round], { failures: [{ seed: 1, message: evil }] })],
+    {
+      name: evil,
+    },
+  );
   const page = htmlReport([{ ...report, notes: [evil] }]);
   wellFormed(page);
   expect(page).not.toMatch(/<script|<img/iu);
@@ -83,34 +99,37 @@ test('the page escapes every text of a report file', () => {
 });
 
 describe('curves', () => {
-  const chart = (...rounds: ReturnType<typeof aRound>[]): string | null =>
-    throughputChart('liar', [{ protocol: 'tangaroa', result: aResult(LEADER, rounds) }]);
+  const chart = (...rounds: ReturnType<typeof makeRound>[]): string | null =>
+    throughputChart('liar', [
+      { protocol: 'tangaroa', result: makeAttackResult(LEADER_ATTACK, rounds) },
+    ]);
 
   test('phases are marked', () => {
-    const svg = chart(aRound())!;
+    const svg = chart(makeRound())!;
     for (const name of ['before', 'attacked', 'after']) expect(svg).toContain(`>${name}</text>`);
     expect(svg.match(/class="span"/gu)).toHaveLength(1);
   });
 
   test('a client that an attack targets has its own curve', () => {
-    expect(chart(aRound())).not.toContain('singled-out');
+    expect(chart(makeRound())).not.toContain('singled-out');
     const censored = load({}, { during: { perSecond: 6 } });
-    expect(chart(aRound({ load: censored }))).toContain('the singled-out client');
+    expect(chart(makeRound({ load: censored }))).toContain('the singled-out client');
     const all = load({ during: { perSecond: 100 } }, { during: { perSecond: 6 } });
-    expect(chart(aRound({ load: all }))).not.toContain('singled-out');
+    expect(chart(makeRound({ load: all }))).not.toContain('singled-out');
   });
 
   test('the page of a report without rounds or results is well-formed', () => {
-    const failed = aReport([
-      aResult(LEADER, [], { failures: [{ seed: 42, message: 'no quorum' }] }),
+    const failed = makeLabReport([
+      makeAttackResult(LEADER_ATTACK, [], { failures: [{ seed: 42, message: 'no quorum' }] }),
     ]);
     wellFormed(htmlReport([failed]));
-    wellFormed(htmlReport([aReport([])]));
+    wellFormed(htmlReport([makeLabReport([])]));
   });
 });
 
 test('a renamed attack is shown once beside a report that has its earlier name', () => {
-  const named = (name: string) => aReport([aResult({ ...OUTSIDER, name }, [aRound()])]);
+  const named = (name: string) =>
+    makeLabReport([makeAttackResult({ ...OUTSIDER_ATTACK, name }, [makeRound()])]);
   const page = htmlReport([named('expensive-requests'), named('dear-requests')]);
   expect(page.match(/class="attack"/gu)).toHaveLength(1);
   expect(page.match(/class="outcome"/gu)).toHaveLength(2);

@@ -1,26 +1,34 @@
 /** Makes reports from rounds. */
 import type { LabAttack } from '../../scripts/attack/attack.ts';
-import { DEFAULTS } from '../../scripts/attack/arguments.ts';
-import type { Round } from '../../scripts/attack/lab/round.ts';
-import { resultOf } from '../../scripts/attack/lab/verdict.ts';
-import type { Failure, Report, Result, RunOptions } from '../../scripts/attack/result.ts';
+import { DEFAULT_ROUND_OPTIONS } from '../../scripts/attack/arguments.ts';
+import type { RoundMeasurements } from '../../scripts/attack/lab/round.ts';
+import { summarizeAttack } from '../../scripts/attack/lab/verdict.ts';
+import type {
+  RoundFailure,
+  LabReport,
+  AttackResult,
+  LabRunOptions,
+} from '../../scripts/attack/result.ts';
 
-export const OPTIONS: RunOptions = { ...DEFAULTS, name: 'all', seed: 42 };
+export const LAB_RUN_OPTIONS: LabRunOptions = { ...DEFAULT_ROUND_OPTIONS, name: 'all', seed: 42 };
 
-export interface Told {
-  readonly options?: Partial<RunOptions>;
-  readonly failures?: readonly Failure[];
+export interface ResultOverrides {
+  readonly options?: Partial<LabRunOptions>;
+  readonly failures?: readonly RoundFailure[];
 }
 
-export function aResult(
+export function makeAttackResult(
   attack: LabAttack,
-  rounds: readonly Round[],
-  { options = {}, failures = [] }: Told = {},
-): Result {
-  return resultOf({ ...OPTIONS, ...options, attack, rounds, failures });
+  rounds: readonly RoundMeasurements[],
+  { options = {}, failures = [] }: ResultOverrides = {},
+): AttackResult {
+  return summarizeAttack({ ...LAB_RUN_OPTIONS, ...options, attack, rounds, failures });
 }
 
-export function aReport(results: readonly Result[], options: Partial<RunOptions> = {}): Report {
+export function makeLabReport(
+  results: readonly AttackResult[],
+  options: Partial<LabRunOptions> = {},
+): LabReport {
   return {
     machine: {
       cpu: 'Some Processor',
@@ -34,7 +42,7 @@ export function aReport(results: readonly Result[], options: Partial<RunOptions>
     },
     loadAtEnd: 1.5,
     ended: '2026-01-02T03:14:05.678Z',
-    options: { ...OPTIONS, ...options },
+    options: { ...LAB_RUN_OPTIONS, ...options },
     notes: [],
     results,
   };

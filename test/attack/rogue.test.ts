@@ -3,38 +3,45 @@
  * unauthenticated peer.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Outside, OutsiderAttack } from '../../scripts/attack/attack.ts';
-import { LEAKY_FOLLOWER } from '../../scripts/attack/attacks/leaky-follower.ts';
-import { takePlace } from '../../scripts/attack/rogue/door.ts';
-import { freshKey, introduce, isHandshake, penOf } from '../../scripts/attack/rogue/handshake.ts';
-import type { Claim } from '../../scripts/attack/rogue/handshake.ts';
+import type { OutsiderContext, OutsiderAttack } from '../../scripts/attack/attack.ts';
+import { LEAKY_FOLLOWER_ATTACKS } from '../../scripts/attack/attacks/leaky-follower.ts';
+import { impersonateMember } from '../../scripts/attack/rogue/impostor-listener.ts';
+import {
+  generateKeyPair,
+  handshakeAs,
+  isHandshake,
+  signFunctionFor,
+} from '../../scripts/attack/rogue/handshake.ts';
+import type { ClaimedIdentity } from '../../scripts/attack/rogue/handshake.ts';
 import { RawLink } from '../../scripts/attack/rogue/link.ts';
-import { paced } from '../../scripts/attack/rogue/pace.ts';
-import { intrude } from '../../scripts/attack/rogue/stranger.ts';
-import { Tap } from '../../scripts/attack/rogue/tap.ts';
-import type { TapDeps } from '../../scripts/attack/rogue/tap.ts';
-import { Tape } from '../../scripts/attack/rogue/tape.ts';
-import { Notes } from '../../scripts/attack/rogue/witness.ts';
+import { runAtRate } from '../../scripts/attack/rogue/pace.ts';
+import { attemptIntrusion } from '../../scripts/attack/rogue/unauthenticated.ts';
+import { InterceptingProxy } from '../../scripts/attack/rogue/intercepting-proxy.ts';
+import type { InterceptingProxyDeps } from '../../scripts/attack/rogue/intercepting-proxy.ts';
+import { FrameRecorder } from '../../scripts/attack/rogue/frame-recorder.ts';
+import { AttackRecorder } from '../../scripts/attack/rogue/recorder.ts';
 import { Random } from '../../src/base/random.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { BETA, OneNode } from './one-node.ts';
+import { BETA, SingleRunningNode } from './one-node.ts';
 
-let node: OneNode;
-let notes: Notes;
+let node: SingleRunningNode;
+let notes: AttackRecorder;
 beforeEach(async () => {
-  notes = new Notes();
-  node = await OneNode.start();
+  notes = new AttackRecorder();
+  node = await SingleRunningNode.start();
 });
 afterEach(async () => {
   await node[Symbol.asyncDispose]();
 });
 
 describe('an unauthorized peer', () => {
-  const knock = (claim: Claim, address = node.address) =>
-    intrude(notes, { node: BETA, address }, 'a stranger', (link) => introduce(link, claim));
+  const knock = (claim: ClaimedIdentity, address = node.address) =>
+    attemptIntrusion(notes, { node: BETA, address }, 'a stranger', (link) =>
+      handshakeAs(link, claim),
+    );
 
   test('is counted by the reason of the refusal, and violates no guarantee', async () => {
-    await knock(node.claim('alpha', { pen: penOf(freshKey().secretKey) }));
+    await knock(node.claim('alpha', { pen: signFunctionFor(generateKeyPair().secretKey) }));
     await knock(node.claim('alpha', { id: 'nobody' }));
     await knock(node.claim('alpha'), node.addressOf('delta'));
     expect(notes.report.did).toEqual({
@@ -48,8 +55,8 @@ describe('an unauthorized peer', () => {
   test('violates a guarantee if the node admits it, or sends it data', async () => {
     await knock(node.claim('alpha'));
     expect(notes.report.broke[0]).toBe('beta let in a stranger');
-    await intrude(notes, { node: BETA, address: node.address }, 'a spy', async (link) => {
-      await introduce(link, node.claim('alpha'));
+    await attemptIntrusion(notes, { node: BETA, address: node.address }, 'a spy', async (link) => {
+      await handshakeAs(link, node.claim('alpha'));
       return { type: 'leaked', frame: (await link.next(10_000)) ?? new Uint8Array() };
     });
     expect(notes.report.broke.join()).toMatch(/beta sent data \(kind \d+\) to a spy/u);
@@ -60,7 +67,7 @@ describe('an unauthorized peer', () => {
 const captured = ['gamma', 'delta'] as NodeId[];
 
 /** Ends the attack after a few dozen actions. */
-function outside(): Outside {
+function outside(): OutsiderContext {
   const over = new AbortController();
   let deeds = 0;
   return {
@@ -68,7 +75,7 @@ function outside(): Outside {
     protocol: 'tangaroa',
     addresses: new Map(node.genesis.document.voters.map(({ id, address }) => [id, address])),
     clientKey: node.keys.get('client') as Uint8Array,
-    readerKey: freshKey().secretKey,
+    readerKey: generateKeyPair().secretKey,
     begun: Promise.resolve(),
     memberKeys: new Map(captured.map((id) => [id, node.keys.get(id) as Uint8Array])),
     random: new Random(1),
@@ -83,7 +90,7 @@ function outside(): Outside {
 }
 
 /** The other attacks need further nodes, or impersonate a member. */
-const strangers = LEAKY_FOLLOWER.filter(({ name }) => !/^(?:s[qn]|dump)/u.test(name));
+const strangers = LEAKY_FOLLOWER_ATTACKS.filter(({ name }) => !/^(?:s[qn]|dump)/u.test(name));
 test.each(strangers)(
   '$name: a real node refuses every attempt',
   async ({ act }: OutsiderAttack) => {
@@ -102,7 +109,7 @@ test("a node sends nothing to a server that listens at a peer's address without 
     greeted = id;
     return Promise.resolve('no answer');
   };
-  await takePlace(outside(), greet, async () => {
+  await impersonateMember(outside(), greet, async () => {
     await expect.poll(() => greeted).toBe('beta');
   });
   expect(notes.report).toMatchObject({ broke: [] });
@@ -111,18 +118,18 @@ test("a node sends nothing to a server that listens at a peer's address without 
 
 describe('a man in the middle', () => {
   /** The outcome of a handshake through a tap at the address of `alpha`. */
-  async function through(pass: TapDeps['pass'], name: string): Promise<unknown> {
+  async function through(pass: InterceptingProxyDeps['pass'], name: string): Promise<unknown> {
     const address = node.addressOf('alpha');
-    await using _ = await Tap.open(address, { node: () => node.address, pass });
+    await using _ = await InterceptingProxy.open(address, { node: () => node.address, pass });
     const link = await RawLink.dial(address);
-    const outcome = await introduce(link as RawLink, node.claim(name));
+    const outcome = await handshakeAs(link as RawLink, node.claim(name));
     await link?.close();
     return outcome;
   }
 
   test('forwards every frame, and distinguishes members from clients', async () => {
     const passed: (NodeId | null)[] = [];
-    const pass: TapDeps['pass'] = ({ peer }, _, frame) => {
+    const pass: InterceptingProxyDeps['pass'] = ({ peer }, _, frame) => {
       if (isHandshake(frame)) passed.push(peer);
       return [frame];
     };
@@ -134,7 +141,7 @@ describe('a man in the middle', () => {
 
   test('can change frames: an answer with a flipped bit proves nothing', async () => {
     let count = 0;
-    const pass: TapDeps['pass'] = (_, direction, frame) => {
+    const pass: InterceptingProxyDeps['pass'] = (_, direction, frame) => {
       if (direction === 'back' || ++count < 2) return [frame];
       return [frame.with(frame.length - 1, (frame.at(-1) as number) ^ 1)];
     };
@@ -145,14 +152,14 @@ describe('a man in the middle', () => {
 test('an attack stops acting when it is over', async () => {
   const over = new AbortController();
   let acts = 0;
-  await paced(over.signal, { perSecond: 1_000, atOnce: 1 }, () => {
+  await runAtRate(over.signal, { perSecond: 1_000, atOnce: 1 }, () => {
     if (++acts === 3) over.abort();
   });
   expect(acts).toBe(3);
 });
 
 test('a recording keeps the first and the newest frames of each kind, and samples all kinds equally', () => {
-  const tape = new Tape();
+  const tape = new FrameRecorder();
   const random = new Random(7);
   expect(tape.draw(random)).toBeNull();
   for (let number = 0; number < 200; number++) tape.record(BETA, Uint8Array.of(1, 7, number));

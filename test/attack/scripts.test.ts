@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { compileScript } from '../../scripts/attack/script-file.ts';
-import { NOTHING_FIXED } from '../../src/tools/simulator/plan.ts';
-import { FEATURES } from '../../src/tools/simulator/features.ts';
+import { NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
+import { SIM_FEATURES } from '../../src/tools/simulator/features.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { runScripted } from '../tools/simulator/run-scripted.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa scripts '));
@@ -31,9 +31,9 @@ const SEED = 2;
 
 /** Runs a script in four nodes without other faults. */
 async function simulate(file: string, protocol: ProtocolName = 'tangaroa') {
-  const without = Object.keys(FEATURES);
+  const without = Object.keys(SIM_FEATURES);
   const fixed = {
-    ...NOTHING_FIXED,
+    ...NO_PLAN_OVERRIDES,
     protocol,
     nodes: 4,
     traitors: 1,
@@ -51,7 +51,7 @@ async function simulate(file: string, protocol: ProtocolName = 'tangaroa') {
 describe('a script', () => {
   const [, WITHHOLD = ''] =
     /```js\n(\/\/ withhold[^]*?)```/u.exec(
-      readFileSync(path.join(ROOT, 'docs/attacks.md'), 'utf8'),
+      readFileSync(path.join(REPO_ROOT, 'docs/attacks.md'), 'utf8'),
     ) ?? [];
 
   test('from the manual takes effect, and the follower gets its entries from the other nodes', async () => {
@@ -120,7 +120,7 @@ test('a script can lie about reads, and is outvoted', async () => {
 });
 
 describe('the examples', () => {
-  const example = (name: string): string => path.join(ROOT, 'examples/attacks', `${name}.js`);
+  const example = (name: string): string => path.join(REPO_ROOT, 'examples/attacks', `${name}.js`);
 
   test.for(['leaky-follower', 'disruptive-follower', 'lying-leader'])(
     '%s takes effect, and Tangaroa withstands it',

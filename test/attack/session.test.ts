@@ -1,25 +1,33 @@
 import { describe, expect, test } from 'vitest';
-import type { PlayRequest } from '../../scripts/attack/arguments.ts';
-import { DEFAULTS } from '../../scripts/attack/arguments.ts';
-import type { Round, RoundPlan } from '../../scripts/attack/lab/round.ts';
-import { runSession } from '../../scripts/attack/session.ts';
-import { aRound, FOLLOWER, LEADER } from './rounds.ts';
+import type { RunAttacksCommand } from '../../scripts/attack/arguments.ts';
+import { DEFAULT_ROUND_OPTIONS } from '../../scripts/attack/arguments.ts';
+import type { RoundMeasurements, AttackRoundOptions } from '../../scripts/attack/lab/round.ts';
+import { runAttackSession } from '../../scripts/attack/session.ts';
+import { makeRound, FOLLOWER_ATTACK, LEADER_ATTACK } from './rounds.ts';
 
-function asked(change: Partial<PlayRequest> = {}): PlayRequest {
+function asked(change: Partial<RunAttacksCommand> = {}): RunAttacksCommand {
   const telling = { json: null, html: null, verbose: false, evidence: null };
-  return { type: 'play', name: 'all', scripts: [], seed: 9, ...DEFAULTS, ...telling, ...change };
+  return {
+    type: 'play',
+    name: 'all',
+    scripts: [],
+    seed: 9,
+    ...DEFAULT_ROUND_OPTIONS,
+    ...telling,
+    ...change,
+  };
 }
 
 interface Scene {
-  readonly request?: Partial<PlayRequest>;
+  readonly request?: Partial<RunAttacksCommand>;
   readonly stop?: AbortController;
-  readonly play?: (plan: RoundPlan) => Round;
+  readonly play?: (plan: AttackRoundOptions) => RoundMeasurements;
 }
 
-async function session({ request, stop = new AbortController(), play = () => aRound() }: Scene) {
-  const plans: RoundPlan[] = [];
+async function session({ request, stop = new AbortController(), play = () => makeRound() }: Scene) {
+  const plans: AttackRoundOptions[] = [];
   let said = '';
-  const report = await runSession([LEADER, FOLLOWER], asked(request), {
+  const report = await runAttackSession([LEADER_ATTACK, FOLLOWER_ATTACK], asked(request), {
     play: async (plan) => {
       plans.push(plan);
       return Promise.resolve(play(plan));
@@ -38,7 +46,7 @@ test('a session runs each attack once in every round, with the seed of the round
     ['liar', 10],
     ['nuisance', 10],
   ]);
-  expect(plans[0]).toMatchObject({ nodes: 7, rogues: 2, seconds: DEFAULTS.seconds });
+  expect(plans[0]).toMatchObject({ nodes: 7, rogues: 2, seconds: DEFAULT_ROUND_OPTIONS.seconds });
   expect(report.results.map(({ attack, rounds }) => [attack.name, rounds.length])).toEqual([
     ['liar', 2],
     ['nuisance', 2],
@@ -52,9 +60,9 @@ test('seeds wrap around', async () => {
 });
 
 test('a failed round does not end the others', async () => {
-  const play = ({ attack, seed }: RoundPlan): Round => {
-    if (attack === LEADER && seed === 9) throw new Error('no quorum\nand more');
-    return aRound();
+  const play = ({ attack, seed }: AttackRoundOptions): RoundMeasurements => {
+    if (attack === LEADER_ATTACK && seed === 9) throw new Error('no quorum\nand more');
+    return makeRound();
   };
   const { report, said } = await session({ request: { rounds: 2 }, play });
   expect(report.results[0]).toMatchObject({
@@ -70,8 +78,8 @@ test('a failed round does not end the others', async () => {
 describe('a session reports the finished rounds', () => {
   test('when it is stopped during a round', async () => {
     const stop = new AbortController();
-    const play = ({ attack }: RoundPlan): Round => {
-      if (attack === LEADER) return aRound();
+    const play = ({ attack }: AttackRoundOptions): RoundMeasurements => {
+      if (attack === LEADER_ATTACK) return makeRound();
       stop.abort();
       throw new Error('the process ended');
     };

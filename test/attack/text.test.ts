@@ -1,26 +1,38 @@
 import { expect, test } from 'vitest';
 import { textReport } from '../../scripts/attack/report/text.ts';
-import { evidenceText, limitText } from '../../scripts/attack/report/words.ts';
-import { aReport, aResult } from './reports.ts';
-import { aRound, audited, FOLLOWER, honest, LEADER, load, OUTSIDER, view } from './rounds.ts';
+import {
+  formatEvidenceHolders,
+  describeMissingGuarantees,
+} from '../../scripts/attack/report/words.ts';
+import { makeLabReport, makeAttackResult } from './reports.ts';
+import {
+  makeRound,
+  makeAudit,
+  FOLLOWER_ATTACK,
+  honestViews,
+  LEADER_ATTACK,
+  load,
+  OUTSIDER_ATTACK,
+  view,
+} from './rounds.ts';
 
-const lost = aRound({
+const lost = makeRound({
   seed: 8,
-  audits: [audited({ lost: 2, examples: ['lost load1 5', 'lost load2 9'] })],
+  audits: [makeAudit({ lost: 2, examples: ['lost load1 5', 'lost load2 9'] })],
 });
-const calm = aRound({
+const calm = makeRound({
   rogueIds: [],
-  honest: honest(),
+  honest: honestViews(),
   rogue: { did: { knock: 9 }, broke: [], said: [] },
 });
 
 test('the report has a table of medians, a sentence for each violated guarantee, and how to reproduce it', () => {
-  const slow = aRound({ load: load({ during: { perSecond: 12, p99Ms: null, gapMs: 900.4 } }) });
-  const report = aReport(
+  const slow = makeRound({ load: load({ during: { perSecond: 12, p99Ms: null, gapMs: 900.4 } }) });
+  const report = makeLabReport(
     [
-      aResult(OUTSIDER, [calm, calm]),
-      aResult(LEADER, [slow, lost]),
-      aResult(FOLLOWER, [], { failures: [{ seed: 43, message: 'no quorum' }] }),
+      makeAttackResult(OUTSIDER_ATTACK, [calm, calm]),
+      makeAttackResult(LEADER_ATTACK, [slow, lost]),
+      makeAttackResult(FOLLOWER_ATTACK, [], { failures: [{ seed: 43, message: 'no quorum' }] }),
     ],
     { rounds: 2 },
   );
@@ -55,8 +67,10 @@ again: npm run attack -- all --rounds 2 --seed 42
 });
 
 test('a failure that only the median shows is reproduced with all rounds', () => {
-  const slow = aRound({ load: load({ during: { perSecond: 100 } }) });
-  const report = aReport([aResult(FOLLOWER, [slow, slow, slow])], { rounds: 3 });
+  const slow = makeRound({ load: load({ during: { perSecond: 100 } }) });
+  const report = makeLabReport([makeAttackResult(FOLLOWER_ATTACK, [slow, slow, slow])], {
+    rounds: 3,
+  });
   expect(textReport(report, false)).toContain(`nuisance: broken
   the attack took 90 % of the throughput, where 25 % are allowed
   again: npm run attack -- nuisance --rounds 3 --seed 42
@@ -64,39 +78,44 @@ test('a failure that only the median shows is reproduced with all rounds', () =>
 });
 
 test('the report of a stopped run counts the finished rounds', () => {
-  const first = (results: Parameters<typeof aReport>[0]): string => {
-    const text = textReport(aReport(results, { rounds: 3 }), false);
+  const first = (results: Parameters<typeof makeLabReport>[0]): string => {
+    const text = textReport(makeLabReport(results, { rounds: 3 }), false);
     expect(text.includes('3 rounds or more, because fewer show mostly noise')).toBe(
       results.length > 0,
     );
     return text.split('\n')[0] as string;
   };
-  expect(first([aResult(OUTSIDER, [calm])])).toBe(
+  expect(first([makeAttackResult(OUTSIDER_ATTACK, [calm])])).toBe(
     'Tangaroa, 4 nodes; one round, attacked for 20 s',
   );
-  expect(first([aResult(OUTSIDER, [calm, calm, calm]), aResult(LEADER, [lost, lost])])).toBe(
-    'Tangaroa, 4 nodes; medians of 2 to 3 rounds, attacked for 20 s each',
-  );
+  expect(
+    first([
+      makeAttackResult(OUTSIDER_ATTACK, [calm, calm, calm]),
+      makeAttackResult(LEADER_ATTACK, [lost, lost]),
+    ]),
+  ).toBe('Tangaroa, 4 nodes; medians of 2 to 3 rounds, attacked for 20 s each');
   expect(first([])).toBe('Tangaroa, 4 nodes; no round was played to its end');
 });
 
 test('the report of a single attack begins with its outcome', () => {
-  const outcome = (result: ReturnType<typeof aResult>): string =>
-    textReport(aReport([result]), false)
+  const outcome = (result: ReturnType<typeof makeAttackResult>): string =>
+    textReport(makeLabReport([result]), false)
       .split('\n\n')[1]
       ?.replaceAll('\n', ' ') ?? '';
-  expect(outcome(aResult(LEADER, [aRound()]))).toBe(
+  expect(outcome(makeAttackResult(LEADER_ATTACK, [makeRound()]))).toBe(
     'No data was lost or changed: 4,000 records were checked. ' +
       'Writes and reads went on: 1,000 a second during the attack, 1,000 before, and no pause was longer than 0.1 s. ' +
       'node1 was convicted by its own signatures: 3 of 3 honest nodes hold the proof.',
   );
   const replaced = [{ node: 'node1', by: 'node5' }];
   const exchanges = { replaced, waiting: [], voters: 4 };
-  expect(outcome(aResult(LEADER, [aRound({ exchanges })]))).toContain(
+  expect(outcome(makeAttackResult(LEADER_ATTACK, [makeRound({ exchanges })]))).toContain(
     'hold the proof. node5 took over its vote automatically.',
   );
   const silent = load({ during: { perSecond: 0 } });
-  expect(outcome(aResult(OUTSIDER, [{ ...calm, load: silent, audits: lost.audits }]))).toBe(
+  expect(
+    outcome(makeAttackResult(OUTSIDER_ATTACK, [{ ...calm, load: silent, audits: lost.audits }])),
+  ).toBe(
     'The attack succeeded: an acknowledged write is missing at node2 (2 in all: lost load1 5, lost load2 9). ' +
       'Data was damaged: 2 acknowledged writes lost, 0 changed, 0 that no client wrote. ' +
       'No write or read was answered during the attack. No node was convicted, as none lied.',
@@ -104,17 +123,21 @@ test('the report of a single attack begins with its outcome', () => {
 });
 
 test('evidence against several nodes', () => {
-  const both = aRound({
+  const both = makeRound({
     rogueIds: ['node1', 'node2'],
-    honest: honest({ culprits: ['node1', 'node2'] }),
+    honest: honestViews({ culprits: ['node1', 'node2'] }),
   });
-  expect(evidenceText(aResult(LEADER, [both], { options: { rogues: 2 } }))).toBe('3/3 node1 node2');
-  const [first, ...others] = honest({ culprits: ['node1'] });
+  expect(
+    formatEvidenceHolders(makeAttackResult(LEADER_ATTACK, [both], { options: { rogues: 2 } })),
+  ).toBe('3/3 node1 node2');
+  const [first, ...others] = honestViews({ culprits: ['node1'] });
   const more = { node: 'node2', view: view({ culprits: ['node1', 'node9'] }) };
   expect(first?.node).toBe(more.node);
-  expect(evidenceText(aResult(LEADER, [aRound({ honest: [more, ...others] })]))).toBe(
-    '3/3 node1, 1/3 node9',
-  );
+  expect(
+    formatEvidenceHolders(
+      makeAttackResult(LEADER_ATTACK, [makeRound({ honest: [more, ...others] })]),
+    ),
+  ).toBe('3/3 node1, 1/3 node9');
 });
 
 test('--verbose adds what the attackers did, and what honest nodes report', () => {
@@ -122,8 +145,8 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
     node: 'node3',
     view: view({ suspicions: [{ voter: 'node4', wanted: 2, reason: 'stalled' }] }),
   };
-  const told = honest({ culprits: ['node1'] });
-  const round = aRound({
+  const told = honestViews({ culprits: ['node1'] });
+  const round = makeRound({
     honest: [told[0]!, node3, { node: 'node4', view: null }],
     rogue: {
       did: { lie: 1_200, cheat: 1 },
@@ -131,7 +154,7 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
       said: ['node1: lies'],
     },
   });
-  const text = textReport(aReport([aResult(LEADER, [round])]), true);
+  const text = textReport(makeLabReport([makeAttackResult(LEADER_ATTACK, [round])]), true);
   expect(text).toContain(`liar, round 1: npm run attack -- liar --seed 7
   in the attacker's hands: node1
   did: lie × 1,200, cheat × 1
@@ -149,20 +172,38 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
 test('if no guarantee applies, the report says so, and names the attacks that succeeded', () => {
   const raft = { options: { protocol: 'raft' } } as const;
   const two = { options: { rogues: 2 } } as const;
-  expect(limitText(aReport([aResult(LEADER, [lost])]))).toBeNull();
   expect(
-    limitText(
-      aReport([aResult(LEADER, [lost], raft), aResult(OUTSIDER, [calm], raft)], raft.options),
+    describeMissingGuarantees(makeLabReport([makeAttackResult(LEADER_ATTACK, [lost])])),
+  ).toBeNull();
+  expect(
+    describeMissingGuarantees(
+      makeLabReport(
+        [
+          makeAttackResult(LEADER_ATTACK, [lost], raft),
+          makeAttackResult(OUTSIDER_ATTACK, [calm], raft),
+        ],
+        raft.options,
+      ),
     ),
   ).toBe(
     'Plain Raft tolerates crashes, and promises nothing when a member lies. It fell to liar. Nothing was seen to break under stranger.',
   );
-  expect(limitText(aReport([aResult(LEADER, [lost], two)], two.options))).toBe(
+  expect(
+    describeMissingGuarantees(
+      makeLabReport([makeAttackResult(LEADER_ATTACK, [lost], two)], two.options),
+    ),
+  ).toBe(
     'The attacker controls 2 members of 4, which is more than f = 1, so nothing is promised. It fell to liar.',
   );
-  expect(limitText(aReport([aResult(FOLLOWER, [aRound()], two)], two.options))).toMatch(
-    /Nothing fell this time, which proves nothing\.$/u,
-  );
+  expect(
+    describeMissingGuarantees(
+      makeLabReport([makeAttackResult(FOLLOWER_ATTACK, [makeRound()], two)], two.options),
+    ),
+  ).toMatch(/Nothing fell this time, which proves nothing\.$/u);
   // An outsider controls no member, however many the options allow.
-  expect(limitText(aReport([aResult(OUTSIDER, [calm], two)], two.options))).toBeNull();
+  expect(
+    describeMissingGuarantees(
+      makeLabReport([makeAttackResult(OUTSIDER_ATTACK, [calm], two)], two.options),
+    ),
+  ).toBeNull();
 });

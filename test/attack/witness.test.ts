@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Notes } from '../../scripts/attack/rogue/witness.ts';
+import { AttackRecorder } from '../../scripts/attack/rogue/recorder.ts';
 
 test('a repeated log line is kept once for each kind, with its count', () => {
-  const notes = new Notes();
+  const notes = new AttackRecorder();
   for (let i = 0; i < 3_000; i++)
     notes.say(`node1: claims ${i} ${i.toString(16).padStart(8, '0')} to node${2 + (i % 3)}`);
   notes.say('node2: claims 7 0a0a0a0a to node3');

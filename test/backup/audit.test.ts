@@ -2,18 +2,18 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openPart } from '../../src/storage/databases.ts';
-import { flush } from '../../src/storage/restore-state.ts';
-import { addresses, Stage } from './stage.ts';
-import { scan } from '../../src/storage/log-database.ts';
+import { openNodeDatabase } from '../../src/storage/databases.ts';
+import { flushMemtable } from '../../src/storage/restore-state.ts';
+import { freeAddressFlags, BackupFixture } from './backup-fixture.ts';
+import { scanLogRange } from '../../src/storage/log-database.ts';
 import { ALL_KEYS, put } from '../storage/records.ts';
 
-let stage: Stage;
+let stage: BackupFixture;
 const node = (): string => stage.path('old/node1');
 const backup = (): string => stage.path('kv');
 
 beforeAll(async () => {
-  stage = await Stage.make(1);
+  stage = await BackupFixture.make(1);
   await stage.start('old', ['node1']);
   await stage.do('put', 'greeting', 'kia ora');
   await stage.checkpoint(backup(), () => stage.do('put', 'greeting', 'hello'));
@@ -85,11 +85,11 @@ test('a state that does not follow from the log', async () => {
   await stage.do('put', 'greeting', 'haere ra');
   await stage.stop('old', ['node1']);
   cpSync(node(), copy, { recursive: true });
-  const { database } = await openPart(copy, 'state');
-  for await (const [key, value] of scan(database, ALL_KEYS))
+  const { database } = await openNodeDatabase(copy, 'state');
+  for await (const [key, value] of scanLogRange(database, ALL_KEYS))
     if (Buffer.from(value).includes('haere ra')) await put(database, key, value.toReversed());
   // Flushes the journal of the state into its tables, because a node reads no journal when it starts.
-  await flush(database);
+  await flushMemtable(database);
   await database.close();
   expect(await stage.fail(3, 'audit', copy)).toContain(
     'state: differs from the state that the log makes',
@@ -98,7 +98,7 @@ test('a state that does not follow from the log', async () => {
 });
 
 test('an audit refuses running nodes, those of another cluster, and plain Raft, with the reason', async () => {
-  const flags = ['--protocol', 'raft', ...(await addresses(1))];
+  const flags = ['--protocol', 'raft', ...(await freeAddressFlags(1))];
   await stage.do('init', stage.path('raft'), ...flags);
   await stage.start('raft', ['node1']);
   await stage.fail(8, 'audit', stage.path('raft/node1'));
@@ -107,7 +107,7 @@ test('an audit refuses running nodes, those of another cluster, and plain Raft, 
   expect(answer).toMatch(/plain Raft.*tangaroa export/u);
   const copy = stage.path('copy');
   cpSync(node(), copy, { recursive: true });
-  await stage.do('init', stage.path('other'), ...(await addresses(1)));
+  await stage.do('init', stage.path('other'), ...(await freeAddressFlags(1)));
   cpSync(stage.path('other/genesis.json'), path.join(copy, 'genesis.json'));
   expect(await stage.fail(9, 'audit', copy)).toContain('another cluster');
 });

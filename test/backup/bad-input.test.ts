@@ -14,16 +14,16 @@ import { openBackup } from '../../src/backup/backup-directory.ts';
 import { takeBackup } from '../../src/backup/take-backup.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import { readGenesis } from '../../src/storage/data-directory.ts';
-import { namingOf } from '../../src/wire/protocol.ts';
-import { decodeBaseRecord, encodeBaseRecord } from '../../src/wire/record.ts';
+import { entryHasherOf } from '../../src/wire/protocol.ts';
+import { decodeCompactionRecord, encodeCompactionRecord } from '../../src/wire/record.ts';
 import { run } from '../cli/fake-world.ts';
-import { Stage } from './stage.ts';
+import { BackupFixture } from './backup-fixture.ts';
 
-let stage: Stage;
+let stage: BackupFixture;
 const kv = (...names: readonly string[]): string => stage.path('kv', ...names);
 
 beforeAll(async () => {
-  stage = await Stage.make();
+  stage = await BackupFixture.make();
   await stage.start('old');
   await stage.do('put', 'fruit/apple', 'ripe');
   await stage.do('increment', 'visits');
@@ -75,14 +75,14 @@ test('a missing part, and a damaged list of signatures', async () => {
 test('B2: f voters prove nothing, f+1 do', async () => {
   const genesis = await readGenesis(kv('genesis.json'));
   const { clusterId } = genesis;
-  const context = { clusterId, digest, naming: namingOf('tangaroa', digest) };
-  const record = decodeBaseRecord(readFileSync(kv('backup')), context);
+  const context = { clusterId, digest, naming: entryHasherOf('tangaroa', digest) };
+  const record = decodeCompactionRecord(readFileSync(kv('backup')), context);
   if (!record.ok) throw new Error(record.reason);
   const { header, checkpoints } = record.value;
   const keep = (count: number): void =>
     writeFileSync(
       kv('backup'),
-      encodeBaseRecord({ header, checkpoints: checkpoints.slice(0, count) }, digest),
+      encodeCompactionRecord({ header, checkpoints: checkpoints.slice(0, count) }, digest),
     );
   keep(2);
   expect((await openBackup(kv())).manifest.header.index).toBe(header.index);

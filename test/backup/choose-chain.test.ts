@@ -1,11 +1,11 @@
 /** B4: tests which chain a restore chooses from the remaining logs. */
 import { expect, test } from 'vitest';
 import { chooseChain } from '../../src/backup/choose-chain.ts';
-import type { Choice } from '../../src/backup/choose-chain.ts';
-import { lostVoters } from '../../src/backup/recovery.ts';
-import { readStoppedLog } from '../../src/backup/stopped-log.ts';
-import type { LogCopy, StoppedLog } from '../../src/backup/stopped-log.ts';
-import { baseOf } from '../../src/consensus/model/certificate.ts';
+import type { ChosenChain } from '../../src/backup/choose-chain.ts';
+import { findMissingVoters } from '../../src/backup/recovery.ts';
+import { readOfflineLog } from '../../src/backup/offline-log.ts';
+import type { LogCopy, OfflineLog } from '../../src/backup/offline-log.ts';
+import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
@@ -14,25 +14,33 @@ import {
   bundleOf,
   certificateOf,
   entryOn,
-  item,
+  itemAt,
   termEntryOn,
   testSecretKey,
 } from '../fixtures-crypto.ts';
 import { acceptedRecord, termRecord } from '../storage/fixtures.ts';
-import { CHAIN, cluster, committed, judge, logOf, other, prepared } from './stopped-logs.ts';
+import {
+  CHAIN,
+  cluster,
+  committedRecord,
+  verificationContext,
+  stoppedLogOf,
+  conflictingEntry,
+  preparedRecord,
+} from './stopped-logs.ts';
 
-async function choose(...copies: readonly LogCopy[]): Promise<Choice> {
-  const logs: StoppedLog[] = [];
-  for (const copy of copies) logs.push(await readStoppedLog(copy, copies, judge));
-  return chooseChain(logs, judge);
+async function choose(...copies: readonly LogCopy[]): Promise<ChosenChain> {
+  const logs: OfflineLog[] = [];
+  for (const copy of copies) logs.push(await readOfflineLog(copy, copies, verificationContext));
+  return chooseChain(logs, verificationContext);
 }
 
 test('the longest of equal chains wins, with everything that is certified on it', async () => {
   const choice = await choose(
-    await logOf(2, CHAIN.slice(0, 4), committed(CHAIN.slice(2, 3))),
-    await logOf(3, CHAIN),
+    await stoppedLogOf(2, CHAIN.slice(0, 4), committedRecord(CHAIN.slice(2, 3))),
+    await stoppedLogOf(3, CHAIN),
   );
-  expect(choice).toMatchObject({ last: { hash: item(CHAIN, -1).hash }, certified: 4 });
+  expect(choice).toMatchObject({ last: { hash: itemAt(CHAIN, -1).hash }, certified: 4 });
   expect(choice.others.map(({ last }) => last.header.index)).toEqual([5]);
 });
 
@@ -40,7 +48,7 @@ test('lost nodes can continue the old cluster if they are a quorum of the last c
   const same = ['n1', 'n2', 'n3', 'n4'];
   const lost = (next: readonly string[], ...given: readonly string[]) => {
     const possible = [same, next].map((voters) => ({ voters: voters as readonly NodeId[] }));
-    return lostVoters(possible, given as readonly NodeId[]);
+    return findMissingVoters(possible, given as readonly NodeId[]);
   };
   expect(lost(same, 'n1', 'n2')).toEqual({ missing: ['n3', 'n4'], isQuorumMissing: false });
   expect(lost(same, 'n1').isQuorumMissing).toBe(true);
@@ -51,55 +59,55 @@ test('lost nodes can continue the old cluster if they are a quorum of the last c
 
 test('a later term wins over a longer chain', async () => {
   const certificate = certificateOf(cluster, 'prepare', CHAIN.slice(1, 2));
-  const base = baseOf(certificate);
-  const opening = termEntryOn(cluster, item(CHAIN, 1), 2, base);
+  const base = electionBaseOf(certificate);
+  const opening = termEntryOn(cluster, itemAt(CHAIN, 1), 2, base);
   const choice = await choose(
-    await logOf(2, CHAIN),
-    await logOf(3, [...CHAIN.slice(0, 2), opening]),
+    await stoppedLogOf(2, CHAIN),
+    await stoppedLogOf(3, [...CHAIN.slice(0, 2), opening]),
   );
   expect(choice.last.hash).toBe(opening.hash);
 });
 
 test('within a term, the chain with the highest certificate wins over a longer one', async () => {
-  const own = other(5);
+  const own = conflictingEntry(5);
   const choice = await choose(
-    await logOf(2, CHAIN),
-    await logOf(3, [...CHAIN.slice(0, 3), own], prepared([own])),
+    await stoppedLogOf(2, CHAIN),
+    await stoppedLogOf(3, [...CHAIN.slice(0, 3), own], preparedRecord([own])),
   );
   expect(choice.last.hash).toBe(own.hash);
 });
 
 test('entries without the signatures of clients or of a quorum are left out', async () => {
-  const forged = other(8, testSecretKey(77));
-  const last = item(CHAIN, -1);
+  const forged = conflictingEntry(8, testSecretKey(77));
+  const last = itemAt(CHAIN, -1);
   const bundle = bundleOf(cluster, 9, cluster.keyring.genesis, cluster.nodes.slice(0, 1));
   const usurped = entryOn(last, { kind: 'term', bundle }, { term: 9 });
   for (const end of [forged, usurped]) {
     const choice = await choose(
-      await logOf(2, CHAIN.slice(0, 4)),
-      await logOf(3, [...CHAIN, end], termRecord(9)),
+      await stoppedLogOf(2, CHAIN.slice(0, 4)),
+      await stoppedLogOf(3, [...CHAIN, end], termRecord(9)),
     );
     expect(choice.last.hash).toBe(last.hash);
   }
 });
 
 test('two chains with signatures of quorums prove that too many nodes were faulty', async () => {
-  const own = other(5);
+  const own = conflictingEntry(5);
   const certificate = certificateOf(cluster, 'prepare', [own]);
-  const base = baseOf(certificate);
+  const base = electionBaseOf(certificate);
   const opening = termEntryOn(cluster, own, 2, base);
   const choice = choose(
-    await logOf(2, CHAIN, committed(CHAIN.slice(3))),
-    await logOf(3, [...CHAIN.slice(0, 3), own, opening]),
+    await stoppedLogOf(2, CHAIN, committedRecord(CHAIN.slice(3))),
+    await stoppedLogOf(3, [...CHAIN.slice(0, 3), own, opening]),
   );
   await expect(choice).rejects.toMatchObject({ code: 'forked' });
   const message = await choice.catch(String);
-  for (const { hash } of [item(CHAIN, 3), opening]) expect(message).toContain(hash);
+  for (const { hash } of [itemAt(CHAIN, 3), opening]) expect(message).toContain(hash);
 });
 
 /** The log of a node that installed a snapshot from its peers. The snapshot ends with `named` as entry 4. */
-async function cutLog(named: Entry): Promise<StoppedLog> {
-  const { header } = item(CHAIN, 2);
+async function cutLog(named: Entry): Promise<OfflineLog> {
+  const { header } = itemAt(CHAIN, 2);
   const checkpoints = cluster.nodes.slice(0, 2).map((node) =>
     cluster.signer(node).sign({
       kind: 'checkpoint',
@@ -109,31 +117,34 @@ async function cutLog(named: Entry): Promise<StoppedLog> {
       keepsFrom: 5 as LogIndex,
     }),
   );
-  const copy = await logOf(2, CHAIN, { type: 'base', record: { header, checkpoints } });
-  const log = await readStoppedLog(copy, null, judge);
+  const copy = await stoppedLogOf(2, CHAIN, { type: 'base', record: { header, checkpoints } });
+  const log = await readOfflineLog(copy, null, verificationContext);
   // In a longer log, the known headers do not reach back to its beginning.
   return { ...log, recovered: { ...log.recovered, recent: log.recovered.recent.slice(-1) } };
 }
 
 test('K4: the chosen chain contains the entry above which a log begins, however long the log is', async () => {
-  const choice = await chooseChain([await cutLog(item(CHAIN, 2))], judge);
-  expect(choice.last.hash).toBe(item(CHAIN, -1).hash);
-  await expect(cutLog(other(4))).rejects.toMatchObject({ code: 'not-proven', path: 'node2' });
+  const choice = await chooseChain([await cutLog(itemAt(CHAIN, 2))], verificationContext);
+  expect(choice.last.hash).toBe(itemAt(CHAIN, -1).hash);
+  await expect(cutLog(conflictingEntry(4))).rejects.toMatchObject({
+    code: 'not-proven',
+    path: 'node2',
+  });
 });
 
 /** The log of a node that promised to hold the whole chain, and lost an entry. */
 async function damaged(): Promise<LogCopy> {
-  const copy = await logOf(3, CHAIN, termRecord(1), acceptedRecord(item(CHAIN, -1)));
+  const copy = await stoppedLogOf(3, CHAIN, termRecord(1), acceptedRecord(itemAt(CHAIN, -1)));
   const batch = copy.database.batch();
-  batch.del(entryKey(positionOf(item(CHAIN, 2))));
+  batch.del(entryKey(positionOf(itemAt(CHAIN, 2))));
   await batch.write({ sync: false });
   return copy;
 }
 
 test('D6: an entry that one log has lost comes from another log, or the chain ends below it', async () => {
-  const mended = await choose(await logOf(2, CHAIN.slice(0, 4)), await damaged());
-  expect(mended.last.hash).toBe(item(CHAIN, -1).hash);
+  const mended = await choose(await stoppedLogOf(2, CHAIN.slice(0, 4)), await damaged());
+  expect(mended.last.hash).toBe(itemAt(CHAIN, -1).hash);
   const { last, log } = await choose(await damaged());
-  expect(last.hash).toBe(item(CHAIN, 1).hash);
+  expect(last.hash).toBe(itemAt(CHAIN, 1).hash);
   expect(log.notes).toEqual(['entry 4, which it held, is lost, and no given directory has it']);
 });

@@ -12,26 +12,34 @@ import {
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { auditLog } from '../../src/backup/audit-log.ts';
 import { chooseChain } from '../../src/backup/choose-chain.ts';
-import { readStoppedLog } from '../../src/backup/stopped-log.ts';
-import type { LogCopy } from '../../src/backup/stopped-log.ts';
+import { readOfflineLog } from '../../src/backup/offline-log.ts';
+import type { LogCopy } from '../../src/backup/offline-log.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { restore } from '../../src/server/index.ts';
 import { readGenesis } from '../../src/storage/data-directory.ts';
-import { readEpochs, writeEpochs } from '../../src/storage/epochs-file.ts';
+import { readEpochsFile, writeEpochsFile } from '../../src/storage/epochs-file.ts';
 import { run } from '../cli/fake-world.ts';
-import { unsignedAfter } from '../epochs.ts';
-import { batchOf, certificateOf, entryOn, item, requestOf } from '../fixtures-crypto.ts';
-import { COUNTER, Stage } from './stage.ts';
-import { CHAIN, cluster, committed, judge, logOf, other, prepared } from './stopped-logs.ts';
+import { forgeNextEpoch } from '../epochs.ts';
+import { batchOf, certificateOf, entryOn, itemAt, requestOf } from '../fixtures-crypto.ts';
+import { COUNTER_MACHINE, BackupFixture } from './backup-fixture.ts';
+import {
+  CHAIN,
+  cluster,
+  committedRecord,
+  verificationContext,
+  stoppedLogOf,
+  conflictingEntry,
+  preparedRecord,
+} from './stopped-logs.ts';
 
 describe('a directory', () => {
-  let stage: Stage;
+  let stage: BackupFixture;
   const at = (...names: readonly string[]): string => stage.path(...names);
   const restoring = (source: string) => ['restore', at(source), '--to', at('new')];
 
   beforeAll(async () => {
-    stage = await Stage.make(1);
+    stage = await BackupFixture.make(1);
     await stage.start('old', ['node1']);
     await stage.do('put', 'iban', 'true');
     await stage.do('client', 'add', 'shop');
@@ -99,8 +107,8 @@ describe('a directory', () => {
   );
 
   test('G5: is refused if an epoch was appended that nobody signed', async () => {
-    const proofs = await readEpochs(at('kv'), await readGenesis(at('kv/genesis.json')));
-    await writeEpochs(at('kv'), [...proofs, unsignedAfter(item(proofs, -1))]);
+    const proofs = await readEpochsFile(at('kv'), await readGenesis(at('kv/genesis.json')));
+    await writeEpochsFile(at('kv'), [...proofs, forgeNextEpoch(itemAt(proofs, -1))]);
     for (const command of [restoring('kv'), ['audit', at('kv')], ['get', 'iban', '-c', at('kv')]])
       expect((await stage.run(...command)).err).toContain('the proof of epoch 2 does not hold');
   });
@@ -119,26 +127,31 @@ describe('a directory', () => {
         for (const part of ['\u001b', '\nnothing', 'mallory'])
           expect(out + err).not.toContain(part);
       }
-    const options = { to: at('new'), cluster: at('old'), machine: COUNTER };
+    const options = { to: at('new'), cluster: at('old'), machine: COUNTER_MACHINE };
     await expect(restore([at('kv')], options)).rejects.toThrow('this program has "counter-1"');
   });
 });
 
 describe('a log', () => {
-  const read = (copy: LogCopy) => readStoppedLog(copy, [copy], judge);
-  const last = item(CHAIN, -1);
+  const read = (copy: LogCopy) => readOfflineLog(copy, [copy], verificationContext);
+  const last = itemAt(CHAIN, -1);
   const batch = batchOf(requestOf(cluster, { from: 1, first: 99n }));
 
   test('B4: commits nothing with a certificate of an epoch that does not exist', async () => {
     const forged = entryOn(last, batch, { epoch: 9 });
-    const copy = await logOf(3, [...CHAIN, forged], committed([forged]));
+    const copy = await stoppedLogOf(3, [...CHAIN, forged], committedRecord([forged]));
     await expect(read(copy)).rejects.toMatchObject({ code: 'not-proven', path: 'node3' });
   });
 
   test('B4: is refused if an older certificate lacks a quorum', async () => {
     const whole = certificateOf(cluster, 'commit', CHAIN.slice(1, 2));
     const certificate = { ...whole, responses: whole.responses.slice(1) };
-    const copy = await logOf(3, CHAIN, { type: 'commit', certificate }, committed([last]));
+    const copy = await stoppedLogOf(
+      3,
+      CHAIN,
+      { type: 'commit', certificate },
+      committedRecord([last]),
+    );
     await expect(read(copy)).rejects.toThrow('certificate of entry 3 is invalid: no quorum');
   });
 
@@ -147,30 +160,41 @@ describe('a log', () => {
       cluster.signer(node).sign({
         kind: 'checkpoint',
         epoch: 0 as Epoch,
-        ...positionOf(item(CHAIN, 1)),
+        ...positionOf(itemAt(CHAIN, 1)),
         snapshot: last.hash,
         keepsFrom: last.header.index,
       }),
     );
-    const record = { header: other(6).header, checkpoints };
-    const copy = await logOf(3, [], { type: 'base', record });
+    const record = { header: conflictingEntry(6).header, checkpoints };
+    const copy = await stoppedLogOf(3, [], { type: 'base', record });
     await expect(read(copy)).rejects.toMatchObject({ code: 'not-proven', path: 'node3' });
   });
 
   test('B4, N2: loses entries with future timestamps, unless a quorum has accepted them', async () => {
     const nowMs = last.header.timestamp;
     const ahead = entryOn(last, batch, { timestamp: nowMs + 86_400_000 });
-    const alone = await chooseChain([await read(await logOf(3, [...CHAIN, ahead]))], judge, nowMs);
+    const alone = await chooseChain(
+      [await read(await stoppedLogOf(3, [...CHAIN, ahead]))],
+      verificationContext,
+      nowMs,
+    );
     expect([alone.last.hash, alone.ahead?.hash]).toEqual([last.hash, ahead.hash]);
-    const accepted = await read(await logOf(3, [...CHAIN, ahead], prepared([ahead])));
-    expect((await chooseChain([accepted], judge, nowMs)).last.hash).toBe(ahead.hash);
+    const accepted = await read(await stoppedLogOf(3, [...CHAIN, ahead], preparedRecord([ahead])));
+    expect((await chooseChain([accepted], verificationContext, nowMs)).last.hash).toBe(ahead.hash);
   });
 
   test('B5: must be one chain, also below the entries that a starting node reads', async () => {
-    const log = await readStoppedLog(await logOf(3, CHAIN, committed([last])), null, judge);
-    const stranger = { ...judge.genesis, header: { ...judge.genesis.header, timestamp: 0 } };
-    await expect(auditLog(log, { ...judge, genesis: stranger }, () => undefined)).rejects.toThrow(
-      'entry 2 does not follow the entry before it',
+    const log = await readOfflineLog(
+      await stoppedLogOf(3, CHAIN, committedRecord([last])),
+      null,
+      verificationContext,
     );
+    const stranger = {
+      ...verificationContext.genesis,
+      header: { ...verificationContext.genesis.header, timestamp: 0 },
+    };
+    await expect(
+      auditLog(log, { ...verificationContext, genesis: stranger }, () => undefined),
+    ).rejects.toThrow('entry 2 does not follow the entry before it');
   });
 });

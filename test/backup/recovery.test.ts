@@ -2,9 +2,9 @@
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { restore } from '../../src/server/on-demand.ts';
-import { addresses, COUNTER, Stage } from './stage.ts';
+import { freeAddressFlags, COUNTER_MACHINE, BackupFixture } from './backup-fixture.ts';
 
 /** Puts values under its own keys until the cluster is gone. Returns the acknowledged keys. */
 async function write(client: TangaroaClient, worker: number): Promise<readonly string[]> {
@@ -23,7 +23,7 @@ test(
   'B4: if two of four nodes are lost under load, no acknowledged write is lost',
   { tags: 'long' },
   async () => {
-    await using stage = await Stage.make();
+    await using stage = await BackupFixture.make();
     await stage.start('old');
     const client = await stage.client('old');
     await client.put('first', 'write');
@@ -49,8 +49,8 @@ test(
 );
 
 test('B4: a program can restore the state of its own state machine', async () => {
-  const machine = COUNTER;
-  await using own = await Stage.make(1);
+  const machine = COUNTER_MACHINE;
+  await using own = await BackupFixture.make(1);
   await own.start('old', ['node1'], { machine });
   const client = await own.client('old');
   for (let i = 0; i < 3; i++) await client.propose('visits');
@@ -58,7 +58,7 @@ test('B4: a program can restore the state of its own state machine', async () =>
   const [source, cluster, target] = [own.path('old/node1'), own.path('old'), own.path('new')];
   const refused = await own.fail(7, 'restore', source, '--to', target, '--key', 'admin');
   expect(refused).toContain('calls restore()');
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   await restore([source], {
     machine,
     to: target,
@@ -70,15 +70,15 @@ test('B4: a program can restore the state of its own state machine', async () =>
   expect(Buffer.from(result).toString()).toBe('4');
 });
 
-let stage: Stage;
+let stage: BackupFixture;
 let to: readonly string[];
 const source = (): string => stage.path('old/node1');
 
 beforeAll(async () => {
-  stage = await Stage.make(1);
+  stage = await BackupFixture.make(1);
   await stage.start('old', ['node1']);
   await stage.do('put', 'greeting', 'kia ora');
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   to = ['--to', stage.path('new'), '--key', 'admin', '--port', `${port}`];
 });
 afterAll(() => stage[Symbol.asyncDispose]());
@@ -113,7 +113,7 @@ test('nodes of another cluster, and of plain Raft, are refused', async () => {
     ['other', 'tangaroa'],
     ['raft', 'raft'],
   ] as const) {
-    const flags = ['--protocol', protocol, ...(await addresses(1))];
+    const flags = ['--protocol', protocol, ...(await freeAddressFlags(1))];
     await stage.do('init', stage.path(name), ...flags);
     await stage.start(name, ['node1']);
     await stage.stop(name, ['node1']);

@@ -3,8 +3,8 @@ import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { revisionIndex } from '../../src/client/answers.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
-import { COUNTER, Stage } from './stage.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { COUNTER_MACHINE, BackupFixture } from './backup-fixture.ts';
 
 const text = (value: unknown): string => Buffer.from(value as Uint8Array).toString();
 
@@ -27,7 +27,7 @@ test(
   'B1, B2, B3: a backup under load, with a change of leader, contains exactly the writes up to its entry',
   { tags: 'long' },
   async () => {
-    await using stage = await Stage.make();
+    await using stage = await BackupFixture.make();
     const nodes = await stage.start('old');
     const client = await stage.client('old');
     let goesOn = true;
@@ -71,8 +71,8 @@ test(
 );
 
 test("B2, B3: the state of the user's own state machine is copied once, and restored like any other", async () => {
-  const machine = COUNTER;
-  await using stage = await Stage.make(1);
+  const machine = COUNTER_MACHINE;
+  await using stage = await BackupFixture.make(1);
   await stage.start('old', ['node1'], { machine });
   const client = await stage.client('old');
   for (const count of ['1', '2']) expect(text((await client.propose('visits')).result)).toBe(count);
@@ -83,7 +83,7 @@ test("B2, B3: the state of the user's own state machine is copied once, and rest
   const first = await backup();
   expect(first.newBytes).toBeGreaterThan(0);
   expect(await backup()).toMatchObject({ index: first.index, newBytes: 0 });
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   const to = ['--to', stage.path('new'), '--key', 'admin', '--port', `${port}`];
   await stage.do('client', 'remove', 'reader', '--key', 'admin');
   const { code, err } = await stage.run('restore', stage.path('kv'), ...to);

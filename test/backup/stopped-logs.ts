@@ -1,6 +1,6 @@
 /** Logs of stopped nodes in memory, with the content that a test chooses. */
-import type { LogCopy } from '../../src/backup/stopped-log.ts';
-import type { Judge } from '../../src/backup/proven-snapshot.ts';
+import type { LogCopy } from '../../src/backup/offline-log.ts';
+import type { VerificationContext } from '../../src/backup/proven-snapshot.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
@@ -10,33 +10,33 @@ import {
   chainOf,
   entryOn,
   fakeEd25519,
-  item,
+  itemAt,
   makeTestCluster,
   requestOf,
 } from '../fixtures-crypto.ts';
 import type { TestCluster } from '../fixtures-crypto.ts';
-import { memory } from '../machine/support.ts';
+import { memoryDatabase } from '../machine/support.ts';
 import { entryRecords, NOTHING_APPLIED } from '../storage/fixtures.ts';
 
 export const cluster: TestCluster = makeTestCluster();
 const { genesis, context } = cluster;
-export const judge: Judge = { genesis, context, ed25519: fakeEd25519 };
+export const verificationContext: VerificationContext = { genesis, context, ed25519: fakeEd25519 };
 /** The entries 2 to 7, of term 1. */
 export const CHAIN: readonly Entry[] = chainOf(cluster, 5);
 
 /** The log of node `at`, with `entries` above the genesis. */
-export async function logOf(
+export async function stoppedLogOf(
   at: number,
   entries: readonly Entry[],
   ...records: readonly StoreRecord[]
 ): Promise<LogCopy> {
-  const database = memory();
+  const database = memoryDatabase();
   await database.open();
   const { store } = await openLevelLog(database, {
     genesis,
     context,
     applied: NOTHING_APPLIED,
-    owner: item(cluster.configuration.members, at),
+    owner: itemAt(cluster.configuration.members, at),
     mark: { writes: 0, advance: () => undefined },
   });
   await store.write([...entryRecords(entries), ...records]);
@@ -44,20 +44,20 @@ export async function logOf(
 }
 
 /** Entry `index` of term 1, with another request than the one on the chain. */
-export function other(index: number, secretKey?: Uint8Array): Entry {
+export function conflictingEntry(index: number, secretKey?: Uint8Array): Entry {
   const request = requestOf(cluster, {
     from: 1,
     first: BigInt(index),
     ...(secretKey === undefined ? {} : { secretKey }),
   });
-  return entryOn(item(CHAIN, index - 3), batchOf(request));
+  return entryOn(itemAt(CHAIN, index - 3), batchOf(request));
 }
 
-export const prepared = (entries: readonly Entry[]): StoreRecord => ({
+export const preparedRecord = (entries: readonly Entry[]): StoreRecord => ({
   type: 'prepared',
   certificate: certificateOf(cluster, 'prepare', entries),
 });
-export const committed = (entries: readonly Entry[]): StoreRecord => ({
+export const committedRecord = (entries: readonly Entry[]): StoreRecord => ({
   type: 'commit',
   certificate: certificateOf(cluster, 'commit', entries),
 });

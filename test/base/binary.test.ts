@@ -1,14 +1,14 @@
 /** Tests numbers at the limits of their layouts, and the shared buffer for bytes that are only read once. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decode, Reader } from '../../src/base/binary.ts';
-import { PASSING_BYTES_MAX, Writer } from '../../src/base/writer.ts';
+import { decode, ByteReader } from '../../src/base/binary.ts';
+import { SHARED_BUFFER_BYTES_MAX, ByteWriter } from '../../src/base/writer.ts';
 
 /** A reader in the middle of a larger buffer, which is the usual case. */
-function within(bytes: Uint8Array): Reader {
+function within(bytes: Uint8Array): ByteReader {
   const larger = new Uint8Array(bytes.length + 7).fill(0xee);
   larger.set(bytes, 3);
-  return new Reader(larger.subarray(3, 3 + bytes.length));
+  return new ByteReader(larger.subarray(3, 3 + bytes.length));
 }
 
 describe('numbers', () => {
@@ -30,7 +30,7 @@ describe('numbers', () => {
         numbers,
         fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
         ([a, b, c], d) => {
-          const bytes = new Writer(0).u16(a).u32(b).u53(c).i64(d).finish();
+          const bytes = new ByteWriter(0).u16(a).u32(b).u53(c).i64(d).finish();
           const view = new DataView(new ArrayBuffer(22));
           view.setUint16(0, a);
           view.setUint32(2, b);
@@ -46,7 +46,7 @@ describe('numbers', () => {
   });
 
   test.each([2n ** 53n, 2n ** 63n, 2n ** 64n - 1n])('%i is above 53 bits', (value) => {
-    const bytes = new Writer(8).u64(value).finish();
+    const bytes = new ByteWriter(8).u64(value).finish();
     expect(within(bytes).u64()).toBe(value);
     expect(decode(bytes, (reader) => reader.u53())).toMatchObject({ ok: false });
   });
@@ -59,37 +59,40 @@ describe('numbers', () => {
     ['u53', -1],
     ['u32', 0.5],
   ] as const)('%s refuses %d', (kind, value) => {
-    expect(() => new Writer()[kind](value)).toThrow(/out of range/u);
+    expect(() => new ByteWriter()[kind](value)).toThrow(/out of range/u);
   });
 });
 
 describe('Writer.passing', () => {
   const lengthOf = (size: number): number =>
-    Writer.passing(
+    ByteWriter.withShared(
       (writer) => writer.raw(new Uint8Array(size).fill(7)),
       (bytes) => (bytes.every((byte) => byte === 7) ? bytes.length : -1),
     );
 
   test('holds data larger than its buffer, and small data after it', () => {
-    expect(lengthOf(2 * PASSING_BYTES_MAX)).toBe(2 * PASSING_BYTES_MAX);
+    expect(lengthOf(2 * SHARED_BUFFER_BYTES_MAX)).toBe(2 * SHARED_BUFFER_BYTES_MAX);
     expect(lengthOf(10)).toBe(10);
   });
 
   test('does not keep a buffer that grew beyond its limit', () => {
     let kept: ArrayBufferLike | null = null;
     const look = (bytes: Uint8Array): void => void (kept = bytes.buffer);
-    Writer.passing((writer) => writer.raw(new Uint8Array(2 * PASSING_BYTES_MAX)), look);
+    ByteWriter.withShared(
+      (writer) => writer.raw(new Uint8Array(2 * SHARED_BUFFER_BYTES_MAX)),
+      look,
+    );
     const large = kept;
-    Writer.passing((writer) => writer.u8(1), look);
+    ByteWriter.withShared((writer) => writer.u8(1), look);
     expect(kept).not.toBe(large);
-    Writer.passing((writer) => writer.u8(2), look);
+    ByteWriter.withShared((writer) => writer.u8(2), look);
     const small = kept as ArrayBufferLike | null;
-    expect(small?.byteLength).toBeLessThanOrEqual(PASSING_BYTES_MAX);
+    expect(small?.byteLength).toBeLessThanOrEqual(SHARED_BUFFER_BYTES_MAX);
   });
 
   test('can be used again after a failure', () => {
     expect(() =>
-      Writer.passing(
+      ByteWriter.withShared(
         (writer) => writer.u8(256),
         (bytes) => bytes.length,
       ),

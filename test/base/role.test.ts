@@ -6,10 +6,10 @@ import {
   hasDuty,
   isRole,
   mayAccess,
-  onlyKey,
-  prefixesIn,
+  singleKeyRange,
+  permittedPrefixes,
   roleProblem,
-  writes,
+  mayWrite,
 } from '../../src/base/role.ts';
 
 describe('texts of roles', () => {
@@ -36,13 +36,13 @@ describe('texts of roles', () => {
 test('P1: writers may also read, and a prefix is compared as bytes', () => {
   const role = 'writer:acme/,reader:shared/';
   const may = (access: 'read' | 'write', key: string): boolean =>
-    mayAccess(role, access, onlyKey(utf8(key)));
+    mayAccess(role, access, singleKeyRange(utf8(key)));
   const keys = ['acme', 'acme/', 'acme/x', 'beta/x', 'shared/x', 'shared0'];
   expect(keys.filter((key) => may('write', key))).toEqual(['acme/', 'acme/x']);
   expect(keys.filter((key) => may('read', key))).toEqual(['acme/', 'acme/x', 'shared/x']);
-  expect(mayAccess('writer:a', 'write', onlyKey(utf8('ab')))).toBe(true);
-  expect(prefixesIn(role, 'read')).toEqual(['acme/', 'shared/']);
-  expect(['reader', 'reader:a', '', role, 'admin'].filter(writes)).toEqual([role, 'admin']);
+  expect(mayAccess('writer:a', 'write', singleKeyRange(utf8('ab')))).toBe(true);
+  expect(permittedPrefixes(role, 'read')).toEqual(['acme/', 'shared/']);
+  expect(['reader', 'reader:a', '', role, 'admin'].filter(mayWrite)).toEqual([role, 'admin']);
 });
 
 test('P2: a range is allowed exactly if each of its keys lies in one prefix', () => {
@@ -54,7 +54,7 @@ test('P2: a range is allowed exactly if each of its keys lies in one prefix', ()
         compareBytes(probe, start) >= 0 && (end === null || compareBytes(probe, end) < 0);
       for (const role of ['reader:a', 'writer:b/', 'reader:a/,reader:b'])
         if (mayAccess(role, 'read', { start, end }) && isIn)
-          expect(mayAccess(role, 'read', onlyKey(probe))).toBe(true);
+          expect(mayAccess(role, 'read', singleKeyRange(probe))).toBe(true);
       expect(mayAccess('reader:a', 'read', { start, end: null })).toBe(false);
     }),
   );
@@ -68,10 +68,10 @@ test('P1: a role with an operational duty gives no access to keys, and no other 
   for (const duty of ['signer', 'backup', 'compactor'] as const) {
     expect([isRole(duty), hasDuty(duty, duty), hasDuty('admin', duty)]).toEqual([true, true, true]);
     expect([hasDuty('writer', duty), hasDuty(`writer:${duty}`, duty)]).toEqual([false, false]);
-    expect(mayAccess(duty, 'read', onlyKey(utf8('a')))).toBe(false);
+    expect(mayAccess(duty, 'read', singleKeyRange(utf8('a')))).toBe(false);
   }
   expect(hasDuty('backup', 'signer')).toBe(false);
-  expect(prefixesIn('compactor,writer:acme/', 'write')).toEqual(['acme/']);
+  expect(permittedPrefixes('compactor,writer:acme/', 'write')).toEqual(['acme/']);
   for (const role of ['writer:acme/,compactor', 'signer,backup'])
     expect(roleProblem(role)).toContain('must begin the role');
 });

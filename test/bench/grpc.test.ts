@@ -5,7 +5,7 @@ import type { Http2Server, ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { openGrpcChannel } from '../../bench/load/drivers/grpc.ts';
 import type { GrpcChannel } from '../../bench/load/drivers/grpc.ts';
-import { FrameReader, FrameWriter, TYPE } from '../../src/etcd/http2/frames.ts';
+import { FrameReader, FrameWriter, FRAME_TYPE } from '../../src/etcd/http2/frames.ts';
 
 let server: Http2Server | null = null;
 let channel: GrpcChannel | null = null;
@@ -87,7 +87,7 @@ test('the reader assembles a server’s frames, which have no preface, from chun
   const payloads = ['', 'one', 'x'.repeat(300)].map((payload) => Buffer.from(payload));
   const writer = new FrameWriter();
   for (const payload of payloads) {
-    writer.begin(TYPE.data, 1, 7, payload.length);
+    writer.begin(FRAME_TYPE.data, 1, 7, payload.length);
     writer.put(payload);
   }
   const bytes = writer.take();

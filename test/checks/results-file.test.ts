@@ -5,17 +5,17 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Results } from '../../scripts/checks.mjs';
-import { ResultsFile } from './results-file.ts';
+import { ResultsFileReporter } from './results-file.ts';
 
 type State = 'passed' | 'failed' | 'skipped';
 
 let directory = '';
-let results: ResultsFile;
+let results: ResultsFileReporter;
 
 beforeEach(() => {
   vi.useFakeTimers();
   directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-results-'));
-  results = new ResultsFile(path.join(directory, 'results.json'));
+  results = new ResultsFileReporter(path.join(directory, 'results.json'));
   results.onTestRunStart([fileOf('a'), fileOf('b')]);
 });
 afterEach(() => {

@@ -8,7 +8,7 @@ import type { Results } from '../../scripts/checks.mjs';
 /** Longer than any test may take. A test that blocks its process cannot detect its own timeout. */
 const SILENCE_MS = 10 * 60_000;
 
-export class ResultsFile implements Reporter {
+export class ResultsFileReporter implements Reporter {
   readonly #path: string;
   readonly #results: Results = { passed: 0, failed: 0, skipped: 0, notRun: [] };
   readonly #running = new Set<string>();

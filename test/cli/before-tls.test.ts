@@ -7,7 +7,7 @@ import { createServer } from 'node:net';
 import type { Server } from 'node:net';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { NODES, Stage } from '../backup/stage.ts';
+import { NODE_NAMES, BackupFixture } from '../backup/backup-fixture.ts';
 
 /** Opens a port that drops every connection, like a node whose quota for this address is used up (L2). */
 async function occupy(port: number): Promise<Server> {
@@ -17,7 +17,7 @@ async function occupy(port: number): Promise<Server> {
 }
 
 test('--plain is advised for nodes without certificates, and not for those that drop every connection', async () => {
-  await using stage = await Stage.make();
+  await using stage = await BackupFixture.make();
   await stage.start('old');
   await stage.do('cert', 'create');
   const { err } = await stage.run('status');
@@ -32,7 +32,7 @@ test('--plain is advised for nodes without certificates, and not for those that 
     readonly voters: readonly { readonly address: string }[];
   };
   const ports = voters.map(({ address }) => Number(address.split(':').at(-1)));
-  expect(ports).toHaveLength(NODES.length);
+  expect(ports).toHaveLength(NODE_NAMES.length);
   const servers = await Promise.all(ports.map(occupy));
   for (const command of [['status'], ['put', 'a', 'b', '--timeout', '3s']]) {
     const refused = await stage.run(...command);

@@ -3,16 +3,16 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
-import { CommandStage, openFakeClient } from './fake-cluster.ts';
+import { AdminCommandFixture, openFakeClient } from './fake-cluster.ts';
 
 vi.mock(import('../../src/network/client-transport.ts'), async (original) => ({
   ...(await original()),
   openClient: openFakeClient,
 }));
 
-let stage: CommandStage;
+let stage: AdminCommandFixture;
 beforeEach(async () => {
-  stage = await CommandStage.make();
+  stage = await AdminCommandFixture.make();
 });
 afterEach(() => stage[Symbol.dispose]());
 
@@ -341,7 +341,7 @@ describe('join', () => {
 describe('several administrators', () => {
   beforeEach(async () => {
     stage[Symbol.dispose]();
-    stage = await CommandStage.make(2);
+    stage = await AdminCommandFixture.make(2);
   });
 
   test('sign one file one after another, and the change takes effect only then', async () => {

@@ -5,13 +5,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { changedFields } from '../../src/cli/output/changed-fields.ts';
-import { differences } from '../../src/cli/output/configuration.ts';
+import { describeConfigChanges } from '../../src/cli/output/configuration.ts';
 import type { ClientRecord, Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { toHex } from '../../src/base/bytes.ts';
-import { listed } from './listed.ts';
+import { configurationWithVoters } from './status-fixtures.ts';
 
-const ALL = listed(['n1', 'n2', 'n3', 'n4', 'n5', 'n6']);
+const ALL = configurationWithVoters(['n1', 'n2', 'n3', 'n4', 'n5', 'n6']);
 const [n1, n2, n3, n4, n5, n6] = ALL.voters as [NodeId, NodeId, NodeId, NodeId, NodeId, NodeId];
 const client = (name: string, digit: string): ClientRecord => ({
   id: digit.repeat(64) as never,
@@ -68,7 +68,7 @@ test.each<[string, Partial<Configuration>, Partial<Configuration>, readonly stri
   ],
 ])('%s', (_, before, after, said) => {
   const present = { ...PRESENT, ...before };
-  expect(differences(present, { ...present, ...after, first: n1 })).toEqual(said);
+  expect(describeConfigChanges(present, { ...present, ...after, first: n1 })).toEqual(said);
 });
 
 const TWO = { anna: client('anna', '7'), ben: client('ben', '8') };
@@ -120,7 +120,7 @@ test('every difference between two configurations is reported', () => {
       const before = configurationOf(all);
       const after = configurationOf({ ...all, [name]: other[name] });
       const isSame = JSON.stringify(before) === JSON.stringify(after);
-      expect(differences(before, after).join() === 'nothing changes').toBe(isSame);
+      expect(describeConfigChanges(before, after).join() === 'nothing changes').toBe(isSame);
     }),
     { seed: 1, numRuns: 5_000 },
   );
@@ -130,7 +130,7 @@ test('G3: a key that moves to the name of another administrator is named', () =>
   const ben = { ...TWO.ben, role: 'admin' } as const;
   const before = { ...PRESENT, clients: [ben, client('till', '7')] };
   const after = { ...PRESENT, clients: [{ ...client('ben', '7'), role: ben.role }] };
-  expect(differences(before, after)).toEqual([
+  expect(describeConfigChanges(before, after)).toEqual([
     'client till is removed',
     'client ben has the key of till, and is admin',
   ]);

@@ -14,10 +14,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
-import { freePorts } from '../../src/network/free-ports.ts';
-import { checkVote } from '../../src/cli/doctor/files.ts';
-import type { CheckedNode } from '../../src/cli/doctor/files.ts';
-import type { Finding } from '../../src/cli/doctor/finding.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { checkSuspension } from '../../src/cli/doctor/files.ts';
+import type { ExaminedNode } from '../../src/cli/doctor/files.ts';
+import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
@@ -25,9 +25,9 @@ import { startNode } from '../../src/server/node.ts';
 import type { RunningNode } from '../../src/server/node.ts';
 import { openDataDirectory } from '../../src/storage/data-directory.ts';
 import { openLog } from '../../src/storage/level-log.ts';
-import { contextOf } from '../../src/wire/context.ts';
+import { createWireContext } from '../../src/wire/context.ts';
 import { encodeHandshake } from '../../src/wire/handshake.ts';
-import { Certificates } from '../network/certificates.ts';
+import { TestCertificates } from '../network/certificates.ts';
 import { run } from './fake-world.ts';
 
 let cwd: string;
@@ -35,7 +35,7 @@ let ports: readonly number[];
 let nodes: RunningNode[];
 beforeEach(async () => {
   cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-doctor-'));
-  ports = await freePorts('127.0.0.1', 4);
+  ports = await findFreePorts('127.0.0.1', 4);
   nodes = [];
 });
 afterEach(async () => {
@@ -64,7 +64,9 @@ interface Examined {
 
 async function doctor(...args: readonly string[]): Promise<Examined> {
   const { code, out, err } = await run(['doctor', ...args, '--json'], { cwd });
-  const { checks } = JSON.parse(out === '' ? err : out) as { readonly checks: readonly Finding[] };
+  const { checks } = JSON.parse(out === '' ? err : out) as {
+    readonly checks: readonly DoctorFinding[];
+  };
   const entries = checks.map(({ check, verdict, text, advice }) => {
     expect(advice === null).toBe(verdict === 'ok');
     return [check, verdict === 'ok' ? 'ok' : `${verdict}: ${text}`];
@@ -124,7 +126,7 @@ test("doctor finds a node of another cluster, and one with another node's certif
 });
 
 test('doctor finds expired and missing certificates of another authority', async () => {
-  await using company = await Certificates.make();
+  await using company = await TestCertificates.make();
   const ca = path.join(company.directory, 'ca.pem');
   await init('c', '--tls', '--service', 'etcd');
   await start('c/node2');
@@ -193,7 +195,7 @@ test('doctor reports the same errors as a starting node, and changes nothing', a
   await Promise.all(nodes.map((node) => node.stop()));
   const halted = await openDataDirectory(path.join(cwd, 'c/node1'));
   const { genesis } = halted;
-  const context = contextOf(genesis, nativeDigest);
+  const context = createWireContext(genesis, nativeDigest);
   const machine = { applied: { index: 0, hash: ZERO_HASH } };
   const { store } = await openLog(halted, { machine, context });
   await store.write([{ type: 'halt', code: 'restored-copy', text: 'it forgot.', proof: [] }]);
@@ -222,7 +224,7 @@ test('doctor reports the same errors as a starting node, and changes nothing', a
 
 test('doctor checks the ports that the flags of start name', async () => {
   await init('c');
-  const [port = 0] = await freePorts('127.0.0.1', 1);
+  const [port = 0] = await findFreePorts('127.0.0.1', 1);
   const { code, found } = await doctor('c/node1', '--admin', `${port}`, '--etcd', '0');
   expect(found).toMatchObject({ 'admin port': 'ok' });
   expect(found['etcd port']).toContain('fault: this cluster does not speak etcd');
@@ -250,11 +252,11 @@ test('doctor checks a node according to the newest configuration that it knows',
 
 test('G10: a node that lost its vote because of evidence says which node replaced it', () => {
   const known = { configuration: { suspended: ['n3'] }, replacementOf: () => 'n5' };
-  const [finding] = checkVote({ self: 'n3', known } as unknown as CheckedNode);
+  const [finding] = checkSuspension({ self: 'n3', known } as unknown as ExaminedNode);
   expect(finding).toMatchObject({
     verdict: 'warning',
     text: 'n3 contradicted itself, and n5 votes in its place',
   });
   expect(finding?.advice).toContain('tangaroa member rotate-key n3');
-  expect(checkVote({ self: 'n1', known } as unknown as CheckedNode)).toEqual([]);
+  expect(checkSuspension({ self: 'n1', known } as unknown as ExaminedNode)).toEqual([]);
 });

@@ -2,15 +2,19 @@
 import { Option } from 'commander';
 import { describe, expect, test } from 'vitest';
 import { CliCommand } from '../../src/cli/command.ts';
-import { START_FLAGS, VALUE_FLAGS } from '../../src/cli/flags.ts';
-import { parseLimits } from '../../src/cli/input/values.ts';
-import { fakeWorld } from './fake-world.ts';
+import { START_FLAGS, VALUE_ENCODING_FLAGS } from '../../src/cli/flags.ts';
+import { parseSpaceLimits } from '../../src/cli/input/values.ts';
+import { fakeEnvironment } from './fake-world.ts';
 
 /** The flags with which a command runs. */
 async function flagsOf(env: Readonly<Record<string, string>>, ...args: readonly string[]) {
   let found: unknown;
-  const command = new CliCommand(fakeWorld({ env }).world, 'test')
-    .flags(...START_FLAGS, ...VALUE_FLAGS, new Option('--limit <sizes>').argParser(parseLimits))
+  const command = new CliCommand(fakeEnvironment({ env }).world, 'test')
+    .flags(
+      ...START_FLAGS,
+      ...VALUE_ENCODING_FLAGS,
+      new Option('--limit <sizes>').argParser(parseSpaceLimits),
+    )
     .run((cli) => {
       found = cli.flags;
       return Promise.resolve();

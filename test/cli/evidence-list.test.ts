@@ -2,19 +2,24 @@
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { EvidenceView } from '../../src/cli/cluster/evidence.ts';
-import { statusOf } from '../../src/cli/cluster/status.ts';
+import { buildClusterStatus } from '../../src/cli/cluster/status.ts';
 import { toJson } from '../../src/cli/output/encode.ts';
-import { evidenceTables, listJson } from '../../src/cli/output/evidence.ts';
-import { EvidenceWatch } from '../../src/cli/output/evidence-watch.ts';
-import { plain } from '../../src/cli/output/style.ts';
+import { evidenceTables, evidenceListJson } from '../../src/cli/output/evidence.ts';
+import { EvidenceWatchFormatter } from '../../src/cli/output/evidence-watch.ts';
+import { plainStyle } from '../../src/cli/output/style.ts';
 import type { EvidenceReport, HeldEvidence } from '../../src/client/admin/evidence.ts';
 import type { NodeReport } from '../../src/client/status.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { IDS, listed, report as reportOf, silent } from './listed.ts';
-import type { Said } from './listed.ts';
+import {
+  IDS,
+  configurationWithVoters,
+  report as reportOf,
+  unansweredReport,
+} from './status-fixtures.ts';
+import type { NodeReportOverrides } from './status-fixtures.ts';
 
 /** The report of a node that receives messages from all its peers. */
-const report = (node: string, said: Said = {}): NodeReport =>
+const report = (node: string, said: NodeReportOverrides = {}): NodeReport =>
   reportOf(node, { deafTo: [], ...said });
 
 function held(id: string, culprit = 'n4', heldBy = ['n1', 'n2']): HeldEvidence {
@@ -24,7 +29,7 @@ function held(id: string, culprit = 'n4', heldBy = ['n1', 'n2']): HeldEvidence {
 }
 
 function view(nodes: readonly NodeReport[], more: Partial<EvidenceReport> = {}): EvidenceView {
-  const cluster = statusOf('tangaroa', [listed(IDS)], nodes);
+  const cluster = buildClusterStatus('tangaroa', [configurationWithVoters(IDS)], nodes);
   return { signs: true, proven: [], unproven: [], cluster, ...more };
 }
 
@@ -37,9 +42,9 @@ describe('list', () => {
       report('n1', { suspicions, deafTo: ['n4'] }),
       report('n2', { suspicions: [...suspicions, { voter: 'n2', wanted: 5, reason: 'stalled' }] }),
       report('n3', { deafTo: ['n4'], applied: 9 }),
-      silent('n4'),
+      unansweredReport('n4'),
     ];
-    const text = evidenceTables(view(nodes, { proven: [held('8f3a90c2b41d5e66')] }), plain);
+    const text = evidenceTables(view(nodes, { proven: [held('8f3a90c2b41d5e66')] }), plainStyle);
     expect(text.split('\n')).toEqual([
       'PROOF: two signed statements each that no honest node makes; verified here',
       'id                culprit  epoch  term  index  signed twice   held by',
@@ -57,10 +62,10 @@ describe('list', () => {
   });
 
   test('says if there is no evidence, and that there never is any in plain Raft', () => {
-    expect(evidenceTables(view(calm), plain)).toBe(
+    expect(evidenceTables(view(calm), plainStyle)).toBe(
       'PROOF: none\nNo node that answers holds evidence.\n\nSUSPICION: none\nNo node is called slow or silent.\n',
     );
-    expect(evidenceTables(view(calm, { signs: false }), plain)).toMatch(
+    expect(evidenceTables(view(calm, { signs: false }), plainStyle)).toMatch(
       /^PROOF: none, ever\nThe protocol is plain Raft: its nodes sign nothing/u,
     );
   });
@@ -75,7 +80,7 @@ describe('list', () => {
       { node: 'n3' as NodeId, id: null, reason: 'it names evidence without an id' },
     ];
     const nodes = [report('n1', { digest: 'x' }), ...calm.slice(1)];
-    const text = evidenceTables(view(nodes, { unproven }), plain);
+    const text = evidenceTables(view(nodes, { unproven }), plainStyle);
     const proof = text.slice(0, text.indexOf('NOT PROVEN'));
     expect(proof).toBe('PROOF: none\nNo node that answers holds evidence.\n\n');
     expect(text).toContain(
@@ -89,9 +94,11 @@ describe('list', () => {
     const nodes = [
       report('n1', { suspicions: [{ voter: 'n3', wanted: 4, reason: 'silent' }] }),
       ...calm.slice(1, 3),
-      silent('n4'),
+      unansweredReport('n4'),
     ];
-    expect(JSON.parse(toJson(listJson(view(nodes, { proven: [held('8f')] }))))).toMatchObject({
+    expect(
+      JSON.parse(toJson(evidenceListJson(view(nodes, { proven: [held('8f')] })))),
+    ).toMatchObject({
       signs: true,
       evidence: [
         {
@@ -117,23 +124,23 @@ describe('list', () => {
 
 describe('watch', () => {
   test('reports each piece once, as it appears', () => {
-    const news = new EvidenceWatch();
+    const news = new EvidenceWatchFormatter();
     const [a, b] = [held('aa'), held('bb', 'n3')];
-    expect(news.tell(view(calm), false)).toEqual({ out: '', err: '' });
-    expect(news.tell(view(calm, { proven: [a] }), false).out).toBe(
+    expect(news.formatUpdates(view(calm), false)).toEqual({ out: '', err: '' });
+    expect(news.formatUpdates(view(calm, { proven: [a] }), false).out).toBe(
       'aa00000000000000  n4 signed two AppendEntries of epoch 0, term 7 with different entries at index 1,412 (held by n1, n2)\n',
     );
-    const both = news.tell(view(calm, { proven: [a, b] }), true);
+    const both = news.formatUpdates(view(calm, { proven: [a, b] }), true);
     expect(JSON.parse(both.out)).toMatchObject({ id: b.id, culprit: 'n3' });
-    expect(news.tell(view(calm, { proven: [a, b] }), true)).toEqual({ out: '', err: '' });
+    expect(news.formatUpdates(view(calm, { proven: [a, b] }), true)).toEqual({ out: '', err: '' });
   });
 
   test('reports once when nodes fall silent, return, or name evidence that they cannot prove', () => {
-    const news = new EvidenceWatch();
-    const less = [...calm.slice(0, 3), silent('n4')];
+    const news = new EvidenceWatchFormatter();
+    const less = [...calm.slice(0, 3), unansweredReport('n4')];
     const unproven = [{ node: 'n2' as NodeId, id: null, reason: 'why' }];
     const told = [view(less), view(less, { unproven }), view(less, { unproven }), view(calm)].map(
-      (each) => news.tell(each, false).err,
+      (each) => news.formatUpdates(each, false).err,
     );
     expect(told).toEqual([
       '3 of 4 nodes answer, not n4 (connection refused)\n',
@@ -144,13 +151,15 @@ describe('watch', () => {
   });
 
   test('reports no more evidence against one faulty node than honest nodes keep', () => {
-    const news = new EvidenceWatch();
+    const news = new EvidenceWatchFormatter();
     let lines = 0;
     for (let round = 0; round < 100; round++) {
       const proven = [0, 1, 2].map((i) => held(`${round}e${i}`));
-      lines += news.tell(view(calm, { proven }), false).out.split('\n').length - 1;
+      lines += news.formatUpdates(view(calm, { proven }), false).out.split('\n').length - 1;
     }
     expect(lines).toBe(4 * limits.evidencePerCulpritMax);
-    expect(news.tell(view(calm, { proven: [held('cc', 'n3')] }), false).out).toContain('n3 signed');
+    expect(news.formatUpdates(view(calm, { proven: [held('cc', 'n3')] }), false).out).toContain(
+      'n3 signed',
+    );
   });
 });

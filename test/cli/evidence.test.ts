@@ -5,7 +5,7 @@ import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { verifyFile } from '../../src/cli/cluster/evidence.ts';
+import { verifyEvidenceFile } from '../../src/cli/cluster/evidence.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
@@ -15,10 +15,10 @@ import { formatEvidenceLine } from '../../src/wire/evidence-file.ts';
 import type { VerifiedEpochs } from '../../src/crypto/epochs.ts';
 import { parseGenesis } from '../../src/wire/genesis.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
-import { contradict, signerOf } from '../true-evidence.ts';
-import type { EvidencePlan } from '../true-evidence.ts';
-import { fakeWorld, run } from './fake-world.ts';
-import type { FakeOptions, Ran } from './fake-world.ts';
+import { makeEvidence, signerOf } from '../valid-evidence.ts';
+import type { EvidencePlan } from '../valid-evidence.ts';
+import { fakeEnvironment, run } from './fake-world.ts';
+import type { FakeEnvironmentOptions, CommandRunResult } from './fake-world.ts';
 
 const CULPRIT = 'node3' as NodeId;
 let cwd = '';
@@ -43,7 +43,7 @@ function genesisOf(directory: string): Genesis {
 
 function make(plan: EvidencePlan = {}): EvidenceBody {
   const { clusterId } = genesis;
-  return contradict(
+  return makeEvidence(
     CULPRIT,
     signerOf({ self: CULPRIT, secretKey, clusterId }, nodeEd25519()),
     plan,
@@ -67,7 +67,10 @@ function fileOf(...lines: readonly (string | Buffer)[]): string {
   return 'file.jsonl';
 }
 
-function evidence(args: readonly string[], options: FakeOptions = {}): Promise<Ran> {
+function evidence(
+  args: readonly string[],
+  options: FakeEnvironmentOptions = {},
+): Promise<CommandRunResult> {
   return run(['evidence', ...args, '--cluster', 'c'], { cwd, ...options });
 }
 
@@ -191,10 +194,10 @@ describe('verify', () => {
     const endless = async function* (): AsyncGenerator<Uint8Array> {
       for (;;) yield await Promise.resolve(line);
     };
-    const { world } = fakeWorld({ cwd });
+    const { world } = fakeEnvironment({ cwd });
     let lines = 0;
     const read = async (): Promise<void> => {
-      const verdicts = verifyFile(
+      const verdicts = verifyEvidenceFile(
         '-',
         { genesis, epochs: [] as unknown as VerifiedEpochs },
         { ...world, stdin: endless() },

@@ -3,14 +3,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
 import { run } from './fake-world.ts';
 
 const files = ['src/cli', 'src/monitoring/health'].flatMap((folder) =>
-  readdirSync(path.join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+  readdirSync(path.join(REPO_ROOT, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts'))
-    .map((file) => readFileSync(path.join(ROOT, folder, file), 'utf8')),
+    .map((file) => readFileSync(path.join(REPO_ROOT, folder, file), 'utf8')),
 );
 const codes = files.flatMap((text) =>
   [...text.matchAll(/\bcode: '([a-z-]+)'/gu)].map(([, code = '']) => code),
@@ -29,11 +29,11 @@ test('explain lists every code of the source', async () => {
 const sourceOf = (...folders: readonly string[]): string =>
   folders
     .flatMap((folder) =>
-      readdirSync(path.join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+      readdirSync(path.join(REPO_ROOT, folder), { recursive: true, encoding: 'utf8' })
         .filter((file) => /\.(?:ts|md|scenario)$/u.test(file))
         .map(
           (file) =>
-            `'${path.parse(file).name}' ${readFileSync(path.join(ROOT, folder, file), 'utf8')}`,
+            `'${path.parse(file).name}' ${readFileSync(path.join(REPO_ROOT, folder, file), 'utf8')}`,
         ),
     )
     .join('\n');

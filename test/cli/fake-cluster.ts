@@ -8,12 +8,12 @@ import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
 import { ADMIN_KEY, CLIENT_KEY } from '../client/fake-cluster.ts';
-import { ObedientCluster } from '../client/obedient-cluster.ts';
+import { ReconfigurableFakeCluster } from '../client/reconfigurable-cluster.ts';
 import { run } from './fake-world.ts';
-import type { Ran } from './fake-world.ts';
+import type { CommandRunResult } from './fake-world.ts';
 
 /** The cluster that the commands use. */
-let current: ObedientCluster | null = null;
+let current: ReconfigurableFakeCluster | null = null;
 
 /** Replaces the function that opens a real client. The test file must call `vi.mock`. */
 export function openFakeClient(options: NodeClientOptions): TangaroaClient {
@@ -22,13 +22,13 @@ export function openFakeClient(options: NodeClientOptions): TangaroaClient {
   return current.client({ genesis, epochs, secretKey, timeoutMs });
 }
 
-export class CommandStage implements Disposable {
+export class AdminCommandFixture implements Disposable {
   readonly cwd: string = mkdtempSync(path.join(tmpdir(), 'tangaroa-change-'));
-  readonly cluster: ObedientCluster;
+  readonly cluster: ReconfigurableFakeCluster;
   isTerminal = false;
 
   private constructor(administrators: number) {
-    this.cluster = new ObedientCluster({ ed25519: nodeEd25519(), administrators });
+    this.cluster = new ReconfigurableFakeCluster({ ed25519: nodeEd25519(), administrators });
     current = this.cluster;
   }
 
@@ -36,8 +36,8 @@ export class CommandStage implements Disposable {
    * Creates a cluster in `c`, with the keys of the clients root and alice. Root is an administrator, and so is alice if
    * two are required.
    */
-  static async make(administrators = 1): Promise<CommandStage> {
-    const stage = new CommandStage(administrators);
+  static async make(administrators = 1): Promise<AdminCommandFixture> {
+    const stage = new AdminCommandFixture(administrators);
     mkdirSync(stage.path('c/clients'), { recursive: true });
     writeFileSync(stage.path('c/genesis.json'), formatGenesis(stage.cluster.genesis.document));
     const keys = { root: ADMIN_KEY, alice: CLIENT_KEY };
@@ -52,7 +52,7 @@ export class CommandStage implements Disposable {
   }
 
   /** Runs a command. The paths in its messages are relative to the fixture's directory. */
-  async run(...args: readonly string[]): Promise<Ran> {
+  async run(...args: readonly string[]): Promise<CommandRunResult> {
     let isOver = false;
     const env = { TANGAROA_CLUSTER: this.path('c') };
     const running = run(args, { env, isTerminal: this.isTerminal }).finally(() => (isOver = true));

@@ -1,10 +1,10 @@
 /** The environment for commands that run in the test's own process. */
 import { buildProgram } from '../../src/cli/program.ts';
 import { describeFailure } from '../../src/cli/report-error.ts';
-import { styleFor } from '../../src/cli/output/style.ts';
-import type { Sink, World } from '../../src/cli/world.ts';
+import { chooseTextStyler } from '../../src/cli/output/style.ts';
+import type { OutputSink, CliRuntime } from '../../src/cli/runtime.ts';
 
-export interface FakeSink extends Sink {
+export interface FakeSink extends OutputSink {
   text(): string;
 }
 
@@ -13,7 +13,7 @@ export function fakeSink(options: { isTerminal?: boolean; columns?: number } = {
   const isTerminal = options.isTerminal ?? false;
   return {
     isTerminal,
-    style: styleFor(isTerminal, {}),
+    style: chooseTextStyler(isTerminal, {}),
     columns: options.columns ?? (isTerminal ? 100 : Infinity),
     write: (data) => {
       chunks.push(Buffer.from(data));
@@ -23,9 +23,9 @@ export function fakeSink(options: { isTerminal?: boolean; columns?: number } = {
   };
 }
 
-export interface FakeOptions {
+export interface FakeEnvironmentOptions {
   readonly goLast?: () => void;
-  readonly env?: World['env'];
+  readonly env?: CliRuntime['env'];
   readonly cwd?: string;
   readonly stdin?: string | Uint8Array;
   readonly isTerminal?: boolean;
@@ -37,17 +37,17 @@ export async function* stream(...chunks: readonly (string | Uint8Array)[]) {
   for (const chunk of chunks) yield await Promise.resolve(Uint8Array.from(Buffer.from(chunk)));
 }
 
-export interface Ran {
+export interface CommandRunResult {
   readonly code: number;
   readonly out: string;
   readonly err: string;
 }
 
-export function fakeWorld(options: FakeOptions) {
+export function fakeEnvironment(options: FakeEnvironmentOptions) {
   const out = fakeSink(options);
   const err = fakeSink(options);
   const exits: (() => void)[] = [];
-  const world: World = {
+  const world: CliRuntime = {
     env: options.env ?? {},
     cwd: options.cwd ?? '/nonexistent',
     stdin: stream(options.stdin ?? ''),
@@ -57,7 +57,7 @@ export function fakeWorld(options: FakeOptions) {
     stop: new AbortController().signal,
     serve: (work) => work(),
     onExit: (callback) => void exits.push(callback),
-    goLast: options.goLast ?? (() => undefined),
+    lowerPriority: options.goLast ?? (() => undefined),
     entry: '/nonexistent',
     program: options.program ?? 'tangaroa',
   };
@@ -65,8 +65,11 @@ export function fakeWorld(options: FakeOptions) {
 }
 
 /** Runs one command line as `main.ts` does. */
-export async function run(args: readonly string[], options: FakeOptions = {}): Promise<Ran> {
-  const { world, out, err, exits } = fakeWorld(options);
+export async function run(
+  args: readonly string[],
+  options: FakeEnvironmentOptions = {},
+): Promise<CommandRunResult> {
+  const { world, out, err, exits } = fakeEnvironment(options);
   let code = 0;
   try {
     const program = await buildProgram(world, '1.2.3', args[0]);

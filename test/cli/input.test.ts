@@ -2,23 +2,23 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { openSource, readAll } from '../../src/cli/input/source.ts';
+import { openInput, readInputBytes } from '../../src/cli/input/source.ts';
 import { readLines } from '../../src/cli/input/lines.ts';
-import type { Line } from '../../src/cli/input/lines.ts';
-import { formatRecord, parseRecord } from '../../src/cli/input/record.ts';
+import type { InputLine } from '../../src/cli/input/lines.ts';
+import { formatRecordLine, parseRecordLine } from '../../src/cli/input/record.ts';
 import {
-  collect,
-  integerBetween,
+  collectValues,
+  integerParser,
   parseBytes,
   parseDuration,
   parseInt64,
   parseTtl,
 } from '../../src/cli/input/values.ts';
 import { COUNTER_MAX, COUNTER_MIN, EXPIRY_MS_MAX } from '../../src/key-value/value.ts';
-import { fakeWorld, stream } from './fake-world.ts';
+import { fakeEnvironment, stream } from './fake-world.ts';
 
 async function linesOf(chunks: AsyncIterable<Uint8Array>, bytesMax = 1000) {
-  const lines: Line[] = [];
+  const lines: InputLine[] = [];
   for await (const line of readLines(chunks, { name: 'f', bytesMax })) lines.push(line);
   return lines;
 }
@@ -31,9 +31,12 @@ test('a signal ends the reading of standard input, and is the reported reason', 
     // A stream that a signal destroys also throws this.
     controller.signal.throwIfAborted();
   }
-  const { world } = fakeWorld({});
-  const source = await openSource('-', { ...world, stdin: typing(), stop: controller.signal });
-  await expect(readAll(source, 100)).rejects.toMatchObject({ code: 'stopped', exitCode: 130 });
+  const { world } = fakeEnvironment({});
+  const source = await openInput('-', { ...world, stdin: typing(), stop: controller.signal });
+  await expect(readInputBytes(source, 100)).rejects.toMatchObject({
+    code: 'stopped',
+    exitCode: 130,
+  });
 });
 
 describe('lines', () => {
@@ -105,7 +108,7 @@ describe('lines', () => {
   });
 });
 
-const line = (value: unknown) => parseRecord(JSON.stringify(value));
+const line = (value: unknown) => parseRecordLine(JSON.stringify(value));
 
 const valueArbitrary = fc.oneof(fc.uint8Array(), fc.bigInt(COUNTER_MIN, COUNTER_MAX));
 
@@ -117,9 +120,9 @@ describe('records', () => {
         valueArbitrary,
         fc.option(fc.integer({ min: 1e11, max: EXPIRY_MS_MAX }), { nil: undefined }),
         (key, value, expiresAtMs) => {
-          const text = formatRecord({ key, value, expiresAtMs });
+          const text = formatRecordLine({ key, value, expiresAtMs });
           expect(text.endsWith('\n') && !text.slice(0, -1).includes('\n')).toBe(true);
-          expect(parseRecord(text)).toEqual({ key, value, expiresAtMs });
+          expect(parseRecordLine(text)).toEqual({ key, value, expiresAtMs });
         },
       ),
     );
@@ -127,8 +130,8 @@ describe('records', () => {
 
   test('a text record comes back byte for byte', () => {
     const text = '{"key":"debian/0ad","value":"{\\"version\\":\\"0.0.26-3\\"}"}';
-    const record = parseRecord(text);
-    expect(typeof record === 'string' ? record : formatRecord(record)).toBe(`${text}\n`);
+    const record = parseRecordLine(text);
+    expect(typeof record === 'string' ? record : formatRecordLine(record)).toBe(`${text}\n`);
   });
 
   test.each([
@@ -172,9 +175,9 @@ describe('values', () => {
   });
 
   test('integers must be whole, and within limits', () => {
-    expect(integerBetween(1, 64)('64')).toBe(64);
+    expect(integerParser(1, 64)('64')).toBe(64);
     for (const bad of ['0', '65', '1.5', '1e1', '', 'four'])
-      expect(() => integerBetween(1, 64)(bad)).toThrow('between 1 and 64');
+      expect(() => integerParser(1, 64)(bad)).toThrow('between 1 and 64');
     expect(parseInt64('-9223372036854775808')).toBe(-(1n << 63n));
     expect(() => parseInt64('9223372036854775808')).toThrow('2^63');
     // An overlong number is refused before it is converted.
@@ -182,7 +185,7 @@ describe('values', () => {
   });
 
   test('lists may be repeated flags, or separated by commas', () => {
-    expect(collect('c', collect('a, b\r', undefined))).toEqual(['a', 'b', 'c']);
+    expect(collectValues('c', collectValues('a, b\r', undefined))).toEqual(['a', 'b', 'c']);
   });
 
   test('bytes in each notation', () => {

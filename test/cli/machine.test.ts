@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { MAIN } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/cluster/real-cluster.ts';
 
 let cwd = '';
 beforeAll(() => {
@@ -15,10 +15,14 @@ afterAll(() => rmSync(cwd, { recursive: true }));
 
 /** Runs a line of shell, in which "$@" is the command line program. */
 function shell(script: string): { readonly status: number | null; readonly stderr: string } {
-  const { status, stderr } = spawnSync('sh', ['-c', script, 'sh', process.execPath, MAIN], {
-    cwd,
-    encoding: 'utf8',
-  });
+  const { status, stderr } = spawnSync(
+    'sh',
+    ['-c', script, 'sh', process.execPath, CLI_MAIN_PATH],
+    {
+      cwd,
+      encoding: 'utf8',
+    },
+  );
   return { status, stderr };
 }
 

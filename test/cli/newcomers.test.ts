@@ -6,22 +6,25 @@ import { X509Certificate } from 'node:crypto';
 import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { readCluster } from '../../src/server/cluster-folder.ts';
-import { answerFile, takeAnswer } from '../../src/network/certificates/answers.ts';
-import { certify, makeRoot } from '../../src/network/certificates/authority.ts';
+import {
+  certificateAnswerPath,
+  installPendingCertificate,
+} from '../../src/network/certificates/answers.ts';
+import { issueFromRoot, createRootAuthority } from '../../src/network/certificates/authority.ts';
 import { nodeTlsFiles } from '../../src/network/certificates/files.ts';
 import { requestCertificate } from '../../src/network/certificates/requests.ts';
-import { readRequest } from '../../src/network/certificates/x509.ts';
-import { namesIn } from '../../src/network/tls/owner.ts';
-import { CommandStage, openFakeClient } from './fake-cluster.ts';
+import { parseCertificateRequest } from '../../src/network/certificates/x509.ts';
+import { subjectAltNamesOf } from '../../src/network/tls/owner.ts';
+import { AdminCommandFixture, openFakeClient } from './fake-cluster.ts';
 
 vi.mock(import('../../src/network/client-transport.ts'), async (original) => ({
   ...(await original()),
   openClient: (options) => openFakeClient(options),
 }));
 
-let stage: CommandStage;
+let stage: AdminCommandFixture;
 beforeEach(async () => {
-  stage = await CommandStage.make();
+  stage = await AdminCommandFixture.make();
   await stage.out('cert', 'create');
 });
 afterEach(() => stage[Symbol.dispose]());
@@ -29,7 +32,7 @@ afterEach(() => stage[Symbol.dispose]());
 const read = (name: string): string => readFileSync(stage.path(name), 'utf8');
 
 /** The owner's names in a certificate. */
-const namesOf = (pem: string): unknown => namesIn(new X509Certificate(pem));
+const namesOf = (pem: string): unknown => subjectAltNamesOf(new X509Certificate(pem));
 
 /** Writes the output of `join` to `<name>.json`. */
 async function ask(directory: string, ...flags: readonly string[]): Promise<string> {
@@ -48,7 +51,7 @@ function copy(directory: string, ...files: readonly string[]): void {
 
 async function takesItsPlace(): Promise<void> {
   const { ca, issuer } = nodeTlsFiles(stage.path('n5'));
-  await takeAnswer(stage.path('n5'), 'n5', { ca, own: issuer });
+  await installPendingCertificate(stage.path('n5'), 'n5', { ca, own: issuer });
   expect(read('n5/tls/ca.pem')).toBe(read('c/ca.pem'));
   expect(namesOf(read('n5/tls/issuer.pem'))).toMatchObject({ hosts: ['127.0.0.1'] });
   expect(read('n5/tls/issuer.pem')).toContain('PRIVATE KEY');
@@ -69,13 +72,13 @@ test("a node gets its certificate from the administrator who adds it, if the roo
 
 test('a new node trusts every root of the cluster, because nodes may show certificates of each', async () => {
   const own = read('c/ca.pem');
-  const company = await makeRoot('company');
+  const company = await createRootAuthority('company');
   writeFileSync(stage.path('c/ca.pem'), company.certificate + own);
   await stage.out('member', 'add', await askForNode(), '--wait', '0');
   await stage.out('client', 'add', await ask('n5', '--client', 'n5'));
   copy('n5', 'c/n5.answer');
   const { ca, issuer } = nodeTlsFiles(stage.path('n5'));
-  await takeAnswer(stage.path('n5'), 'n5', { ca, own: issuer });
+  await installPendingCertificate(stage.path('n5'), 'n5', { ca, own: issuer });
   expect(read('n5/tls/ca.pem')).toBe(own + company.certificate);
   for (const file of ['ca.pem', 'clients/root.pem']) rmSync(stage.path(`c/${file}`));
   writeFileSync(stage.path('c/ca.pem'), company.certificate);
@@ -113,7 +116,7 @@ test("without the root's key, the message says which file to copy where", async 
   renameSync(stage.path('ca.key'), stage.path('c/ca.key'));
   const issued = await stage.run('cert', 'issue', stage.path('n5.json'));
   expect(issued).toMatchObject({ code: 0, err: 'certified n5 at 127.0.0.1\n' });
-  writeFileSync(answerFile(stage.path('n5'), 'n5'), issued.out);
+  writeFileSync(certificateAnswerPath(stage.path('n5'), 'n5'), issued.out);
   await takesItsPlace();
 });
 
@@ -136,7 +139,7 @@ test('a request of an earlier version adds a node, and the command says how the 
 
 test('if several administrators sign, the one who submits the change learns about the certificate', async () => {
   stage[Symbol.dispose]();
-  stage = await CommandStage.make(2);
+  stage = await AdminCommandFixture.make(2);
   await stage.out('cert', 'create');
   const change = stage.path('change.json');
   await stage.out('member', 'add', await askForNode(), '--output', change, '--key', 'root');
@@ -148,7 +151,7 @@ test('if several administrators sign, the one who submits the change learns abou
 
 test('a client whose key was made here has a certificate, whichever administrator submits the change', async () => {
   stage[Symbol.dispose]();
-  stage = await CommandStage.make(2);
+  stage = await AdminCommandFixture.make(2);
   await stage.out('cert', 'create');
   const change = stage.path('change.json');
   await stage.out('client', 'add', 'bob', '--output', change, '--key', 'root');
@@ -240,12 +243,12 @@ test('the person who delivers an answer cannot add a certificate authority', asy
   const request = await stage.out('cert', 'request', home, '--host', '127.0.0.1');
   writeFileSync(stage.path('n1.request'), request);
   const issued = await stage.out('cert', 'issue', stage.path('n1.request'));
-  const carrier = await makeRoot('carrier');
+  const carrier = await createRootAuthority('carrier');
 
   writeFileSync(answer, issued.replace(read('c/ca.pem'), carrier.certificate) + read('c/ca.pem'));
   expect((await stage.run('cert', 'accept', home, answer)).err).toContain('stays untrusted');
-  const wish = (await readRequest(request))!;
-  const own = await certify({ ...wish, kind: 'node', name: 'n1' }, carrier);
+  const wish = (await parseCertificateRequest(request))!;
+  const own = await issueFromRoot({ ...wish, kind: 'node', name: 'n1' }, carrier);
   writeFileSync(answer, own + carrier.certificate + read('c/ca.pem'));
   expect((await stage.run('cert', 'accept', home, answer)).err).toContain('is not signed by');
   expect(read('c/n1/tls/ca.pem')).toBe(read('c/ca.pem'));

@@ -1,23 +1,23 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ChangeSteps } from '../../src/cli/output/change-steps.ts';
-import { showBytes, toJson } from '../../src/cli/output/encode.ts';
-import { age, counted, grouped, perSecond } from '../../src/cli/output/text.ts';
-import { Progress } from '../../src/cli/output/progress.ts';
-import { plain, styleFor, visibleLength } from '../../src/cli/output/style.ts';
-import { formatTable, left, right } from '../../src/cli/output/table.ts';
+import { ChangeProgressPrinter } from '../../src/cli/output/change-progress.ts';
+import { displayBytes, toJson } from '../../src/cli/output/encode.ts';
+import { age, pluralize, grouped, perSecondRate } from '../../src/cli/output/text.ts';
+import { RecordProgressBar } from '../../src/cli/output/progress.ts';
+import { plainStyle, chooseTextStyler, visibleLength } from '../../src/cli/output/style.ts';
+import { formatTable, leftColumn, rightColumn } from '../../src/cli/output/table.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { fakeSink, fakeWorld } from './fake-world.ts';
+import { fakeSink, fakeEnvironment } from './fake-world.ts';
 
 describe('tables', () => {
   test('columns are as wide as their widest cell without colours, and lines have no space at the end', () => {
     const table = formatTable(
-      [left('node'), right('index'), left('digest')],
+      [leftColumn('node'), rightColumn('index'), leftColumn('digest')],
       [
         ['\u001b[31mn1\u001b[39m', '7', 'abc'],
         ['node-22', '63,666', ''],
       ],
-      plain,
+      plainStyle,
     );
     expect(table).toBe(
       'node      index  digest\n\u001b[31mn1\u001b[39m            7  abc\nnode-22  63,666\n',
@@ -27,13 +27,13 @@ describe('tables', () => {
 
 describe('style', () => {
   test('colours appear only on a terminal, and never with NO_COLOR or TERM=dumb', () => {
-    const red = styleFor(true, {})('red', 'x');
+    const red = chooseTextStyler(true, {})('red', 'x');
     expect(red).toBe('\u001b[31mx\u001b[39m');
     expect(visibleLength(red)).toBe(1);
-    expect(styleFor(true, { NO_COLOR: '1' })('red', 'x')).toBe('x');
-    expect(styleFor(true, { NO_COLOR: '' })('red', 'x')).toBe(red);
-    expect(styleFor(true, { TERM: 'dumb' })('red', 'x')).toBe('x');
-    expect(styleFor(false, {})('red', 'x')).toBe('x');
+    expect(chooseTextStyler(true, { NO_COLOR: '1' })('red', 'x')).toBe('x');
+    expect(chooseTextStyler(true, { NO_COLOR: '' })('red', 'x')).toBe(red);
+    expect(chooseTextStyler(true, { TERM: 'dumb' })('red', 'x')).toBe('x');
+    expect(chooseTextStyler(false, {})('red', 'x')).toBe('x');
   });
 });
 
@@ -43,9 +43,9 @@ describe('numbers', () => {
     expect(grouped(63666)).toBe('63,666');
     expect(grouped(-1234567n)).toBe('-1,234,567');
     expect(grouped(-123)).toBe('-123');
-    expect(counted(1, 'record')).toBe('1 record');
-    expect(counted(1000, 'record')).toBe('1,000 records');
-    expect(perSecond(5, 0)).toBe(0);
+    expect(pluralize(1, 'record')).toBe('1 record');
+    expect(pluralize(1000, 'record')).toBe('1,000 records');
+    expect(perSecondRate(5, 0)).toBe(0);
     expect(age(349.6)).toBe('350 ms');
     expect(age(61_000)).toBe('1 min');
   });
@@ -53,10 +53,10 @@ describe('numbers', () => {
 
 describe('bytes', () => {
   test('text shows control characters and invalid UTF-8 as escapes', () => {
-    expect(showBytes(Buffer.from('tāne\n\u0007'), 'text')).toBe('tāne\\n\\u0007');
-    expect(showBytes(Uint8Array.of(0x61, 0xff, 0x00), 'text')).toBe('a\\xff\\x00');
-    expect(showBytes(Uint8Array.of(0x61, 0xff), 'hex')).toBe('61ff');
-    expect(showBytes(Uint8Array.of(0x61, 0xff), 'base64')).toBe('Yf8=');
+    expect(displayBytes(Buffer.from('tāne\n\u0007'), 'text')).toBe('tāne\\n\\u0007');
+    expect(displayBytes(Uint8Array.of(0x61, 0xff, 0x00), 'text')).toBe('a\\xff\\x00');
+    expect(displayBytes(Uint8Array.of(0x61, 0xff), 'hex')).toBe('61ff');
+    expect(displayBytes(Uint8Array.of(0x61, 0xff), 'base64')).toBe('Yf8=');
   });
 
   test('JSON contains 64-bit numbers as exact strings', () => {
@@ -72,7 +72,7 @@ describe('bytes', () => {
 describe('progress', () => {
   test('shows nothing without a terminal', async () => {
     const sink = fakeSink();
-    const progress = new Progress(sink);
+    const progress = new RecordProgressBar(sink);
     await progress.update(1, 0.5);
     await progress.clear();
     expect(sink.text()).toBe('');
@@ -81,7 +81,7 @@ describe('progress', () => {
   test('draws at most ten times a second on a terminal and leaves it clean', async () => {
     const sink = fakeSink({ isTerminal: true });
     let nowMs = 0;
-    const progress = new Progress(sink, () => nowMs);
+    const progress = new RecordProgressBar(sink, () => nowMs);
     await progress.update(1);
     nowMs = 99;
     await progress.update(2);
@@ -95,14 +95,14 @@ describe('progress', () => {
 
   test('a line never wraps', async () => {
     const sink = fakeSink({ isTerminal: true, columns: 20 });
-    await new Progress(sink).update(10, 0.3);
+    await new RecordProgressBar(sink).update(10, 0.3);
     expect(visibleLength(sink.text().replace('\r', ''))).toBe(19);
   });
 });
 
 test('a log gets the message that a node is ready only once, even while the node still catches up', async () => {
-  const { world, err } = fakeWorld({});
-  const steps = new ChangeSteps({ ...world, flags: {} }, () => []);
+  const { world, err } = fakeEnvironment({});
+  const steps = new ChangeProgressPrinter({ ...world, flags: {} }, () => []);
   const node = 'n5' as NodeId;
   for (const [caughtUp, lacks] of [
     [50, '70 entries are missing'],
@@ -111,6 +111,6 @@ test('a log gets the message that a node is ready only once, even while the node
     [90, null],
     [100, null],
   ] as const)
-    await steps.tell({ type: 'joining', nodes: [{ node, caughtUp, lacks }] });
+    await steps.printStep({ type: 'joining', nodes: [{ node, caughtUp, lacks }] });
   expect(err.text()).toBe('n5 caught up 50 %: 70 entries are missing\nn5 is ready\n');
 });

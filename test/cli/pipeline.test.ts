@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CliError } from '../../src/cli/cli-error.ts';
 import { importSource } from '../../src/cli/commands/import.ts';
-import { runPipeline } from '../../src/cli/input/pipeline.ts';
-import type { PipelineDeps } from '../../src/cli/input/pipeline.ts';
-import type { KeyValue } from '../../src/cli/input/record.ts';
+import { importRecords } from '../../src/cli/input/pipeline.ts';
+import type { ImportDeps } from '../../src/cli/input/pipeline.ts';
+import type { KeyValueRecord } from '../../src/cli/input/record.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { TangaroaError } from '../../src/client/errors.ts';
-import { fakeWorld, stream } from './fake-world.ts';
+import { fakeEnvironment, stream } from './fake-world.ts';
 
 const OPTIONS = {
   fromLine: 1,
@@ -28,7 +28,7 @@ function slowStore(pick: (waiting: number) => number) {
     waiting.splice(pick(waiting.length), 1)[0]?.();
     if (waiting.length > 0) setImmediate(turn);
   };
-  const put = async ({ key, value }: KeyValue): Promise<void> => {
+  const put = async ({ key, value }: KeyValueRecord): Promise<void> => {
     if (typeof value === 'bigint') throw new TypeError('no counters here');
     const bytes = key.length + value.length;
     seen.inFlight++;
@@ -46,7 +46,7 @@ function slowStore(pick: (waiting: number) => number) {
   return { state, put, seen };
 }
 
-function deps(chunks: AsyncIterable<Uint8Array>, put: PipelineDeps['put']): PipelineDeps {
+function deps(chunks: AsyncIterable<Uint8Array>, put: ImportDeps['put']): ImportDeps {
   return {
     source: { name: 'f.jsonl', chunks, size: null },
     put,
@@ -64,7 +64,7 @@ describe('the import pipeline', () => {
         async (records, order) => {
           const store = slowStore((waiting) => (order.next().value as number) % waiting);
           const lines = records.map(([key, value]) => recordLine(key, String(value)));
-          const result = await runPipeline(OPTIONS, deps(stream(...lines), store.put));
+          const result = await importRecords(OPTIONS, deps(stream(...lines), store.put));
           expect(result).toMatchObject({ records: records.length, failure: null });
           expect(new Map(store.state)).toEqual(
             new Map(records.map(([key, value]) => [key, String(value)])),
@@ -81,7 +81,7 @@ describe('the import pipeline', () => {
     const lines = [400, 400, 400, 5_000, 10].map((size, at) =>
       recordLine(`k${at}`, 'x'.repeat(size)),
     );
-    const result = await runPipeline(OPTIONS, deps(stream(...lines), store.put));
+    const result = await importRecords(OPTIONS, deps(stream(...lines), store.put));
     expect(result.records).toBe(5);
     expect(store.seen.mostBytes).toBe(5_002);
   });
@@ -89,7 +89,7 @@ describe('the import pipeline', () => {
   test('the error names an invalid line and its file, and all earlier records are written', async () => {
     const store = slowStore((waiting) => waiting - 1);
     const text = recordLine('a', '1') + recordLine('b', '2') + '{"key":\n' + recordLine('c', '3');
-    const result = await runPipeline(OPTIONS, deps(stream(text), store.put));
+    const result = await importRecords(OPTIONS, deps(stream(text), store.put));
     expect(result.records).toBe(2);
     expect([...store.state.keys()].sort()).toEqual(['a', 'b']);
     expect(result.failure?.line).toBe(3);
@@ -106,7 +106,7 @@ describe('the import pipeline', () => {
       if (number > 3) throw new Error(`put ${number}`);
     };
     const text = Array.from({ length: 9 }, (_, at) => recordLine(`k${at}`, '')).join('');
-    const result = await runPipeline(OPTIONS, deps(stream(text), put));
+    const result = await importRecords(OPTIONS, deps(stream(text), put));
     expect(result.records).toBe(3);
     expect(result.failure?.line).toBe(4);
   });
@@ -121,14 +121,14 @@ describe('the import pipeline', () => {
       await isPut();
       yield Buffer.from(recordLine('b', '2'));
     }
-    const result = await runPipeline(OPTIONS, deps(slowInput(), store.put));
+    const result = await importRecords(OPTIONS, deps(slowInput(), store.put));
     expect(result.records).toBe(2);
   });
 
   test('an import can continue from a line, and skips blank lines', async () => {
     const store = slowStore(() => 0);
     const text = `not json\n \t\n${recordLine('b', '2')}\r\n${recordLine('c', '3')}`;
-    const result = await runPipeline({ ...OPTIONS, fromLine: 3 }, deps(stream(text), store.put));
+    const result = await importRecords({ ...OPTIONS, fromLine: 3 }, deps(stream(text), store.put));
     expect(result.lines).toBe(5);
     expect(result).toMatchObject({ records: 2, failure: null });
   });
@@ -148,7 +148,7 @@ describe('the import pipeline', () => {
     ],
   ])('all records before an invalid line are written: %#', async (chunks, message) => {
     const store = slowStore(() => 0);
-    const result = await runPipeline(OPTIONS, deps(stream(...chunks), store.put));
+    const result = await importRecords(OPTIONS, deps(stream(...chunks), store.put));
     expect(result).toMatchObject({ records: 1, failure: { line: 2, error: { message } } });
   });
 
@@ -157,7 +157,7 @@ describe('the import pipeline', () => {
     const store = slowStore(() => 0);
     const text = ['a', 'b', 'c', 'd', 'e'].map((key) => recordLine(key, '')).join('');
     let lines = 0;
-    const result = await runPipeline(OPTIONS, {
+    const result = await importRecords(OPTIONS, {
       ...deps(stream(text), store.put),
       stop: controller.signal,
       onProgress: () => {
@@ -174,7 +174,7 @@ describe('the import pipeline', () => {
 
 test('Ctrl-C ends an import without a quorum, and the message says where to continue', async () => {
   const controller = new AbortController();
-  const { world } = fakeWorld({});
+  const { world } = fakeEnvironment({});
   const abandoned = (_: unknown, __: unknown, { signal }: { readonly signal: AbortSignal }) =>
     new Promise((___, reject) => {
       const detail = { outcome: 'unknown', retryable: true, cause: 'SIGTERM' } as const;

@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
-import { localPorts } from '../../src/cli/dev/cluster.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { chooseDevPorts } from '../../src/cli/dev/cluster.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 
 /** The lowest ephemeral port, which Linux assigns to outgoing connections (ip_local_port_range). */
 const OUTGOING = 32_768;
 
 test('free ports are different and free, and no outgoing connection takes them before their nodes start', async () => {
-  const ports = await freePorts('127.0.0.1', 32);
+  const ports = await findFreePorts('127.0.0.1', 32);
   expect(new Set(ports).size).toBe(32);
   expect(Math.max(...ports)).toBeLessThan(OUTGOING);
   for (const port of ports) {
@@ -22,9 +22,10 @@ test('free ports are different and free, and no outgoing connection takes them b
 });
 
 test("admin ports are the nodes' ports + 1000, or any free ones", async () => {
-  const adminPorts = async (nodes: Parameters<typeof localPorts>[0]): Promise<readonly number[]> =>
-    (await localPorts(nodes, false)).admin;
-  const [port = 0] = await freePorts('127.0.0.1', 1);
+  const adminPorts = async (
+    nodes: Parameters<typeof chooseDevPorts>[0],
+  ): Promise<readonly number[]> => (await chooseDevPorts(nodes, false)).admin;
+  const [port = 0] = await findFreePorts('127.0.0.1', 1);
   const nodes = [{ address: `127.0.0.1:${port - 1_000}` }];
   expect(await adminPorts(nodes)).toEqual([port]);
   const server = createServer().listen(port, '127.0.0.1');
@@ -39,7 +40,7 @@ test("admin ports are the nodes' ports + 1000, or any free ones", async () => {
 
 test('each node of a cluster with the etcd service has its own port for it', async () => {
   const nodes = [1, 2, 3].map(() => ({ address: '127.0.0.1:65000' }));
-  const { admin, etcd } = await localPorts(nodes, true);
+  const { admin, etcd } = await chooseDevPorts(nodes, true);
   expect(etcd).toHaveLength(3);
   expect(new Set([...admin, ...etcd]).size).toBe(6);
 });

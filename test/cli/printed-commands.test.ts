@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { toPaste, withProgram } from '../../src/cli/printed-commands.ts';
-import { startSteps } from '../../src/cli/cluster/make.ts';
+import { expandCommands, withProgramName } from '../../src/cli/printed-commands.ts';
+import { startInstructions } from '../../src/cli/cluster/make.ts';
 import { run } from './fake-world.ts';
 
 let cwd = '';
@@ -44,11 +44,11 @@ test.each(['My data', "it's $HOME", '~a;b', '-dash', 'plain'])(
 
 test('the usual cluster and key need no flags', () => {
   const cli = { program: 'tangaroa', flags: { cluster: 'data/dev' } };
-  expect(toPaste('see tangaroa evidence list', cli)).toBe('see tangaroa evidence list');
+  expect(expandCommands('see tangaroa evidence list', cli)).toBe('see tangaroa evidence list');
 });
 
 test('only commands contain the name with which the program was called', () => {
-  const called = (text: string): string => withProgram(text, 'node dist/cli/main.js');
+  const called = (text: string): string => withProgramName(text, 'node dist/cli/main.js');
   expect(called('see tangaroa put --help')).toBe('see node dist/cli/main.js put --help');
   for (const text of [
     'one version of tangaroa everywhere',
@@ -60,7 +60,7 @@ test('only commands contain the name with which the program was called', () => {
 
 test('a command for administrators keeps the cluster, but not the key', () => {
   const flags = { cluster: 'a b', key: 'shop', tlsCa: 'root.pem', tlsCert: 'shop.pem' };
-  const printed = toPaste('tangaroa change set --limit a=1; tangaroa status', {
+  const printed = expandCommands('tangaroa change set --limit a=1; tangaroa status', {
     program: 'tangaroa',
     flags,
   });
@@ -78,7 +78,7 @@ test('a command for administrators keeps the key of an administrator only', () =
   ]) {
     const [group, verb, ...rest] = command.split(' ');
     const [printed, byAdmin] = (['local', 'admin'] as const).map((use) =>
-      toPaste(`tangaroa ${command}`, { program: 'tangaroa', flags, use }),
+      expandCommands(`tangaroa ${command}`, { program: 'tangaroa', flags, use }),
     );
     expect(printed).toBe(`tangaroa ${group} ${verb} --cluster c ${rest.join(' ')}`);
     expect(byAdmin).toBe(`tangaroa ${group} ${verb} --cluster c --key /safe/key ${rest.join(' ')}`);
@@ -115,8 +115,8 @@ test('W1: a restored node without a client of its own is started without a port 
     service: 'etcd',
     clients: [{ name: 'n1' }],
     voters: ['n1', 'n2'].map((id) => ({ id, address: `${id}:7101` })),
-  } as unknown as Parameters<typeof startSteps>[2];
-  const steps = startSteps('/x/new', '/x', document);
+  } as unknown as Parameters<typeof startInstructions>[2];
+  const steps = startInstructions('/x/new', '/x', document);
   expect(steps).toContain('  tangaroa start new/n1 --etcd 2379    # n1:7101');
   expect(steps).toContain('  tangaroa start new/n2    # n2:7101');
 });

@@ -14,10 +14,10 @@ import process from 'node:process';
 import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { variableOf } from '../../src/cli/environment.ts';
-import { withProgram } from '../../src/cli/printed-commands.ts';
+import { envVariableName } from '../../src/cli/environment.ts';
+import { withProgramName } from '../../src/cli/printed-commands.ts';
 import { buildProgram } from '../../src/cli/program.ts';
-import { fakeWorld, run } from './fake-world.ts';
+import { fakeEnvironment, run } from './fake-world.ts';
 
 let cwd = '';
 beforeAll(() => {
@@ -25,7 +25,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(cwd, { recursive: true }));
 
-const { world } = fakeWorld({});
+const { world } = fakeEnvironment({});
 
 const program = await buildProgram(world, '0');
 
@@ -42,7 +42,7 @@ describe('the program', () => {
   test('printed commands contain the name with which the program was called', () => {
     for (const command of program.commands) {
       const text = `see tangaroa ${command.name()}`;
-      expect(withProgram(text, 'npx tangaroa')).toBe(`see npx tangaroa ${command.name()}`);
+      expect(withProgramName(text, 'npx tangaroa')).toBe(`see npx tangaroa ${command.name()}`);
     }
   });
 
@@ -98,7 +98,7 @@ describe('the program', () => {
 
   test('every flag has an environment variable, and no two flags of a command share one', () => {
     for (const command of allCommands()) {
-      const variables = command.options.map(variableOf);
+      const variables = command.options.map(envVariableName);
       expect(new Set(variables).size).toBe(variables.length);
       for (const variable of variables) expect(variable).toMatch(/^TANGAROA_[A-Z0-9_]+$/u);
     }

@@ -19,8 +19,8 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { receiptTarget } from '../../src/cli/output/receipt-target.ts';
-import { fakeWorld } from './fake-world.ts';
+import { prepareReceiptWriter } from '../../src/cli/output/receipt-target.ts';
+import { fakeEnvironment } from './fake-world.ts';
 
 let cwd = '';
 const at = (name: string): string => path.join(cwd, name);
@@ -33,7 +33,10 @@ beforeEach(() => {
 afterEach(() => rmSync(cwd, { recursive: true }));
 
 async function write(receipt: string): Promise<void> {
-  const writeReceipt = await receiptTarget({ ...fakeWorld({ cwd }).world, flags: { receipt } });
+  const writeReceipt = await prepareReceiptWriter({
+    ...fakeEnvironment({ cwd }).world,
+    flags: { receipt },
+  });
   await writeReceipt?.(ANSWER);
 }
 
@@ -85,8 +88,11 @@ test('if nothing can be written, the error comes before anything is sent', async
 
 test('a receipt is not lost if writing it fails later', async () => {
   mkdirSync(at('folder'));
-  const { world, err } = fakeWorld({ cwd });
-  const writeReceipt = await receiptTarget({ ...world, flags: { receipt: 'folder/r.json' } });
+  const { world, err } = fakeEnvironment({ cwd });
+  const writeReceipt = await prepareReceiptWriter({
+    ...world,
+    flags: { receipt: 'folder/r.json' },
+  });
   rmSync(at('folder'), { recursive: true });
   await expect(writeReceipt?.(ANSWER)).rejects.toMatchObject({
     code: 'enoent',

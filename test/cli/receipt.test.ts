@@ -5,17 +5,17 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import type { Command } from '../../src/key-value/command.ts';
-import type { Result } from '../../src/key-value/result.ts';
+import type { KeyValueCommand } from '../../src/key-value/command.ts';
+import type { KeyValueResult } from '../../src/key-value/result.ts';
 import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatReceipt } from '../../src/wire/receipt-file.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
-import { makeReceipt } from '../true-receipt.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { makeReceipt } from '../valid-receipt.ts';
 import { run } from './fake-world.ts';
-import type { Ran } from './fake-world.ts';
+import type { CommandRunResult } from './fake-world.ts';
 
-const VECTORS = path.join(ROOT, 'test/fixtures/receipts');
+const VECTORS = path.join(REPO_ROOT, 'test/fixtures/receipts');
 const PUT = readFileSync(path.join(VECTORS, 'put.json'), 'utf8');
 const HOLDS =
   'alice put greeting = kia ora, in entry 5124 at 2026-12-20T18:09:29.000Z; signed by n1, n2 and n3, 3 of 4 voters of epoch 1';
@@ -26,7 +26,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(cwd, { recursive: true }));
 
-function verify(text: string | Uint8Array, ...flags: readonly string[]): Promise<Ran> {
+function verify(text: string | Uint8Array, ...flags: readonly string[]): Promise<CommandRunResult> {
   writeFileSync(path.join(cwd, 'r.json'), text);
   return run(['receipt', 'verify', 'r.json', '--cluster', VECTORS, ...flags], { cwd });
 }
@@ -68,7 +68,7 @@ test('says what is wrong with an invalid receipt, with an exit code for each cas
   bytes[bytes.length - 1]! ^= 1;
   const forged = JSON.stringify({ ...fields, bytes: bytes.toString('base64') });
   const foreign = JSON.stringify({ ...fields, clusterId: 'ab'.repeat(32) });
-  const evidence = readFileSync(path.join(ROOT, 'test/fixtures/evidence.jsonl'), 'utf8');
+  const evidence = readFileSync(path.join(REPO_ROOT, 'test/fixtures/evidence.jsonl'), 'utf8');
   const cases = [
     [forged, 'not-proven', 'r.json DOES NOT HOLD: bad read-reply signature of n3'],
     [foreign, 'damaged', 'r.json is not judged: it is of cluster abababababababab…'],
@@ -105,7 +105,7 @@ describe('a receipt for every operation', () => {
   const key = utf8('a');
   const put = { type: 'put', key, value: utf8('1') } as const;
   const item = { key, value: utf8('x\u001b[2J'), revision };
-  const operations: readonly (readonly [Command, Result, string])[] = [
+  const operations: readonly (readonly [KeyValueCommand, KeyValueResult, string])[] = [
     [{ type: 'get', key }, { type: 'get', found: null }, 'alice get a, which was absent, in'],
     [{ type: 'get', key }, { type: 'get', found: { value: 5n, revision } }, 'alice get a = 5, in'],
     [{ type: 'delete', key }, { type: 'delete', existed: true }, 'delete a, which existed, in'],

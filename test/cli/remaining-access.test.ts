@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import type { Role } from '../../src/base/role.ts';
 import {
-  accessSteps,
-  clientsLeftBehind,
-  historyGrowth,
+  accessInstructions,
+  clientsOfRemovedNodes,
+  compactionWarnings,
 } from '../../src/cli/output/remaining-access.ts';
 import { editConfiguration } from '../../src/client/admin/edit.ts';
 import type { Edit } from '../../src/client/admin/edit.ts';
@@ -32,7 +32,7 @@ const SHARED = withClient(withClient(BARE, 'n03', 'writer:acme/', 1), 'acme', 'w
 
 /** Without the warning about the history, which has a test of its own. */
 const said = (edit: Edit, before = SHARED, isEtcd = true): string =>
-  accessSteps({ before, after: after(before, edit), isEtcd })
+  accessInstructions({ before, after: after(before, edit), isEtcd })
     .filter((text) => !text.startsWith('warning'))
     .join('\n');
 
@@ -97,15 +97,15 @@ test('W1: the list of clients names those of nodes that have left', () => {
   const [id = ''] = BARE.voters;
   const present = withClient(BARE, id, 'writer', 1);
   const members = present.members.filter((member) => member.id !== id);
-  expect(clientsLeftBehind([BARE, present])).toEqual([]);
-  expect(clientsLeftBehind([BARE, present, { ...present, members }])).toEqual([id]);
+  expect(clientsOfRemovedNodes([BARE, present])).toEqual([]);
+  expect(clientsOfRemovedNodes([BARE, present, { ...present, members }])).toEqual([id]);
 });
 
 test("P4: revoking the last node's access to all keys warns that no node compacts the history", () => {
   const ids = BARE.voters;
   const alone = withClient(withClient(BARE, ids[0] ?? '', 'writer', 1), ids[1] ?? '', 'reader', 2);
   const steps = (edit: Edit, before = alone): string =>
-    accessSteps({ before, after: after(before, edit), isEtcd: true }).join();
+    accessInstructions({ before, after: after(before, edit), isEtcd: true }).join();
   const role = { type: 'set-role', name: ids[0] ?? '', role: 'writer:acme/' } as const;
   expect(steps(role)).toContain('no node may compact the history any more');
   expect(steps({ type: 'remove-client', name: role.name })).toContain('no node may compact');
@@ -113,5 +113,5 @@ test("P4: revoking the last node's access to all keys warns that no node compact
   // The warning is not repeated by later changes, but by `status`.
   const shared = after(alone, role);
   expect(steps({ type: 'set-role', name: ids[1] ?? '', role: 'reader:acme/' }, shared)).toBe('');
-  expect(historyGrowth(shared)).toHaveLength(1);
+  expect(compactionWarnings(shared)).toHaveLength(1);
 });

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { MAIN } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/cluster/real-cluster.ts';
 
 test('output that cannot be written is an error, because a backup on a full disk is incomplete', () => {
   // The file is open for reading only, so each write fails.
-  const out = openSync(MAIN, 'r');
-  const { status, stderr } = spawnSync(process.execPath, [MAIN, 'completion', 'bash'], {
+  const out = openSync(CLI_MAIN_PATH, 'r');
+  const { status, stderr } = spawnSync(process.execPath, [CLI_MAIN_PATH, 'completion', 'bash'], {
     stdio: ['ignore', out, 'pipe'],
     encoding: 'utf8',
   });
@@ -25,9 +25,13 @@ test.runIf(process.platform !== 'win32')(
     const file = path.join(directory, 'out');
     // The file may have 512 or 1,024 bytes. The system writes that much of a longer chunk, and reports no error yet.
     const script = `ulimit -f 1; exec "$0" "$1" completion bash > "$2"`;
-    const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, MAIN, file], {
-      encoding: 'utf8',
-    });
+    const { status, stderr } = spawnSync(
+      'sh',
+      ['-c', script, process.execPath, CLI_MAIN_PATH, file],
+      {
+        encoding: 'utf8',
+      },
+    );
     rmSync(directory, { recursive: true });
     expect(stderr).toMatch(/^tangaroa: cannot write standard output: .*\(EFBIG\)/u);
     expect(status).toBe(EXIT_CODES.environment);

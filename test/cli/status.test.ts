@@ -5,25 +5,26 @@ import { describe, expect, test, vi } from 'vitest';
 import { TangaroaClient } from '../../src/client/client.ts';
 import { TangaroaError } from '../../src/client/errors.ts';
 import type { NodeReport } from '../../src/client/status.ts';
-import { statusOf } from '../../src/cli/cluster/status.ts';
+import { buildClusterStatus } from '../../src/cli/cluster/status.ts';
 import type { ClusterStatus } from '../../src/cli/cluster/status.ts';
-import { plain } from '../../src/cli/output/style.ts';
-import { memberSentences } from '../../src/cli/output/members.ts';
+import { plainStyle } from '../../src/cli/output/style.ts';
+import { memberNotes } from '../../src/cli/output/members.ts';
 import {
-  briefTable,
+  briefStatusTable,
   statusJson,
-  statusSentences,
+  statusNotes,
   statusTable,
 } from '../../src/cli/output/status.ts';
-import { differences } from '../../src/cli/output/configuration.ts';
+import { describeConfigChanges } from '../../src/cli/output/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { WITHOUT_CERTIFICATES } from '../../src/cli/cluster/before-tls.ts';
-import { ENDED_BEFORE_TLS } from '../../src/network/tls/channel.ts';
+import { NO_CERTIFICATES_REASON } from '../../src/cli/cluster/tls-diagnosis.ts';
+import { CLOSED_BEFORE_TLS_MESSAGE } from '../../src/network/tls/channel.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { run } from './fake-world.ts';
-import { IDS, listed, report, silent } from './listed.ts';
+import { IDS, configurationWithVoters, report, unansweredReport } from './status-fixtures.ts';
 
-const view = (reports: readonly NodeReport[]) => statusOf('tangaroa', [listed(IDS)], reports);
+const view = (reports: readonly NodeReport[]) =>
+  buildClusterStatus('tangaroa', [configurationWithVoters(IDS)], reports);
 
 describe('status', () => {
   test('says which nodes lag, by how much, and which cannot be reached', () => {
@@ -31,14 +32,14 @@ describe('status', () => {
       report(IDS[0] as NodeId, { applied: 1234, disk: { log: 1e8, state: 3e7, snapshots: 2e7 } }),
       report(IDS[1] as NodeId, { applied: 1234 }),
       report(IDS[2] as NodeId, { applied: 1233, disk: { log: 2.5e9 } }),
-      silent(IDS[3] as NodeId),
+      unansweredReport(IDS[3] as NodeId),
     ]);
-    expect(statusSentences(cluster)).toEqual([
+    expect(statusNotes(cluster)).toEqual([
       'quorum: 3 of 4 nodes answer; n1 leads',
       'n3 lags 1 log entry behind: applied 1,233 of 1,234',
       'n4 cannot be reached: connection refused',
     ]);
-    expect(statusTable(cluster, plain).split('\n')).toEqual([
+    expect(statusTable(cluster, plainStyle).split('\n')).toEqual([
       'node  address  role         epoch  term  accepted  prepared  committed  applied  links  last heard  state digest     disk  joined  key               health           removable',
       'n1    h:0      leader           0     3     1,234     1,234      1,234    1,234    2/3   40 ms ago  abcdef012345  143 MiB       0  0101010101010101  up               no',
       'n2    h:1      follower         0     3     1,234     1,234      1,234    1,234    2/3   40 ms ago  abcdef012345        -       0  0202020202020202  up               no',
@@ -52,49 +53,49 @@ describe('status', () => {
     const said = (reason: string): readonly string[] => {
       const detail = { outcome: 'not-applied', retryable: true } as const;
       const error = new TangaroaError('unreachable', reason, detail);
-      return statusSentences(view(IDS.map((id) => ({ node: id, ok: false, error }))));
+      return statusNotes(view(IDS.map((id) => ({ node: id, ok: false, error }))));
     };
-    const sentences = said(WITHOUT_CERTIFICATES);
-    expect(sentences).toContain(`n1 cannot be reached: ${WITHOUT_CERTIFICATES}`);
+    const sentences = said(NO_CERTIFICATES_REASON);
+    expect(sentences).toContain(`n1 cannot be reached: ${NO_CERTIFICATES_REASON}`);
     expect(sentences.filter((text) => text.includes('--plain'))).toHaveLength(1);
-    expect(said(ENDED_BEFORE_TLS).join()).not.toContain('--plain');
+    expect(said(CLOSED_BEFORE_TLS_MESSAGE).join()).not.toContain('--plain');
   });
 
   test('G9: a node that others consider dead is FAULTY, but a silent one is not', () => {
     const rowOf = (dead: readonly string[]): string => {
-      const reports = IDS.map((id) => (id === 'n4' ? silent(id) : report(id, { dead })));
-      const present = { ...listed(IDS), deadAfterMs: 12_000 };
-      return statusTable(statusOf('tangaroa', [present], reports), plain);
+      const reports = IDS.map((id) => (id === 'n4' ? unansweredReport(id) : report(id, { dead })));
+      const present = { ...configurationWithVoters(IDS), deadAfterMs: 12_000 };
+      return statusTable(buildClusterStatus('tangaroa', [present], reports), plainStyle);
     };
     expect(rowOf(['n4'])).toMatch(/^n4 .* FAULTY +no$/mu);
     expect(rowOf([])).toMatch(/^n4 .* silent for 12 s +no$/mu);
   });
 
   test('G10: the status says which node votes instead of a convicted one, and what to do', () => {
-    const all = listed([...IDS, 'n5']);
+    const all = configurationWithVoters([...IDS, 'n5']);
     const [n1, n2, n3, n4, n5] = all.voters as [NodeId, NodeId, NodeId, NodeId, NodeId];
     const before = { ...all, voters: IDS, standbys: [n5] };
     const after = { ...all, voters: [n1, n2, n3, n5], suspended: [n4], epoch: 1 as Epoch };
     const evidence = [{ id: '7f3a', culprit: n4, epoch: 0, index: 7 }];
     const reports = all.voters.map((id) => report(id, { evidence }));
-    const cluster = statusOf('tangaroa', [before, after], reports);
-    expect(statusTable(cluster, plain)).toMatch(/^n4 .* suspended .* FAULTY /mu);
-    expect(statusSentences(cluster)).toContain(
+    const cluster = buildClusterStatus('tangaroa', [before, after], reports);
+    expect(statusTable(cluster, plainStyle)).toMatch(/^n4 .* suspended .* FAULTY /mu);
+    expect(statusNotes(cluster)).toContain(
       'n4 is convicted (7f3a), and n5 votes in its place; find out why, then let n4 stand by under another key: ' +
         'tangaroa member rotate-key n4; or remove it: tangaroa member remove n4',
     );
-    const [what, votes] = differences(before, after);
+    const [what, votes] = describeConfigChanges(before, after);
     expect([what, votes]).toEqual([
       'n5 votes in the place of n4',
       'n1, n2, n3 and n5 vote; f is 1',
     ]);
     // After two replacements, the configurations do not say which node replaced which.
     const later = { ...all, voters: [n1, n2, n5, 'n6' as NodeId], suspended: [n3, n4] };
-    expect(differences(before, later)).toEqual(['n1, n2, n5 and n6 vote; f is 1']);
+    expect(describeConfigChanges(before, later)).toEqual(['n1, n2, n5 and n6 vote; f is 1']);
   });
 
   test('G10: the list of nodes says what to do about a convicted node that nobody replaces', () => {
-    const all = listed([...IDS, 'n5', 'n6']);
+    const all = configurationWithVoters([...IDS, 'n5', 'n6']);
     const [n4, n5, n6] = all.voters.slice(3) as [NodeId, NodeId, NodeId];
     const present = {
       ...all,
@@ -106,7 +107,7 @@ describe('status', () => {
     const told = (culprits: readonly NodeId[], configuration = present): string => {
       const evidence = culprits.map((culprit) => ({ id: '7f3a', culprit, epoch: 0, index: 7 }));
       const reports = all.voters.map((id) => report(id, { evidence }));
-      return memberSentences(statusOf('tangaroa', [configuration], reports)).join('\n');
+      return memberNotes(buildClusterStatus('tangaroa', [configuration], reports)).join('\n');
     };
     expect(told([])).toContain(
       'n5 and n6 may take the place of a voter that is silent for 12 s, or is convicted',
@@ -127,7 +128,7 @@ describe('status', () => {
   });
 
   test("V1, execution 18: the status shows evidence against a node's present key, not against a stolen old one", () => {
-    const before = listed(IDS);
+    const before = configurationWithVoters(IDS);
     const members = before.members.map((member) =>
       member.id === 'n4' ? { ...member, publicKey: new Uint8Array(32).fill(99) } : member,
     );
@@ -135,8 +136,8 @@ describe('status', () => {
     const toldOf = (epoch: number): readonly [row: string, sentences: string] => {
       const evidence = [{ id: '7f3a', culprit: 'n4', epoch, index: 7 }];
       const reports = IDS.map((id) => report(id, { evidence }));
-      const cluster = statusOf('tangaroa', history, reports);
-      return [statusTable(cluster, plain), statusSentences(cluster).join()];
+      const cluster = buildClusterStatus('tangaroa', history, reports);
+      return [statusTable(cluster, plainStyle), statusNotes(cluster).join()];
     };
     const [honest, liar] = [toldOf(0), toldOf(1)];
     expect(honest[0]).toMatch(/^n4 .* up +no$/mu);
@@ -147,9 +148,13 @@ describe('status', () => {
 
   test('a table that is too wide for the terminal has fewer columns, but all lines', () => {
     const tableOf = (address: string, width: number): readonly string[] => {
-      const reports = IDS.map((id) => (id === 'n4' ? silent(id) : report(id)));
-      const cluster = statusOf('tangaroa', [listed(IDS, () => address)], reports);
-      return briefTable(cluster, { style: plain, isTerminal: true, columns: width })
+      const reports = IDS.map((id) => (id === 'n4' ? unansweredReport(id) : report(id)));
+      const cluster = buildClusterStatus(
+        'tangaroa',
+        [configurationWithVoters(IDS, () => address)],
+        reports,
+      );
+      return briefStatusTable(cluster, { style: plainStyle, isTerminal: true, columns: width })
         .split('\n')
         .slice(0, -1);
     };
@@ -173,9 +178,13 @@ describe('status', () => {
       ['tangaroa-0.tangaroa.default.svc:7101', 'committed'],
     ] as const) {
       const reports = IDS.map((id) => report(id));
-      const cluster = statusOf('tangaroa', [listed(IDS, () => address)], reports);
-      const lines = briefTable(cluster, {
-        style: plain,
+      const cluster = buildClusterStatus(
+        'tangaroa',
+        [configurationWithVoters(IDS, () => address)],
+        reports,
+      );
+      const lines = briefStatusTable(cluster, {
+        style: plainStyle,
         isTerminal: false,
         columns: Infinity,
       }).split('\n');
@@ -186,14 +195,19 @@ describe('status', () => {
 
   test('three of four are a quorum, two are not', () => {
     const [a, b, c, d] = IDS as [NodeId, NodeId, NodeId, NodeId];
-    expect(view([report(a), report(b), report(c), silent(d)]).hasQuorum).toBe(true);
-    const two = view([report(a), report(b), silent(c), silent(d)]);
+    expect(view([report(a), report(b), report(c), unansweredReport(d)]).hasQuorum).toBe(true);
+    const two = view([report(a), report(b), unansweredReport(c), unansweredReport(d)]);
     expect(two.hasQuorum).toBe(false);
-    expect(statusSentences(two)[0]).toBe(
+    expect(statusNotes(two)[0]).toBe(
       'no quorum: 2 of 4 nodes answer; other nodes reach n3, so writes may succeed',
     );
-    const one = view([silent(a), silent(b), silent(c), report(d, { deafTo: IDS })]);
-    expect(statusSentences(one)[0]).toBe(
+    const one = view([
+      unansweredReport(a),
+      unansweredReport(b),
+      unansweredReport(c),
+      report(d, { deafTo: IDS }),
+    ]);
+    expect(statusNotes(one)[0]).toBe(
       'no quorum: 1 of 4 nodes answer; nothing can be written from here',
     );
   });
@@ -201,29 +215,27 @@ describe('status', () => {
   test('in a Raft cluster, a majority is a quorum, and the status says what the cluster does not tolerate', () => {
     const five = ['n1', 'n2', 'n3', 'n4', 'n5'] as NodeId[];
     const answering = (count: number, protocol: ProtocolName): ClusterStatus =>
-      statusOf(
+      buildClusterStatus(
         protocol,
-        [listed(five)],
-        five.map((id, at) => (at < count ? report(id) : silent(id))),
+        [configurationWithVoters(five)],
+        five.map((id, at) => (at < count ? report(id) : unansweredReport(id))),
       );
     expect(answering(3, 'tangaroa').hasQuorum).toBe(false);
     expect(answering(2, 'raft').hasQuorum).toBe(false);
     const three = answering(3, 'raft');
     expect(three.hasQuorum).toBe(true);
     expect(statusJson(three)).toMatchObject({ protocol: 'raft', quorum: true, leader: 'n1' });
-    expect(statusSentences(three).slice(0, 2)).toEqual([
+    expect(statusNotes(three).slice(0, 2)).toEqual([
       'quorum: 3 of 5 nodes answer; n1 leads',
       'the protocol is plain Raft: crash faults only, one lying node breaks it',
     ]);
-    expect(memberSentences(three).at(-1)).toMatch(
-      /cannot be removed: plain Raft keeps its nodes$/u,
-    );
+    expect(memberNotes(three).at(-1)).toMatch(/cannot be removed: plain Raft keeps its nodes$/u);
   });
 
   test('K6: the status shows how much of the state a node has downloaded', () => {
     const fetching = { index: 5_120, percent: 45 };
     const cluster = view(IDS.map((id) => report(id, id === 'n3' ? { applied: 9, fetching } : {})));
-    expect(statusSentences(cluster).slice(1)).toEqual([
+    expect(statusNotes(cluster).slice(1)).toEqual([
       'n3 is downloading the state after entry 5,120 from its peers: 45 % is here',
       'n3 lags 1 log entry behind: applied 9 of 10',
     ]);
@@ -232,13 +244,13 @@ describe('status', () => {
   test('the status names different states at one index', () => {
     const [a, b, c] = IDS as [NodeId, NodeId, NodeId];
     const diverged = view([report(a), report(b, { digest: 'ff' }), report(c, { digest: 'ee' })]);
-    expect(statusSentences(diverged).join()).toContain('n1, n2 and n3 executed the same log');
+    expect(statusNotes(diverged).join()).toContain('n1, n2 and n3 executed the same log');
   });
 
   test('N2: the status names a clock that differs by more than the allowed drift, even if some nodes report no time', () => {
     const clocks = [1e12, 1e12 + 9_000, undefined, 1e12 - 3_600_000];
     const cluster = view(IDS.map((id, at) => report(id, { clockMs: clocks[at] })));
-    expect(statusSentences(cluster)[1]).toBe(
+    expect(statusNotes(cluster)[1]).toBe(
       "n4's clock is 60 min behind those of n1 and n2, according to each node's own report (allowed: 10 s)",
     );
     expect(statusJson(cluster)).toMatchObject({
@@ -252,7 +264,7 @@ describe('status', () => {
     const [clockMs, day] = [Date.UTC(2027, 0, 1), 86_400_000];
     const ends = [clockMs + 31 * day, clockMs + 12 * day, clockMs - day, 9e15];
     const reports = IDS.map((id, at) => report(id, { clockMs, certificateEndMs: ends[at] }));
-    expect(statusSentences(view(reports)).slice(1)).toEqual([
+    expect(statusNotes(view(reports)).slice(1)).toEqual([
       'the certificate of n2 expires in 12 days (2027-01-13)',
       'the certificate of n3 expired 1 day ago (2026-12-31)',
     ]);
@@ -260,7 +272,7 @@ describe('status', () => {
 
   test('the status says which release the nodes run, also in the middle of an upgrade', () => {
     const told = (...releases: readonly (string | undefined)[]): readonly string[] =>
-      statusSentences(view(IDS.map((id, at) => report(id, { release: releases[at] }))));
+      statusNotes(view(IDS.map((id, at) => report(id, { release: releases[at] }))));
     expect(told('0.4.0', undefined, '0.4.0', undefined)).toContain(
       'different releases: n1 and n3 run 0.4.0; n2 and n4 run an earlier one',
     );
@@ -275,7 +287,7 @@ describe('status', () => {
       certificateEndMs: clockMs - 1,
     };
     const reports = IDS.map((id) => report(id, { clockMs, ...(id === 'n2' && { ownClient }) }));
-    expect(statusSentences(view(reports)).slice(1)).toEqual([
+    expect(statusNotes(view(reports)).slice(1)).toEqual([
       'n2 answers no programs that speak etcd, because other nodes refuse it: "n1 and n2 (its certificate ended)"',
       'the certificate of the client of n2 expired 0 days ago (2026-12-31)',
     ]);
@@ -291,7 +303,7 @@ describe('status', () => {
       report(b, { suspicions, evidence: [two, other] }),
       report(c),
     ]);
-    const sentences = statusSentences(cluster);
+    const sentences = statusNotes(cluster);
     expect(sentences.filter((text) => text === 'n3 asks for term 4: silent')).toHaveLength(1);
     expect(sentences.filter((text) => text.includes('evidence'))).toEqual([
       'n2 (1) says it holds evidence that n3 signed contradictions: tangaroa evidence list',

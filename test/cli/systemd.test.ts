@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
-import { serviceManager } from '../../src/cli/systemd.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { createSystemdNotifier } from '../../src/cli/systemd.ts';
 import type { Log } from '../../src/replica/ports.ts';
 
 let directory: string;
@@ -29,7 +29,7 @@ test('systemd is notified that a node is ready, that it is alive, and that it st
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const log = vi.fn<Log>();
   const env = environment({ WATCHDOG_USEC: '40000', WATCHDOG_PID: String(process.pid) });
-  const manager = serviceManager(env, log);
+  const manager = createSystemdNotifier(env, log);
   manager.ready();
   await vi.waitFor(() => expect(told()).toContain('WATCHDOG=1'), 60_000);
   manager.stopping();
@@ -44,8 +44,8 @@ test('systemd is notified that a node is ready, that it is alive, and that it st
 test('the watchdog of another process gets no messages, and without a service manager there are none', async () => {
   const log = vi.fn<Log>();
   const env = environment({ WATCHDOG_USEC: '2000', WATCHDOG_PID: '1' });
-  serviceManager({ ...env, NOTIFY_SOCKET: undefined }, log).ready();
-  const manager = serviceManager(env, log);
+  createSystemdNotifier({ ...env, NOTIFY_SOCKET: undefined }, log).ready();
+  const manager = createSystemdNotifier(env, log);
   manager.ready();
   manager.stopping();
   await vi.waitFor(() => expect(told()).toContain('STOPPING=1'), 60_000);
@@ -54,7 +54,7 @@ test('the watchdog of another process gets no messages, and without a service ma
 
 test('a node continues if systemd-notify is missing, and logs this', async () => {
   const log = vi.fn<Log>();
-  serviceManager({ PATH: directory, NOTIFY_SOCKET: '/run/systemd/notify' }, log).ready();
+  createSystemdNotifier({ PATH: directory, NOTIFY_SOCKET: '/run/systemd/notify' }, log).ready();
   await vi.waitFor(() => expect(log).toHaveBeenCalled(), 60_000);
   expect(log).toHaveBeenCalledWith(
     'warn',
@@ -69,7 +69,7 @@ const analyze = (...args: readonly string[]) =>
 const canJudge = Number(/^systemd (\d+)/u.exec(analyze('--version').stdout ?? '')?.[1]) >= 250;
 
 test.runIf(canJudge)('systemd accepts the unit of the examples, and considers it confined', () => {
-  const unit = readFileSync(path.join(ROOT, 'examples/deploy/tangaroa.service'), 'utf8');
+  const unit = readFileSync(path.join(REPO_ROOT, 'examples/deploy/tangaroa.service'), 'utf8');
   const file = path.join(directory, 'tangaroa.service');
   writeFileSync(file, unit.replace('/usr/bin/node', process.execPath));
   expect(analyze('verify', file)).toMatchObject({ status: 0, stderr: '' });

@@ -1,8 +1,8 @@
 /** Tests that text of other parties cannot control a terminal. */
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { escaping } from '../../src/cli/output/terminal.ts';
-import { CommandStage, openFakeClient } from './fake-cluster.ts';
+import { withControlEscaping } from '../../src/cli/output/terminal.ts';
+import { AdminCommandFixture, openFakeClient } from './fake-cluster.ts';
 import { fakeSink } from './fake-world.ts';
 
 vi.mock(import('../../src/network/client-transport.ts'), async (original) => ({
@@ -14,7 +14,7 @@ const HOSTILE = 'a\u001b[2K\rb\u009b8m\u007f\u202ec\u001b]52;c;eA==\u0007';
 const CONTROL = /(?![\n\t])[\p{Cc}\u202e]/u;
 
 test('a value of another client reaches a terminal escaped, and a program unchanged', async () => {
-  using stage = await CommandStage.make();
+  using stage = await AdminCommandFixture.make();
   await stage.out('put', 'k', HOSTILE, '-k', 'alice');
   stage.isTerminal = true;
   for (const command of [['get', 'k'], ['get', 'k', '--json'], ['scan'], ['export']]) {
@@ -32,7 +32,7 @@ test('escaped JSON has the same content', async () => {
   await fc.assert(
     fc.asyncProperty(fc.string({ unit: 'binary' }), async (text) => {
       const sink = fakeSink();
-      await escaping(sink).write(JSON.stringify(text + HOSTILE));
+      await withControlEscaping(sink).write(JSON.stringify(text + HOSTILE));
       expect(JSON.parse(sink.text())).toBe(text + HOSTILE);
       expect(sink.text()).not.toMatch(CONTROL);
     }),
@@ -42,7 +42,7 @@ test('escaped JSON has the same content', async () => {
 test('only a terminal gets the colours of this program', async () => {
   const [terminal, pipe] = [fakeSink({ isTerminal: true }), fakeSink()];
   const text = terminal.style('bold', terminal.style('red', 'x'));
-  for (const sink of [terminal, pipe]) await escaping(sink).write(text);
+  for (const sink of [terminal, pipe]) await withControlEscaping(sink).write(text);
   expect(terminal.text()).toBe(text);
   expect(pipe.text()).not.toMatch(CONTROL);
 });

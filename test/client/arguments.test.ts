@@ -5,7 +5,7 @@ import { limits } from '../../src/base/limits.ts';
 import type { Transaction } from '../../src/client/api.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { TangaroaError } from '../../src/client/errors.ts';
-import { FakeCluster, opened } from './fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 
 /** The client as a JavaScript program calls it, without types. */
 type AnyClient = {
@@ -85,7 +85,7 @@ const MISTAKES: readonly (readonly [string, (client: AnyClient) => unknown])[] =
 
 describe('the error names the mistake, and nothing is sent', () => {
   test.each(MISTAKES)('%s', async (message, call) => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const reads = cluster.nodes.map((node) => node.reads.length);
     // The call returns a promise that rejects, and throws nothing, so programs that only handle the promise get the
     // error.
@@ -110,7 +110,9 @@ describe('the error names the mistake, and nothing is sent', () => {
   });
 
   test("a request that can never fit the client's queue is not reported as retryable", async () => {
-    const { cluster, client } = await opened(new FakeCluster(), { queueBytesMax: 1_000 });
+    const { cluster, client } = await clusterWithSession(new FakeCluster(), {
+      queueBytesMax: 1_000,
+    });
     const error = await cluster.failureOf(client.put('k', 'v'.repeat(1_000)));
     expect(error).toMatchObject({ code: 'value-too-large', retryable: false });
     expect(String(error)).toMatch(/has 10\d\d bytes, but .* at most 1000 \(queueBytesMax\)/u);
@@ -148,7 +150,7 @@ describe('transactions as the command line documents them', () => {
   }`) as object;
 
   test('run once, and only if their guard holds', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     await cluster.until(client.put('seats', 2n));
     expect(await cluster.until(client.transaction(lock))).toMatchObject({
       succeeded: true,
@@ -160,7 +162,7 @@ describe('transactions as the command line documents them', () => {
   });
 
   test('a revision may be that of an answer, or a printed one', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const { revision, index } = await cluster.until(client.put('a', '1'));
     for (const given of [revision, `${index}.0`]) {
       const answer = client.transaction({ if: [{ key: 'a', revision: given }] });
@@ -172,7 +174,7 @@ describe('transactions as the command line documents them', () => {
 });
 
 test('the client accepts the largest put and the largest transaction', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const key = new Uint8Array(limits.keyBytesMax).fill(1);
   const value = new Uint8Array(limits.valueBytesMax).fill(2);
   expect((await cluster.until(client.put(key, value))).verified).toBe(true);
@@ -181,7 +183,7 @@ test('the client accepts the largest put and the largest transaction', async () 
 
 test('options may be undefined or null, and may contain a whole key file', async () => {
   const file = { kind: 'client', name: 'writer', timeoutMs: null } as object;
-  const opening = await opened(new FakeCluster(), file);
+  const opening = await clusterWithSession(new FakeCluster(), file);
   const { cluster } = opening;
   const client = opening.client as unknown as AnyClient;
   const none = { timeoutMs: undefined, signal: undefined, consistency: undefined, node: null };

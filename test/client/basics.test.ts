@@ -6,11 +6,11 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { revisionIndex, revisionOrder } from '../../src/client/answers.ts';
 import type { StatusOptions } from '../../src/client/api.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
-import { FakeCluster, opened } from './fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 
 describe('operations', () => {
   test('put returns its revision, and get returns value and revision', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const put = await cluster.until(client.put('city', 'Auckland'));
     expect(put).toMatchObject({ verified: true, node: null });
     expect(revisionIndex(put.revision)).toBe(put.index);
@@ -21,7 +21,7 @@ describe('operations', () => {
   });
 
   test('delete, increment and transaction return what they did', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const { clock } = cluster;
     expect((await clock.until(client.delete('a'))).existed).toBe(true);
     expect((await clock.until(client.increment('a', 5n))).value).toBe(5n);
@@ -44,7 +44,7 @@ describe('operations', () => {
   });
 
   test('a revision contains the index of the entry and the position within it', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const [a, b] = await cluster.until(Promise.all([client.put('a', '1'), client.put('b', '2')]));
     expect(a.index).toBe(b.index);
     expect([revisionOrder(a.revision), revisionOrder(b.revision)]).toEqual([0, 1]);
@@ -52,7 +52,7 @@ describe('operations', () => {
   });
 
   test('a scan returns all pages in order, up to its limit', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const keys = Array.from({ length: 25 }, (_, i) => `k${String(i).padStart(2, '0')}`);
     await cluster.until(Promise.all(keys.map((key) => client.put(key, key))));
     await cluster.until(client.put('other', 'x'));
@@ -69,7 +69,7 @@ describe('operations', () => {
 
 describe('C5: a local read returns the answer of a single node', () => {
   test('which is any node, or the named one', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const any = await cluster.until(client.get('a', { consistency: 'local' }));
     expect(any.verified).toBe(false);
     expect(client.nodes).toContain(any.node);
@@ -79,7 +79,7 @@ describe('C5: a local read returns the answer of a single node', () => {
   });
 
   test('skips a node that does not serve, and names it if the caller chose it', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.node(2).stop();
     for (let i = 0; i < 8; i++)
       await cluster.until(client.get('a', { consistency: 'local' }), 1_000);
@@ -91,7 +91,7 @@ describe('C5: a local read returns the answer of a single node', () => {
   });
 
   test('says why the named node is missing, also if it is connected and silent', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.mute(2);
     const node = cluster.node(2).id;
     const error = await cluster.failureOf(
@@ -101,7 +101,7 @@ describe('C5: a local read returns the answer of a single node', () => {
   });
 
   test('skips a single node that refuses permanently, and accepts the refusal of f+1', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.node(2).refusesReads = 'forbidden';
     for (let i = 0; i < 8; i++) await cluster.until(client.get('a', { consistency: 'local' }), 100);
     cluster.node(3).refusesReads = 'forbidden';
@@ -111,7 +111,7 @@ describe('C5: a local read returns the answer of a single node', () => {
   });
 
   test('closes the link after a forged answer, and asks another node', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const liar = cluster.node(2);
     liar.forges = true;
     const dials = liar.dials;
@@ -122,7 +122,7 @@ describe('C5: a local read returns the answer of a single node', () => {
   });
 
   test('does not wait for a query to a node that is down', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.node(4).stop();
     await clock.advance(100);
     const status = client.status('n4').catch(() => null);
@@ -132,7 +132,7 @@ describe('C5: a local read returns the answer of a single node', () => {
   });
 
   test("status returns one node's report, and statusAll those of all", async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     await cluster.clock.advance(100);
     const status = await cluster.until(client.status(client.nodes[1] as NodeId));
     expect(status.report['core']).toMatchObject({ id: client.nodes[1], leader: client.nodes[0] });
@@ -171,7 +171,7 @@ describe('C5: a local read returns the answer of a single node', () => {
   });
 
   test('B2: a client does not wait for a part of a backup from a node that goes down', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     await clock.advance(100);
     const asked = client.snapshots.piece(client.nodes[2] as NodeId, ZERO_HASH, 0);
     cluster.node(3).stop();
@@ -191,7 +191,7 @@ describe('C1: a client that nodes refuse', () => {
   });
 
   test('because they belong to another cluster: the client trusts f+1 of them, but not one', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.node(2).clusterId = 'ff'.repeat(32);
     await cluster.until(client.put('a', '1'));
     const other = new FakeCluster();
@@ -216,14 +216,14 @@ describe('C1: a client that nodes refuse', () => {
   });
 
   test('because its role may not write: f+1 refusals end the request at once', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     for (const node of cluster.nodes) node.refuses = 'forbidden';
     const error = await cluster.failureOf(client.put('a', '2'), 2_000);
     expect(error).toMatchObject({ code: 'forbidden', outcome: 'not-applied' });
   });
 
   test('by one node only: the request continues', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.leader.refuses = 'forbidden';
     const answer = await cluster.until(client.put('a', '2'), 2_000);
     expect(answer.verified).toBe(true);

@@ -5,16 +5,16 @@
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
-import type { Poll } from '../../src/client/reads/polls.ts';
+import type { QuorumPoll } from '../../src/client/reads/polls.ts';
 import type { Member } from '../../src/consensus/model/configuration.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import type { Read } from '../../src/consensus/model/message.ts';
+import type { ReadRequest } from '../../src/consensus/model/message.ts';
 import { encodeFramedResult } from '../../src/machine/frame.ts';
 import { encodeQueryResult } from '../../src/tools/simulator/queries.ts';
-import { proofAfter } from '../epochs.ts';
+import { proveNextEpoch } from '../epochs.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
-import { ADMIN_KEY, opened, type FakeCluster } from './fake-cluster.ts';
+import { ADMIN_KEY, clusterWithSession, type FakeCluster } from './fake-cluster.ts';
 import type { FakeNode } from './fake-node.ts';
 
 const text = (value: unknown): string => new TextDecoder().decode(value as Uint8Array);
@@ -37,7 +37,7 @@ const READ: Way = {
 };
 
 /** Returns the answer that at least f+1 voters gave. */
-const alike: Poll<string>['judge'] = (said, faults) => {
+const alike: QuorumPoll<string>['judge'] = (said, faults) => {
   const texts = said.map(({ result }) => (result.type === 'answer' ? text(result.bytes) : ''));
   return texts.find((one) => texts.filter((other) => other === one).length > faults) ?? null;
 };
@@ -63,7 +63,7 @@ function announce(cluster: FakeCluster, next: readonly string[]): EpochProof {
   const listed = [...members, ...added].filter(({ id }) => voters.includes(id));
   const { clusterId } = cluster.genesis;
   const signers = { clusterId, ed25519: cluster.ed25519, secretOf };
-  return proofAfter(cluster.node(1).epochs, { voters, target: null, members: listed }, signers);
+  return proveNextEpoch(cluster.node(1).epochs, { voters, target: null, members: listed }, signers);
 }
 
 describe('while voters are replaced', () => {
@@ -75,7 +75,7 @@ describe('while voters are replaced', () => {
     ['C8: a poll', 'nobody lies', POLL, ['n1', 'n2', 'n5', 'n6'], null],
     ['C8: a poll', 'n4 lies', POLL, ['n1', 'n2', 'n4', 'n5'], 4],
   ])('%s shows what was acknowledged before it, if %s', async (_, __, way, next, liar) => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     const proof = announce(cluster, next);
     await clock.advance(1_000);
     const before = cluster.machine.index;
@@ -113,7 +113,7 @@ describe('while voters are replaced', () => {
   });
 
   test('C5: a read waits for the voters that enter the new epoch last', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     const proof = announce(cluster, ['n1', 'n2', 'n3', 'n5']);
     await clock.advance(1_000);
     const ordered = cluster.machine.bundles.length;
@@ -150,7 +150,7 @@ describe('while voters are replaced', () => {
   test.each(Object.entries(learnings))(
     'C8: one faulty node from each epoch cannot convince a client together, if it learns of the second %s',
     async (_, learn) => {
-      const { cluster, client, clock } = await opened();
+      const { cluster, client, clock } = await clusterWithSession();
       const proof = announce(cluster, ['n1', 'n2', 'n4', 'n5']);
       await clock.advance(1_000);
       // The answers of the honest nodes take longer.
@@ -165,7 +165,7 @@ describe('while voters are replaced', () => {
       await clock.advance(3);
       await learn(cluster, proof, () => client.known.epoch > epoch);
       // The client did not query the new voter. The replaced voter passed the query on to it.
-      joined.waiting.ask(replaced.reads.at(-1) as Read, index);
+      joined.waiting.ask(replaced.reads.at(-1) as ReadRequest, index);
       await clock.advance(1);
       cluster.hearAll();
       expect(await cluster.until(asking)).not.toBe('a lie');

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TangaroaError } from '../../src/client/errors.ts';
-import { closed } from '../../src/client/explain.ts';
+import { closedError } from '../../src/client/explain.ts';
 import { Deadlines } from '../../src/client/deadlines.ts';
-import type { Caller, GiveUp } from '../../src/client/deadlines.ts';
+import type { WaitingCaller, CancelReason } from '../../src/client/deadlines.ts';
 import { FakeClock } from './fake-clock.ts';
 
 interface Operation {
   readonly deadlineMs: number;
-  readonly caller: Caller<void>;
+  readonly caller: WaitingCaller<void>;
 }
 
 const nothing = (): void => undefined;
@@ -28,11 +28,11 @@ test('every operation times out once, never early, and at most one tick late', a
       const model = new Set<Operation>();
       for (const step of actions) {
         if (step.type === 'begin') {
-          const leave = (why: GiveUp): TangaroaError => {
+          const leave = (why: CancelReason): TangaroaError => {
             expect(why).toEqual({ type: 'timeout', afterMs: step.inMs });
             expect(operation.deadlineMs).toBeLessThanOrEqual(clock.monotonicMs());
             expect(model.delete(operation)).toBe(true);
-            return closed('not-applied');
+            return closedError('not-applied');
           };
           const ends = { resolve: nothing, reject: nothing, leave };
           const caller = deadlines.begin({ timeoutMs: step.inMs }, ends);

@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import type { Member } from '../../src/consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
-import { FakeCluster, opened } from './fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 
 test('C3, execution 14: a client sends a request again at once if nodes answered it in different epochs', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   const others = [2, 3, 4].map((number) => cluster.node(number));
   for (const node of others) node.mute = true;
   const answer = client.increment('visits');
@@ -23,7 +23,7 @@ test('C3, execution 14: a client sends a request again at once if nodes answered
 
 describe('C3: matching answers of f+1 nodes count only within one epoch', () => {
   test('refusals of a local read', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.node(1).refusesReads = 'forbidden';
     cluster.mute(2, 3, 4);
     const answer = client.get('a', { consistency: 'local' });
@@ -40,7 +40,7 @@ describe('C3: matching answers of f+1 nodes count only within one epoch', () => 
   });
 
   test('nodes that reject the client', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     const unknown = { kind: 'reject', code: 'unknown-id', reason: 'not listed' } as const;
     const turnAway = (number: number): void => {
       cluster.node(number).turnsAway = unknown;
@@ -81,7 +81,7 @@ describe('C3: matching answers of f+1 nodes count only within one epoch', () => 
 });
 
 test('G5: a client that missed five epochs follows by their proofs, if it still knows one node', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const sleeping = cluster.nodes.slice();
   for (const node of sleeping) node.stop();
   for (const gone of ['n1', 'n2', 'n3', null, null]) {
@@ -108,7 +108,7 @@ test('G5: a client that missed five epochs follows by their proofs, if it still 
 });
 
 test('C3: the client asks voters again that have answered in an earlier epoch', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   cluster.enter({});
   cluster.enter({});
   await clock.advance(100);

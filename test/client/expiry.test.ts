@@ -1,9 +1,9 @@
 /** X1, X4: tests puts of values that expire, and where they are refused. */
 import { expect, test } from 'vitest';
 import type { TangaroaError } from '../../src/client/errors.ts';
-import { FakeCluster, opened } from './fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 
-const made = (edition: number) => opened(new FakeCluster(4, 'tangaroa', { edition }));
+const made = (edition: number) => clusterWithSession(new FakeCluster(4, 'tangaroa', { edition }));
 
 test('X1: the answer says when the value expires', async () => {
   const { cluster, client } = await made(2);

@@ -1,6 +1,6 @@
 /** A clock that only advances when a test moves it. Between two events, all pending promises run. */
 import type { ClientClock } from '../../src/client/ports.ts';
-import { Scheduler } from '../../src/tools/simulator/scheduler.ts';
+import { VirtualTimeScheduler } from '../../src/tools/simulator/scheduler.ts';
 
 /** Resolves when all promises that do not need time have run. */
 function settled(): Promise<void> {
@@ -8,7 +8,7 @@ function settled(): Promise<void> {
 }
 
 export class FakeClock implements ClientClock {
-  readonly #events = new Scheduler();
+  readonly #events = new VirtualTimeScheduler();
   #deferred: (() => void)[] = [];
   /** The time of the wall clock at the start. */
   wallStartMs = 1_700_000_000_000;

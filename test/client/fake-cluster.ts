@@ -17,10 +17,10 @@ import { portableDigest } from '../../src/crypto/digest.ts';
 import { makeGenesis } from '../../src/wire/genesis.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import type { WireContext } from '../../src/wire/context.ts';
-import { faultsOf, namingOf } from '../../src/wire/protocol.ts';
+import { faultModelOf, entryHasherOf } from '../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { Random } from '../../src/base/random.ts';
-import { proofAfter } from '../epochs.ts';
+import { proveNextEpoch } from '../epochs.ts';
 import { fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
 import { FakeClock } from './fake-clock.ts';
 import { FakeNode } from './fake-node.ts';
@@ -41,7 +41,7 @@ export interface FakeClusterOptions {
   readonly sealed?: readonly string[];
 }
 
-export interface NetworkPlan {
+export interface FrameDelays {
   /** The delays after which copies of a frame arrive. No delay drops the frame, and two duplicate it. */
   (frame: Uint8Array): readonly number[];
 }
@@ -56,7 +56,7 @@ export class FakeCluster {
   term = 1;
   /** The milliseconds from a request's arrival until it is in the log. */
   orderMs = 2;
-  plan: NetworkPlan = () => [1];
+  plan: FrameDelays = () => [1];
   /** C10: whether each entry has the requests of many clients. */
   isCrowded = false;
   /** C2: false if some nodes are of an earlier release. */
@@ -114,7 +114,7 @@ export class FakeCluster {
     this.context = {
       clusterId,
       digest: portableDigest,
-      naming: namingOf(protocol, portableDigest),
+      naming: entryHasherOf(protocol, portableDigest),
     };
     this.nodes = this.genesis.configuration.members.map(
       ({ id }, i) => new FakeNode(this, id, testSecretKey(i)),
@@ -194,7 +194,7 @@ export class FakeCluster {
     const { clusterId } = this.genesis;
     const secretOf = (id: NodeId): Uint8Array => testSecretKey(Number(id.slice(1)) - 1);
     const signers = { clusterId, ed25519: this.ed25519, secretOf };
-    const proof = proofAfter(this.node(1).epochs, change, signers);
+    const proof = proveNextEpoch(this.node(1).epochs, change, signers);
     for (const node of this.nodes) node.enter(proof);
   }
 
@@ -202,7 +202,7 @@ export class FakeCluster {
     const { protocol } = this.genesis.document;
     const { voters } = this.node(1).epochs.configuration;
     const up = this.nodes.filter((node) => node.up && voters.includes(node.id)).length;
-    return up >= quorumSize(voters.length, faultsOf(protocol));
+    return up >= quorumSize(voters.length, faultModelOf(protocol));
   }
 
   /**
@@ -244,7 +244,7 @@ export class FakeCluster {
 /**
  * A cluster, and a client with an open session, so that a test sees only its own requests. The key `a` has the value 1.
  */
-export async function opened(
+export async function clusterWithSession(
   of: FakeCluster = new FakeCluster(),
   options: Partial<ClientOptions> = {},
 ): Promise<{

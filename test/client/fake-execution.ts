@@ -3,7 +3,7 @@ import type { Epoch, Hash, LogIndex, Term } from '../../src/consensus/model/ids.
 import { decodeReceiptQuery, encodeExecution } from '../../src/wire/receipt.ts';
 import { requestDigest } from '../../src/wire/request.ts';
 import type { FakeCluster } from './fake-cluster.ts';
-import type { Executed } from './fake-machine.ts';
+import type { FakeExecutionResult } from './fake-machine.ts';
 
 export function executionOf(
   query: Uint8Array,
@@ -12,7 +12,7 @@ export function executionOf(
 ): Uint8Array {
   const asked = decodeReceiptQuery(query);
   if (!asked.ok) throw new Error(asked.reason);
-  const inSession = (session: string | undefined): Executed | null => {
+  const inSession = (session: string | undefined): FakeExecutionResult | null => {
     const statement = { ...asked.value, session };
     return machine.known({ statement, digest: requestDigest(statement, context) });
   };

@@ -2,20 +2,20 @@
 import { toHex, utf8 } from '../../src/base/bytes.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { decodeCommand } from '../../src/key-value/command.ts';
-import type { Command } from '../../src/key-value/command.ts';
+import type { KeyValueCommand } from '../../src/key-value/command.ts';
 import { encodeResult } from '../../src/key-value/result.ts';
-import type { Result } from '../../src/key-value/result.ts';
+import type { KeyValueResult } from '../../src/key-value/result.ts';
 import type { Value } from '../../src/key-value/value.ts';
 import { errorResult } from '../../src/machine/error-result.ts';
-import { Model } from '../../src/tools/simulator/checkers/model.ts';
-import type { ModelOutcome } from '../../src/tools/simulator/checkers/model.ts';
+import { KeyValueModel } from '../../src/tools/simulator/checkers/model.ts';
+import type { KeyValueModelOutcome } from '../../src/tools/simulator/checkers/model.ts';
 
-export interface Executed {
+export interface FakeExecutionResult {
   readonly index: number;
   readonly results: readonly Uint8Array[];
 }
 
-export class FakeMachine extends Model {
+export class FakeMachine extends KeyValueModel {
   index = 1;
   /** The number of commands in each executed request. */
   readonly bundles: number[] = [];
@@ -23,19 +23,22 @@ export class FakeMachine extends Model {
   resultBytesMax = Infinity;
 
   /** The answer to a repeated request; null if the request must be ordered. */
-  known({ statement, digest }: Pick<ClientRequest, 'statement' | 'digest'>): Executed | null {
+  known({
+    statement,
+    digest,
+  }: Pick<ClientRequest, 'statement' | 'digest'>): FakeExecutionResult | null {
     const { client, session = '', first } = statement;
     const used = this.clients.get(client)?.sessions.get(session)?.used.get(first);
     return used?.digest === digest ? this.#encoded(used.outcome) : null;
   }
 
-  apply({ statement, digest, commands }: ClientRequest): Executed {
+  apply({ statement, digest, commands }: ClientRequest): FakeExecutionResult {
     const plain = commands.map((bytes) => {
       const decoded = decodeCommand(bytes);
       return decoded.ok ? decoded.value : null;
     });
     const request = { ...statement, role: 'writer', digest, commands: plain };
-    const [outcome] = this.applyEntry([request], [], this.index + 1) as [ModelOutcome];
+    const [outcome] = this.applyEntry([request], [], this.index + 1) as [KeyValueModelOutcome];
     if (outcome.index === this.index + 1) {
       this.index++;
       this.bundles.push(commands.length);
@@ -43,7 +46,7 @@ export class FakeMachine extends Model {
     return this.#encoded(outcome);
   }
 
-  #encoded({ index, results }: ModelOutcome): Executed {
+  #encoded({ index, results }: KeyValueModelOutcome): FakeExecutionResult {
     let bytes = 0;
     const encoded = results.map(encodeResult).map((result) => {
       if (bytes > 0 && bytes + result.length > this.resultBytesMax)
@@ -70,7 +73,7 @@ export class FakeMachine extends Model {
     return this.cells.get(toHex(utf8(key)))?.value ?? null;
   }
 
-  read(query: Extract<Command, { type: 'get' | 'scan' }>): Result {
+  read(query: Extract<KeyValueCommand, { type: 'get' | 'scan' }>): KeyValueResult {
     if (query.type === 'scan') return this.scan(query.start, query.end, query.limit);
     return { type: 'get', found: this.cells.get(toHex(query.key)) ?? null };
   }

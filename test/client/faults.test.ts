@@ -4,11 +4,11 @@ import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { NO_CONNECTION } from '../../src/client/ports.ts';
 import type { Transport } from '../../src/client/ports.ts';
 import type { Term } from '../../src/consensus/model/ids.ts';
-import { FakeCluster, opened } from './fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 import type { FakeNode } from './fake-node.ts';
 
 test('C3: forged replies do not count, and close their link', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const liar = cluster.node(2);
   const { dials } = liar;
   liar.forges = true;
@@ -19,7 +19,7 @@ test('C3: forged replies do not count, and close their link', async () => {
 });
 
 test('L2: an invalid frame closes the link, which the client then restores', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   const { dials } = cluster.node(3);
   cluster.node(3).sayBytes(utf8('rubbish'));
   await clock.advance(1_000);
@@ -32,7 +32,7 @@ describe('C4: where requests go', () => {
   const UNSHOWN = 'x'.repeat(32_768);
 
   test('C4: after a timeout, a request goes to all nodes with the same bytes (M3), and retries back off', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.leader.stalls = true;
     const put = client.put('a', '2', { timeoutMs: 60_000 });
     await clock.advance(50_000);
@@ -49,7 +49,7 @@ describe('C4: where requests go', () => {
   });
 
   test('C4: while the leader serves other requests, only the late one goes to all nodes', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     const order = cluster.order.bind(cluster);
     cluster.order = () => (cluster.order = order);
     const lost = client.put('lost', '1');
@@ -63,7 +63,7 @@ describe('C4: where requests go', () => {
   test.each([600, 3_000])(
     'C4: if each answer takes %i ms, the client soon sends requests once, and to the leader alone',
     async (orderMs) => {
-      const { cluster, client, clock } = await opened();
+      const { cluster, client, clock } = await clusterWithSession();
       cluster.orderMs = orderMs;
       for (let i = 0; i < 8; i++) await clock.until(client.put('a', String(i)), 10_000);
       cluster.forgetRequests();
@@ -73,7 +73,7 @@ describe('C4: where requests go', () => {
   );
 
   test('C11: after a slow answer, all voters get the next request at once', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.orderMs = 100;
     await clock.until(client.put('a', '1'));
     cluster.forgetRequests();
@@ -88,7 +88,7 @@ describe('C4: where requests go', () => {
     async function preparing() {
       const cluster = new FakeCluster();
       for (const node of cluster.nodes) node.preparedIn = 1 as Term;
-      const { client, clock } = await opened(cluster);
+      const { client, clock } = await clusterWithSession(cluster);
       await clock.until(client.put('a', '1'));
       cluster.forgetRequests();
       return { cluster, client, clock };
@@ -160,7 +160,7 @@ describe('C4: where requests go', () => {
   });
 
   test('C4: the client notices a lost leader at once, and follows the new one', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.orderMs = 50;
     const put = client.put('a', '2');
     await clock.advance(20);
@@ -181,13 +181,13 @@ describe('C4: where requests go', () => {
     const cluster = new FakeCluster();
     const liar = cluster.node(3);
     liar.leaderLie = { leader: liar.id, term: 1_000_000 };
-    const { client, clock } = await opened(cluster);
+    const { client, clock } = await clusterWithSession(cluster);
     await clock.advance(500);
     expect(client.leader).toBe(cluster.leader.id);
   });
 
   test('C4: the client skips a leader that refuses requests', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.leader.refuses = 'stopping';
     cluster.leader.stalls = true;
     const put = client.put('a', '2');
@@ -201,7 +201,7 @@ describe('C4: where requests go', () => {
 
 describe('without a quorum', () => {
   test('no write is acknowledged, the error names the missing nodes, and the client later recovers automatically', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.node(2).stop();
     cluster.node(4).stop();
     const error = await clock.failureOf(client.put('a', '2', { timeoutMs: 3_000 }));
@@ -224,7 +224,7 @@ describe('without a quorum', () => {
   });
 
   test('linked but silent nodes count as missing, too', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     cluster.mute(3, 4);
     cluster.leader.stalls = true;
     const error = await clock.failureOf(client.put('a', '2', { timeoutMs: 5_000 }));
@@ -252,7 +252,7 @@ describe('without a quorum', () => {
       },
     ],
   ])('a node that is silent %s', async (_, seconds, traffic) => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     const node = cluster.node(2);
     node.mute = true;
     if (traffic !== null) node.traffic = () => traffic;
@@ -275,7 +275,7 @@ describe('without a quorum', () => {
   });
 
   test('the client dials with a growing backoff, up to a limit', async () => {
-    const { cluster, clock } = await opened();
+    const { cluster, clock } = await clusterWithSession();
     await clock.advance(6_000);
     cluster.node(2).stop();
     const { dials } = cluster.node(2);
@@ -320,7 +320,7 @@ test('the timeout of a connection attempt starts when the attempt leaves the que
 });
 
 test('S4: the client repeats requests to an overloaded cluster until the timeout', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   for (const node of cluster.nodes) node.refuses = 'overloaded';
   const error = await clock.failureOf(client.put('a', '2', { timeoutMs: 2_000 }));
   expect(error).toMatchObject({ code: 'overloaded', retryable: true, outcome: 'unknown' });

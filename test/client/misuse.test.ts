@@ -3,10 +3,10 @@
  * or fail with a `TangaroaError`. An internal error (TypeError, AssertionError) means that a check is missing.
  */
 import { expect, test } from 'vitest';
-import { Administration } from '../../src/client/admin/administration.ts';
+import { AdminClient } from '../../src/client/admin/administration.ts';
 import * as library from '../../src/server/index.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { signerOf, contradict } from '../true-evidence.ts';
+import { signerOf, makeEvidence } from '../valid-evidence.ts';
 import { fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
 import { CLIENT_KEY, FakeCluster } from './fake-cluster.ts';
 
@@ -60,7 +60,7 @@ const operations = [
   { type: 'increment', key, by: '5' },
   { type: 'get', key },
 ];
-const body = contradict(
+const body = makeEvidence(
   'n3' as NodeId,
   signerOf(
     { self: 'n3' as NodeId, secretKey: testSecretKey(2), clusterId: genesis.clusterId },
@@ -178,7 +178,7 @@ const CALLS: Readonly<Record<string, Call>> = {
   ) as Record<string, Call>),
   ...methodsOf('portableEd25519', ed25519),
   ...methodsOf('client', client, library.TangaroaClient.prototype),
-  ...methodsOf('client', client, Administration.prototype),
+  ...methodsOf('client', client, AdminClient.prototype),
   ...methodsOf('checker', checker, library.EvidenceChecker.prototype),
   ...CLASSES,
 };

@@ -4,11 +4,12 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { raftTrust, tangaroaTrust } from '../../src/client/trust.ts';
 import type { MakeTrust } from '../../src/client/trust.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { UNSIGNED } from '../../src/crypto/sign.ts';
-import { FakeCluster, opened } from './fake-cluster.ts';
+import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
+import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 
 /** With four nodes or more, a client of Tangaroa would not trust a single node. */
-const ofRaft = (size = 4): ReturnType<typeof opened> => opened(new FakeCluster(size, 'raft'));
+const ofRaft = (size = 4): ReturnType<typeof clusterWithSession> =>
+  clusterWithSession(new FakeCluster(size, 'raft'));
 
 test('the node that was asked answers, and the result is marked as unverified', async () => {
   const { cluster, client, clock } = await ofRaft();
@@ -23,7 +24,7 @@ test('the node that was asked answers, and the result is marked as unverified', 
   const signatures = cluster.nodes.flatMap(({ requests, reads }) =>
     [...requests, ...reads].map(({ signature }) => signature),
   );
-  for (const signature of signatures) expect(signature).toEqual(UNSIGNED);
+  for (const signature of signatures) expect(signature).toEqual(EMPTY_SIGNATURE);
   cluster.leader.refuses = 'forbidden';
   const error = await clock.failureOf(client.put('a', '1'), 1_000);
   expect(error).toMatchObject({ code: 'forbidden', outcome: 'not-applied' });
@@ -89,5 +90,5 @@ test('trust settings are independent: signed requests work with a single unverif
   expect(answer.verified).toBe(false);
   expect(client.nodes).toContain(answer.node as NodeId);
   const [request] = cluster.nodes.flatMap(({ requests }) => requests);
-  expect(request?.signature).not.toEqual(UNSIGNED);
+  expect(request?.signature).not.toEqual(EMPTY_SIGNATURE);
 });

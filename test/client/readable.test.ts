@@ -1,14 +1,14 @@
 /** Tests how programs convert and print answers and errors. */
 import { deepStrictEqual } from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import { printable, readable } from '../../src/client/readable.ts';
-import { opened } from './fake-cluster.ts';
+import { withToJson, withValueMethods } from '../../src/client/readable.ts';
+import { clusterWithSession } from './fake-cluster.ts';
 
 const bytes = new Uint8Array([0xff, 0x00]);
 
 describe('text() and json()', () => {
   test('show a value in the form in which a program stored it', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     await cluster.until(client.put('user', JSON.stringify({ name: 'Ana' })));
     await cluster.until(client.put('visits', 7n));
     const user = await cluster.until(client.get('user'));
@@ -24,35 +24,37 @@ describe('text() and json()', () => {
   });
 
   test('read the answer of a state machine', () => {
-    expect(readable({ result: new TextEncoder().encode('[1]') }).json()).toEqual([1]);
+    expect(withValueMethods({ result: new TextEncoder().encode('[1]') }).json()).toEqual([1]);
   });
 
   test('name the item whose value they refuse', () => {
-    const item = readable({ key: new TextEncoder().encode('user/7'), value: bytes });
+    const item = withValueMethods({ key: new TextEncoder().encode('user/7'), value: bytes });
     expect(() => item.json()).toThrow('the value of "user/7" is not text');
   });
 
   test('refuse a value that would be decoded wrongly', () => {
-    expect(() => readable({ value: bytes }).text()).toThrow(/not text/u);
-    expect(() => readable({ value: new TextEncoder().encode('a') }).json()).toThrow(/not JSON/u);
-    expect(() => readable({ value: 2n ** 53n + 1n }).json()).toThrow(/hold exactly/u);
-    expect(readable({ value: 2n ** 53n + 1n }).text()).toBe('9007199254740993');
+    expect(() => withValueMethods({ value: bytes }).text()).toThrow(/not text/u);
+    expect(() => withValueMethods({ value: new TextEncoder().encode('a') }).json()).toThrow(
+      /not JSON/u,
+    );
+    expect(() => withValueMethods({ value: 2n ** 53n + 1n }).json()).toThrow(/hold exactly/u);
+    expect(withValueMethods({ value: 2n ** 53n + 1n }).text()).toBe('9007199254740993');
   });
 });
 
 test('an answer becomes JSON as the command line prints it', () => {
   const found = { key: bytes, value: 7n, revision: (17n << 32n) + 2n };
-  const page = printable({ items: [readable(found)], next: null, index: 2n ** 60n });
+  const page = withToJson({ items: [withValueMethods(found)], next: null, index: 2n ** 60n });
   expect(JSON.parse(JSON.stringify(page))).toEqual({
     items: [{ keyHex: 'ff00', counter: '7', revision: '17.2' }],
     next: null,
     index: '1152921504606846976',
   });
-  expect(JSON.stringify(readable({ value: null }))).toBe('{"value":null}');
+  expect(JSON.stringify(withValueMethods({ value: null }))).toBe('{"value":null}');
 });
 
 test('the reports of nodes become JSON, too', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const [all, { nodes }] = await cluster.until(
     Promise.all([client.statusAll(), client.evidence()]),
   );
@@ -62,12 +64,12 @@ test('the reports of nodes become JSON, too', async () => {
 
 test('programs compare and copy the fields alone', () => {
   const fields = { value: null, revision: 0n };
-  deepStrictEqual(readable({ ...fields }), fields);
-  expect(structuredClone(readable({ ...fields }))).toEqual(fields);
+  deepStrictEqual(withValueMethods({ ...fields }), fields);
+  expect(structuredClone(withValueMethods({ ...fields }))).toEqual(fields);
 });
 
 test('the stack of an error includes the caller, and its message names the operation and the key', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   await cluster.until(client.put('visits', 'a text'));
   const countVisit = async (): Promise<unknown> => await client.increment('visits');
   const countTwice = async (): Promise<unknown> => await Promise.all([countVisit(), countVisit()]);

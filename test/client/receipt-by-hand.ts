@@ -12,7 +12,7 @@ export interface KnownVoters {
   readonly endsAtMs: number;
 }
 
-export interface Seen {
+export interface IndependentlyVerifiedReceipt {
   readonly commands: Buffer;
   readonly results: Buffer;
   readonly index: number;
@@ -31,7 +31,10 @@ const keyOf = (hex: string) => {
 };
 
 /** Returns the content that the receipt proves, or the error in it. `epochs` are indexed by their number. */
-export function readByHand(text: string, epochs: readonly KnownVoters[]): Seen | string {
+export function verifyReceiptIndependently(
+  text: string,
+  epochs: readonly KnownVoters[],
+): IndependentlyVerifiedReceipt | string {
   const file = JSON.parse(text) as Readonly<Record<string, string>>;
   const bytes = Buffer.from(file['bytes'] ?? '', 'base64');
   let at = 0;

@@ -18,10 +18,10 @@ import { decodeReceipt, encodeReceipt } from '../../src/wire/receipt.ts';
 import type { Receipt } from '../../src/wire/receipt.ts';
 import { formatReceipt } from '../../src/wire/receipt-file.ts';
 import { fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
-import { makeReceipt } from '../true-receipt.ts';
-import type { ReceiptPlan } from '../true-receipt.ts';
+import { makeReceipt } from '../valid-receipt.ts';
+import type { ReceiptPlan } from '../valid-receipt.ts';
 import { FakeCluster } from './fake-cluster.ts';
-import { readByHand } from './receipt-by-hand.ts';
+import { verifyReceiptIndependently } from './receipt-by-hand.ts';
 import type { KnownVoters } from './receipt-by-hand.ts';
 
 const NOW_MS = 1_797_790_169_000 + 60_000;
@@ -261,7 +261,10 @@ describe('test vectors', () => {
       const verdict = verifyReceipt(text, parsed.genesis, deps, known.epochs);
       if (!verdict.ok) throw new Error(verdict.reason);
       const { index, timeMs } = verdict.receipt;
-      expect(readByHand(text, epochs)).toMatchObject({ index: Number(index), timeMs });
+      expect(verifyReceiptIndependently(text, epochs)).toMatchObject({
+        index: Number(index),
+        timeMs,
+      });
     }
   });
 });

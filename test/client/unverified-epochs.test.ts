@@ -5,9 +5,9 @@ import { formatEpochs, parseEpochs } from '../../src/client/epochs.ts';
 import { makeIdentity } from '../../src/client/identity.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { portableDigest as digest } from '../../src/crypto/digest.ts';
-import { unsignedAfter } from '../epochs.ts';
-import { item, testSecretKey } from '../fixtures-crypto.ts';
-import { contradict, signerOf } from '../true-evidence.ts';
+import { forgeNextEpoch } from '../epochs.ts';
+import { itemAt, testSecretKey } from '../fixtures-crypto.ts';
+import { makeEvidence, signerOf } from '../valid-evidence.ts';
 import { CLIENT_KEY as secretKey, FakeCluster } from './fake-cluster.ts';
 
 const cluster = new FakeCluster(4);
@@ -16,11 +16,11 @@ const deps = { digest, ed25519 };
 cluster.enter({});
 cluster.enter({});
 const proofs = cluster.node(1).epochs.proofsAfter(0 as Epoch);
-const first = item(proofs, 0);
+const first = itemAt(proofs, 0);
 
 test.each([
-  ['has the certificate of another one', unsignedAfter(first)],
-  ['claims to end an epoch that is already over', unsignedAfter(first, 0)],
+  ['has the certificate of another one', forgeNextEpoch(first)],
+  ['claims to end an epoch that is already over', forgeNextEpoch(first, 0)],
 ])('G5: an appended epoch that %s is refused', (_, appended) => {
   const epochs = [first, appended];
   const parsed = parseEpochs(formatEpochs(epochs), genesis, deps);
@@ -29,7 +29,7 @@ test.each([
 
   const self = 'n1' as NodeId;
   const signer = signerOf({ self, secretKey: testSecretKey(0), ...genesis }, ed25519);
-  const evidence = contradict(self, signer, { epoch: 2 });
+  const evidence = makeEvidence(self, signer, { epoch: 2 });
   expect(new EvidenceChecker(genesis, deps, () => proofs).body(evidence).ok).toBe(true);
   expect(new EvidenceChecker(genesis, deps, () => epochs).body(evidence).ok).toBe(false);
 });

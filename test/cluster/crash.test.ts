@@ -44,7 +44,7 @@ test.each([
     await cluster.start();
     expect((await client.get('visits')).value).toBe(sent);
     expect(await cluster.run(['get', 'greeting'])).toMatchObject({ code: 0, out: 'kia ora\n' });
-    const digests = await cluster.evenDigests();
+    const digests = await cluster.convergedDigests();
     expect(digests).toHaveLength(nodes);
     expect(new Set(digests).size).toBe(1);
 
@@ -78,5 +78,5 @@ test('a cluster continues without one of four nodes, but acknowledges nothing wi
   expect(await waiting).toMatchObject({ code: 0 });
   expect(await cluster.run(['get', 'b'])).toMatchObject({ out: '3\n' });
   await cluster.start('node3');
-  expect(new Set(await cluster.evenDigests()).size).toBe(1);
+  expect(new Set(await cluster.convergedDigests()).size).toBe(1);
 });

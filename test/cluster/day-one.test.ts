@@ -7,7 +7,7 @@
 import { appendFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Machines, whyNoMachines } from './machines.ts';
+import { NamespaceHosts, whyNoNamespaces } from './namespace-hosts.ts';
 
 const NODES = [1, 2, 3, 4] as const;
 /** The host that replaces the second one. */
@@ -15,14 +15,14 @@ const NEW = 5;
 /** The administrator's host, with the directory that `init` created. */
 const OFFICE = 6;
 const RECORDS = 2_000;
-const reason = whyNoMachines();
+const reason = whyNoNamespaces();
 
 describe.skipIf(reason !== null)(`day one${reason === null ? '' : ` (${reason})`}`, () => {
-  let machines: Machines;
+  let machines: NamespaceHosts;
   const office = (lines: string): Promise<string> => machines.run(OFFICE, lines);
 
   beforeAll(async () => {
-    machines = await Machines.make(OFFICE);
+    machines = await NamespaceHosts.make(OFFICE);
   });
   afterAll(() => machines[Symbol.asyncDispose]());
 

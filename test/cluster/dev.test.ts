@@ -7,8 +7,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isFree } from '../../src/network/free-ports.ts';
-import { MAIN, cli } from '../../scripts/cluster/real-cluster.ts';
+import { isPortFree } from '../../src/network/free-ports.ts';
+import { CLI_MAIN_PATH, runCliProcess } from '../../scripts/cluster/real-cluster.ts';
 
 const RECORDS = 300;
 const run = promisify(execFile);
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 /** Runs `dev` in the background, and returns its output and a promise for its exit. */
 function spawnDev(args: readonly string[]) {
-  const child = spawn(process.execPath, [MAIN, 'dev', ...args], {
+  const child = spawn(process.execPath, [CLI_MAIN_PATH, 'dev', ...args], {
     cwd,
     // Imitates a plain shell. Under npm, the program would print its commands with npx.
     env: { ...process.env, npm_command: undefined },
@@ -75,7 +75,7 @@ test(
   { tags: 'long' },
   async () => {
     const args = ['dev', '--dir', 'once', '--import', 'sample.jsonl', '--once'];
-    const first = await cli([...args, '--port', '0', '--json'], { cwd });
+    const first = await runCliProcess([...args, '--port', '0', '--json'], { cwd });
     expect(first.code).toBe(0);
     const report = JSON.parse(first.out) as {
       records: number;
@@ -88,12 +88,12 @@ test(
     expect(new Set(report.nodes.map((node) => node.stateDigest)).size).toBe(1);
     expect(report.nodes.filter((node) => node.role === 'leader')).toHaveLength(1);
 
-    const second = await cli(args, { cwd });
+    const second = await runCliProcess(args, { cwd });
     expect(second.code).toBe(0);
     expect(second.out).toMatch(/^records {2}seconds {2}records\/s\n +300 /u);
     expect(second.out.match(/follower/gu)).toHaveLength(3);
     expect(second.err).toContain('on the data in once');
-    const other = await cli([...args, '--nodes', '5'], { cwd });
+    const other = await runCliProcess([...args, '--nodes', '5'], { cwd });
     expect(other).toMatchObject({ code: 2 });
     expect(other.err).toContain('--nodes 5, but the cluster in once has 4');
   },
@@ -117,14 +117,17 @@ test('dev prints commands to try, reports a node that dies, and leaves no proces
   expect(dev.said()).toMatch(
     /start it again in a terminal of its own: node \S+ start d\/node4 --admin \d+\n/u,
   );
-  expect(await cli(['get', 'greeting', '--cluster', 'd'], { cwd })).toMatchObject({
+  expect(await runCliProcess(['get', 'greeting', '--cluster', 'd'], { cwd })).toMatchObject({
     out: 'kia ora\n',
   });
   // Starts the node like a user who follows the message.
-  const again4 = spawn(process.execPath, [MAIN, 'start', 'd/node4'], { cwd, stdio: 'ignore' });
+  const again4 = spawn(process.execPath, [CLI_MAIN_PATH, 'start', 'd/node4'], {
+    cwd,
+    stdio: 'ignore',
+  });
   started.push(again4);
   const port = Number(/127\.0\.0\.1:\d+ … 127\.0\.0\.1:(\d+)/u.exec(dev.said())?.[1]);
-  while (await isFree('127.0.0.1', port)) await sleep(50);
+  while (await isPortFree('127.0.0.1', port)) await sleep(50);
   process.kill(nodes[2] ?? 0, 'SIGKILL');
   await dev.says('node3.log; the others go on; start it again in a terminal of its own');
   again4.kill('SIGTERM');
@@ -150,7 +153,7 @@ test(
   { tags: 'long' },
   async () => {
     const script = '"$0" "$1" dev --dir npm --port 0; true';
-    const shell = spawn('sh', ['-c', script, process.execPath, MAIN], {
+    const shell = spawn('sh', ['-c', script, process.execPath, CLI_MAIN_PATH], {
       cwd,
       env: { ...process.env, npm_command: 'start', npm_lifecycle_event: 'start' },
       stdio: ['ignore', 'ignore', 'pipe'],
@@ -175,7 +178,7 @@ test(
     await dev.says('Ctrl-C stops all nodes.');
     const port = /nodes run at 127\.0\.0\.1:(\d+)/u.exec(dev.said())?.[1] ?? '';
     const more = ['--service', 'etcd', '--import', 'sample.jsonl', '--once'];
-    const taken = await cli(['dev', '--dir', 'other', '--port', port, ...more], { cwd });
+    const taken = await runCliProcess(['dev', '--dir', 'other', '--port', port, ...more], { cwd });
     expect(taken).toMatchObject({ code: 8, out: '' });
     expect(taken.err).toMatch(
       /^tangaroa: 127\.0\.0\.1:\d+ is taken by another process; [^\n]*\n$/u,
@@ -183,7 +186,7 @@ test(
     const advice = 'dev --service etcd --import sample.jsonl --once --dir other --port 0';
     expect(taken.err).toContain(advice);
     expect(() => readFileSync(path.join(cwd, 'other/genesis.json'))).toThrow('ENOENT');
-    const same = await cli(['dev', '--dir', 'ports'], { cwd });
+    const same = await runCliProcess(['dev', '--dir', 'ports'], { cwd });
     expect(same.err).toContain('is this cluster running already?');
     dev.child.kill('SIGTERM');
     expect(await dev.ended).toBe(0);

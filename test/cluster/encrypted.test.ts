@@ -12,9 +12,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { PROTOCOL_VERSION } from '../../src/consensus/model/handshake.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { NODES, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 import { RealGateway } from '../../scripts/cluster/real-gateway.ts';
 
 const PATIENT = { timeout: 60_000 };
@@ -43,7 +43,7 @@ test('L1: a running gateway, and a node and a client that are offline, follow th
   await gateway.put('acme/a', '2');
   await cluster.start('node4');
   // This client knows only the genesis.
-  await cluster.evenDigests();
+  await cluster.convergedDigests();
   expect(await gateway.get('acme/a')).toBe('2');
 });
 
@@ -64,7 +64,7 @@ test('L1: a client of an earlier release is told to upgrade', async () => {
 });
 
 test('W14: a certificate counts while the key that has signed it is listed', async () => {
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   await cluster.end('SIGTERM', 'node1');
   expect(await out('doctor c/node1')).toMatch(/ok +peer node2 .* answers, and reaches this node/u);
   await cluster.spawn('node1', undefined, ['--etcd', `0.0.0.0:${port}`]).ready;
@@ -120,7 +120,7 @@ test('G4: only an administrator can make a node generate a key, which no earlier
   await expect.poll(() => keys().filter((key) => copied.includes(key)), PATIENT).toEqual([]);
   await cluster.end('SIGTERM', 'node2');
   await cluster.start('node2');
-  await cluster.evenDigests();
+  await cluster.convergedDigests();
 });
 
 test(
@@ -136,7 +136,7 @@ test(
       writeFileSync(at(`${id}.json`), await out(`join ${id} --address ${address}`));
     const restore = async (id: string, source = 'newer'): Promise<string> => {
       const ran = await run(
-        `restore ${source} --to ${id} --request ${NODES.map((each) => `${each}.json`).join(' ')}`,
+        `restore ${source} --to ${id} --request ${DEFAULT_NODE_NAMES.map((each) => `${each}.json`).join(' ')}`,
       );
       appendFileSync(at(`${id}.json`), ran.out);
       return ran.err;
@@ -152,9 +152,9 @@ test(
     );
     expect(third).toContain('node4 has signed something else');
     expect(third).toContain('1 more must sign');
-    for (const id of NODES) expect(await restore(id)).toContain('that is a quorum');
+    for (const id of DEFAULT_NODE_NAMES) expect(await restore(id)).toContain('that is a quorum');
     expect(await restore('node1')).toContain('complete already');
-    await Promise.all(NODES.map((id) => cluster.spawn(id, at(id)).ready));
+    await Promise.all(DEFAULT_NODE_NAMES.map((id) => cluster.spawn(id, at(id)).ready));
     const { from } = JSON.parse(await out('change show --json --cluster node1')) as {
       from: string;
     };

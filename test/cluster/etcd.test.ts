@@ -2,8 +2,8 @@
 import { appendFileSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
-import { Certificates } from '../network/certificates.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { TestCertificates } from '../network/certificates.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 let cluster: RealCluster;
@@ -12,7 +12,7 @@ let port: number;
 
 beforeAll(async () => {
   cluster = await RealCluster.make(1, ['--service', 'etcd']);
-  [port = 0] = await freePorts('127.0.0.1', 1);
+  [port = 0] = await findFreePorts('127.0.0.1', 1);
   url = `http://127.0.0.1:${port}/v3/`;
   await start();
 });
@@ -69,11 +69,11 @@ test('commands of the key-value service name the right tool for an etcd cluster'
 });
 
 test('a node with certificates of another authority uses them for etcd clients', async () => {
-  await using company = await Certificates.make();
+  await using company = await TestCertificates.make();
   await using other = await RealCluster.make(1, ['--service', 'etcd', '--tls']);
   await company.save('node1', await company.holder('node/node1'));
   const [ca, cert] = [path.join(company.directory, 'ca.pem'), company.fileOf('node1')];
-  const [free, secure] = await freePorts('127.0.0.1', 2);
+  const [free, secure] = await findFreePorts('127.0.0.1', 2);
   // The node's client has a certificate of the cluster's own authority.
   const places = ['--etcd', `${free}`, '--etcd', `0.0.0.0:${secure}`];
   const flags = ['--tls-ca', ca, '--tls-cert', cert, ...places];
@@ -92,9 +92,9 @@ test(
   'programs stay connected when their node trusts another authority',
   { tags: 'long' },
   async () => {
-    await using company = await Certificates.make();
+    await using company = await TestCertificates.make();
     await using other = await RealCluster.make(1, ['--service', 'etcd', '--tls']);
-    const [free] = await freePorts('127.0.0.1', 1);
+    const [free] = await findFreePorts('127.0.0.1', 1);
     await other.spawn('node1', undefined, ['--etcd', `${free}`]).ready;
     const body = JSON.stringify({ create_request: { key: base64('a') } });
     const watch = await fetch(`http://127.0.0.1:${free}/v3/watch`, { method: 'POST', body });

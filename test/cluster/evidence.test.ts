@@ -12,12 +12,12 @@ import { expect, test } from 'vitest';
 import { addStandbys } from '../../scripts/attack/lab/standbys.ts';
 import type { EvidenceReport } from '../../src/client/admin/evidence.ts';
 import type { Effect } from '../../src/consensus/core.ts';
-import type { Hash, LogIndex, Sequence } from '../../src/consensus/model/ids.ts';
+import type { Hash, LogIndex, AppendSequence } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { Protocol } from '../../src/replica/protocol.ts';
+import type { ConsensusProtocol } from '../../src/replica/protocol.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
 import { composeTangaroa } from '../../src/server/protocols.ts';
-import { cli, MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { runCliProcess, CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const ID = /^[0-9a-f]{64}$/u;
 
@@ -27,7 +27,7 @@ type Heard = Extract<Effect, { type: 'send' }>;
  * An honest node, except that it names two entries at one index: as leader in two heartbeats, and otherwise in two
  * Responses. It repeats this until it learns of the evidence against itself, because a term may end between the two.
  */
-function equivocator(honest: Protocol<PeerMessage>): Protocol<PeerMessage> {
+function equivocator(honest: ConsensusProtocol<PeerMessage>): ConsensusProtocol<PeerMessage> {
   const { core, signer } = honest;
   let saidMs = 0;
   const say = (message: PeerMessage): Heard => ({ type: 'send', to: 'all', message, after: null });
@@ -40,7 +40,7 @@ function equivocator(honest: Protocol<PeerMessage>): Protocol<PeerMessage> {
       return say({ kind, signed: signer.sign(statement) });
     }
     const kind = 'append-entries';
-    const counted = { previous: head, head, sequence: sequence as Sequence };
+    const counted = { previous: head, head, sequence: sequence as AppendSequence };
     const signed = signer.sign({ kind, epoch, term, ...counted });
     return say({ kind, signed, entries: [], commit: null });
   };
@@ -183,13 +183,13 @@ async function checkOffline(cluster: RealCluster, id: string): Promise<void> {
   copyFileSync(path.join(cluster.directory, 'genesis.json'), path.join(away, 'genesis.json'));
   copyFileSync(path.join(cluster.cwd, 'proof.jsonl'), path.join(away, 'proof.jsonl'));
   const args = ['evidence', 'verify', 'proof.jsonl', '--cluster', 'genesis.json', '--json'];
-  const held = await cli(args, { cwd: away });
+  const held = await runCliProcess(args, { cwd: away });
   expect(held.code).toBe(0);
   expect(JSON.parse(held.out)).toMatchObject({ line: 1, ok: true, id, culprit: 'node1' });
 }
 
 async function checkWatch(cluster: RealCluster, id: string): Promise<void> {
-  const child = spawn(process.execPath, [MAIN, 'evidence', 'watch', '--json'], {
+  const child = spawn(process.execPath, [CLI_MAIN_PATH, 'evidence', 'watch', '--json'], {
     cwd: cluster.cwd,
     env: { ...process.env, TANGAROA_CLUSTER: cluster.directory },
     stdio: ['ignore', 'pipe', 'ignore'],

@@ -6,13 +6,13 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { until } from '../network/harness.ts';
-import { NODES, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const LIMIT_MS = 600_000;
 
-const OLD = NODES;
+const OLD = DEFAULT_NODE_NAMES;
 const NEW = ['new1', 'new2', 'new3', 'new4'];
 
 vi.setConfig({ testTimeout: LIMIT_MS });
@@ -23,7 +23,7 @@ let addresses: ReadonlyMap<string, string>;
 beforeAll(async () => {
   cluster = await RealCluster.make();
   await cluster.start();
-  const ports = await freePorts('127.0.0.1', NEW.length);
+  const ports = await findFreePorts('127.0.0.1', NEW.length);
   addresses = new Map([
     ...cluster.genesis.configuration.members.map(({ id, address }) => [id, address] as const),
     ...NEW.map((id, at) => [id, `127.0.0.1:${ports[at]}`] as const),
@@ -85,7 +85,7 @@ test('after a key rotation, the old key is erased, and the node starts with the 
 });
 
 test('a running node with a new address listens there from its next start on', async () => {
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   const address = `127.0.0.1:${port}`;
   const [, epoch] = /^epoch (\d+): /u.exec(await run('member', 'move', 'node3', address)) ?? [];
   await until(() => cluster.log('node3').includes(`entered epoch ${epoch} `));

@@ -9,11 +9,11 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/server/cluster-folder.ts';
 import { findBrowser } from '../docs/browser.ts';
 import { Browser } from '../examples/browser.ts';
-import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const PATIENCE = { timeout: 60_000 };
 const browser = findBrowser();
@@ -36,7 +36,13 @@ test('watch prints a key and a prefix after each change, and exits with 0', asyn
   await cluster.start();
   await cluster.run(['put', 'a/1', 'old']);
   const [key, prefix] = [['a/2'], ['--prefix', 'a/']].map((words) => {
-    const child = spawn(process.execPath, [MAIN, 'watch', ...words, '-c', cluster.directory]);
+    const child = spawn(process.execPath, [
+      CLI_MAIN_PATH,
+      'watch',
+      ...words,
+      '-c',
+      cluster.directory,
+    ]);
     const watch = { child, out: '' };
     child.stdout.on('data', (data) => (watch.out += String(data)));
     return watch;
@@ -69,7 +75,7 @@ test('readCluster picks the only key of a folder, and names the choices otherwis
 
 test.skipIf(browser === null)('the dashboard of a dead node links to the others', async () => {
   await using cluster = await RealCluster.make();
-  const ports = await freePorts('127.0.0.1', 3);
+  const ports = await findFreePorts('127.0.0.1', 3);
   const flags = (at: number) => (at < 3 ? ['--admin', String(ports[at])] : []);
   await Promise.all(cluster.nodes.map((id, at) => cluster.spawn(id, undefined, flags(at)).ready));
   await using running = await Browser.start(browser as string);

@@ -7,7 +7,7 @@ import { Agent, request } from 'node:http';
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { frame } from '../etcd/api/grpc-client.ts';
+import { grpcFrame } from '../etcd/api/grpc-client.ts';
 import { fromWire, methodOf, toWire } from '../etcd/api/etcd-client.ts';
 
 const PAUSE_MS = 50;
@@ -26,7 +26,7 @@ interface End {
 }
 
 /** A gRPC client for several servers, of which it uses one at a time. */
-export class GrpcProgram {
+export class FailoverGrpcClient {
   readonly #addresses: readonly string[];
   #at = 0;
   #session: ClientHttp2Session | null = null;
@@ -89,7 +89,7 @@ export class GrpcProgram {
         bytes = bytes.subarray(end);
       }
     });
-    for (const one of requests) stream.write(frame(encode(one)));
+    for (const one of requests) stream.write(grpcFrame(encode(one)));
     if (name !== 'Watch') stream.end();
     await new Promise((resolve) => stream.once('close', resolve));
     return { status, text, wasRefused: stream.rstCode === constants.NGHTTP2_REFUSED_STREAM };
@@ -108,7 +108,7 @@ export class GrpcProgram {
   /** Calls back with each event of a range, until `isOver`. */
   async watch(
     range: object,
-    onEvent: (event: Event) => void,
+    onEvent: (event: EtcdWatchEvent) => void,
     isOver: () => boolean,
   ): Promise<void> {
     let next = 1;
@@ -130,7 +130,7 @@ export class GrpcProgram {
   }
 }
 
-export interface Event {
+export interface EtcdWatchEvent {
   readonly type?: 'DELETE';
   readonly kv: { readonly key: string; readonly version: string };
 }
@@ -138,11 +138,11 @@ export interface Event {
 interface WatchResponse {
   readonly header: { readonly revision: string };
   readonly canceled?: boolean;
-  readonly events?: readonly Event[];
+  readonly events?: readonly EtcdWatchEvent[];
 }
 
 /** Posts JSON to one of several servers, on persistent connections. */
-export class JsonProgram {
+export class FailoverJsonClient {
   readonly #addresses: readonly string[];
   readonly #agent = new Agent({ keepAlive: true });
   #at = 0;

@@ -31,7 +31,7 @@ test('a flipped bit in a committed entry', async () => {
   await cluster.start();
   for (const value of ['one', RARE, 'three'])
     await cluster.run(['put', value, `${value}-${'x'.repeat(40)}`]);
-  await cluster.evenDigests();
+  await cluster.convergedDigests();
   for (const [id, where] of [
     ['node2', 'journal'],
     ['node3', 'table'],
@@ -48,7 +48,7 @@ test('a flipped bit in a committed entry', async () => {
       /"code":"log-damaged"[^]*"code":"repairing"[^]*"code":"entries-repaired"/u,
     );
     expect(await cluster.run(['put', 'after', id])).toMatchObject({ code: 0 });
-    expect(new Set(await cluster.evenDigests()).size).toBe(1);
+    expect(new Set(await cluster.convergedDigests()).size).toBe(1);
   }
 });
 
@@ -56,7 +56,7 @@ test('a node without peers says that it repairs its log, and stops on request', 
   await using cluster = await RealCluster.make();
   await cluster.start();
   await cluster.run(['put', 'a', RARE]);
-  await cluster.evenDigests();
+  await cluster.convergedDigests();
   await cluster.end('SIGKILL');
   expect(damage(path.join(cluster.dataDirectory('node1'), 'log'), RARE)).toBeGreaterThan(0);
   const roleOfNode1 = async (): Promise<string | undefined> =>
@@ -70,5 +70,5 @@ test('a node without peers says that it repairs its log, and stops on request', 
 
   await cluster.start();
   expect(await cluster.run(['get', 'a'])).toMatchObject({ out: `${RARE}\n` });
-  expect(new Set(await cluster.evenDigests()).size).toBe(1);
+  expect(new Set(await cluster.convergedDigests()).size).toBe(1);
 });

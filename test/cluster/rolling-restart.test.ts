@@ -5,8 +5,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
-import { GrpcProgram, JsonProgram } from './reconnecting.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { FailoverGrpcClient, FailoverJsonClient } from './reconnecting.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 import { RealGateway } from '../../scripts/cluster/real-gateway.ts';
 
@@ -16,7 +16,7 @@ interface Found {
 
 test('no call fails, no write is executed twice, and no event is lost', async () => {
   await using cluster = await RealCluster.make(4, ['--service', 'etcd', '--client=gw:writer']);
-  const ports = await freePorts('127.0.0.1', cluster.nodes.length + 1);
+  const ports = await findFreePorts('127.0.0.1', cluster.nodes.length + 1);
   const gatewayPort = ports.at(-1) ?? 0;
   const start = (at: number): Promise<void> =>
     cluster.spawn(cluster.nodes[at] ?? '', undefined, ['--etcd', `${ports[at]}`]).ready;
@@ -38,8 +38,8 @@ test('no call fails, no write is executed twice, and no event is lost', async ()
       await sleep(5 * Math.random());
     }
   };
-  const grpc = addresses.map((_, at) => new GrpcProgram(from(at)));
-  const json = addresses.map((_, at) => new JsonProgram(from(at)));
+  const grpc = addresses.map((_, at) => new FailoverGrpcClient(from(at)));
+  const json = addresses.map((_, at) => new FailoverJsonClient(from(at)));
   const writers = addresses.flatMap((_, at) => [
     writer(`w/grpc${at}`, (value) => grpc[at]!.call('Put', { key: `w/grpc${at}`, value })),
     writer(`w/json${at}`, (value) => json[at]!.call('kv/put', { key: `w/json${at}`, value })),

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { run } from '../cli/fake-world.ts';
-import { RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 async function started() {
   const cluster = await RealCluster.make(1);
@@ -16,7 +16,10 @@ async function started() {
   const on =
     (folder: string) =>
     (line: string, options: object = {}) =>
-      run([...line.split(' '), '-c', path.join(cluster.cwd, folder)], { cwd: ROOT, ...options });
+      run([...line.split(' '), '-c', path.join(cluster.cwd, folder)], {
+        cwd: REPO_ROOT,
+        ...options,
+      });
   let machines = 0;
   /** Another host, which has no epochs, and only the sealing keys of `from`. */
   const machine = (from?: string) => {

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 let cluster: RealCluster;
 let client: TangaroaClient;
@@ -63,7 +63,7 @@ function run(line: string, { directory, npm }: RunOptions = {}): ChildProcess {
     env: {
       ...process.env,
       NODE: process.execPath,
-      MAIN,
+      MAIN: CLI_MAIN_PATH,
       DIRECTORY: directory ?? cluster.dataDirectory('node1'),
       npm_command: npm,
       npm_lifecycle_event: npm,

@@ -11,7 +11,7 @@ test('a cluster stores values, continues without its leader, and stops on reques
   expect(await cluster.run(['increment', 'visits'])).toMatchObject({ code: 0, out: '1\n' });
   expect(await cluster.leader()).not.toBe(leader);
   await cluster.start(leader);
-  expect(new Set(await cluster.evenDigests()).size).toBe(1);
+  expect(new Set(await cluster.convergedDigests()).size).toBe(1);
   expect(await cluster.run(['get', 'greeting'])).toMatchObject({ code: 0, out: 'kia ora\n' });
   for (const { code } of await cluster.end('SIGTERM')) expect(code).toBe(0);
 });

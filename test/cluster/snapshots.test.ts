@@ -12,9 +12,9 @@ import { limits } from '../../src/base/limits.ts';
 import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
-import { entryRange } from '../../src/storage/log-records.ts';
-import { markGuarded } from '../../src/storage/outdated-state.ts';
-import { classic } from '../storage/fixtures.ts';
+import { entryKeyRange } from '../../src/storage/log-records.ts';
+import { markStateCurrent } from '../../src/storage/outdated-state.ts';
+import { classicLevel } from '../storage/fixtures.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const LIMIT_MS = 600_000;
@@ -60,7 +60,7 @@ test(
     await changeTwice(cluster, client);
     await write(client, 2);
     await cluster.start('node4');
-    expect(new Set(await cluster.evenDigests()).size).toBe(1);
+    expect(new Set(await cluster.convergedDigests()).size).toBe(1);
     expect(cluster.log('node4')).toMatch(/"code":"fetching-state"/u);
     const { nodes } = await cluster.status();
     expect(nodes.map(({ report }) => report?.core.epoch)).toEqual([2, 2, 2, 2]);
@@ -76,7 +76,7 @@ test(
     rmSync(path.join(cluster.dataDirectory('node3'), 'snapshots'), { recursive: true });
     await cluster.start('node2', 'node3');
     for (const id of ['node2', 'node3']) expect(cluster.log(id)).toMatch(/"code":"restoring"/u);
-    expect(new Set(await cluster.evenDigests()).size).toBe(1);
+    expect(new Set(await cluster.convergedDigests()).size).toBe(1);
   },
 );
 
@@ -88,24 +88,24 @@ test(
     await cluster.start();
     await using client = await cluster.client('writer');
     await write(client, 3);
-    await cluster.evenDigests();
+    await cluster.convergedDigests();
     await cluster.end('SIGTERM', 'node3');
     const directory = cluster.dataDirectory('node3');
     rmSync(path.join(directory, 'state'), { recursive: true });
     rmSync(path.join(directory, 'snapshots'), { recursive: true });
     await write(client, 4);
     await cluster.start('node3');
-    expect(new Set(await cluster.evenDigests()).size).toBe(1);
+    expect(new Set(await cluster.convergedDigests()).size).toBe(1);
     expect(cluster.log('node3')).toMatch(/"code":"restoring"/u);
 
     await cluster.end('SIGTERM', 'node4');
-    const log = classic(path.join(cluster.dataDirectory('node4'), 'log'));
-    const entries = await log.keys(entryRange(0)).all();
+    const log = classicLevel(path.join(cluster.dataDirectory('node4'), 'log'));
+    const entries = await log.keys(entryKeyRange(0)).all();
     await log.del(entries[Math.floor(entries.length / 2)] as Uint8Array);
     await log.close();
     await write(client, 4);
     await cluster.start('node4');
-    expect(new Set(await cluster.evenDigests()).size).toBe(1);
+    expect(new Set(await cluster.convergedDigests()).size).toBe(1);
     expect(cluster.log('node4')).toMatch(/"code":"repairing"/u);
   },
 );
@@ -118,9 +118,9 @@ test(
     await cluster.start();
     await using client = await cluster.client('writer');
     await client.put('rare', 'true');
-    await cluster.evenDigests();
+    await cluster.convergedDigests();
     await cluster.end('SIGTERM', 'node3');
-    const state = classic(path.join(cluster.dataDirectory('node3'), 'state'));
+    const state = classicLevel(path.join(cluster.dataDirectory('node3'), 'state'));
     const key = Buffer.concat([Uint8Array.of(2), utf8('rare')]);
     const record = (await state.get(key)) as Uint8Array;
     await state.put(key, Buffer.concat([record.subarray(0, -4), utf8('lies')]));
@@ -128,7 +128,7 @@ test(
     await state.compactRange(key, Buffer.concat([key, Uint8Array.of(0)]));
     await state.close();
     // D8: otherwise the node would notice that another program has opened its state.
-    await markGuarded(cluster.dataDirectory('node3'));
+    await markStateCurrent(cluster.dataDirectory('node3'));
     await cluster.start('node3');
     const local = { consistency: 'local', node: 'node3' } as const;
     const valueThere = async (): Promise<string> => String((await client.get('rare', local)).value);

@@ -20,8 +20,8 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
-import type { Ran } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import type { CliResult } from '../../scripts/cluster/real-cluster.ts';
 
 const ONE_LINE = /^tangaroa: [^\n]+\n$/u;
 let cluster: RealCluster;
@@ -32,7 +32,7 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** Starts a node that must fail. Returns its exit code and its last line, after the log. */
-async function refused(directory: string, uid?: number): Promise<Ran> {
+async function refused(directory: string, uid?: number): Promise<CliResult> {
   const ran = await cluster.run(['start', directory, '--log-level', 'silent'], {
     ...(uid === undefined ? {} : { uid }),
   });
@@ -151,7 +151,7 @@ test('D6: a damaged state is rebuilt from the log', async () => {
   writeFileSync(path.join(cluster.dataDirectory('node1'), 'state', 'CURRENT'), 'rubbish');
   await cluster.start();
   expect(cluster.log('node1')).toMatch(/"code":"state-damaged"[^]*"code":"replaying"/u);
-  expect(new Set(await cluster.evenDigests()).size).toBe(1);
+  expect(new Set(await cluster.convergedDigests()).size).toBe(1);
   await cluster.end('SIGTERM');
 });
 
@@ -159,7 +159,7 @@ test('D1: a missing end of the log, or a missing log and state', async () => {
   // The journal must end with a counted write. It is empty after a start, and SIGTERM may begin an election.
   await cluster.start();
   expect(await cluster.run(['put', 'last', 'write'])).toMatchObject({ code: 0 });
-  await cluster.evenDigests();
+  await cluster.convergedDigests();
   await cluster.end('SIGKILL');
   const copy = copyOf('node3', 'cut');
   const [file = ''] = readdirSync(path.join(copy, 'log'))
@@ -213,7 +213,7 @@ test.skipIf(!canMount)('the error names a file system that is mounted read-only'
   const mount = 'mount -t tmpfs -o ro none "$0" && exec "$@"';
   const commands = [['init'], ['join', '--name', 'n9', '--address', '127.0.0.1:1']];
   for (const [command = '', ...flags] of commands) {
-    const args = [process.execPath, MAIN, command, path.join(place, 'a', 'b'), ...flags];
+    const args = [process.execPath, CLI_MAIN_PATH, command, path.join(place, 'a', 'b'), ...flags];
     const { stderr } = spawnSync('unshare', ['--mount', 'sh', '-c', mount, place, ...args]);
     expect(String(stderr)).toContain('read-only file system (EROFS)');
   }
@@ -222,5 +222,5 @@ test.skipIf(!canMount)('the error names a file system that is mounted read-only'
 test('the undamaged nodes still work', async () => {
   await cluster.start();
   expect((await cluster.run(['get', 'a'])).out).toBe('1\n');
-  expect(await cluster.evenDigests()).toHaveLength(4);
+  expect(await cluster.convergedDigests()).toHaveLength(4);
 });

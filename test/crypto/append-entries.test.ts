@@ -12,7 +12,7 @@ import {
   entryOn,
   responseOf,
   termEntryOn,
-  item,
+  itemAt,
 } from '../fixtures-crypto.ts';
 import {
   cluster,
@@ -20,16 +20,16 @@ import {
   server,
   chain,
   commit,
-  append,
+  makeAppendEntries,
   verify,
-  accusation,
-  last,
+  expectedAccusation,
+  lastEntry,
   request,
-  bad,
+  badEntries,
 } from './bad-entries.ts';
 
 const elsewhere = 'ab'.repeat(32) as Hash;
-const end = positionOf(last);
+const end = positionOf(lastEntry);
 const { genesis } = cluster;
 
 /** The verdict, and the reason. */
@@ -37,42 +37,58 @@ const judge = (message: PeerMessage): string => {
   const { type, reason = '' } = verify(message);
   return `${type} ${reason}`.trim();
 };
-const unsigned = (message: ReturnType<typeof append>, signer = leader): PeerMessage => ({
+const unsigned = (message: ReturnType<typeof makeAppendEntries>, signer = leader): PeerMessage => ({
   ...message,
   signed: { ...message.signed, signer, signature: new Uint8Array(64) },
 });
 
 describe('N2: AppendEntries', () => {
   const heartbeat = { entries: [] };
-  const sameTime = entryOn(last, batchOf(request), { timestamp: last.header.timestamp });
-  const bySomeVoter = appendStatement(cluster, item(cluster.nodes, 2), chain);
+  const sameTime = entryOn(lastEntry, batchOf(request), { timestamp: lastEntry.header.timestamp });
+  const bySomeVoter = appendStatement(cluster, itemAt(cluster.nodes, 2), chain);
   const few = { ...commit, responses: commit.responses.slice(1) };
   const stranger = appendStatement(cluster, 'n99' as NodeId, chain);
   it.each<readonly [string, PeerMessage, RegExp]>([
-    ['may have entries', append(chain), /^verified$/u],
-    ['may have entries that continue earlier ones', append(chain.slice(2)), /^verified$/u],
+    ['may have entries', makeAppendEntries(chain), /^verified$/u],
+    [
+      'may have entries that continue earlier ones',
+      makeAppendEntries(chain.slice(2)),
+      /^verified$/u,
+    ],
     [
       'may have no entries, as a heartbeat',
-      append(chain, { previous: end }, heartbeat),
+      makeAppendEntries(chain, { previous: end }, heartbeat),
       /^verified$/u,
     ],
-    ['may have a commit certificate', append(chain, {}, { commit }), /^verified$/u],
+    ['may have a commit certificate', makeAppendEntries(chain, {}, { commit }), /^verified$/u],
     [
       'may have no invalid commit certificate',
-      append(chain, {}, { commit: few }),
+      makeAppendEntries(chain, {}, { commit: few }),
       /^invalid no quorum$/u,
     ],
-    ['N1: may have two entries with the same time', append([...chain, sameTime]), /^verified$/u],
     [
-      'may come from any voter, because the core checks which one leads',
-      { ...append(chain), signed: bySomeVoter },
+      'N1: may have two entries with the same time',
+      makeAppendEntries([...chain, sameTime]),
       /^verified$/u,
     ],
-    ['needs a valid signature', unsigned(append(chain)), /^invalid bad append-entries signature/u],
-    ['may not come from an unknown node', { ...append(chain), signed: stranger }, /^unknown/u],
+    [
+      'may come from any voter, because the core checks which one leads',
+      { ...makeAppendEntries(chain), signed: bySomeVoter },
+      /^verified$/u,
+    ],
+    [
+      'needs a valid signature',
+      unsigned(makeAppendEntries(chain)),
+      /^invalid bad append-entries signature/u,
+    ],
+    [
+      'may not come from an unknown node',
+      { ...makeAppendEntries(chain), signed: stranger },
+      /^unknown/u,
+    ],
     [
       'is not checked if it belongs to another epoch',
-      append(chain, { epoch: 1 as Epoch }),
+      makeAppendEntries(chain, { epoch: 1 as Epoch }),
       /^other-epoch$/u,
     ],
   ])('%s', (_, message, verdict) => {
@@ -80,30 +96,39 @@ describe('N2: AppendEntries', () => {
   });
 
   it.each<readonly [string, PeerMessage]>([
-    ['the last entry missing', append(chain, {}, { entries: chain.slice(0, -1) })],
-    ['the first entry missing', append(chain, {}, { entries: chain.slice(1) })],
-    ['no entries below a new head', append(chain, {}, heartbeat)],
-    ['an entry missing between', append(chain, {}, { entries: chain.toSpliced(2, 1) })],
-    ['an entry twice', append(chain, {}, { entries: chain.toSpliced(2, 0, item(chain, 2)) })],
-    ['another head', append(chain, { head: { ...end, hash: elsewhere } })],
-    ['a head elsewhere', append(chain, { head: { ...end, index: (end.index + 1) as LogIndex } })],
-    ['another previous', append(chain, { previous: { index: 1 as LogIndex, hash: elsewhere } })],
-    ['a head below it', append(chain, { previous: { ...end, index: 9 as LogIndex } })],
+    ['the last entry missing', makeAppendEntries(chain, {}, { entries: chain.slice(0, -1) })],
+    ['the first entry missing', makeAppendEntries(chain, {}, { entries: chain.slice(1) })],
+    ['no entries below a new head', makeAppendEntries(chain, {}, heartbeat)],
+    ['an entry missing between', makeAppendEntries(chain, {}, { entries: chain.toSpliced(2, 1) })],
+    [
+      'an entry twice',
+      makeAppendEntries(chain, {}, { entries: chain.toSpliced(2, 0, itemAt(chain, 2)) }),
+    ],
+    ['another head', makeAppendEntries(chain, { head: { ...end, hash: elsewhere } })],
+    [
+      'a head elsewhere',
+      makeAppendEntries(chain, { head: { ...end, index: (end.index + 1) as LogIndex } }),
+    ],
+    [
+      'another previous',
+      makeAppendEntries(chain, { previous: { index: 1 as LogIndex, hash: elsewhere } }),
+    ],
+    ['a head below it', makeAppendEntries(chain, { previous: { ...end, index: 9 as LogIndex } })],
     [
       'a heartbeat of two indexes',
-      append(chain, { previous: { ...end, index: 1 as LogIndex } }, heartbeat),
+      makeAppendEntries(chain, { previous: { ...end, index: 1 as LogIndex } }, heartbeat),
     ],
     [
       'a heartbeat of two hashes',
-      append(chain, { previous: { ...end, hash: elsewhere } }, heartbeat),
+      makeAppendEntries(chain, { previous: { ...end, hash: elsewhere } }, heartbeat),
     ],
   ])('%s: the sender lies, and no other node is accused', (_, message) => {
     expect(judge(message)).toMatch(/^invalid .*do not lead/u);
   });
 
-  it.each(bad)('S1: %s accuses the leader, if it signed that', (_, entry, reason) => {
-    const message = append([...chain, entry]);
-    expect(verify(message)).toEqual(accusation(reason));
+  it.each(badEntries)('S1: %s accuses the leader, if it signed that', (_, entry, reason) => {
+    const message = makeAppendEntries([...chain, entry]);
+    expect(verify(message)).toEqual(expectedAccusation(reason));
     expect(judge(unsigned(message))).toMatch(/^invalid/u);
   });
 });
@@ -114,12 +139,12 @@ describe('S1: a leader is to blame for', () => {
     entryOn(genesis, { kind: 'term', bundle: { votes: kept } }, { term: 1, ...of });
   const configuration = { ...cluster.configuration, epoch: 1 as Epoch };
   const reason = { type: 'signed', digest: ZERO_HASH, signatures: [] } as const;
-  const successor = entryOn(last, { kind: 'configuration', configuration, reason });
+  const successor = entryOn(lastEntry, { kind: 'configuration', configuration, reason });
   const forged = votes.map((vote) => ({ ...vote, signature: new Uint8Array(64) }));
   it.each<readonly [string, readonly Entry[], RegExp]>([
     [
       'an entry of another epoch',
-      [...chain, entryOn(last, batchOf(request), { epoch: 1 })],
+      [...chain, entryOn(lastEntry, batchOf(request), { epoch: 1 })],
       /epoch and term/u,
     ],
     ['G3: a configuration that may not follow', [...chain, successor], /no administrator remains/u],
@@ -138,15 +163,15 @@ describe('S1: a leader is to blame for', () => {
     ['E4: no votes', [opening([])], /without votes/u],
     ['E4: forged votes', [opening(forged)], /bad vote signature/u],
   ])('%s', (_, entries, why) => {
-    expect(verify(append(entries))).toEqual(accusation(why));
+    expect(verify(makeAppendEntries(entries))).toEqual(expectedAccusation(why));
   });
 
   it("entries of another term than the statement's, but not for an invalid first entry of a term", () => {
-    expect(verify(append(chain, { term: 2 as Term }))).toEqual({
-      ...accusation(/not of the statement's epoch and term/u),
+    expect(verify(makeAppendEntries(chain, { term: 2 as Term }))).toEqual({
+      ...expectedAccusation(/not of the statement's epoch and term/u),
       term: 2,
     });
-    expect(judge(append([termEntryOn(cluster, genesis, 1)]))).toBe('verified');
+    expect(judge(makeAppendEntries([termEntryOn(cluster, genesis, 1)]))).toBe('verified');
   });
 });
 

@@ -1,7 +1,7 @@
 /** A leader's valid chain, and invalid entries that it signed above it. */
 import { expect } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { baseOf } from '../../src/consensus/model/certificate.ts';
+import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import { makeEntry } from '../../src/tools/simulator/make-entry.ts';
@@ -20,16 +20,16 @@ import {
   entryOn,
   makeTestCluster,
   requestOf,
-  item,
+  itemAt,
 } from '../fixtures-crypto.ts';
 
 export const cluster = makeTestCluster(4);
-export const leader = item(cluster.nodes, 0);
-export const server = item(cluster.nodes, 3);
+export const leader = itemAt(cluster.nodes, 0);
+export const server = itemAt(cluster.nodes, 3);
 export const chain = chainOf(cluster, 4);
 export const commit = certificateOf(cluster, 'commit', chain.slice(1, 3));
 
-export function append(
+export function makeAppendEntries(
   entries: readonly Entry[],
   overrides: Partial<AppendEntriesStatement> = {},
   beside: Partial<AppendEntries> = {},
@@ -45,65 +45,71 @@ export function verify(
   return cluster.makeVerifier().peerMessage(message, proven);
 }
 
-export const matching = (reason: RegExp): unknown => expect.stringMatching(reason);
-export const accusation = (reason: RegExp): object => ({
+export const stringMatching = (reason: RegExp): unknown => expect.stringMatching(reason);
+export const expectedAccusation = (reason: RegExp): object => ({
   type: 'accused',
   culprit: leader,
   epoch: 0,
   term: 1,
-  reason: matching(reason),
+  reason: stringMatching(reason),
 });
 
 /** Invalid entries above `chain`, by their error. */
-export const last = item(chain, -1);
+export const lastEntry = itemAt(chain, -1);
 export const request = requestOf(cluster, { first: 9n, acknowledged: 8n });
-export const forged = makeRequest(
+export const forgedRequest = makeRequest(
   request.statement,
   new Uint8Array(64),
   request.commands,
   cluster.context,
 );
-export const malformed = makeEntry(
-  { ...entryOn(last, batchOf(request)).header },
+export const malformedEntry = makeEntry(
+  { ...entryOn(lastEntry, batchOf(request)).header },
   utf8('rubbish'),
   { kind: 'malformed', reason: 'ends early' },
   portableDigest,
 );
-export const bundle = bundleOf(cluster, 1, { ...baseOf(commit), position: positionOf(last) });
+export const bundle = bundleOf(cluster, 1, {
+  ...electionBaseOf(commit),
+  position: positionOf(lastEntry),
+});
 type BadEntry = readonly [string, Entry, RegExp];
-export const badlySigned: readonly BadEntry[] = [
+export const badlySignedEntries: readonly BadEntry[] = [
   [
     'a request with a bad signature',
-    entryOn(last, batchOf(request, forged)),
+    entryOn(lastEntry, batchOf(request, forgedRequest)),
     /bad client-request/u,
   ],
   [
     'a request signed by another client',
-    entryOn(last, batchOf(requestOf(cluster, { secretKey: item(cluster.clients, 1).secretKey }))),
+    entryOn(
+      lastEntry,
+      batchOf(requestOf(cluster, { secretKey: itemAt(cluster.clients, 1).secretKey })),
+    ),
     /bad client-request/u,
   ],
   [
     'a request of an unknown client',
-    entryOn(last, batchOf(requestOf(cluster, { client: 'ee'.repeat(32) as ClientId }))),
+    entryOn(lastEntry, batchOf(requestOf(cluster, { client: 'ee'.repeat(32) as ClientId }))),
     /not in the configuration/u,
   ],
 ];
-export const misshapen: readonly BadEntry[] = [
-  ['a malformed payload', malformed, /malformed: ends early/u],
-  ['a batch of no requests', entryOn(last, batchOf()), /a batch of no requests/u],
+export const misshapenEntries: readonly BadEntry[] = [
+  ['a malformed payload', malformedEntry, /malformed: ends early/u],
+  ['a batch of no requests', entryOn(lastEntry, batchOf()), /a batch of no requests/u],
   [
     'C2: a request beyond the window of its session',
     entryOn(
-      last,
+      lastEntry,
       batchOf(requestOf(cluster, { first: 257n, acknowledged: 0n }, [utf8('a'), utf8('b')])),
     ),
     /beyond the window/u,
   ],
   [
     "N1: a timestamp below its parent's",
-    entryOn(last, batchOf(request), { timestamp: last.header.timestamp - 1 }),
+    entryOn(lastEntry, batchOf(request), { timestamp: lastEntry.header.timestamp - 1 }),
     /timestamp/u,
   ],
-  ['a term that begins twice', entryOn(last, { kind: 'term', bundle }), /has begun/u],
+  ['a term that begins twice', entryOn(lastEntry, { kind: 'term', bundle }), /has begun/u],
 ];
-export const bad: readonly BadEntry[] = [...misshapen, ...badlySigned];
+export const badEntries: readonly BadEntry[] = [...misshapenEntries, ...badlySignedEntries];

@@ -1,12 +1,16 @@
 /** N5, S2, E2, E4: tests certificates of quorums, which need only the public keys. Each case changes one thing. */
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import type { Base, Certificate } from '../../src/consensus/model/certificate.ts';
+import type { ElectionBase, Certificate } from '../../src/consensus/model/certificate.ts';
 import type { VoteBundle } from '../../src/consensus/model/entry.ts';
-import { baseOf, certifiedPosition, rankOf } from '../../src/consensus/model/certificate.ts';
+import {
+  electionBaseOf,
+  certifiedPosition,
+  rankOf,
+} from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
-import { NONE } from '../../src/consensus/model/position.ts';
+import { NO_POSITION } from '../../src/consensus/model/position.ts';
 import type {
   NodeStatement,
   ResponseStatement,
@@ -23,7 +27,7 @@ import {
   requestOf,
   responseOf,
   suspicionOf,
-  item,
+  itemAt,
 } from '../fixtures-crypto.ts';
 
 const cluster = makeTestCluster(4);
@@ -42,13 +46,13 @@ function changed<S extends NodeStatement>(
   at: number,
   change: Partial<S>,
 ): readonly Signed<S>[] {
-  const { signer, statement } = item(list, at);
+  const { signer, statement } = itemAt(list, at);
   return list.with(at, cluster.signer(signer).sign({ ...statement, ...change }));
 }
 
 /** The same statements, one of which has another node's signature. */
 function forged<S extends NodeStatement>(list: readonly Signed<S>[], at: number) {
-  const { signer, statement } = item(list, at);
+  const { signer, statement } = itemAt(list, at);
   const { signature } = cluster.signer(n03).sign(statement);
   return list.with(at, { signer, statement, signature });
 }
@@ -66,7 +70,10 @@ describe('N5: a certificate', () => {
     ...good,
     responses: changed(responses, at, change),
   });
-  const unaccepted = { ...commit, responses: changed(commit.responses, 0, { accepted: NONE }) };
+  const unaccepted = {
+    ...commit,
+    responses: changed(commit.responses, 0, { accepted: NO_POSITION }),
+  };
   // Term 2 begins above chain[2]. Its Responses name entries of term 2, and reach down to term 1 by hash.
   const opening = { kind: 'term', bundle: bundleOf(cluster, 2) } as const;
   const opened = entryOn(third, opening, { term: 2 });
@@ -99,7 +106,7 @@ describe('N5: a certificate', () => {
   const offChain = /not on the certificate's chain/u;
   const skipped = [second, entryOn(second, batchOf(requestOf(cluster)), { index: 5 })];
   const other = responseOf(cluster, n01, 1, positionOf(third), positionOf(second));
-  const signedBy = (signer: NodeId) => cluster.signer(signer).sign(item(responses, 2).statement);
+  const signedBy = (signer: NodeId) => cluster.signer(signer).sign(itemAt(responses, 2).statement);
   it.each<readonly [string, Certificate, RegExp]>([
     ['accepted positions for a commit', { ...good, phase: 'commit' }, offChain],
     ['prepared positions for a prepare', { ...unaccepted, phase: 'prepare' }, offChain],
@@ -107,7 +114,7 @@ describe('N5: a certificate', () => {
     ['empty list of Responses', { ...good, responses: [] }, /highest position|no quorum/u],
     [
       'a Response twice',
-      { ...good, responses: responses.toSpliced(1, 0, item(responses, 0)) },
+      { ...good, responses: responses.toSpliced(1, 0, itemAt(responses, 0)) },
       /distinct/u,
     ],
     ['two Responses of one voter', { ...good, responses: responses.with(0, other) }, /distinct/u],
@@ -131,18 +138,18 @@ describe('N5: a certificate', () => {
     ],
     [
       'a position below the entry',
-      withResponse(0, { accepted: positionOf(item(chain, 0)) }),
+      withResponse(0, { accepted: positionOf(itemAt(chain, 0)) }),
       offChain,
     ],
-    ['an empty position', withResponse(0, { accepted: NONE }), offChain],
+    ['an empty position', withResponse(0, { accepted: NO_POSITION }), offChain],
     [
       'a position above the headers',
-      withResponse(0, { accepted: { ...positionOf(item(chain, 4)), index: 7 as LogIndex } }),
+      withResponse(0, { accepted: { ...positionOf(itemAt(chain, 4)), index: 7 as LogIndex } }),
       offChain,
     ],
     [
       'a header with another parent',
-      { ...good, headers: headers.with(2, { ...item(headers, 2), parent: elsewhere }) },
+      { ...good, headers: headers.with(2, { ...itemAt(headers, 2), parent: elsewhere }) },
       /no chain/u,
     ],
     ['missing header', { ...good, headers: headers.toSpliced(1, 1) }, /no chain/u],
@@ -161,7 +168,7 @@ describe('N5: a certificate', () => {
     const joint = makeTestCluster(5, { learners: 1 });
     const [, entry] = chainOf(joint, 1);
     const certificate = certificateOf(joint, 'prepare', [entry!], [0, 0, 0]);
-    const byLearner = responseOf(joint, item(joint.nodes, 4), 1, positionOf(entry!));
+    const byLearner = responseOf(joint, itemAt(joint.nodes, 4), 1, positionOf(entry!));
     const withLearner = { ...certificate, responses: certificate.responses.with(2, byLearner) };
     expect(reasonOf(joint.verifier.certificate(withLearner))).toBe('n04 is not a voter');
   });
@@ -208,13 +215,13 @@ describe('S2: a suspicion certificate', () => {
 
 describe('E4: a vote bundle', () => {
   const chain = chainOf(cluster, 4);
-  const prepared = baseOf(certificateOf(cluster, 'prepare', chain.slice(2)));
+  const prepared = electionBaseOf(certificateOf(cluster, 'prepare', chain.slice(2)));
   const { rank, position } = prepared;
   const { votes } = bundleOf(cluster, 2, prepared);
   const withVote = (change: Partial<VoteStatement>) => changed(votes, 1, change);
   const all = (change: Partial<VoteStatement>) =>
     [0, 1, 2].reduce((list, at) => changed(list, at, change), votes);
-  const byStranger = cluster.signer(stranger).sign(item(votes, 2).statement);
+  const byStranger = cluster.signer(stranger).sign(itemAt(votes, 2).statement);
   const { genesis } = cluster.keyring;
   const wrongGenesis = { ...genesis, position: { ...genesis.position, hash: elsewhere } };
   const index = 9 as LogIndex;
@@ -224,7 +231,7 @@ describe('E4: a vote bundle', () => {
     ['is valid with votes for the genesis', bundleOf(cluster, 1).votes, /verified/u],
     ['needs a quorum', votes.slice(1), /^no quorum$/u],
     ['needs at least one vote', [], /without votes/u],
-    ['counts each voter once', [item(votes, 0), ...votes], /distinct/u],
+    ['counts each voter once', [itemAt(votes, 0), ...votes], /distinct/u],
     ['counts only voters', votes.with(2, byStranger), /not a voter/u],
     ['needs valid signatures', forged(votes, 0), /bad vote signature/u],
     ['counts no vote of another term', withVote({ term: 3 as Term }), /another term or base/u],
@@ -261,7 +268,7 @@ describe('E4: a vote bundle', () => {
   });
 
   it('E2: has no base below the genesis of the epoch', () => {
-    const low: Base = {
+    const low: ElectionBase = {
       rank: { epoch: later.epoch, term: 5 as Term, index: 8 as LogIndex },
       position: { index: 8 as LogIndex, hash: elsewhere },
       certificate: null,
@@ -274,15 +281,15 @@ describe('E4: a vote bundle', () => {
 describe('a base', () => {
   const chain = chainOf(cluster, 4);
   const certificate = certificateOf(cluster, 'prepare', chain.slice(2));
-  const proven = baseOf(certificate);
+  const proven = electionBaseOf(certificate);
   const { genesis } = cluster.keyring;
   const few = { ...certificate, responses: certificate.responses.slice(1) };
 
-  it.each<readonly [string, Base, boolean]>([
+  it.each<readonly [string, ElectionBase, boolean]>([
     ['is valid if its certificate proves it', proven, true],
     [
       'may have a certificate of the second phase',
-      baseOf(certificateOf(cluster, 'commit', chain.slice(2))),
+      electionBaseOf(certificateOf(cluster, 'commit', chain.slice(2))),
       true,
     ],
     [
@@ -295,7 +302,7 @@ describe('a base', () => {
       { ...proven, position: { ...certifiedPosition(certificate), hash: elsewhere } },
       false,
     ],
-    ['needs a valid certificate', baseOf(few), false],
+    ['needs a valid certificate', electionBaseOf(few), false],
     ['needs no certificate at the genesis', genesis, true],
     [
       'must have the term of the genesis, without a certificate',
@@ -309,7 +316,7 @@ describe('a base', () => {
     ],
     [
       'must have the position of the genesis, without a certificate',
-      { ...genesis, position: positionOf(item(chain, 0)) },
+      { ...genesis, position: positionOf(itemAt(chain, 0)) },
       false,
     ],
     ['needs a certificate above the genesis', { ...proven, certificate: null }, false],

@@ -1,23 +1,23 @@
 /** G3, G4, G5, G7: tests what may end an epoch, and what proves the next one. Each case changes one thing. */
 import { describe, expect, test } from 'vitest';
-import type { Change } from '../../src/consensus/model/change.ts';
+import type { ConfigurationChange } from '../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
-import { configurationAfter } from '../../src/consensus/model/change.ts';
+import { configurationAfterJoint } from '../../src/consensus/model/change.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
-import type { Content, Entry } from '../../src/consensus/model/entry.ts';
+import type { EntryContent, Entry } from '../../src/consensus/model/entry.ts';
 import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
-import { exchanged } from '../../src/consensus/model/exchange.ts';
+import { applyReplacement } from '../../src/consensus/model/voter-replacement.ts';
 import type { Epoch, NodeId, PublicKey } from '../../src/consensus/model/ids.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { configurationDigest } from '../../src/wire/change.ts';
 import {
-  changeOf,
+  signedChange,
   epochProofOf,
-  nextOf,
-  readyOf,
+  nextConfiguration,
+  signedReady,
   signedContent,
-  successionOf,
+  immediateEpochProof,
 } from '../changes.ts';
 import {
   appendStatement,
@@ -25,14 +25,14 @@ import {
   certificateOf,
   entryOn,
   fakeEd25519,
-  item,
+  itemAt,
   makeTestCluster,
   nodeName,
   requestOf,
   termEntryOn,
   testSecretKey,
 } from '../fixtures-crypto.ts';
-import { contradict } from '../true-evidence.ts';
+import { makeEvidence } from '../valid-evidence.ts';
 
 const cluster = makeTestCluster(4, {
   administrators: 3,
@@ -44,65 +44,69 @@ type Verdict = { readonly type: string; readonly reason?: string };
 const matching = (reason: RegExp): string => expect.stringMatching(reason) as string;
 
 describe('G3: a change', () => {
-  const next = nextOf(cluster, { first: n02 });
+  const next = nextConfiguration(cluster, { first: n02 });
   const withKey = (nextKey: PublicKey): Configuration => ({
     ...next,
     members: next.members.map((each) => (each.id === n01 ? { ...each, nextKey } : each)),
     target: next.voters,
   });
-  const { signatures } = changeOf(cluster, nextOf(cluster, { first: n03 }));
+  const { signatures } = signedChange(cluster, nextConfiguration(cluster, { first: n03 }));
   // The identity point. Anybody could sign for this public key.
   const identity = new Uint8Array(32).fill(1, 0, 1);
   const goodKey = portableEd25519.publicKey(testSecretKey(77));
   const fewer = { ...next, voters: [n00, n01, n02], standbys: [n03] };
 
-  test.each<readonly [string, Change, RegExp]>([
-    ['is valid with the signatures of all administrators', changeOf(cluster, next), /^verified$/u],
+  test.each<readonly [string, ConfigurationChange, RegExp]>([
+    [
+      'is valid with the signatures of all administrators',
+      signedChange(cluster, next),
+      /^verified$/u,
+    ],
     [
       'is valid with as many signatures as the configuration demands',
-      changeOf(cluster, next, ['carol', 'emil']),
+      signedChange(cluster, next, ['carol', 'emil']),
       /^verified$/u,
     ],
     [
       'is invalid with fewer signatures',
-      changeOf(cluster, next, ['carol']),
+      signedChange(cluster, next, ['carol']),
       /2 administrators must sign a change, and 1/u,
     ],
     // With this change, one administrator could take over the cluster.
     [
       'needs the number of signatures in the present configuration, not in the next one',
-      changeOf(cluster, { ...next, administrators: 1 }, ['carol']),
+      signedChange(cluster, { ...next, administrators: 1 }, ['carol']),
       /2 administrators/u,
     ],
     [
       'is invalid with the signature of another client',
-      changeOf(cluster, next, ['alice', 'carol', 'dora']),
+      signedChange(cluster, next, ['alice', 'carol', 'dora']),
       /alice is not an admin/u,
     ],
     [
       'is invalid with signatures for another configuration',
-      { ...changeOf(cluster, next), signatures },
+      { ...signedChange(cluster, next), signatures },
       /bad change signature/u,
     ],
     [
       'must be for the next epoch, not a later one',
-      changeOf(cluster, { ...next, epoch: 2 as Epoch }),
+      signedChange(cluster, { ...next, epoch: 2 as Epoch }),
       /^other-epoch$/u,
     ],
     [
       'must be for the next epoch, not the present one',
-      changeOf(cluster, { ...next, epoch: 0 as Epoch }),
+      signedChange(cluster, { ...next, epoch: 0 as Epoch }),
       /^other-epoch$/u,
     ],
     [
       'must follow from the present configuration',
-      changeOf(cluster, fewer),
+      signedChange(cluster, fewer),
       /name new voters as its target/u,
     ],
-    ['G4: may bring valid keys', changeOf(cluster, withKey(goodKey)), /^verified$/u],
+    ['G4: may bring valid keys', signedChange(cluster, withKey(goodKey)), /^verified$/u],
     [
       'G4: may bring no keys of small order',
-      changeOf(cluster, withKey(identity)),
+      signedChange(cluster, withKey(identity)),
       /key of node n01/u,
     ],
   ])('%s', (_, change, reason) => {
@@ -111,7 +115,7 @@ describe('G3: a change', () => {
   });
 });
 
-type Successor = Extract<Content, { kind: 'configuration' }>;
+type Successor = Extract<EntryContent, { kind: 'configuration' }>;
 
 function judged(by: typeof cluster, parent: Entry, content: Successor, timestamp = 1_001): Verdict {
   const entry = entryOn(parent, content, { timestamp });
@@ -125,8 +129,8 @@ describe('G3: the entry that ends an epoch', () => {
   const parent = termEntryOn(cluster, cluster.genesis, 1);
 
   test('has a valid change, or its leader is to blame', () => {
-    expect(judged(cluster, parent, signedContent(changeOf(cluster))).type).toBe('verified');
-    const alone = changeOf(cluster, nextOf(cluster), ['carol']);
+    expect(judged(cluster, parent, signedContent(signedChange(cluster))).type).toBe('verified');
+    const alone = signedChange(cluster, nextConfiguration(cluster), ['carol']);
     expect(judged(cluster, parent, signedContent(alone))).toMatchObject({
       type: 'accused',
       culprit: n00,
@@ -141,7 +145,7 @@ describe('G3: the entry that ends an epoch', () => {
       adapt: (configuration) => ({ ...configuration, clients, administrators }),
     });
     const base = termEntryOn(late, late.genesis, late.firstTerm);
-    const kept = changeOf(cluster);
+    const kept = signedChange(cluster);
     expect(judged(late, base, signedContent(kept))).toMatchObject({
       type: 'accused',
       reason: matching(/epoch 1 after epoch 1/u),
@@ -155,7 +159,7 @@ describe('G3: the entry that ends an epoch', () => {
   });
 
   test('begins the next epoch only', () => {
-    const later = changeOf(cluster, { ...nextOf(cluster), epoch: 2 as Epoch });
+    const later = signedChange(cluster, { ...nextConfiguration(cluster), epoch: 2 as Epoch });
     expect(judged(cluster, parent, signedContent(later))).toMatchObject({
       type: 'accused',
       reason: matching(/epoch 2 after epoch 0/u),
@@ -178,8 +182,12 @@ describe('G7: the transition to the next voters', () => {
     }),
   });
   const parent = termEntryOn(joint, joint.genesis, 1);
-  const step = configurationAfter(joint.configuration, n00);
-  const all = [readyOf(joint, n01, {}, nextSecret), readyOf(joint, n02), readyOf(joint, n04)];
+  const step = configurationAfterJoint(joint.configuration, n00);
+  const all = [
+    signedReady(joint, n01, {}, nextSecret),
+    signedReady(joint, n02),
+    signedReady(joint, n04),
+  ];
   const judge = (ready = all, configuration = step): Verdict =>
     judged(joint, parent, {
       kind: 'configuration',
@@ -191,15 +199,17 @@ describe('G7: the transition to the next voters', () => {
 
   test('is accepted when they are ready, each with the key that it will vote with', () => {
     expect(judge().type).toBe('verified');
-    expect(judge([readyOf(joint, n01), ...all.slice(1)])).toEqual(accused(/bad ready signature/u));
+    expect(judge([signedReady(joint, n01), ...all.slice(1)])).toEqual(
+      accused(/bad ready signature/u),
+    );
     expect(judge(all.slice(0, 2))).toEqual(accused(/n04 is not ready/u));
   });
 
   test('leads exactly to the announced target', () => {
     expect(judge(all, { ...step, clients: [] })).toEqual(accused(/follows from the target/u));
     expect(judge(all, { ...step, first: null })).toEqual(accused(/follows from the target/u));
-    const plain = configurationAfter(cluster.configuration, n00);
-    const ready = cluster.nodes.map((id) => readyOf(cluster, id));
+    const plain = configurationAfterJoint(cluster.configuration, n00);
+    const ready = cluster.nodes.map((id) => signedReady(cluster, id));
     const content = { kind: 'configuration', configuration: plain } as const;
     const base = termEntryOn(cluster, cluster.genesis, 1);
     expect(judged(cluster, base, { ...content, reason: { type: 'ready', ready } })).toEqual(
@@ -220,11 +230,11 @@ describe('G10: the replacement of a convicted voter', () => {
     adapt: (all) => ({ ...all, replacesConvicted: true }),
   });
   const parent = termEntryOn(strict, strict.genesis, 1);
-  const ready = readyOf(strict, nodeName(4));
-  const evidence = contradict(n03, strict.signer(n03), { epoch: 0, term: 5 });
+  const ready = signedReady(strict, nodeName(4));
+  const evidence = makeEvidence(n03, strict.signer(n03), { epoch: 0, term: 5 });
   const judge = (given: EvidenceBody, by = strict): Verdict => {
     const reason = { type: 'convicted', evidence: given, ready } as const;
-    const configuration = exchanged(by.configuration, reason, n00);
+    const configuration = applyReplacement(by.configuration, reason, n00);
     return judged(by, parent, { kind: 'configuration', configuration, reason });
   };
 
@@ -232,7 +242,7 @@ describe('G10: the replacement of a convicted voter', () => {
     expect(judge(evidence).type).toBe('verified');
     const one = { ...evidence, second: evidence.first };
     expect(judge(one)).toMatchObject({ type: 'accused', reason: matching(/contradiction/u) });
-    const forged = contradict(n03, strict.signer(n00));
+    const forged = makeEvidence(n03, strict.signer(n00));
     expect(judge(forged)).toMatchObject({ type: 'accused', reason: matching(/another node/u) });
   });
 
@@ -261,8 +271,8 @@ describe('G10: the replacement of a convicted voter', () => {
       adapt: (all) => ({ ...all, clients, replacesConvicted: true }),
     });
     const base = termEntryOn(late, late.genesis, late.firstTerm);
-    const reason = { type: 'convicted', evidence, ready: readyOf(late, nodeName(4)) } as const;
-    const configuration = exchanged(late.configuration, reason, n00);
+    const reason = { type: 'convicted', evidence, ready: signedReady(late, nodeName(4)) } as const;
+    const configuration = applyReplacement(late.configuration, reason, n00);
     const content = { kind: 'configuration', configuration, reason } as const;
     expect(judged(late, base, content).type).toBe('verified');
   });
@@ -270,7 +280,7 @@ describe('G10: the replacement of a convicted voter', () => {
 
 describe('G5: the proof of an epoch', () => {
   const opening = termEntryOn(cluster, cluster.genesis, 1);
-  const end = entryOn(opening, signedContent(changeOf(cluster)));
+  const end = entryOn(opening, signedContent(signedChange(cluster)));
   const { header, hash } = end;
   const base = {
     rank: { epoch: header.epoch, term: header.term, index: header.index },
@@ -278,7 +288,7 @@ describe('G5: the proof of an epoch', () => {
     certificate: null,
   };
   const above = [2, 3, 4].reduce<readonly Entry[]>(
-    (chain, term) => [...chain, termEntryOn(cluster, item([end, ...chain], -1), term, base)],
+    (chain, term) => [...chain, termEntryOn(cluster, itemAt([end, ...chain], -1), term, base)],
     [],
   );
   const proof = epochProofOf(cluster, end, above);
@@ -286,13 +296,13 @@ describe('G5: the proof of an epoch', () => {
   // G2: only `term` entries may lie between.
   const over = (between: Entry): EpochProof =>
     epochProofOf(cluster, end, [between, termEntryOn(cluster, between, 2)]);
-  const second = entryOn(end, signedContent(changeOf(cluster)));
+  const second = entryOn(end, signedContent(signedChange(cluster)));
   const few = certificateOf(cluster, 'commit', [end], [0, 0]);
   const strangers = makeTestCluster(4, {
     ed25519: { ...fakeEd25519, sign: () => new Uint8Array(64) },
   });
   const late = makeTestCluster(4, { epoch: 1, administrators: 1 });
-  const skipping = changeOf(cluster, { ...nextOf(cluster), epoch: 2 as Epoch });
+  const skipping = signedChange(cluster, { ...nextConfiguration(cluster), epoch: 2 as Epoch });
 
   test.each<readonly [string, EpochProof, RegExp]>([
     ['is valid with a certificate for its entry', plain, /^verified$/u],
@@ -329,9 +339,9 @@ describe('G5: the proof of an epoch', () => {
       epochProofOf({ ...cluster, signer: strangers.signer }, end),
       /bad append-entries-response signature/u,
     ],
-    ['is not checked if it belongs to another epoch', successionOf(late), /^other-epoch$/u],
+    ['is not checked if it belongs to another epoch', immediateEpochProof(late), /^other-epoch$/u],
     ['needs an entry that begins an epoch', epochProofOf(cluster, opening), /does not begin/u],
-    ['must not skip an epoch', successionOf(cluster, skipping, opening), /does not begin/u],
+    ['must not skip an epoch', immediateEpochProof(cluster, skipping, opening), /does not begin/u],
   ])('%s', (_, said, reason) => {
     const verdict = cluster.makeVerifier().epoch(said);
     expect('reason' in verdict ? verdict.reason : verdict.type).toMatch(reason);

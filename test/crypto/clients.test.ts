@@ -11,7 +11,7 @@ import type {
 } from '../../src/consensus/model/ids.ts';
 import type {
   NodeReply,
-  Read,
+  ReadRequest,
   ReadReply,
   Refusal,
   RefusalBody,
@@ -25,14 +25,14 @@ import type {
 } from '../../src/consensus/model/statement.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { makeClientSigner } from '../../src/crypto/sign.ts';
-import { Verifier } from '../../src/crypto/verify.ts';
+import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { encodeResults } from '../../src/wire/client.ts';
 import { encodeCommands, makeRequest } from '../../src/wire/request.ts';
-import { item, makeTestCluster, requestOf } from '../fixtures-crypto.ts';
+import { itemAt, makeTestCluster, requestOf } from '../fixtures-crypto.ts';
 
 const cluster = makeTestCluster(4);
 const [alice, bob] = cluster.clients as [(typeof cluster.clients)[0], (typeof cluster.clients)[0]];
-const voter = item(cluster.nodes, 2);
+const voter = itemAt(cluster.nodes, 2);
 const nobody = 'ee'.repeat(32) as ClientId;
 
 const unsigned = { signature: new Uint8Array(64) };
@@ -106,7 +106,7 @@ describe('C1, C2: a request', () => {
     });
     const { clusterId, keyring, ed25519, context } = later;
     const linkKeys = (): readonly PublicKey[] => [alice.publicKey];
-    const verifier = new Verifier(
+    const verifier = new MessageVerifier(
       { keyring, clusterId, digest: context.digest, linkKeys },
       { ed25519 },
     );
@@ -116,7 +116,7 @@ describe('C1, C2: a request', () => {
 
 describe('C5: a read', () => {
   const query = utf8('what');
-  const read = (change: Partial<ReadStatement> = {}, self = alice): Read => {
+  const read = (change: Partial<ReadStatement> = {}, self = alice): ReadRequest => {
     const statement: ReadStatement = {
       kind: 'read',
       client: self.id,
@@ -134,7 +134,7 @@ describe('C5: a read', () => {
   };
 
   it('needs the signature of the client that it names, over its query', () => {
-    const typeOf = (value: Read): string => cluster.makeVerifier().read(value).type;
+    const typeOf = (value: ReadRequest): string => cluster.makeVerifier().read(value).type;
     expect(typeOf(read())).toBe('verified');
     expect(typeOf({ ...read(), signature: new Uint8Array(64) })).toBe('invalid');
     expect(typeOf(read({}, bob))).toBe('invalid');
@@ -148,7 +148,7 @@ describe('C5: a read', () => {
     const linkKeys = (_: string, id: string): readonly PublicKey[] =>
       id === nobody ? [alice.publicKey] : [];
     const options = { keyring, clusterId, digest: portableDigest, linkKeys };
-    const verifier = new Verifier(options, { ed25519 });
+    const verifier = new MessageVerifier(options, { ed25519 });
     const later = read({ client: nobody });
     expect(verifier.read(later).type).toBe('verified');
     expect(verifier.read({ ...later, ...unsigned }).type).toBe('invalid');
@@ -182,10 +182,10 @@ describe('C3: answers of nodes', () => {
       queryDigest: portableDigest(utf8('what')),
       applied: 7 as LogIndex,
       prepared: 8 as LogIndex,
-      resultDigest: portableDigest(item(results, 0)),
+      resultDigest: portableDigest(itemAt(results, 0)),
       ...change,
     }),
-    result: item(results, 0),
+    result: itemAt(results, 0),
   });
   const sharedReply = (change: { epoch?: Epoch } = {}, signer = voter): NodeReply => ({
     kind: 'shared-reply',
@@ -217,20 +217,20 @@ describe('C3: answers of nodes', () => {
     const message = make();
     const forged = { ...message.signed, ...unsigned };
     expect(typeOf({ ...message, signed: forged } as NodeReply)).toBe('invalid');
-    const elsewhere = { ...message.signed, signer: item(cluster.nodes, 1) };
+    const elsewhere = { ...message.signed, signer: itemAt(cluster.nodes, 1) };
     expect(typeOf({ ...message, signed: elsewhere } as NodeReply)).toBe('invalid');
   });
 
   it('C5: a single node that answers a local read may be in any epoch, and may be a learner', () => {
     const joint = makeTestCluster(5, { learners: 1 });
-    const learner = joint.signer(item(joint.nodes, 4));
+    const learner = joint.signer(itemAt(joint.nodes, 4));
     const { signed, result } = readReply({ epoch: 1 as Epoch });
     const said = { kind: 'read-reply', signed: learner.sign(signed.statement), result } as const;
     expect(joint.verifier.reply(said).type).not.toBe('verified');
-    expect(joint.verifier.word(said).type).toBe('verified');
-    expect(joint.verifier.word(learner.signRefusal(body)).type).toBe('verified');
+    expect(joint.verifier.singleNodeReply(said).type).toBe('verified');
+    expect(joint.verifier.singleNodeReply(learner.signRefusal(body)).type).toBe('verified');
     const forged = { ...said.signed, signature: new Uint8Array(64) };
-    expect(joint.verifier.word({ ...said, signed: forged }).type).toBe('invalid');
+    expect(joint.verifier.singleNodeReply({ ...said, signed: forged }).type).toBe('invalid');
   });
 
   it('may not come from a learner', () => {
@@ -238,7 +238,7 @@ describe('C3: answers of nodes', () => {
     const by = (i: number): string =>
       joint.verifier.reply({
         kind: 'client-reply',
-        signed: joint.signer(item(joint.nodes, i)).sign(statement),
+        signed: joint.signer(itemAt(joint.nodes, i)).sign(statement),
         results,
       }).type;
     expect(by(3)).toBe('verified');

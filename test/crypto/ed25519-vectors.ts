@@ -3,7 +3,7 @@
  * 0 to 2: points of small order; 3: both of mixed order; 4: valid with the cofactor only; 5: valid only if 8k is not
  * reduced; 6 and 7: S ≥ L; 8 and 9: R not canonical, hashed reduced and as it is; 10 and 11: the key likewise.
  */
-export interface Vector {
+export interface Ed25519Vector {
   readonly message: string;
   readonly publicKey: string;
   readonly signature: string;
@@ -13,7 +13,7 @@ export interface Vector {
   readonly withCofactor: boolean;
 }
 
-export const VECTORS: readonly Vector[] = [
+export const ED25519_VECTORS: readonly Ed25519Vector[] = [
   {
     message: '8c93255d71dcab10e8f379c26200f3c7bd5f09d9bc3068d3ef4edeb4853022b6',
     publicKey: 'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac03fa',

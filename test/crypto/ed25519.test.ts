@@ -6,23 +6,23 @@ import { describe, expect, it } from 'vitest';
 import { concatBytes, toHex } from '../../src/base/bytes.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import type { Ed25519, NativeEd25519 } from '../../src/crypto/ed25519.ts';
-import { holdsWithCofactor, portableEd25519, withChecks } from '../../src/crypto/ed25519.ts';
+import { verifyCofactored, portableEd25519, withEncodingChecks } from '../../src/crypto/ed25519.ts';
 import { loadSodium, nativeDigest, nodeCryptoEd25519 } from '../../src/platform/native-crypto.ts';
-import { hex, item, testSecretKey } from '../fixtures-crypto.ts';
-import { VECTORS } from './ed25519-vectors.ts';
+import { hex, itemAt, testSecretKey } from '../fixtures-crypto.ts';
+import { ED25519_VECTORS } from './ed25519-vectors.ts';
 
 const sodium = loadSodium();
 const natives: readonly NativeEd25519[] =
   sodium === null ? [nodeCryptoEd25519()] : [sodium, nodeCryptoEd25519()];
 const backends: readonly (readonly [string, Ed25519])[] = [
   ['portable', portableEd25519],
-  ...natives.map((native) => [native.name, withChecks(native)] as const),
+  ...natives.map((native) => [native.name, withEncodingChecks(native)] as const),
 ];
 const L = 2n ** 252n + 27742317777372353535851937790883648493n;
 
 function addToS(signature: Uint8Array, value: bigint): Uint8Array {
   let s = value;
-  for (let i = 0; i < 32; i++) s += BigInt(item([...signature], 32 + i)) << BigInt(8 * i);
+  for (let i = 0; i < 32; i++) s += BigInt(itemAt([...signature], 32 + i)) << BigInt(8 * i);
   const result = Uint8Array.from(signature);
   for (let i = 0; i < 32; i++) result[32 + i] = Number((s >> BigInt(8 * i)) & 255n);
   return result;
@@ -37,7 +37,7 @@ it.skipIf(sodium === null)('L3: libsodium is installed here, so that the tests i
 });
 
 describe.each(backends)('L3: %s', (_, ed25519) => {
-  it.each(VECTORS.map((vector, number) => ({ number, ...vector })))(
+  it.each(ED25519_VECTORS.map((vector, number) => ({ number, ...vector })))(
     'decides edge case $number of "Taming the many EdDSAs": $valid',
     ({ message, publicKey, signature, valid }) => {
       expect(ed25519.verify(hex(signature), hex(message), hex(publicKey))).toBe(valid);
@@ -71,7 +71,7 @@ describe.each(backends)('L3: %s', (_, ed25519) => {
           expect(signature).toEqual(noble.sign(message, secretKey));
           expect(ed25519.verify(signature, message, publicKey)).toBe(true);
           const changed = Uint8Array.from(signature);
-          changed[bit >> 3] = item([...signature], bit >> 3) ^ (1 << (bit & 7));
+          changed[bit >> 3] = itemAt([...signature], bit >> 3) ^ (1 << (bit & 7));
           expect(ed25519.verify(changed, message, publicKey)).toBe(false);
           expect(ed25519.verify(signature, concatBytes(message, Uint8Array.of(0)), publicKey)).toBe(
             false,
@@ -135,7 +135,7 @@ describe('L3: all libraries agree', () => {
     for (const [i, toR] of small.entries()) {
       const signed = signWith(Uint8Array.of(i), 5n, toR, ZERO);
       expect(verdicts(signed)).toEqual(all(i === 0));
-      expect(holdsWithCofactor(signed.signature, signed.message, signed.publicKey)).toBe(true);
+      expect(verifyCofactored(signed.signature, signed.message, signed.publicKey)).toBe(true);
       // Here R itself is of small order.
       expect(verdicts(signWith(Uint8Array.of(i), 0n, toR, ZERO))).toEqual(all(false));
     }
@@ -144,7 +144,7 @@ describe('L3: all libraries agree', () => {
   it('on keys that no configuration may have', () => {
     let accepted = 0;
     for (let i = 0; i < 32; i++) {
-      const [toR, toKey] = [item(small, i % 8), item(small, 1 + (i % 7))];
+      const [toR, toKey] = [itemAt(small, i % 8), itemAt(small, 1 + (i % 7))];
       const [first, ...others] = verdicts(signWith(Uint8Array.of(i), BigInt(i % 4), toR, toKey));
       expect(others).toEqual(others.map(() => first));
       if (first === true) accepted++;
@@ -152,10 +152,10 @@ describe('L3: all libraries agree', () => {
     expect(accepted).toBeGreaterThan(0);
   });
 
-  it.each(VECTORS.map((vector, number) => ({ number, ...vector })))(
+  it.each(ED25519_VECTORS.map((vector, number) => ({ number, ...vector })))(
     'the cofactored equation on canonical encodings says $withCofactor of edge case $number',
     ({ message, publicKey, signature, withCofactor }) => {
-      expect(holdsWithCofactor(hex(signature), hex(message), hex(publicKey))).toBe(withCofactor);
+      expect(verifyCofactored(hex(signature), hex(message), hex(publicKey))).toBe(withCofactor);
     },
   );
 });

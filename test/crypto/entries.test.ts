@@ -1,6 +1,6 @@
 /** N2, F4: tests served entries, and which node is to blame for errors. Each case changes one thing. */
 import { describe, expect, it } from 'vitest';
-import { baseOf } from '../../src/consensus/model/certificate.ts';
+import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import type { CheckpointCertificate, Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId, Term } from '../../src/consensus/model/ids.ts';
@@ -22,14 +22,14 @@ import {
   chain,
   commit,
   verify,
-  matching,
-  accusation,
-  last,
+  stringMatching,
+  expectedAccusation,
+  lastEntry,
   request,
-  forged,
-  bad,
-  badlySigned,
-  misshapen,
+  forgedRequest,
+  badEntries,
+  badlySignedEntries,
+  misshapenEntries,
 } from './bad-entries.ts';
 
 describe('N2, F4: Entries', () => {
@@ -71,7 +71,7 @@ describe('N2, F4: Entries', () => {
     ])
       expect(entries(change)).toMatchObject({
         type: 'invalid',
-        reason: matching(/chain|without/u),
+        reason: stringMatching(/chain|without/u),
       });
   });
 
@@ -90,58 +90,58 @@ describe('N2, F4: Entries', () => {
     expect(entries({ commit: short })).toMatchObject({ type: 'invalid', reason: 'no quorum' });
   });
 
-  it.each(bad)(
+  it.each(badEntries)(
     "S1: %s below the leader's head accuses the leader, not the server",
     (_, entry, reason) => {
-      expect(entries(all(entry))).toEqual(accusation(reason));
+      expect(entries(all(entry))).toEqual(expectedAccusation(reason));
     },
   );
 
-  it.each(misshapen)('%s that no leader signed accuses the server', (_, entry, reason) => {
-    const blame = { type: 'invalid', reason: matching(reason) };
+  it.each(misshapenEntries)('%s that no leader signed accuses the server', (_, entry, reason) => {
+    const blame = { type: 'invalid', reason: stringMatching(reason) };
     expect(entries({ ...all(entry), leader: null })).toEqual(blame);
     // A statement that does not reach the end of the chain proves nothing about it.
     expect(entries({ ...all(entry), leader: body.leader })).toEqual(blame);
   });
 
-  it.each(badlySigned)('L3: %s that no leader signed accuses nobody', (_, entry, reason) => {
-    const dropped = { type: 'unknown', reason: matching(reason) };
+  it.each(badlySignedEntries)('L3: %s that no leader signed accuses nobody', (_, entry, reason) => {
+    const dropped = { type: 'unknown', reason: stringMatching(reason) };
     expect(entries({ ...all(entry), leader: null })).toEqual(dropped);
     expect(entries({ ...all(entry), leader: body.leader })).toEqual(dropped);
   });
 
   it('are not checked again if a commit certificate proves them', () => {
-    const tail = entryOn(last, batchOf(forged));
+    const tail = entryOn(lastEntry, batchOf(forgedRequest));
     const committed = certificateOf(cluster, 'commit', [tail]);
     expect(entries({ ...all(tail), commit: committed })).toMatchObject({ type: 'verified' });
-    const above = entryOn(tail, batchOf(forged));
+    const above = entryOn(tail, batchOf(forgedRequest));
     const further = { entries: [...chain, tail, above], headers: [] };
     expect(entries({ ...further, leader: null, commit: committed })).toMatchObject({
       type: 'unknown',
     });
     // A certificate for another chain proves nothing here.
-    const elsewhere = certificateOf(cluster, 'commit', [entryOn(last, batchOf(request))]);
+    const elsewhere = certificateOf(cluster, 'commit', [entryOn(lastEntry, batchOf(request))]);
     expect(entries({ ...all(tail), leader: null, commit: elsewhere })).toMatchObject({
       type: 'unknown',
     });
   });
 
   it('contain requests that are not checked again up to a proven position of their own chain', () => {
-    const tail = entryOn(last, batchOf(forged));
+    const tail = entryOn(lastEntry, batchOf(forgedRequest));
     const above = entryOn(tail, batchOf(request));
     const longer = { entries: [...chain, tail, above], headers: [], leader: null };
     for (const proven of [tail, above])
       expect(entries(longer, [positionOf(proven)])).toMatchObject({ type: 'verified' });
-    const elsewhere = entryOn(last, batchOf(request));
+    const elsewhere = entryOn(lastEntry, batchOf(request));
     const beside = entryOn(elsewhere, batchOf(request));
-    for (const proven of [last, elsewhere, beside])
+    for (const proven of [lastEntry, elsewhere, beside])
       expect(entries(longer, [positionOf(proven)])).toMatchObject({ type: 'unknown' });
     expect(entries(all(tail), [positionOf(elsewhere)])).toMatchObject({ type: 'accused' });
   });
 
   it("begin each term with its term entry, and terms neither fall nor exceed the leader's", () => {
-    const base = baseOf(certificateOf(cluster, 'prepare', [last]));
-    const second = termEntryOn(cluster, last, 2, base);
+    const base = electionBaseOf(certificateOf(cluster, 'prepare', [lastEntry]));
+    const second = termEntryOn(cluster, lastEntry, 2, base);
     const two = [...chain, second];
     const led = (list: readonly Entry[], term: number): Partial<EntriesBody> => ({
       entries: list,
@@ -149,14 +149,17 @@ describe('N2, F4: Entries', () => {
       leader: appendStatement(cluster, leader, list, { term: term as Term }),
     });
     expect(entries(led(two, 2))).toMatchObject({ type: 'verified' });
-    expect(entries(led(two, 1))).toEqual(accusation(/later term than its leader/u));
-    const unproven = entryOn(last, batchOf(request), { term: 2 });
+    expect(entries(led(two, 1))).toEqual(expectedAccusation(/later term than its leader/u));
+    const unproven = entryOn(lastEntry, batchOf(request), { term: 2 });
     expect(entries(led([...chain, unproven], 2))).toEqual({
-      ...accusation(/proves no election/u),
+      ...expectedAccusation(/proves no election/u),
       term: 2,
     });
     const fallen = entryOn(second, batchOf(request), { term: 1 });
-    expect(entries(led([...two, fallen], 2))).toEqual({ ...accusation(/term of entry/u), term: 2 });
+    expect(entries(led([...two, fallen], 2))).toEqual({
+      ...expectedAccusation(/term of entry/u),
+      term: 2,
+    });
   });
 
   it('may belong to an earlier epoch up to the genesis of this one, but not above', () => {
@@ -188,14 +191,14 @@ describe('K3: a checkpoint entry', () => {
   const statement = {
     kind: 'checkpoint',
     epoch: 0 as Epoch,
-    ...positionOf(last),
+    ...positionOf(lastEntry),
     snapshot: 'bb'.repeat(32) as Hash,
-    keepsFrom: last.header.index,
+    keepsFrom: lastEntry.header.index,
   } as const;
   const signedBy = (signers: readonly NodeId[], change = {}) =>
     signers.map((id) => cluster.signer(id).sign({ ...statement, ...change }));
   const verdictOf = (checkpoints: CheckpointCertificate): object => {
-    const entries = [...chain, entryOn(last, { kind: 'checkpoint', checkpoints })];
+    const entries = [...chain, entryOn(lastEntry, { kind: 'checkpoint', checkpoints })];
     const signed = appendStatement(cluster, leader, entries);
     const body = { entries, headers: [], leader: signed, commit: null };
     return verify(cluster.signer(server).signBody({ kind: 'entries', body }));
@@ -208,7 +211,7 @@ describe('K3: a checkpoint entry', () => {
 
   it.each([
     ['too few Checkpoints', signedBy(others)],
-    ['two snapshots', [...signedBy([first], { snapshot: last.hash }), ...signedBy(others)]],
+    ['two snapshots', [...signedBy([first], { snapshot: lastEntry.hash }), ...signedBy(others)]],
     ['two entries', [...signedBy([first], { index: 1 }), ...signedBy(others)]],
     ['Checkpoints of another epoch', signedBy(cluster.quorum, { epoch: 1 })],
     ['a forged Checkpoint', [{ ...signedBy(others)[0]!, signer: first }, ...signedBy(others)]],

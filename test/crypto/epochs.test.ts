@@ -4,29 +4,35 @@ import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import { configurationIn, positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
-import { Epochs } from '../../src/crypto/epochs.ts';
-import { changeOf, epochProofOf, nextOf, successionOf } from '../changes.ts';
-import { proofAfter } from '../epochs.ts';
+import { EpochHistory } from '../../src/crypto/epochs.ts';
+import { signedChange, epochProofOf, nextConfiguration, immediateEpochProof } from '../changes.ts';
+import { proveNextEpoch } from '../epochs.ts';
 import { fakeEd25519, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
 
 const cluster = makeTestCluster(4, { administrators: 1 });
 const [n00, n01, n02, n03] = cluster.nodes as [NodeId, NodeId, NodeId, NodeId];
 
-function epochsWith(proof: EpochProof): Epochs {
-  const epochs = new Epochs(cluster.genesis);
+function epochsWith(proof: EpochProof): EpochHistory {
+  const epochs = new EpochHistory(cluster.genesis);
   epochs.add(proof);
   return epochs;
 }
 
 describe('G5: the known epochs', () => {
   const { clusterId, context } = cluster;
-  const follow = (epochs: Epochs, proof: EpochProof): string | null =>
+  const follow = (epochs: EpochHistory, proof: EpochProof): string | null =>
     epochs.follow(proof, { clusterId, digest: context.digest }, { ed25519: fakeEd25519 });
-  const first = successionOf(cluster, changeOf(cluster, nextOf(cluster, { first: n01 })));
-  const other = successionOf(cluster, changeOf(cluster, nextOf(cluster, { first: n02 })));
+  const first = immediateEpochProof(
+    cluster,
+    signedChange(cluster, nextConfiguration(cluster, { first: n01 })),
+  );
+  const other = immediateEpochProof(
+    cluster,
+    signedChange(cluster, nextConfiguration(cluster, { first: n02 })),
+  );
 
   test('G5, execution 5: keep the first valid proof of each epoch, and another one does no harm', () => {
-    const epochs = new Epochs(cluster.genesis);
+    const epochs = new EpochHistory(cluster.genesis);
     expect(follow(epochs, first)).toBeNull();
     expect(follow(epochs, other)).toBeNull();
     expect(epochs.configuration.first).toBe(n01);
@@ -46,23 +52,23 @@ describe('G5: the known epochs', () => {
       ...member,
       publicKey: fakeEd25519.publicKey(testSecretKey(500 + i)),
     }));
-    const known = new Epochs(cluster.genesis);
-    known.add(proofAfter(known, { members }, signers(0)));
+    const known = new EpochHistory(cluster.genesis);
+    known.add(proveNextEpoch(known, { members }, signers(0)));
     const { current } = known;
-    const invented = new Epochs(cluster.genesis);
-    for (const id of [n01, n02]) invented.add(proofAfter(invented, { first: id }, signers(0)));
+    const invented = new EpochHistory(cluster.genesis);
+    for (const id of [n01, n02]) invented.add(proveNextEpoch(invented, { first: id }, signers(0)));
     const [second, third] = invented.proofsAfter(0 as Epoch) as [EpochProof, EpochProof];
     expect(follow(known, second)).toBeNull();
     expect(follow(known, third)).toMatch(/bad append-entries-response signature/u);
     expect(known.current).toBe(current);
     // The attacker would mislead a new party that has only the genesis document.
-    const fooled = new Epochs(cluster.genesis);
+    const fooled = new EpochHistory(cluster.genesis);
     expect([follow(fooled, second), follow(fooled, third)]).toEqual([null, null]);
   });
 
   test('accept proofs in order, and no invalid one', () => {
-    const epochs = new Epochs(cluster.genesis);
-    const late = successionOf(makeTestCluster(4, { epoch: 1, administrators: 1 }));
+    const epochs = new EpochHistory(cluster.genesis);
+    const late = immediateEpochProof(makeTestCluster(4, { epoch: 1, administrators: 1 }));
     expect(follow(epochs, late)).toBe('a proof of epoch 2 where that of 1 is next');
     const { certificate } = epochProofOf(cluster, cluster.genesis);
     expect(follow(epochs, { ...first, certificate })).toMatch(/another entry/u);
@@ -79,7 +85,10 @@ describe('G5: the known epochs', () => {
   test('L1, execution 20: list a removed node up to the epoch that ended with its removal', () => {
     const members = cluster.configuration.members.filter(({ id }) => id !== n03);
     const voters = [n00, n01, n02];
-    const later = successionOf(cluster, changeOf(cluster, nextOf(cluster, { members, voters })));
+    const later = immediateEpochProof(
+      cluster,
+      signedChange(cluster, nextConfiguration(cluster, { members, voters })),
+    );
     const epochs = epochsWith(later);
     const isListedSince = (id: NodeId, epoch: number): boolean =>
       epochs.isListedSince(id, epoch as Epoch);
@@ -94,8 +103,8 @@ describe('G5: the known epochs', () => {
       each.id === n01 ? { ...each, nextKey } : each,
     );
     const target = cluster.configuration.voters;
-    const rotation = changeOf(cluster, nextOf(cluster, { members, target }));
-    const epochs = epochsWith(successionOf(cluster, rotation));
+    const rotation = signedChange(cluster, nextConfiguration(cluster, { members, target }));
+    const epochs = epochsWith(immediateEpochProof(cluster, rotation));
     const before = configurationIn(cluster.genesis);
     expect(epochs.keysOf('peer', n01)).toEqual([
       nextKey,

@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
-import type { Header } from '../../src/consensus/model/header.ts';
+import type { EntryHeader } from '../../src/consensus/model/header.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
-import type { EvidenceBody, Testimony } from '../../src/consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../../src/consensus/model/testimony.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
-import { NONE } from '../../src/consensus/model/position.ts';
+import { NO_POSITION } from '../../src/consensus/model/position.ts';
 import type { AppendEntriesStatement } from '../../src/consensus/model/statement.ts';
 import {
   appendStatement,
@@ -17,7 +17,7 @@ import {
   makeTestCluster,
   requestOf,
   responseOf,
-  item,
+  itemAt,
 } from '../fixtures-crypto.ts';
 
 const cluster = makeTestCluster(4);
@@ -28,31 +28,33 @@ const small = requestOf(cluster);
 
 /** Entries of a separate branch above the common chain. */
 function branch(seed: number, count = 3): readonly Entry[] {
-  const entries = [entryOn(item(trunk, -1), batchOf(requestOf(cluster, { first: BigInt(seed) })))];
-  while (entries.length < count) entries.push(entryOn(item(entries, -1), batchOf(small)));
+  const entries = [
+    entryOn(itemAt(trunk, -1), batchOf(requestOf(cluster, { first: BigInt(seed) }))),
+  ];
+  while (entries.length < count) entries.push(entryOn(itemAt(entries, -1), batchOf(small)));
   return entries;
 }
 const left = branch(10);
 const right = branch(20);
-const rightEnd = positionOf(item(right, 2));
-const [a, b] = [positionOf(item(left, 0)), positionOf(item(right, 0))];
-const headersOf = (entries: readonly Entry[]): readonly Header[] =>
+const rightEnd = positionOf(itemAt(right, 2));
+const [a, b] = [positionOf(itemAt(left, 0)), positionOf(itemAt(right, 0))];
+const headersOf = (entries: readonly Entry[]): readonly EntryHeader[] =>
   entries.map(({ header }) => header);
 
 interface Said extends Partial<AppendEntriesStatement> {
   readonly signer?: NodeId;
-  readonly headers?: readonly Header[];
+  readonly headers?: readonly EntryHeader[];
 }
 
 /** An AppendEntries up to the last of these entries, with the headers that link it to the index in question. */
-function appended(entries: readonly Entry[], said: Said = {}): Testimony {
+function appended(entries: readonly Entry[], said: Said = {}): ConflictingStatement {
   const { signer = culprit, headers = headersOf(entries), ...change } = said;
   return { signed: appendStatement(cluster, signer, entries, change), headers };
 }
-const headOf = (entries: readonly Entry[], said: Said = {}): Testimony =>
+const headOf = (entries: readonly Entry[], said: Said = {}): ConflictingStatement =>
   appended(entries.slice(0, 1), { headers: [], ...said });
 
-function responded(accepted: Position, prepared: Position = NONE): Testimony {
+function responded(accepted: Position, prepared: Position = NO_POSITION): ConflictingStatement {
   return { signed: responseOf(cluster, culprit, 1, accepted, prepared), headers: [] };
 }
 
@@ -63,11 +65,11 @@ const good: EvidenceBody = {
   first: appended(left),
   second: headOf(right),
 };
-const unsigned = ({ signed, headers }: Testimony): Testimony => ({
+const unsigned = ({ signed, headers }: ConflictingStatement): ConflictingStatement => ({
   signed: { ...signed, signature: new Uint8Array(64) },
   headers,
 });
-const at = (index: number, hash: string): Testimony =>
+const at = (index: number, hash: string): ConflictingStatement =>
   responded({ index: index as LogIndex, hash: hash.repeat(32) as Hash });
 const epoch = 1 as Epoch;
 
@@ -98,8 +100,8 @@ describe('V1: evidence', () => {
   const terms = /two terms/u;
   const none = /without a contradiction/u;
   const linked = { ...responded(rightEnd), headers: headersOf(right) };
-  const odd = { index: 0 as LogIndex, first: at(0, 'ab'), second: responded(NONE) };
-  const changedHeader = { ...item(headersOf(left), 0), timestamp: 5 };
+  const odd = { index: 0 as LogIndex, first: at(0, 'ab'), second: responded(NO_POSITION) };
+  const changedHeader = { ...itemAt(headersOf(left), 0), timestamp: 5 };
   it.each<readonly [string, Partial<EvidenceBody>, RegExp]>([
     ['one statement twice', { first: responded(a), second: responded(a) }, none],
     ['a leader that adds entries', { second: headOf(left) }, none],
@@ -160,8 +162,8 @@ describe('V1: evidence', () => {
         ['headers of another chain', headersOf(right)],
         ['headers that end early', headersOf(left.slice(0, 2))],
         ['headers that begin above the index', headersOf(left.slice(1))],
-        ['headers that begin below the index', headersOf([item(trunk, 1), ...left])],
-        ['a header missing', headersOf([item(left, 0), item(left, 2)])],
+        ['headers that begin below the index', headersOf([itemAt(trunk, 1), ...left])],
+        ['a header missing', headersOf([itemAt(left, 0), itemAt(left, 2)])],
         ['no headers', []],
         ['a header changed', headersOf(left).with(0, changedHeader)],
       ] as const

@@ -3,10 +3,14 @@ import { Point } from '@noble/ed25519';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
-import { configurationKeyFault, isCanonicalPoint, keyFault } from '../../src/crypto/key.ts';
-import { hex, item, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
+import {
+  configurationKeyProblem,
+  isCanonicalPoint,
+  publicKeyProblem,
+} from '../../src/crypto/key.ts';
+import { hex, itemAt, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
 
-const reasonOf = (text: string): string | null => keyFault(hex(text));
+const reasonOf = (text: string): string | null => publicKeyProblem(hex(text));
 /**
  * All encodings of the eight points of small order (the paper's table 6): first the canonical ones, then the others.
  */
@@ -33,7 +37,7 @@ const NOT_CANONICAL = [
 describe('G4: a key', () => {
   it('is accepted if it comes from a secret key', () => {
     for (let seed = 0; seed < 5; seed++)
-      expect(keyFault(portableEd25519.publicKey(testSecretKey(seed)))).toBe(null);
+      expect(publicKeyProblem(portableEd25519.publicKey(testSecretKey(seed)))).toBe(null);
   });
 
   it('may not be the identity', () => {
@@ -48,7 +52,7 @@ describe('G4: a key', () => {
     const key = Point.fromBytes(portableEd25519.publicKey(testSecretKey(1)));
     for (const small of SMALL.slice(1)) {
       const mixed = key.add(Point.fromHex(small, true)).toBytes();
-      expect(keyFault(mixed)).toBe('is not torsion-free');
+      expect(publicKeyProblem(mixed)).toBe('is not torsion-free');
     }
   });
 
@@ -64,16 +68,16 @@ describe('G4: a key', () => {
 
   it('is checked for every member and client, and the error names its owner', () => {
     const { configuration } = makeTestCluster(4, { ed25519: portableEd25519 });
-    expect(configurationKeyFault(configuration)).toBe(null);
+    expect(configurationKeyProblem(configuration)).toBe(null);
     const bad = hex(SMALL[1]);
     const members = configuration.members.map((member, i) =>
       i === 2 ? { ...member, publicKey: bad } : member,
     );
-    expect(configurationKeyFault({ ...configuration, members })).toBe(
+    expect(configurationKeyProblem({ ...configuration, members })).toBe(
       'the key of node n02 is not torsion-free',
     );
     const clients = configuration.clients.map((client) => ({ ...client, publicKey: bad }));
-    expect(configurationKeyFault({ ...configuration, clients })).toMatch(
+    expect(configurationKeyProblem({ ...configuration, clients })).toMatch(
       /key of client alice|key of client bob/u,
     );
   });
@@ -115,7 +119,7 @@ describe('L3: canonical encodings', () => {
       expect(isCanonicalPoint(hex(limit))).toBe(false);
       for (let i = 1; i < 31; i++) {
         const bytes = hex(limit);
-        bytes[i] = item([...bytes], i) ^ 1;
+        bytes[i] = itemAt([...bytes], i) ^ 1;
         expect(isCanonicalPoint(bytes)).toBe(true);
       }
     }

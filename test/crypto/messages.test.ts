@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { Certificate } from '../../src/consensus/model/certificate.ts';
-import { baseOf } from '../../src/consensus/model/certificate.ts';
+import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type {
   ClientId,
@@ -12,7 +12,12 @@ import type {
   NodeId,
   Term,
 } from '../../src/consensus/model/ids.ts';
-import type { Body, PeerMessage, ProofBody, TermProof } from '../../src/consensus/model/message.ts';
+import type {
+  PeerMessageBody,
+  PeerMessage,
+  ProofBody,
+  TermProof,
+} from '../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import type {
   NodeStatement,
@@ -20,7 +25,7 @@ import type {
   SuspectStatement,
   TransferLeadershipStatement,
 } from '../../src/consensus/model/statement.ts';
-import { readyOf } from '../changes.ts';
+import { signedReady } from '../changes.ts';
 import {
   appendStatement,
   batchOf,
@@ -31,7 +36,7 @@ import {
   makeTestCluster,
   requestOf,
   suspicionOf,
-  item,
+  itemAt,
   testSecretKey,
 } from '../fixtures-crypto.ts';
 
@@ -43,7 +48,7 @@ const chain = chainOf(cluster, 3);
 const prepare = certificateOf(cluster, 'prepare', chain.slice(2));
 const commit = certificateOf(cluster, 'commit', chain.slice(2));
 const unproven: Certificate = { ...prepare, responses: prepare.responses.slice(1) };
-const { rank, position } = baseOf(prepare);
+const { rank, position } = electionBaseOf(prepare);
 const later = makeTestCluster(4, { epoch: 1 });
 const laterCommit = certificateOf(later, 'commit', chainOf(later, 1));
 const epoch = 0 as Epoch;
@@ -205,7 +210,7 @@ describe('E3: a Vote or VoteRefusal', () => {
     ['a VoteRefusal needs a valid certificate', refusal({}, unproven), noQuorum],
     [
       'a VoteRefusal must have the index of its certificate',
-      refusal({ base: positionOf(item(chain, 1)) }),
+      refusal({ base: positionOf(itemAt(chain, 1)) }),
       /another index/u,
     ],
     [
@@ -235,7 +240,7 @@ describe('S1: a TransferLeadership', () => {
 describe('G7, M5: a Ready', () => {
   const ready = (fields: object = {}, signer = n1, secretKey?: Uint8Array): PeerMessage => ({
     kind: 'ready',
-    signed: readyOf(cluster, signer, fields, secretKey),
+    signed: signedReady(cluster, signer, fields, secretKey),
   });
   judges([
     ['counts in this epoch', ready(), verified],
@@ -259,7 +264,7 @@ describe('G7, M5: a Ready', () => {
 });
 
 const request = requestOf(cluster);
-const of = (body: Body): PeerMessage => cluster.signer(n1).signBody(body);
+const of = (body: PeerMessageBody): PeerMessage => cluster.signer(n1).signBody(body);
 const fetch = (from: number): PeerMessage =>
   of({ kind: 'fetch-entries', body: { from: from as LogIndex, head: position } });
 const forward = (...requests: readonly ClientRequest[]): PeerMessage =>
@@ -381,8 +386,8 @@ describe('M1: messages with a signed digest of the body', () => {
       signed: appendStatement(cluster, n0, list),
       headers: [],
     });
-    const { index } = positionOf(item(chain, -1));
-    const fork = [...chain.slice(0, -1), entryOn(item(chain, -2), batchOf(request))];
+    const { index } = positionOf(itemAt(chain, -1));
+    const fork = [...chain.slice(0, -1), entryOn(itemAt(chain, -2), batchOf(request))];
     const about = { culprit: n0, epoch, index, first: said(chain) };
     const evidence = (also: typeof chain): string =>
       answer(of({ kind: 'evidence', body: { ...about, second: said(also) } }));

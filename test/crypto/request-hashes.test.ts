@@ -2,9 +2,9 @@
  * Counts the hashes and signature checks for one request, because a node handles many thousands of requests a second.
  */
 import { expect, test } from 'vitest';
-import type { Digest } from '../../src/consensus/model/ids.ts';
+import type { HashFunction } from '../../src/consensus/model/ids.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
-import { Verifier } from '../../src/crypto/verify.ts';
+import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { decodeRequest } from '../../src/wire/request.ts';
 import { makeTestCluster, requestOf } from '../fixtures-crypto.ts';
 
@@ -12,12 +12,12 @@ test('M6: a node hashes a request twice, and checks its signature once', () => {
   const cluster = makeTestCluster(4);
   const { bytes } = requestOf(cluster, { session: '0123456789abcdef' });
   let hashes = 0;
-  const digest: Digest = (data) => {
+  const digest: HashFunction = (data) => {
     hashes++;
     return portableDigest(data);
   };
   const { keyring, clusterId, ed25519 } = cluster;
-  const verifier = new Verifier({ keyring, clusterId, digest }, { ed25519 });
+  const verifier = new MessageVerifier({ keyring, clusterId, digest }, { ed25519 });
   // The request first comes from its client, and then in an entry of the leader.
   for (const times of [1, 2]) {
     const decoded = decodeRequest(bytes, { clusterId, digest });

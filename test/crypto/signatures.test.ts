@@ -12,16 +12,16 @@ import type {
   Term,
 } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { Testimony } from '../../src/consensus/model/testimony.ts';
+import type { ConflictingStatement } from '../../src/consensus/model/testimony.ts';
 import type { NodeStatement, Signed } from '../../src/consensus/model/statement.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { signingBytes } from '../../src/consensus/model/signing.ts';
 import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
-import { cofactoredPen } from '../../scripts/attack/rogue/cofactored-pen.ts';
-import { VerifiedSignatures } from '../../src/crypto/signatures.ts';
-import { Verifier } from '../../src/crypto/verify.ts';
+import { smallOrderSigner } from '../../scripts/attack/rogue/small-order-signer.ts';
+import { SignatureCache } from '../../src/crypto/signatures.ts';
+import { MessageVerifier } from '../../src/crypto/verify.ts';
 import {
   bundleOf,
   certificateOf,
@@ -31,7 +31,7 @@ import {
   responseOf,
   suspicionOf,
   testSecretKey,
-  item,
+  itemAt,
 } from '../fixtures-crypto.ts';
 
 /** An Ed25519 library that counts its checks. */
@@ -49,7 +49,7 @@ function counting(): { readonly ed25519: Ed25519; count: number } {
 
 describe('L3: a signature with a point of small order added to R', () => {
   const cluster = makeTestCluster(4, { ed25519: nodeEd25519() });
-  const pen = cofactoredPen(testSecretKey(0));
+  const pen = smallOrderSigner(testSecretKey(0));
   /** The statement of n00 with such a signature. */
   const oddly = <S extends NodeStatement>({ signer, statement }: Signed<S>): Signed<S> => {
     const signature = pen(signingBytes(cluster.clusterId, signer, statement));
@@ -57,7 +57,7 @@ describe('L3: a signature with a point of small order added to R', () => {
   };
   const chain = chainOf(cluster, 1);
   const certificate = certificateOf(cluster, 'prepare', chain.slice(1));
-  const odd = oddly(item(certificate.responses, 0));
+  const odd = oddly(itemAt(certificate.responses, 0));
   const quoting = { ...certificate, responses: certificate.responses.with(0, odd) };
 
   it('counts if others quote it, but not from its signer', () => {
@@ -67,13 +67,13 @@ describe('L3: a signature with a point of small order added to R', () => {
     expect(verifier.certificate(quoting).type).toBe('verified');
     expect(verifier.peerMessage(message).type).toBe('invalid');
     const { votes } = bundleOf(cluster, 1);
-    const bundle = { votes: votes.with(0, oddly(item(votes, 0))) };
+    const bundle = { votes: votes.with(0, oddly(itemAt(votes, 0))) };
     expect(verifier.bundle(bundle).type).toBe('verified');
-    const { index } = positionOf(item(chain, 1));
+    const { index } = positionOf(itemAt(chain, 1));
     const other = { index, hash: 'ab'.repeat(32) as Hash };
     const [first, second] = [odd, oddly(responseOf(cluster, odd.signer, 1, other))].map(
       (signed) => ({ signed, headers: [] }),
-    ) as unknown as [Testimony, Testimony];
+    ) as unknown as [ConflictingStatement, ConflictingStatement];
     const about = { culprit: odd.signer, epoch: cluster.epoch, index };
     expect(verifier.evidence({ ...about, first, second }).type).toBe('verified');
   });
@@ -105,7 +105,7 @@ describe('M6: verified (statement, signature) pairs', () => {
   it('are pairs, so another signature for the same statement is verified again', () => {
     const counter = counting();
     const cluster = makeTestCluster(4, counter);
-    const signed = responseOf(cluster, item(cluster.nodes, 0), 1, positionOf(cluster.genesis));
+    const signed = responseOf(cluster, itemAt(cluster.nodes, 0), 1, positionOf(cluster.genesis));
     const message = { kind: 'append-entries-response', signed } as const;
     expect(cluster.verifier.peerMessage(message).type).toBe('verified');
     const other = { ...message, signed: { ...signed, signature: new Uint8Array(64) } };
@@ -115,7 +115,7 @@ describe('M6: verified (statement, signature) pairs', () => {
   });
 
   it('stay within their limit, and recently used ones are kept longest', () => {
-    const cache = new VerifiedSignatures(10);
+    const cache = new SignatureCache(10);
     const [signature, key] = [new Uint8Array(64), new Uint8Array(32)];
     cache.add('used', signature, key);
     for (let i = 0; i < 1_000; i++) {
@@ -132,20 +132,20 @@ describe('M6: verified (statement, signature) pairs', () => {
 
 describe('M1: a signature', () => {
   const cluster = makeTestCluster(4, { ed25519: portableEd25519 });
-  const signed = responseOf(cluster, item(cluster.nodes, 0), 1, positionOf(cluster.genesis));
+  const signed = responseOf(cluster, itemAt(cluster.nodes, 0), 1, positionOf(cluster.genesis));
 
   it('is valid in one cluster only', () => {
     const message: PeerMessage = { kind: 'append-entries-response', signed };
     const options = { keyring: cluster.keyring, digest: portableDigest };
     const deps = { ed25519: portableEd25519 };
     const in_ = (clusterId: ClusterId): string =>
-      new Verifier({ ...options, clusterId }, deps).peerMessage(message).type;
+      new MessageVerifier({ ...options, clusterId }, deps).peerMessage(message).type;
     expect(in_(cluster.clusterId)).toBe('verified');
     expect(in_('c2'.repeat(32) as ClusterId)).toBe('invalid');
   });
 
   it('counts with any key of its node if the message belongs to no epoch, and otherwise with the key of the epoch', () => {
-    const [node, stranger] = [item(cluster.nodes, 0), 'n9' as NodeId];
+    const [node, stranger] = [itemAt(cluster.nodes, 0), 'n9' as NodeId];
     const later = testSecretKey(77);
     const linkKeys = (_: string, id: string): readonly PublicKey[] =>
       id === node || id === stranger ? [portableEd25519.publicKey(later)] : [];
@@ -155,7 +155,7 @@ describe('M1: a signature', () => {
       digest: portableDigest,
       clusterId: cluster.clusterId,
     };
-    const verifier = new Verifier({ ...options, linkKeys }, { ed25519: portableEd25519 });
+    const verifier = new MessageVerifier({ ...options, linkKeys }, { ed25519: portableEd25519 });
     const ask = (id: NodeId, secretKey: Uint8Array): PeerMessage =>
       cluster.signer(id, secretKey).signBody({ kind: 'fetch-entries', body });
     for (const id of [node, stranger]) {
@@ -170,7 +170,7 @@ describe('M1: a signature', () => {
 
   it('is valid for one kind of statement: a vote is no refusal', () => {
     const { votes } = bundleOf(cluster, 1);
-    const vote = item(votes, 0);
+    const vote = itemAt(votes, 0);
     const as = cluster.signer(vote.signer).sign({ ...vote.statement, kind: 'vote-refusal' });
     expect(as.signature).not.toEqual(vote.signature);
     expect(
@@ -180,7 +180,7 @@ describe('M1: a signature', () => {
   });
 
   it('is deterministic: a repeated message is the same bytes (M3)', () => {
-    const again = cluster.signer(item(cluster.nodes, 0)).sign(signed.statement);
+    const again = cluster.signer(itemAt(cluster.nodes, 0)).sign(signed.statement);
     expect(again).toEqual(signed);
   });
 
@@ -200,7 +200,7 @@ it('the fake Ed25519 of the tests detects every change', () => {
       expect(fakeEd25519.verify(signature, message, publicKey)).toBe(true);
       const changed = Uint8Array.from(message);
       const i = at % message.length;
-      changed[i] = item([...message], i) ^ 1;
+      changed[i] = itemAt([...message], i) ^ 1;
       expect(fakeEd25519.verify(signature, changed, publicKey)).toBe(false);
       fc.pre(toHex(otherKey) !== toHex(secretKey));
       expect(fakeEd25519.verify(signature, message, fakeEd25519.publicKey(otherKey))).toBe(false);

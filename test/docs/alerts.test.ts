@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
-import { FakeNode } from '../monitoring/port/watched.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { CONTRADICTION, NODES } from '../monitoring/health/reports.ts';
 import { findProgram } from './installed.ts';
 import { scrape } from './scraped.ts';
@@ -52,7 +52,7 @@ async function seriesOf(states: readonly State[], job = 'tangaroa'): Promise<rea
 
 async function said(state: State, at: number): Promise<ReadonlyMap<string, string>> {
   if (state === 'down' || state === 'opening') return new Map();
-  const node = new FakeNode();
+  const node = new FakeMonitoredNode();
   if (state === 'sees a replaced liar') {
     const [node1, node2, node3, node4] = NODES;
     const lists = { voters: [node1, node2, node4], suspended: [node3] };
@@ -115,7 +115,10 @@ test.skipIf(promtool === null)(`alerts that fire${why}`, async () => {
   }));
   const folder = mkdtempSync(path.join(tmpdir(), 'tangaroa-alerts-'));
   const file = path.join(folder, 'alerts.json');
-  const rules = { rule_files: [path.join(ROOT, 'docs/alerts.yaml')], evaluation_interval: '1m' };
+  const rules = {
+    rule_files: [path.join(REPO_ROOT, 'docs/alerts.yaml')],
+    evaluation_interval: '1m',
+  };
   try {
     writeFileSync(file, JSON.stringify({ ...rules, tests: await Promise.all(tests) }));
     const output = execFileSync(promtool ?? '', ['test', 'rules', file], { encoding: 'utf8' });

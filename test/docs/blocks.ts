@@ -1,7 +1,7 @@
 /** The examples of README.md and of every page below docs/. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 export interface Block {
   /** `docs/tls.md:7` */
@@ -14,7 +14,7 @@ export interface Block {
 const FENCED = /^```(\w*)\n(.*?)^```$/gmsu;
 
 function blocksOf(page: string): readonly Block[] {
-  const text = readFileSync(path.join(ROOT, page), 'utf8');
+  const text = readFileSync(path.join(REPO_ROOT, page), 'utf8');
   return [...text.matchAll(FENCED)].map(({ index, 1: language = '', 2: code = '' }) => {
     const line = text.slice(0, index).split('\n').length;
     return { place: `${page}:${line}`, language, text: code };
@@ -24,7 +24,7 @@ function blocksOf(page: string): readonly Block[] {
 const pages: readonly string[] = ['README.md', ...readPages()];
 
 function readPages(): readonly string[] {
-  return readdirSync(path.join(ROOT, 'docs'))
+  return readdirSync(path.join(REPO_ROOT, 'docs'))
     .filter((name) => name.endsWith('.md'))
     .sort()
     .map((name) => `docs/${name}`);

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { limits } from '../../src/base/limits.ts';
-import { RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { BLOCKS, isForPage } from './blocks.ts';
 import { findBrowser, visit } from './browser.ts';
 
@@ -65,7 +65,7 @@ test.skipIf(browser === null)(`the example for a browser${why}`, async () => {
       '/app.js': script,
       '/genesis.json': read('genesis.json'),
     },
-    folders: { '/node_modules/tangaroa/': ROOT },
+    folders: { '/node_modules/tangaroa/': REPO_ROOT },
   });
   expect(said).toMatch(/visits: 1$/mu);
   expect(dialed).toBeGreaterThan(0);
@@ -89,14 +89,14 @@ test.skipIf(browser === null)(`a receipt is checked in a browser${why}`, async (
   const page = BLOCKS.find(({ language }) => language === 'html')?.text ?? '';
   const files = ['genesis.json', 'epochs.json', 'put.json'];
   const read = (file: string): string =>
-    readFileSync(path.join(ROOT, 'test/fixtures/receipts', file), 'utf8');
+    readFileSync(path.join(REPO_ROOT, 'test/fixtures/receipts', file), 'utf8');
   const said = await visit(browser as string, {
     content: {
       ...Object.fromEntries(files.map((file) => [`/${file}`, read(file)])),
       '/index.html': page,
       '/app.js': CHECKS_RECEIPT,
     },
-    folders: { '/node_modules/tangaroa/': ROOT },
+    folders: { '/node_modules/tangaroa/': REPO_ROOT },
   });
   expect(said).toBe('true,false');
 });

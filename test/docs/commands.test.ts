@@ -4,15 +4,15 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { buildProgram } from '../../src/cli/program.ts';
-import { fakeWorld } from '../cli/fake-world.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { fakeEnvironment } from '../cli/fake-world.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 
-const pages = readdirSync(path.join(ROOT, 'docs'), { encoding: 'utf8' })
+const pages = readdirSync(path.join(REPO_ROOT, 'docs'), { encoding: 'utf8' })
   .filter((file) => file.endsWith('.md'))
   .map((file) => `docs/${file}`)
   .concat('README.md');
 
-const program = await buildProgram(fakeWorld({}).world, '0');
+const program = await buildProgram(fakeEnvironment({}).world, '0');
 
 /** The errors in a command line, up to its flags or the end of the code. */
 function mistakes(line: string): readonly string[] {
@@ -36,7 +36,7 @@ function mistakes(line: string): readonly string[] {
 }
 
 test.each(pages)('commands of %s', (page) => {
-  const text = readFileSync(path.join(ROOT, page), 'utf8').replaceAll('\\\n', ' ');
+  const text = readFileSync(path.join(REPO_ROOT, page), 'utf8').replaceAll('\\\n', ' ');
   const lines = [...text.matchAll(/(?<!#.*|[\w"/])tangaroa ([^\n`|;&#]+)/gu)].map(
     ([, line = '']) => line,
   );

@@ -7,8 +7,8 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { Folder } from '../examples/folder.ts';
 import { BLOCKS } from './blocks.ts';
 
@@ -32,7 +32,7 @@ test('they compile under strict', async () => {
   expect(names).toContain('bookings.js');
   const flags =
     '--noEmit --strict --allowJs --checkJs --target es2022 --module nodenext --types node';
-  const tsc = path.join(ROOT, 'node_modules/typescript/bin/tsc');
+  const tsc = path.join(REPO_ROOT, 'node_modules/typescript/bin/tsc');
   expect(await folder.run(tsc, ...flags.split(' '), ...names)).toBe('');
 });
 
@@ -41,7 +41,7 @@ test('the machine passes its test', async () => {
 });
 
 test('nodes and client run', async () => {
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   await folder.tangaroa('init', 'cluster', '--port', `${port}`);
   const ids = ['node1', 'node2', 'node3', 'node4'];
   await Promise.all(ids.map((id) => folder.start(/listens on/u, ['node.js', `cluster/${id}`])));

@@ -12,7 +12,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { MAIN, RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { BLOCKS, isForPage } from './blocks.ts';
 import type { Block } from './blocks.ts';
 
@@ -88,8 +88,8 @@ beforeAll(async () => {
   mkdirSync(path.join(cwd, 'data'));
   symlinkSync(cluster.directory, path.join(cwd, 'data/dev'));
   mkdirSync(path.join(cwd, 'node_modules'));
-  symlinkSync(ROOT, path.join(cwd, 'node_modules/tangaroa'));
-  symlinkSync(path.join(ROOT, 'node_modules/@types'), path.join(cwd, 'node_modules/@types'));
+  symlinkSync(REPO_ROOT, path.join(cwd, 'node_modules/tangaroa'));
+  symlinkSync(path.join(REPO_ROOT, 'node_modules/@types'), path.join(cwd, 'node_modules/@types'));
   writeFileSync(path.join(cwd, 'package.json'), '{ "type": "module" }');
   for (const [at, block] of programs.entries())
     writeFileSync(path.join(cwd, `example${at}.ts`), moduleOf(block));
@@ -100,7 +100,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 /** @returns what the compiler says, with the places in the documentation */
 async function compile(files: readonly string[], types: string): Promise<string> {
   const flags = ['--strict', '--target', 'es2022', '--module', 'nodenext', '--types', types];
-  const tsc = path.join(ROOT, 'node_modules/typescript/bin/tsc');
+  const tsc = path.join(REPO_ROOT, 'node_modules/typescript/bin/tsc');
   try {
     await run(process.execPath, [tsc, ...flags, '--lib', 'es2022,dom,dom.iterable', ...files], {
       cwd: cluster.cwd,
@@ -129,7 +129,7 @@ test.each(programs.filter((block) => !isForPage(block)))('$place runs', async (b
 });
 
 test.each(shells.filter(isForClient))('$place runs, and prints what it shows', async (block) => {
-  const npx = `npx() { shift; '${process.execPath}' '${MAIN}' "$@"; }`;
+  const npx = `npx() { shift; '${process.execPath}' '${CLI_MAIN_PATH}' "$@"; }`;
   const env = { ...process.env, TANGAROA_CLUSTER: cluster.directory };
   for (const { command, output } of stepsOf(block)) {
     const script = `set -eu; ${npx}\n${command}`;

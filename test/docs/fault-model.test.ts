@@ -2,12 +2,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { ATTACKS } from '../../scripts/attack/catalogue.ts';
-import { TARGETS } from '../../scripts/attack/lab/targets.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { LAB_ATTACKS } from '../../scripts/attack/catalogue.ts';
+import { ATTACK_TOLERANCES } from '../../scripts/attack/lab/targets.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { RULES } from './rules.ts';
 
-const read = (file: string): string => readFileSync(path.join(ROOT, file), 'utf8');
+const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
 
 const page = read('docs/fault-model.md');
 const [, promised = ''] = /^## Promised\n(.*?)^## /msu.exec(page) ?? [];
@@ -19,7 +19,7 @@ const promises = [
 
 /** The rules in the titles of tests. */
 const tested = new Set(
-  readdirSync(path.join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
+  readdirSync(path.join(REPO_ROOT, 'test'), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
     .flatMap(
       (file) => read(`test/${file}`).match(/\b(?:test|it|describe)[^\n]*\(\s*['"`].*/gu) ?? [],
@@ -37,12 +37,12 @@ test.each(promises)('$promise', ({ rules: cited = '', attacks = '' }) => {
     expect(RULES).toContain(rule);
     expect(tested).toContain(rule);
   }
-  const known = ATTACKS.map(({ name }) => name);
+  const known = LAB_ATTACKS.map(({ name }) => name);
   for (const [, name] of attacks.matchAll(/`([^`]+)`/gu)) expect(known).toContain(name);
 });
 
 test('the page has the limits of the attack lab', () => {
-  const { takenMax, timeoutsMax, victimTimeoutsMax, peakBytesMax } = TARGETS;
+  const { takenMax, timeoutsMax, victimTimeoutsMax, peakBytesMax } = ATTACK_TOLERANCES;
   const text = page.replaceAll(/\s+/gu, ' ');
   expect(text).toContain(`more than ${100 * takenMax} %`);
   expect(text).toContain(`within ${timeoutsMax} election timeouts`);

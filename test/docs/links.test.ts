@@ -2,15 +2,15 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 const FOLDERS = ['docs', 'src', 'test', 'scripts', 'bench', 'examples', 'keys'];
 const files = FOLDERS.flatMap((folder) =>
-  readdirSync(path.join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+  readdirSync(path.join(REPO_ROOT, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.(?:md|mjs|ts|service)$/u.test(file))
     .map((file) => path.join(folder, file)),
 ).concat('README.md');
-const read = (file: string): string => readFileSync(path.join(ROOT, file), 'utf8');
+const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
 
 /** The anchors of a page's headings, as GitHub makes them. */
 function anchorsOf(page: string): readonly string[] {
@@ -25,7 +25,7 @@ function anchorsOf(page: string): readonly string[] {
 function leadsSomewhere(from: string, link: string): boolean {
   const [file = '', anchor] = link.split('#');
   const target = file === '' ? from : path.join(path.dirname(from), file);
-  if (!existsSync(path.join(ROOT, target))) return false;
+  if (!existsSync(path.join(REPO_ROOT, target))) return false;
   return anchor === undefined || anchorsOf(read(target)).includes(anchor);
 }
 
@@ -56,5 +56,5 @@ test.each(pages.filter(isShipped))('links of %s work in the installed package', 
 test('pages that the source names', () => {
   const named = files.flatMap((file) => read(file).match(/\bdocs\/[\w-]+\.md/gu) ?? []);
   expect(named.length).toBeGreaterThan(10);
-  expect([...new Set(named)].filter((page) => !existsSync(path.join(ROOT, page)))).toEqual([]);
+  expect([...new Set(named)].filter((page) => !existsSync(path.join(REPO_ROOT, page)))).toEqual([]);
 });

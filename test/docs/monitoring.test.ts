@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { FakeNode } from '../monitoring/port/watched.ts';
+import { FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
 import { CONFIGURATION } from '../monitoring/health/reports.ts';
 import { scrape } from './scraped.ts';
 
@@ -13,7 +13,7 @@ const read = (path: string): string =>
   readFileSync(fileURLToPath(new URL(`../../docs/${path}`, import.meta.url)), 'utf8');
 const page = read('monitoring.md');
 
-const node = new FakeNode();
+const node = new FakeMonitoredNode();
 node.configuration = { ...CONFIGURATION, limits: [{ prefix: 'acme/', bytes: 2_000 }] };
 const { report } = node;
 node.report = () => ({ ...report(), release: '1.2.3' });

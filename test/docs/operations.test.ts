@@ -7,7 +7,7 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 import { BLOCKS } from './blocks.ts';
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
   cluster = await RealCluster.make(4, ['--service', 'etcd', '--encrypted']);
   await cluster.start();
   const listed = cluster.genesis.configuration.members.map(({ address }) => address);
-  const fresh = (await freePorts('127.0.0.1', 3)).map((port) => `127.0.0.1:${port}`);
+  const fresh = (await findFreePorts('127.0.0.1', 3)).map((port) => `127.0.0.1:${port}`);
   const pages = [1, 2, 3, 4, 5, 6].map((number) => `10.0.0.${number}:7101`);
   addresses = new Map(
     [...pages, '10.0.1.4:7101'].map((at, i) => [at, [...listed, ...fresh][i] ?? '']),

@@ -1,9 +1,9 @@
 /** The metrics that Prometheus gets from a node with the given report. */
-import { Metrics } from '../../src/monitoring/port/metrics.ts';
-import type { FakeNode } from '../monitoring/port/watched.ts';
+import { PrometheusMetrics } from '../../src/monitoring/port/metrics.ts';
+import type { FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
 
-export function scrape(fake: FakeNode, node = 'node1'): Promise<string> {
-  const metrics = new Metrics({ node, cluster: 'dev' });
+export function scrape(fake: FakeMonitoredNode, node = 'node1'): Promise<string> {
+  const metrics = new PrometheusMetrics({ node, cluster: 'dev' });
   const { report, overview, connections } = fake;
   return metrics
     .scrape({

@@ -13,15 +13,15 @@ import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
-import { MAIN, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 import { BLOCKS } from './blocks.ts';
 
 const COMPANIES = ['acme', 'beta', 'gamma', 'delta', 'omega'];
 const nodes = new RealCluster(mkdtempSync(path.join(tmpdir(), 'tangaroa-sharing-')));
 const folderOf = (company: string): string => path.join(nodes.cwd, company);
-const ports = await freePorts('127.0.0.1', COMPANIES.length);
+const ports = await findFreePorts('127.0.0.1', COMPANIES.length);
 const portOf = (company: string): number => ports[COMPANIES.indexOf(company)] ?? 0;
 
 /** What was sent in each direction of each connection. */
@@ -49,7 +49,7 @@ afterAll(async () => {
 });
 
 async function shell(company: string, line: string): Promise<string> {
-  const script = line.replace('npx tangaroa', `'${process.execPath}' '${MAIN}'`);
+  const script = line.replace('npx tangaroa', `'${process.execPath}' '${CLI_MAIN_PATH}'`);
   const env = { ...process.env, ME: company, TANGAROA_CLUSTER: 'kv', TANGAROA_TIMEOUT: '1m' };
   return (await promisify(execFile)('bash', ['-c', script], { cwd: folderOf(company), env }))
     .stdout;

@@ -1,14 +1,14 @@
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { Folder } from './folder.ts';
 
-const FILE = path.join(ROOT, 'examples/counter/counter.js');
+const FILE = path.join(REPO_ROOT, 'examples/counter/counter.js');
 
 test('the replicated counter continues after a restart', async () => {
   using folder = new Folder();
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   await folder.tangaroa('init', 'data/counter', '--port', `${port}`);
   expect(await folder.run(FILE)).toBe('visit 1\n');
   expect(await folder.run(FILE)).toBe('visit 2\n');

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { MAIN, ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 const exec = promisify(execFile);
 
@@ -15,8 +15,8 @@ export class Folder implements Disposable {
 
   constructor() {
     mkdirSync(this.of('node_modules'));
-    symlinkSync(ROOT, this.of('node_modules/tangaroa'));
-    symlinkSync(path.join(ROOT, 'node_modules/@types'), this.of('node_modules/@types'));
+    symlinkSync(REPO_ROOT, this.of('node_modules/tangaroa'));
+    symlinkSync(path.join(REPO_ROOT, 'node_modules/@types'), this.of('node_modules/@types'));
     this.write('package.json', '{ "type": "module" }');
   }
 
@@ -35,7 +35,7 @@ export class Folder implements Disposable {
   }
 
   async tangaroa(...args: readonly string[]): Promise<string> {
-    return this.run(MAIN, ...args);
+    return this.run(CLI_MAIN_PATH, ...args);
   }
 
   /** Starts a program that runs until the end of the test. Resolves once its output matches `wanted`. */

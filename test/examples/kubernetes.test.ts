@@ -10,11 +10,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../src/network/free-ports.ts';
-import { MAIN, ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { Folder } from './folder.ts';
 
-const page = readFileSync(path.join(ROOT, 'examples/deploy/README.md'), 'utf8');
+const page = readFileSync(path.join(REPO_ROOT, 'examples/deploy/README.md'), 'utf8');
 const [first = '', program = '', lost = ''] = [
   ...page.slice(page.indexOf('## Kubernetes')).matchAll(/^```sh\n(.*?)^```$/gmsu),
 ].map(([, text = '']) => text);
@@ -53,7 +53,7 @@ async function shell(folder: Folder, script: string): Promise<string> {
 }
 
 test('a new image restarts no pod, so that upgrades go through the disruption budget', () => {
-  const manifest = readFileSync(path.join(ROOT, 'examples/deploy/kubernetes.yaml'), 'utf8');
+  const manifest = readFileSync(path.join(REPO_ROOT, 'examples/deploy/kubernetes.yaml'), 'utf8');
   expect(manifest).toContain('updateStrategy: { type: OnDelete }');
   // This command fails with that strategy.
   expect(page).not.toContain('kubectl rollout');
@@ -65,15 +65,19 @@ test('the commands make a cluster, a client, and a new node in place of a lost o
   const programs = {
     kubectl: KUBECTL,
     npx: '#!/bin/sh\nexec "$@"\n',
-    tangaroa: `#!/bin/sh\nexec '${process.execPath}' '${MAIN}' "$@"\n`,
+    tangaroa: `#!/bin/sh\nexec '${process.execPath}' '${CLI_MAIN_PATH}' "$@"\n`,
   };
   for (const [name, text] of Object.entries(programs))
     writeFileSync(folder.of(`bin/${name}`), text, { mode: 0o755 });
-  const ports = await freePorts('127.0.0.1', 4);
+  const ports = await findFreePorts('127.0.0.1', 4);
   const local = (text: string): string =>
     text.replaceAll(/tangaroa-(\d)\.tangaroa:7101/gu, (_, n) => `127.0.0.1:${ports[Number(n)]}`);
   const start = (n: number): Promise<void> =>
-    folder.start(/"listening"/u, [MAIN, 'start', folder.of(`pods/tangaroa-${n}/data/node`)]);
+    folder.start(/"listening"/u, [
+      CLI_MAIN_PATH,
+      'start',
+      folder.of(`pods/tangaroa-${n}/data/node`),
+    ]);
 
   const made = shell(folder, local(first));
   await expect.poll(() => existsSync(folder.of('rollout')), { timeout: 120_000 }).toBe(true);

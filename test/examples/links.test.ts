@@ -1,8 +1,8 @@
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { groupOf } from '../../examples/links/links.js';
-import { freePorts } from '../../src/network/free-ports.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { Folder } from './folder.ts';
 
 const PATIENCE = { timeout: 60_000 };
@@ -48,9 +48,9 @@ test(
   { tags: 'long' },
   async () => {
     using folder = new Folder();
-    const [port = 0] = await freePorts('127.0.0.1', 1);
+    const [port = 0] = await findFreePorts('127.0.0.1', 1);
     let said = '';
-    const program = path.join(ROOT, 'examples/links/start.js');
+    const program = path.join(REPO_ROOT, 'examples/links/start.js');
     await folder.start(/web2: /u, [program, 'data', `${port}`], (text) => (said += text));
     const [first, second] = [`http://127.0.0.1:${port}/`, `http://127.0.0.1:${port + 1}/`];
     const processOf = (node: string): number =>

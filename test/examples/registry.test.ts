@@ -1,15 +1,15 @@
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { Folder } from './folder.ts';
 
-const FILES = path.join(ROOT, 'examples/registry');
+const FILES = path.join(REPO_ROOT, 'examples/registry');
 const CLUSTER = 'data/registry';
 
 test('companies publish their own packages, and read all of them', { tags: 'long' }, async () => {
   using folder = new Folder();
-  const [port] = await freePorts('127.0.0.1', 1);
+  const [port] = await findFreePorts('127.0.0.1', 1);
   await folder.start(/open to acme/u, [path.join(FILES, 'start.js'), CLUSTER, `${port}`]);
   /** Runs the program, and returns its output or its error. */
   const run = async (line: string): Promise<string> => {

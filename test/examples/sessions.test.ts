@@ -4,9 +4,9 @@ import { text as readText } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { sessions, TIMES } from '../../examples/sessions/machine.js';
 import { open, seal } from '../../examples/sessions/tokens.js';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { Context, Row } from '../../src/server/index.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { findBrowser } from '../docs/browser.ts';
 import { Browser } from './browser.ts';
 import type { Tab } from './browser.ts';
@@ -119,8 +119,8 @@ function ask(
 
 test('a login begins in one browser and ends in another, and every node knows the user', async () => {
   using folder = new Folder();
-  const [port = 0] = await freePorts('127.0.0.1', 1);
-  const program = path.join(ROOT, 'examples/sessions/start.js');
+  const [port = 0] = await findFreePorts('127.0.0.1', 1);
+  const program = path.join(REPO_ROOT, 'examples/sessions/start.js');
   const lines: string[] = [];
   await folder.start(/node4: /u, [program, 'data', `${port}`], (line) => lines.push(line));
   const homes = [0, 1, 2, 3].map((at) => `http://localhost:${port + at}`);
@@ -174,8 +174,8 @@ test.skipIf(browser === null)(
   { tags: ['long'] },
   async () => {
     using folder = new Folder();
-    const [port = 0] = await freePorts('127.0.0.1', 1);
-    const program = path.join(ROOT, 'examples/sessions/start.js');
+    const [port = 0] = await findFreePorts('127.0.0.1', 1);
+    const program = path.join(REPO_ROOT, 'examples/sessions/start.js');
     let output = '';
     await folder.start(/node4: /u, [program, 'data', `${port}`], (line) => (output += line));
     await using running = await Browser.start(browser as string);

@@ -1,29 +1,29 @@
 /** All targets. A target records traffic, listens or writes files only when it gets its first input. */
-import type { Target } from './target.ts';
-import { cluster } from './targets/cluster.ts';
+import type { FuzzTarget } from './target.ts';
+import { clusterTarget } from './targets/cluster.ts';
 import { etcdMachineTarget } from './targets/etcd.ts';
 import { FRAME_TARGETS } from './targets/frames.ts';
-import { grpcFrames } from './targets/grpc.ts';
+import { grpcFramesTarget } from './targets/grpc.ts';
 import { hostTarget } from './targets/host.ts';
-import { databases, journals } from './targets/level.ts';
-import { acceptedLinks } from './targets/links.ts';
-import { stateRecords } from './targets/state.ts';
+import { databasesTarget, journalsTarget } from './targets/level.ts';
+import { acceptedLinksTarget } from './targets/links.ts';
+import { stateRecordsTarget } from './targets/state.ts';
 
-export const TARGETS: readonly Target[] = [
+export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   ...FRAME_TARGETS,
   etcdMachineTarget,
-  journals,
-  databases,
-  stateRecords,
+  journalsTarget,
+  databasesTarget,
+  stateRecordsTarget,
   hostTarget('tangaroa'),
   hostTarget('raft'),
-  acceptedLinks,
-  grpcFrames,
-  cluster,
+  acceptedLinksTarget,
+  grpcFramesTarget,
+  clusterTarget,
 ];
 
 /** Released names of former targets, whose inputs the tests of `npm test` now feed. */
-export const FED_BY_TESTS: Readonly<Record<string, string>> = {
+export const TESTS_OF_FORMER_TARGETS: Readonly<Record<string, string>> = {
   arguments: 'test/wire/address',
   client: 'test/client/tally',
   'dialed-links': 'test/network/peer-links',
@@ -33,7 +33,7 @@ export const FED_BY_TESTS: Readonly<Record<string, string>> = {
   'import-lines': 'test/fuzz/text',
   'key-files': 'test/storage/key-files',
   layouts: 'test/wire/codec',
-  'log-mark': 'test/storage/log-mark',
+  'write-counter': 'test/storage/write-counter',
   'log-raft': 'test/storage/damage',
   'log-tangaroa': 'test/storage/damage',
   'machine-values': 'test/machine/codec',
@@ -41,6 +41,6 @@ export const FED_BY_TESTS: Readonly<Record<string, string>> = {
   'txn-documents': 'test/fuzz/text',
 };
 
-export function targetNamed(name: string): Target | null {
-  return TARGETS.find((target) => target.name === name) ?? null;
+export function findTarget(name: string): FuzzTarget | null {
+  return FUZZ_TARGETS.find((target) => target.name === name) ?? null;
 }

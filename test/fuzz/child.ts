@@ -1,22 +1,22 @@
 /** Fuzzes one target in a separate process until the time limit, and reports to the parent regularly. */
 import { openSync, writeSync } from 'node:fs';
 import process from 'node:process';
-import { readCorpus, report } from './corpus.ts';
+import { readCorpus, reportFinding } from './corpus.ts';
 import { Fuzzer } from './engine.ts';
-import type { Finding } from './engine.ts';
+import type { FuzzFinding } from './engine.ts';
 import { heapBytes } from './oracles.ts';
 import { shrink } from './shrink.ts';
-import type { Target } from './target.ts';
+import type { FuzzTarget } from './target.ts';
 
 /** The report that a child sends regularly, and at its end. */
-export interface Said {
+export interface FuzzProgressReport {
   readonly isDone: boolean;
   readonly cases: number;
   /** Commands that replay the findings. */
   readonly findings: readonly string[];
 }
 
-export interface ChildOptions {
+export interface FuzzChildOptions {
   readonly seed: number;
   readonly runMs: number;
   /** This file contains the current input, so that it is known even if it crashes the process. */
@@ -27,7 +27,7 @@ const SAY_MS = 500;
 const WEIGH_MS = 5_000;
 /** The fewest heap measurements that can reveal a memory leak. */
 const WEIGHINGS_MIN = 4;
-export const GROWTH_SHOWS_MS = (WEIGHINGS_MIN + 1) * WEIGH_MS;
+export const LEAK_DETECTION_MS = (WEIGHINGS_MIN + 1) * WEIGH_MS;
 const SHRINK_MS = 20_000;
 /** A run reports at most this many classes of findings, which is enough to work on. */
 const CLASSES_MAX = 12;
@@ -45,7 +45,7 @@ function growthIn(weights: readonly number[]): number {
   return Math.min(...weights.slice(-3)) - (weights[Math.floor(weights.length / 4)] as number);
 }
 
-export async function runChild(target: Target, options: ChildOptions): Promise<void> {
+export async function runChild(target: FuzzTarget, options: FuzzChildOptions): Promise<void> {
   const nowMs = (): number => performance.now();
   const { seed, runMs } = options;
   const fuzzer = new Fuzzer(target, { seed, weighedMax: 64 });
@@ -56,7 +56,7 @@ export async function runChild(target: Target, options: ChildOptions): Promise<v
   const say = (isDone: boolean): void => {
     if (!isDone && nowMs() - saidMs < SAY_MS) return;
     saidMs = nowMs();
-    process.send?.({ isDone, cases: fuzzer.cases, findings } satisfies Said);
+    process.send?.({ isDone, cases: fuzzer.cases, findings } satisfies FuzzProgressReport);
   };
   const alive = (): void => say(false);
   /** Writes the length, then the bytes. A reader ignores the rest of an earlier, longer input behind them. */
@@ -65,13 +65,15 @@ export async function runChild(target: Target, options: ChildOptions): Promise<v
     length.writeUInt32BE(input.length);
     writeSync(file, Buffer.concat([length, input]), 0, null, 0);
   };
-  const found = async (finding: Finding | null): Promise<void> => {
+  const found = async (finding: FuzzFinding | null): Promise<void> => {
     alive();
     if (finding === null || classes.has(finding.class)) return;
     classes.add(finding.class);
     const small = await shrink(target, finding, { untilMs: nowMs() + SHRINK_MS, nowMs, alive });
     process.stdout.write(`\n${small.text}\n`);
-    findings.push(report(target.name, `seed-${seed}-${classes.size}`, small.class, small.input));
+    findings.push(
+      reportFinding(target.name, `seed-${seed}-${classes.size}`, small.class, small.input),
+    );
   };
   const kept = readCorpus().filter((each) => each.target === target.name);
   for (const input of [...(await target.seeds()), ...kept.map((each) => each.input)]) {
@@ -96,7 +98,7 @@ export async function runChild(target: Target, options: ChildOptions): Promise<v
     fuzzer.verdicts.size < 2 ? 'says the same of all inputs' : '',
   ];
   for (const fault of faults.filter((text) => text !== ''))
-    findings.push(report(target.name, `seed-${seed}-all`, fault, new Uint8Array(0)));
+    findings.push(reportFinding(target.name, `seed-${seed}-all`, fault, new Uint8Array(0)));
   await target.close?.();
   process.stdout.write(
     `${target.name.padEnd(24)}${String(fuzzer.cases).padStart(9)} cases, ${fuzzer.verdicts.size} verdicts\n`,

@@ -8,7 +8,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { fromHex, toHex } from '../../src/base/bytes.ts';
 
-export interface Kept {
+export interface CorpusEntry {
   readonly target: string;
   readonly name: string;
   readonly showed: string;
@@ -22,7 +22,7 @@ function rootDirectory(): string {
   return at;
 }
 
-export function readCorpus(): readonly Kept[] {
+export function readCorpus(): readonly CorpusEntry[] {
   const directory = join(rootDirectory(), 'test/fuzz/corpus');
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.hex'))
@@ -30,12 +30,12 @@ export function readCorpus(): readonly Kept[] {
     .map((file) => ({
       target: dirname(file),
       name: basename(file),
-      ...readKept(join(directory, file)),
+      ...readCorpusFile(join(directory, file)),
     }));
 }
 
 /** @throws Error that names the file if it is not a corpus file */
-export function readKept(file: string): Pick<Kept, 'showed' | 'input'> {
+export function readCorpusFile(file: string): Pick<CorpusEntry, 'showed' | 'input'> {
   const [showed = '', ...lines] = readFileSync(file, 'utf8').split('\n');
   const input = fromHex(lines.join(''));
   if (input === null || !showed.startsWith('# ')) throw new Error(`${file} is no kept input`);
@@ -43,7 +43,12 @@ export function readKept(file: string): Pick<Kept, 'showed' | 'input'> {
 }
 
 /** Saves an input to a file, and prints and returns the command that replays it. */
-export function report(target: string, name: string, showed: string, input: Uint8Array): string {
+export function reportFinding(
+  target: string,
+  name: string,
+  showed: string,
+  input: Uint8Array,
+): string {
   const directory = join(rootDirectory(), 'dist', 'findings', target);
   mkdirSync(directory, { recursive: true });
   const file = join(directory, `${name}.hex`);

@@ -3,17 +3,17 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { readKept } from './corpus.ts';
-import { feed, Fuzzer } from './engine.ts';
-import type { Finding } from './engine.ts';
+import { readCorpusFile } from './corpus.ts';
+import { runInput, Fuzzer } from './engine.ts';
+import type { FuzzFinding } from './engine.ts';
 import { heapBytes } from './oracles.ts';
 import { runTarget } from './parent.ts';
 import { shrink } from './shrink.ts';
-import { decoderBytes } from './target.ts';
-import type { Target } from './target.ts';
-import { judgeDecoder } from './targets/codec.ts';
+import { decoderAllocationLimit } from './target.ts';
+import type { FuzzTarget } from './target.ts';
+import { checkDecoder } from './targets/codec.ts';
 
-function targetOf(run: Target['run'], more: Partial<Target> = {}): Target {
+function targetOf(run: FuzzTarget['run'], more: Partial<FuzzTarget> = {}): FuzzTarget {
   return {
     name: 'broken-on-purpose',
     takes: '',
@@ -21,13 +21,13 @@ function targetOf(run: Target['run'], more: Partial<Target> = {}): Target {
     shape: 'bytes',
     seeds: () => [new Uint8Array(40)],
     run,
-    allocates: decoderBytes,
+    allocates: decoderAllocationLimit,
     ...more,
   };
 }
 
 /** Returns the first finding among a number of mutations of forty zeros. */
-async function find(target: Target, cases = 3_000): Promise<Finding> {
+async function find(target: FuzzTarget, cases = 3_000): Promise<FuzzFinding> {
   // Collects garbage of other tests first, which would hide new allocations if it were collected during the test.
   heapBytes();
   const fuzzer = new Fuzzer(target, { seed: 1, weighedMax: 4 });
@@ -54,7 +54,7 @@ describe('the fuzzer', () => {
 
   test('finds a value with two encodings', async () => {
     const target = targetOf((input) =>
-      judgeDecoder(
+      checkDecoder(
         {
           decode: (bytes) => ({ ok: true, value: bytes.length }),
           encode: (length) => new Uint8Array(length),
@@ -126,7 +126,7 @@ describe('the fuzzer', () => {
 
   test('feeds views into a larger buffer, at an offset of seven bytes', async () => {
     const target = targetOf((input) => `${input.byteOffset}`);
-    expect(await feed(target, new Uint8Array(3))).toEqual({ verdict: '7' });
+    expect(await runInput(target, new Uint8Array(3))).toEqual({ verdict: '7' });
   });
 });
 
@@ -150,7 +150,7 @@ describe('a child', () => {
       const { findings } = await runTarget('watched', options, watch);
       return findings.map((command) => {
         const kept = command.split(' ').at(-1) ?? '';
-        const found = readKept(kept);
+        const found = readCorpusFile(kept);
         rmSync(dirname(kept), { recursive: true });
         return found;
       });

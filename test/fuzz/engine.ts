@@ -5,11 +5,16 @@
 import { equalBytes } from '../../src/base/bytes.ts';
 import { Random } from '../../src/base/random.ts';
 import { BYTE_MUTATIONS, STEP_MUTATIONS } from './mutate.ts';
-import { checkAllocation, checkKept, checkPrototypes, checkPrototypesQuickly } from './oracles.ts';
-import { Broken, classOf } from './target.ts';
-import type { Mutation, Shape, Target, Verdict } from './target.ts';
+import {
+  checkAllocation,
+  checkRetainedMemory,
+  checkPrototypes,
+  checkPrototypesQuickly,
+} from './oracles.ts';
+import { FuzzInvariantError, normalizeReason } from './target.ts';
+import type { Mutation, InputShape, FuzzTarget, FuzzVerdict } from './target.ts';
 
-export interface Finding {
+export interface FuzzFinding {
   /** Findings of one class probably have the same cause. */
   readonly class: string;
   readonly text: string;
@@ -26,16 +31,16 @@ const VERDICTS_MAX = 4_096;
 /** The number of inputs between two checks of all prototypes. */
 const BATCH = 256;
 
-const GENERAL: Readonly<Record<Shape, readonly Mutation[]>> = {
+const GENERAL: Readonly<Record<InputShape, readonly Mutation[]>> = {
   bytes: BYTE_MUTATIONS,
   steps: STEP_MUTATIONS,
 };
 
 /** Feeds one input, and checks every invariant. Returns the finding, or null. */
-export async function feed(
-  target: Target,
+export async function runInput(
+  target: FuzzTarget,
   input: Uint8Array,
-): Promise<{ readonly verdict: Verdict } | { readonly finding: Finding }> {
+): Promise<{ readonly verdict: FuzzVerdict } | { readonly finding: FuzzFinding }> {
   try {
     const verdict = await judge(target, input);
     checkPrototypesQuickly();
@@ -52,24 +57,24 @@ function embedded(input: Uint8Array): Uint8Array {
   return bytes.subarray(7, 7 + input.length);
 }
 
-async function judge(target: Target, input: Uint8Array): Promise<Verdict> {
+async function judge(target: FuzzTarget, input: Uint8Array): Promise<FuzzVerdict> {
   const given = embedded(input);
   const { allocates, run } = target;
-  let verdict: Verdict | Promise<Verdict> = '';
+  let verdict: FuzzVerdict | Promise<FuzzVerdict> = '';
   if (allocates === undefined) verdict = await run(given);
   else
     checkAllocation(() => {
       verdict = run(given);
     }, allocates(input.length));
-  if (!equalBytes(given, input)) throw new Broken('changes its input');
+  if (!equalBytes(given, input)) throw new FuzzInvariantError('changes its input');
   return verdict;
 }
 
-function describe(error: unknown, input: Uint8Array): Finding {
+function describe(error: unknown, input: Uint8Array): FuzzFinding {
   const isError = error instanceof Error;
   const text = isError ? (error.stack ?? error.message) : String(error);
   const name = isError ? `${error.name}: ${error.message}` : String(error);
-  return { class: classOf(name.split('\n')[0] ?? ''), text, input };
+  return { class: normalizeReason(name.split('\n')[0] ?? ''), text, input };
 }
 
 export interface FuzzerOptions {
@@ -79,9 +84,9 @@ export interface FuzzerOptions {
 }
 
 export class Fuzzer {
-  readonly verdicts = new Set<Verdict>();
+  readonly verdicts = new Set<FuzzVerdict>();
   cases = 0;
-  readonly #target: Target;
+  readonly #target: FuzzTarget;
   readonly #random: Random;
   readonly #weighedMax: number;
   readonly #pool: Uint8Array[] = [];
@@ -89,7 +94,7 @@ export class Fuzzer {
   #seeds = 0;
   #weighed = 0;
 
-  constructor(target: Target, { seed, weighedMax }: FuzzerOptions) {
+  constructor(target: FuzzTarget, { seed, weighedMax }: FuzzerOptions) {
     this.#target = target;
     this.#random = new Random(seed);
     this.#weighedMax = weighedMax;
@@ -100,7 +105,7 @@ export class Fuzzer {
   }
 
   /** Feeds an input without changes. The first inputs stay in the pool. */
-  async start(input: Uint8Array): Promise<Finding | null> {
+  async start(input: Uint8Array): Promise<FuzzFinding | null> {
     const finding = await this.#feed(input);
     this.#keep(input);
     this.#seeds = this.#pool.length;
@@ -123,7 +128,7 @@ export class Fuzzer {
     return input;
   }
 
-  async next(input: Uint8Array = this.draw()): Promise<Finding | null> {
+  async next(input: Uint8Array = this.draw()): Promise<FuzzFinding | null> {
     const known = this.verdicts.size;
     const finding = await this.#feed(input);
     if (finding === null && this.verdicts.size > known) this.#keep(input);
@@ -139,15 +144,19 @@ export class Fuzzer {
     return at === null ? random.pick(this.#pool) : (this.#pool[at] as Uint8Array);
   }
 
-  async #feed(input: Uint8Array): Promise<Finding | null> {
+  async #feed(input: Uint8Array): Promise<FuzzFinding | null> {
     this.cases++;
-    const result = await feed(this.#target, input);
+    const result = await runInput(this.#target, input);
     if ('finding' in result) return result.finding;
     try {
       if (!this.verdicts.has(result.verdict) && this.verdicts.size < VERDICTS_MAX) {
         this.verdicts.add(result.verdict);
         const { keeps } = this.#target;
-        if (keeps !== undefined && this.#weighed < this.#weighedMax && checkKept(keeps, input))
+        if (
+          keeps !== undefined &&
+          this.#weighed < this.#weighedMax &&
+          checkRetainedMemory(keeps, input)
+        )
           this.#weighed++;
       }
       if (this.cases % BATCH === 0) checkPrototypes();

@@ -1,23 +1,23 @@
 /** Replays all inputs of the corpus, each of which once revealed an error. */
 import { existsSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
-import { FED_BY_TESTS, TARGETS, targetNamed } from './catalogue.ts';
+import { TESTS_OF_FORMER_TARGETS, FUZZ_TARGETS, findTarget } from './catalogue.ts';
 import { readCorpus } from './corpus.ts';
-import { feed } from './engine.ts';
+import { runInput } from './engine.ts';
 
 afterAll(async () => {
-  for (const target of TARGETS) await target.close?.();
+  for (const target of FUZZ_TARGETS) await target.close?.();
 });
 
 test.each(readCorpus())('$target/$name: $showed', async ({ target: name, input }) => {
-  const target = targetNamed(name);
+  const target = findTarget(name);
   if (target === null) throw new Error(`there is no target ${name}`);
   await target.seeds();
-  expect(await feed(target, input)).toEqual({ verdict: expect.any(String) as string });
+  expect(await runInput(target, input)).toEqual({ verdict: expect.any(String) as string });
 });
 
 test('names of former targets lead to their tests', () => {
-  const paths = Object.values(FED_BY_TESTS);
+  const paths = Object.values(TESTS_OF_FORMER_TARGETS);
   const root = new URL('../../', import.meta.url);
   expect(paths.filter((path) => !existsSync(new URL(`${path}.test.ts`, root)))).toEqual([]);
 });

@@ -2,12 +2,12 @@
 import { basename, dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fromHex } from '../../src/base/bytes.ts';
-import { FED_BY_TESTS, TARGETS, targetNamed } from './catalogue.ts';
-import { GROWTH_SHOWS_MS, runChild } from './child.ts';
-import { readKept } from './corpus.ts';
-import { feed } from './engine.ts';
+import { TESTS_OF_FORMER_TARGETS, FUZZ_TARGETS, findTarget } from './catalogue.ts';
+import { LEAK_DETECTION_MS, runChild } from './child.ts';
+import { readCorpusFile } from './corpus.ts';
+import { runInput } from './engine.ts';
 import { runTarget } from './parent.ts';
-import type { Target } from './target.ts';
+import type { FuzzTarget } from './target.ts';
 
 const USAGE = `usage: npm run fuzz -- [TARGET…] [options]
 
@@ -50,18 +50,18 @@ function readNumber(text: string | undefined, name: string, otherwise: number): 
   return fail(`--${name} takes a number, not ${text}`);
 }
 
-function known(name: string): Target {
-  return targetNamed(name) ?? fail(`no target ${name}; --list names them`);
+function known(name: string): FuzzTarget {
+  return findTarget(name) ?? fail(`no target ${name}; --list names them`);
 }
 
 async function replay(given: string): Promise<void> {
   const [name = '', hex = ''] = given.split(':');
-  const isHex = targetNamed(name) !== null;
+  const isHex = findTarget(name) !== null;
   const target = isHex ? known(name) : known(basename(dirname(given)));
-  const input = isHex ? fromHex(hex) : readKept(given).input;
+  const input = isHex ? fromHex(hex) : readCorpusFile(given).input;
   if (input === null) return fail(`not hexadecimal: ${hex.slice(0, 60)}`);
   await target.seeds();
-  const result = await feed(target, input);
+  const result = await runInput(target, input);
   await target.close?.();
   if ('verdict' in result) return write(`${target.name}: ${result.verdict}\n`);
   write(`${result.finding.text}\n`);
@@ -69,15 +69,16 @@ async function replay(given: string): Promise<void> {
 }
 
 function list(): void {
-  for (const { name, takes, holds } of TARGETS)
+  for (const { name, takes, holds } of FUZZ_TARGETS)
     write(`${name.padEnd(24)}${takes}\n${''.padEnd(24)}holds: ${holds}\n`);
 }
 
 async function run(names: readonly string[], minutes: number, seed: number): Promise<void> {
-  const moved = names.filter((name) => Object.hasOwn(FED_BY_TESTS, name));
-  for (const name of moved) write(`${name} is fed by npm test -- ${FED_BY_TESTS[name]}\n`);
+  const moved = names.filter((name) => Object.hasOwn(TESTS_OF_FORMER_TARGETS, name));
+  for (const name of moved)
+    write(`${name} is fed by npm test -- ${TESTS_OF_FORMER_TARGETS[name]}\n`);
   const targets =
-    names.length === 0 ? TARGETS : names.filter((name) => !moved.includes(name)).map(known);
+    names.length === 0 ? FUZZ_TARGETS : names.filter((name) => !moved.includes(name)).map(known);
   if (targets.length === 0) return;
   const runMs = (minutes * 60_000) / targets.length;
   write(`seed ${seed}, ${(runMs / 1_000).toFixed(0)} s for each of ${targets.length} targets\n`);
@@ -89,9 +90,9 @@ async function run(names: readonly string[], minutes: number, seed: number): Pro
     findings.push(...result.findings);
   }
   write(`${cases} cases, ${findings.length} findings\n`);
-  if (runMs < GROWTH_SHOWS_MS)
+  if (runMs < LEAK_DETECTION_MS)
     write(
-      `too short to tell whether memory grows: ${GROWTH_SHOWS_MS / 1_000} s for each target do\n`,
+      `too short to tell whether memory grows: ${LEAK_DETECTION_MS / 1_000} s for each target do\n`,
     );
   for (const command of findings) write(`  ${command}\n`);
   if (findings.length > 0) process.exitCode = 1;

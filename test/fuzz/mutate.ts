@@ -2,7 +2,7 @@
 import { concatBytes, utf8 } from '../../src/base/bytes.ts';
 import type { Random } from '../../src/base/random.ts';
 import { decodeSteps, encodeSteps } from './steps.ts';
-import type { Step } from './steps.ts';
+import type { FuzzStep } from './steps.ts';
 import type { Mutation } from './target.ts';
 
 const EDGES = [0, 1, 2, 3, 0x20, 0x7f, 0x80, 0xc0, 0xfe, 0xff];
@@ -166,7 +166,11 @@ export const BYTE_MUTATIONS: readonly Mutation[] = [
 ];
 
 function onSteps(
-  change: (steps: Step[], random: Random, other: readonly Step[]) => readonly Step[] | null,
+  change: (
+    steps: FuzzStep[],
+    random: Random,
+    other: readonly FuzzStep[],
+  ) => readonly FuzzStep[] | null,
 ): Mutation {
   return (input, random, other) => {
     const steps = [...decodeSteps(input)];
@@ -178,7 +182,7 @@ function onSteps(
 
 const mutateStep = onSteps((steps, random, other) => {
   const at = random.below(steps.length);
-  const step = steps[at] as Step;
+  const step = steps[at] as FuzzStep;
   if (step.bytes.length === 0) return null;
   const mutation = random.pick(BYTE_MUTATIONS);
   const theirs = other.length === 0 ? step.bytes : random.pick(other).bytes;
@@ -220,7 +224,7 @@ const borrowSteps = onSteps((steps, random, other) => {
 
 const relabelStep = onSteps((steps, random) => {
   const at = random.below(steps.length);
-  const step = steps[at] as Step;
+  const step = steps[at] as FuzzStep;
   steps[at] = random.chance(1, 2)
     ? { ...step, who: random.below(8) }
     : { ...step, kind: random.below(8) };

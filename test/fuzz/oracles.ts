@@ -1,7 +1,7 @@
 /** Checks that must hold for every input: prototypes and inputs stay unchanged, and memory use is limited. */
 import v8 from 'node:v8';
 import vm from 'node:vm';
-import { Broken } from './target.ts';
+import { FuzzInvariantError } from './target.ts';
 
 /** The prototypes that all values inherit from. */
 const PROTOTYPES: Readonly<Record<string, object>> = {
@@ -52,7 +52,8 @@ export function checkPrototypes(): void {
       Object.defineProperty(of, key, was);
     }
   }
-  if (changed.length > 0) throw new Broken(`prototype pollution: ${changed.join(', ')}`);
+  if (changed.length > 0)
+    throw new FuzzInvariantError(`prototype pollution: ${changed.join(', ')}`);
 }
 
 /** The bytes allocated so far, without subtracting freed ones. It is cheap enough for two calls per input. */
@@ -76,7 +77,8 @@ export function checkAllocation(run: () => void, bound: number): void {
     run();
     least = Math.min(least, taken() - before);
   }
-  if (least > bound) throw new Broken(`allocates ${least} bytes, where ${bound} are allowed`);
+  if (least > bound)
+    throw new FuzzInvariantError(`allocates ${least} bytes, where ${bound} are allowed`);
 }
 
 /** The bytes in use after a garbage collection. */
@@ -91,7 +93,10 @@ const KEPT_FACTOR = 64;
 const KEPT_BYTES = 65_536;
 
 /** Checks that a target keeps only a small multiple of an input. Returns false if it keeps nothing. */
-export function checkKept(keep: (input: Uint8Array) => unknown, input: Uint8Array): boolean {
+export function checkRetainedMemory(
+  keep: (input: Uint8Array) => unknown,
+  input: Uint8Array,
+): boolean {
   if (input.length > 262_144 || keep(Uint8Array.from(input)) === null) return false;
   const before = heapBytes();
   // Copies the input each time, like frames from a socket. So a value that keeps its whole frame is noticed.
@@ -99,14 +104,14 @@ export function checkKept(keep: (input: Uint8Array) => unknown, input: Uint8Arra
   const each = (heapBytes() - before) / COPIES;
   const bound = KEPT_BYTES + KEPT_FACTOR * input.length;
   if (each > bound && kept.length > 0)
-    throw new Broken(
+    throw new FuzzInvariantError(
       `keeps ${Math.round(each)} bytes of ${input.length}, where ${bound} are allowed`,
     );
   return true;
 }
 
 /** Collects uncaught errors while a target with sockets runs. */
-export class Uncaught {
+export class UncaughtErrorCollector {
   #errors: Error[] = [];
   readonly #note = (error: unknown): void =>
     void this.#errors.push(error instanceof Error ? error : new Error(String(error)));

@@ -6,10 +6,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ChildOptions, Said } from './child.ts';
-import { report } from './corpus.ts';
+import type { FuzzChildOptions, FuzzProgressReport } from './child.ts';
+import { reportFinding } from './corpus.ts';
 
-export interface Watch {
+export interface ChildSupervisionOptions {
   /** The program of the child. */
   readonly script: string;
   /** A child without a report for this long has hung. Making its first inputs takes longer. */
@@ -17,7 +17,7 @@ export interface Watch {
   readonly startingMs: number;
 }
 
-const WATCH: Watch = {
+const WATCH: ChildSupervisionOptions = {
   script: fileURLToPath(new URL('main.js', import.meta.url)),
   silenceMs: 10_000,
   startingMs: 90_000,
@@ -34,9 +34,9 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
 
 export async function runTarget(
   target: string,
-  { seed, runMs }: Omit<ChildOptions, 'inFlightFile'>,
-  { script, silenceMs, startingMs }: Watch = WATCH,
-): Promise<Said> {
+  { seed, runMs }: Omit<FuzzChildOptions, 'inFlightFile'>,
+  { script, silenceMs, startingMs }: ChildSupervisionOptions = WATCH,
+): Promise<FuzzProgressReport> {
   const directory = mkdtempSync(join(tmpdir(), 'tangaroa-fuzz-'));
   const inFlightFile = join(directory, 'in-flight');
   const child = fork(script, ['--child', target, String(seed), String(runMs), inFlightFile], {
@@ -44,14 +44,14 @@ export async function runTarget(
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
   children.add(child);
-  let last: Said = { isDone: false, cases: 0, findings: [] };
+  let last: FuzzProgressReport = { isDone: false, cases: 0, findings: [] };
   let hangs = '';
   const hang = (): void => {
     hangs = `hangs: said nothing for ${silenceMs / 1_000} s`;
     child.kill('SIGKILL');
   };
   let timer = setTimeout(hang, startingMs);
-  child.on('message', (said: Said) => {
+  child.on('message', (said: FuzzProgressReport) => {
     clearTimeout(timer);
     timer = setTimeout(hang, silenceMs);
     last = said;
@@ -64,7 +64,7 @@ export async function runTarget(
     const end = hangs === '' ? `died: ${signal ?? `status ${code}`}` : hangs;
     const fed = readFileSync(inFlightFile);
     const input = fed.subarray(4, 4 + (fed.length < 4 ? 0 : fed.readUInt32BE(0)));
-    const command = report(target, `seed-${seed}-end`, end, new Uint8Array(input));
+    const command = reportFinding(target, `seed-${seed}-end`, end, new Uint8Array(input));
     return { ...last, findings: [...last.findings, command] };
   } finally {
     rmSync(directory, { recursive: true, force: true });

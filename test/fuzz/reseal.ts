@@ -3,22 +3,22 @@
  * mutation passes the checks that refuse accidental damage, and reaches the code behind them. `secretOf` provides the
  * available keys. Bytes that cannot be decoded stay unchanged.
  */
-import { DecodeError, Reader } from '../../src/base/binary.ts';
+import { DecodeError, ByteReader } from '../../src/base/binary.ts';
 import { concatBytes } from '../../src/base/bytes.ts';
-import { Writer } from '../../src/base/writer.ts';
-import type { ClusterId, Digest, Signature } from '../../src/consensus/model/ids.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
+import type { ClusterId, HashFunction, Signature } from '../../src/consensus/model/ids.ts';
 import { SIGNATURE_BYTES } from '../../src/consensus/model/layout.ts';
 import {
   signingBytes,
   STATEMENT_CODE,
-  STATEMENTS,
+  STATEMENT_CODECS,
   writeStatement,
 } from '../../src/consensus/model/signing.ts';
 import type { Statement } from '../../src/consensus/model/statement.ts';
 
-export interface Keys {
+export interface SigningKeys {
   readonly clusterId: ClusterId;
-  readonly digest: Digest;
+  readonly digest: HashFunction;
   readonly sign: (message: Uint8Array, secret: Uint8Array) => Signature;
   /** The secret key of a node or client; null if the fuzzer does not have it. */
   readonly secretOf: (signer: string) => Uint8Array | null;
@@ -37,15 +37,15 @@ const KINDS = new Map(
 );
 
 /** Repairs a frame between Tangaroa's peers, or between clients and nodes. */
-export function resealFrame(frame: Uint8Array, keys: Keys): Uint8Array {
+export function resealFrame(frame: Uint8Array, keys: SigningKeys): Uint8Array {
   try {
-    const reader = new Reader(frame);
+    const reader = new ByteReader(frame);
     reader.u8();
     const kind = KINDS.get(reader.u8());
     if (kind === undefined || kind.endsWith('handshake')) return frame;
     const sender = kind === 'client-request' || kind === 'read' ? null : reader.text();
     const start = reader.offset;
-    const said: Statement = STATEMENTS[kind].read(reader, undefined);
+    const said: Statement = STATEMENT_CODECS[kind].read(reader, undefined);
     const signature = frame.subarray(reader.offset, reader.offset + SIGNATURE_BYTES);
     const body = frame.subarray(reader.offset + SIGNATURE_BYTES);
     const field = DIGEST_OF[kind] ?? 'bodyDigest';
@@ -56,7 +56,7 @@ export function resealFrame(frame: Uint8Array, keys: Keys): Uint8Array {
       secret === null
         ? signature
         : keys.sign(signingBytes(keys.clusterId, signer, statement), secret);
-    const bytes = writeStatement(new Writer(), statement).finish();
+    const bytes = writeStatement(new ByteWriter(), statement).finish();
     return concatBytes(frame.subarray(0, start), bytes, sealed, body);
   } catch (error) {
     if (error instanceof DecodeError) return frame;

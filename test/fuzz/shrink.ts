@@ -1,9 +1,9 @@
 /** Shrinks an input while its finding stays the same: removes chunks first, then single bytes. */
 import { concatBytes } from '../../src/base/bytes.ts';
-import { feed } from './engine.ts';
-import type { Finding } from './engine.ts';
+import { runInput } from './engine.ts';
+import type { FuzzFinding } from './engine.ts';
 import { decodeSteps, encodeSteps } from './steps.ts';
-import type { Target } from './target.ts';
+import type { FuzzTarget } from './target.ts';
 
 export interface ShrinkLimits {
   readonly untilMs: number;
@@ -13,14 +13,14 @@ export interface ShrinkLimits {
 }
 
 export async function shrink(
-  target: Target,
-  finding: Finding,
+  target: FuzzTarget,
+  finding: FuzzFinding,
   limits: ShrinkLimits,
-): Promise<Finding> {
+): Promise<FuzzFinding> {
   let best = finding;
   const holds = async (input: Uint8Array): Promise<boolean> => {
     limits.alive();
-    const result = await feed(target, input);
+    const result = await runInput(target, input);
     if (!('finding' in result) || result.finding.class !== finding.class) return false;
     best = result.finding;
     return true;

@@ -1,7 +1,7 @@
 /** Inputs that encode a sequence of events. Any bytes decode to some sequence; an incomplete last step is dropped. */
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 
-export interface Step {
+export interface FuzzStep {
   /** The kind and the partner of the step. Each target defines their meaning. */
   readonly kind: number;
   readonly who: number;
@@ -11,14 +11,14 @@ export interface Step {
 const HEADER_BYTES = 6;
 export const STEPS_MAX = 600;
 
-export function encodeSteps(steps: readonly Step[]): Uint8Array {
-  const writer = new Writer(4_096);
+export function encodeSteps(steps: readonly FuzzStep[]): Uint8Array {
+  const writer = new ByteWriter(4_096);
   for (const { kind, who, bytes } of steps) writer.u8(kind).u8(who).bytes(bytes);
   return writer.finish();
 }
 
-export function decodeSteps(input: Uint8Array): readonly Step[] {
-  const steps: Step[] = [];
+export function decodeSteps(input: Uint8Array): readonly FuzzStep[] {
+  const steps: FuzzStep[] = [];
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   let at = 0;
   while (at + HEADER_BYTES <= input.length && steps.length < STEPS_MAX) {

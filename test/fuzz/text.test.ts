@@ -6,10 +6,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { formatRecord, parseRecord } from '../../src/cli/input/record.ts';
+import { formatRecordLine, parseRecordLine } from '../../src/cli/input/record.ts';
 import { parseTransaction } from '../../src/cli/input/transaction.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
-import { FileMark } from '../../src/storage/log-mark.ts';
+import { FileWriteCounter } from '../../src/storage/write-counter.ts';
 import { formatEvidenceLine, parseEvidenceLine } from '../../src/wire/evidence-file.ts';
 import { formatGenesis, parseGenesis } from '../../src/wire/genesis.ts';
 import { formatReceipt, parseReceipt } from '../../src/wire/receipt-file.ts';
@@ -33,8 +33,10 @@ const STRANGE = [
 type Reader = (text: string) => { readonly reason: string } | { readonly written: string };
 
 const recordOf: Reader = (text) => {
-  const record = parseRecord(text);
-  return typeof record === 'string' ? { reason: record } : { written: formatRecord(record).trim() };
+  const record = parseRecordLine(text);
+  return typeof record === 'string'
+    ? { reason: record }
+    : { written: formatRecordLine(record).trim() };
 };
 
 const READERS: readonly (readonly [string, string, Reader])[] = [
@@ -96,11 +98,11 @@ test('D1: the write counter beside the log is written again, whatever the file c
   const file = join(directory, 'mark');
   for (const strange of STRANGE) {
     writeFileSync(file, strange);
-    const mark = new FileMark(file);
+    const mark = new FileWriteCounter(file);
     expect(mark.writes).toBe(0);
     await mark.advance(7);
     mark.close();
-    const again = new FileMark(file);
+    const again = new FileWriteCounter(file);
     again.close();
     expect(again.writes).toBe(7);
   }

@@ -6,12 +6,12 @@
 import { Random } from '../../src/base/random.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { PROFILES } from '../../src/tools/simulator/protocol-profiles.ts';
-import { Storm } from '../../src/tools/simulator/faults.ts';
-import { nodeAt } from '../../src/tools/simulator/network.ts';
-import { drawPlan, NOTHING_FIXED } from '../../src/tools/simulator/plan.ts';
-import type { Plan } from '../../src/tools/simulator/plan.ts';
-import { World } from '../../src/tools/simulator/world.ts';
+import { PROTOCOL_PROFILES } from '../../src/tools/simulator/protocol-profiles.ts';
+import { FaultInjector } from '../../src/tools/simulator/faults.ts';
+import { nodeIdOfAddress } from '../../src/tools/simulator/network.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
+import type { SimPlan } from '../../src/tools/simulator/plan.ts';
+import { SimCluster } from '../../src/tools/simulator/world.ts';
 import { NODE_RUNTIME } from '../tools/simulator/node-runtime.ts';
 
 export interface PeerFrame {
@@ -28,13 +28,13 @@ export interface ClientFrame {
   readonly frame: Uint8Array;
 }
 
-export interface Traffic {
-  readonly world: World;
+export interface RecordedTraffic {
+  readonly world: SimCluster;
   readonly peers: readonly PeerFrame[];
   readonly toNodes: readonly ClientFrame[];
   readonly toClients: readonly ClientFrame[];
   /** The faults that happened during the recording, and their numbers. */
-  readonly exercised: Storm['exercised'];
+  readonly exercised: FaultInjector['exercised'];
 }
 
 /** With this seed, the node that the fuzzer replaces follows the log to the end, in both protocols. */
@@ -43,9 +43,9 @@ const STORM_MS = 4_000;
 const FRAMES_MAX = 12_000;
 
 /** Four nodes, two clients, and one client that breaks the rules. Most targets use this cluster. */
-export function planOf(protocol: ProtocolName, attacks: readonly string[] | null): Plan {
-  const plan = drawPlan(SEED, {
-    ...NOTHING_FIXED,
+export function planOf(protocol: ProtocolName, attacks: readonly string[] | null): SimPlan {
+  const plan = drawSimPlan(SEED, {
+    ...NO_PLAN_OVERRIDES,
     protocol,
     nodes: 4,
     traitors: protocol === 'tangaroa' ? 1 : 0,
@@ -71,11 +71,11 @@ export function planOf(protocol: ProtocolName, attacks: readonly string[] | null
   };
 }
 
-async function record(protocol: ProtocolName): Promise<Traffic> {
-  const { arsenal } = PROFILES[protocol];
+async function record(protocol: ProtocolName): Promise<RecordedTraffic> {
+  const { catalogue: arsenal } = PROTOCOL_PROFILES[protocol];
   const attacks = protocol === 'tangaroa' ? arsenal.attacks.map(({ name }) => name) : null;
   const random = new Random(SEED);
-  const world = new World(planOf(protocol, attacks), random, NODE_RUNTIME);
+  const world = new SimCluster(planOf(protocol, attacks), random, NODE_RUNTIME);
   const peers: PeerFrame[] = [];
   const toNodes: ClientFrame[] = [];
   const toClients: ClientFrame[] = [];
@@ -84,7 +84,12 @@ async function record(protocol: ProtocolName): Promise<Traffic> {
   network.tap = (from, to, frame) => {
     overheard?.(from, to, frame);
     if (peers.length < FRAMES_MAX)
-      peers.push({ atMs: scheduler.nowMs, from: nodeAt(from), to: nodeAt(to), frame });
+      peers.push({
+        atMs: scheduler.nowMs,
+        from: nodeIdOfAddress(from),
+        to: nodeIdOfAddress(to),
+        frame,
+      });
   };
   for (const node of world.nodes) {
     const deliver = node.clientFrame.bind(node);
@@ -100,15 +105,15 @@ async function record(protocol: ProtocolName): Promise<Traffic> {
   };
   for (const node of world.nodes) node.start();
   for (const client of world.clients.honest) client.resume();
-  const { exercised } = new Storm(world, random.fork(), STORM_MS);
+  const { exercised } = new FaultInjector(world, random.fork(), STORM_MS);
   await world.run(STORM_MS);
   return { world, peers, toNodes, toClients, exercised };
 }
 
-const recorded = new Map<ProtocolName, Promise<Traffic>>();
+const recorded = new Map<ProtocolName, Promise<RecordedTraffic>>();
 
 /** Records the traffic once in a process. */
-export function trafficOf(protocol: ProtocolName): Promise<Traffic> {
+export function trafficOf(protocol: ProtocolName): Promise<RecordedTraffic> {
   const known = recorded.get(protocol);
   if (known !== undefined) return known;
   const traffic = record(protocol);
@@ -117,7 +122,7 @@ export function trafficOf(protocol: ProtocolName): Promise<Traffic> {
 }
 
 /** Picks a number of frames of each kind, spread over the whole run. The second byte is the kind. */
-export function spread(
+export function sampleFrames(
   frames: readonly { readonly frame: Uint8Array }[],
   each: number,
 ): Uint8Array[] {

@@ -1,7 +1,13 @@
 /** Checks the sources as text, and reports where they break the rules for the modules in `modules.ts`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix, sep } from 'node:path';
-import { VERIFIER, ON_NODE, MODULES, SIMULATOR, COMMAND_LINE } from './modules.ts';
+import {
+  VERIFIER_MODULE,
+  NODE_JS_MODULES,
+  MODULES,
+  SIMULATOR_MODULE,
+  CLI_MODULE,
+} from './modules.ts';
 
 /** Removes comments and strings. In a template, the code in braces stays. */
 const NO_CODE =
@@ -35,12 +41,12 @@ function checkFile(path: string, text: string): string[] {
   const code = text.replace(NO_CODE, (part) => (part.startsWith('`') ? bracesOf(part) : ' '));
   return [
     ...importsOf(text).flatMap((specifier) => checkImport(path, module, specifier)),
-    ...(module !== VERIFIER && module !== SIMULATOR && VERIFIED_CAST.test(code)
-      ? [`casts to Verified, only ${VERIFIER}/ may`]
+    ...(module !== VERIFIER_MODULE && module !== SIMULATOR_MODULE && VERIFIED_CAST.test(code)
+      ? [`casts to Verified, only ${VERIFIER_MODULE}/ may`]
       : []),
-    ...(ON_NODE.includes(module) ? [] : checkPure(code)),
-    ...(module !== COMMAND_LINE && READS_ENVIRONMENT.test(code)
-      ? [`reads arguments or environment, only ${COMMAND_LINE}/ may`]
+    ...(NODE_JS_MODULES.includes(module) ? [] : checkPure(code)),
+    ...(module !== CLI_MODULE && READS_ENVIRONMENT.test(code)
+      ? [`reads arguments or environment, only ${CLI_MODULE}/ may`]
       : []),
   ];
 }
@@ -82,7 +88,9 @@ function checkImport(path: string, module: string, specifier: string): string[] 
       : [`imports ${other} (${specifier})`];
   }
   if (specifier.startsWith('node:')) {
-    return ON_NODE.includes(module) ? [] : [`imports ${specifier}, which only modules on Node may`];
+    return NODE_JS_MODULES.includes(module)
+      ? []
+      : [`imports ${specifier}, which only modules on Node may`];
   }
   const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
   return own.packages.includes(name) ? [] : [`imports the package ${name}`];

@@ -2,7 +2,7 @@
  * The modules, which are the folders of src/, with the modules and packages that each may import (docs/architecture.md).
  * Modules above platform/ may not list a package that needs the types of Node.js.
  */
-export interface Module {
+export interface ModuleRule {
   /** Modules, or single files of a module, that may be imported. */
   readonly imports: readonly string[];
   readonly packages: readonly string[];
@@ -36,7 +36,7 @@ const HOST = [
 ];
 
 /** The modules by path below src/. A file belongs to the longest matching path. */
-export const MODULES: Readonly<Record<string, Module>> = {
+export const MODULES: Readonly<Record<string, ModuleRule>> = {
   base: { imports: [], packages: [] },
   'consensus/model': { imports: ['base'], packages: [] },
   // The interface that all cores have. Modules that run a core know its types.
@@ -144,7 +144,7 @@ export const MODULES: Readonly<Record<string, Module>> = {
 };
 
 /** Modules that may use Node's own modules, the clock and random numbers. */
-export const ON_NODE: readonly string[] = [
+export const NODE_JS_MODULES: readonly string[] = [
   'etcd/http2',
   'etcd/api',
   'platform',
@@ -157,8 +157,8 @@ export const ON_NODE: readonly string[] = [
   'cli',
 ];
 /** The only module that may make a `Verified<T>` (convention 2). */
-export const VERIFIER = 'crypto';
+export const VERIFIER_MODULE = 'crypto';
 /** The simulator's traitors lie to their own cores, so they may also mark values as verified. */
-export const SIMULATOR = 'tools/simulator';
+export const SIMULATOR_MODULE = 'tools/simulator';
 /** The only module that may read arguments and the environment (convention 9). */
-export const COMMAND_LINE = 'cli';
+export const CLI_MODULE = 'cli';

@@ -1,14 +1,22 @@
 /** Random commands and results. */
 import fc from 'fast-check';
-import type { Command, Compare, Operation, Relation } from '../../src/key-value/command.ts';
-import { type OperationResult, type Result } from '../../src/key-value/result.ts';
+import type {
+  KeyValueCommand,
+  TransactionCompare,
+  KeyValueOperation,
+  Relation,
+} from '../../src/key-value/command.ts';
+import { type OperationResult, type KeyValueResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
-import type { Query, QueryResult } from '../../src/tools/simulator/queries.ts';
+import type {
+  KeyValueOrHostQuery,
+  KeyValueOrHostResult,
+} from '../../src/tools/simulator/queries.ts';
 import {
   COUNTER_MAX,
   COUNTER_MIN,
   EXPIRY_MS_MAX,
-  type Item,
+  type KeyValueItem,
   type Revision,
   type Value,
 } from '../../src/key-value/value.ts';
@@ -41,7 +49,10 @@ export function revisions(max: number): fc.Arbitrary<Revision> {
 
 const relations = fc.constantFrom<Relation>('equal', 'not-equal', 'less', 'greater');
 
-function compares(keys: fc.Arbitrary<Uint8Array>, of: fc.Arbitrary<Value>): fc.Arbitrary<Compare> {
+function compares(
+  keys: fc.Arbitrary<Uint8Array>,
+  of: fc.Arbitrary<Value>,
+): fc.Arbitrary<TransactionCompare> {
   return fc.oneof(
     fc.record({ type: fc.constant('value' as const), key: keys, relation: relations, value: of }),
     fc.record({
@@ -64,7 +75,7 @@ const expiries = fc.oneof(
 function operations(
   keys: fc.Arbitrary<Uint8Array>,
   of: fc.Arbitrary<Value>,
-): fc.Arbitrary<Operation> {
+): fc.Arbitrary<KeyValueOperation> {
   const by = fc.oneof(fc.bigInt({ min: -3n, max: 3n }), counters);
   return fc.oneof(
     fc
@@ -79,7 +90,7 @@ function operations(
 export function commands(
   keys: fc.Arbitrary<Uint8Array>,
   of: fc.Arbitrary<Value>,
-): fc.Arbitrary<Command> {
+): fc.Arbitrary<KeyValueCommand> {
   const operation = operations(keys, of);
   const bound = fc.oneof(keys, fc.constant(new Uint8Array()));
   return fc.oneof(
@@ -118,12 +129,12 @@ const operationResults: fc.Arbitrary<OperationResult> = fc.oneof(
   fc.record({ type: fc.constant('delete' as const), existed: fc.boolean() }),
   fc.record({ type: fc.constant('increment' as const), value: counters, revision }),
 );
-const items: fc.Arbitrary<Item> = fc.record(
+const items: fc.Arbitrary<KeyValueItem> = fc.record(
   { key: anyKeys, value: values, revision, expiresAtMs },
   { requiredKeys: ['key', 'value', 'revision'] },
 );
 
-export const results: fc.Arbitrary<Result> = fc.oneof(
+export const results: fc.Arbitrary<KeyValueResult> = fc.oneof(
   operationResults,
   fc.record({
     type: fc.constant('scan' as const),
@@ -142,18 +153,18 @@ export const results: fc.Arbitrary<Result> = fc.oneof(
   }),
 );
 
-export const queries: fc.Arbitrary<Query> = fc.oneof(
+export const queries: fc.Arbitrary<KeyValueOrHostQuery> = fc.oneof(
   commands(anyKeys, values).filter(
     ({ type }) => type === 'get' || type === 'scan',
-  ) as fc.Arbitrary<Query>,
-  fc.constantFrom<Query>({ type: 'session' }, { type: 'state' }),
+  ) as fc.Arbitrary<KeyValueOrHostQuery>,
+  fc.constantFrom<KeyValueOrHostQuery>({ type: 'session' }, { type: 'state' }),
 );
 const numbers = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
 const hash = 'ab'.repeat(32);
-export const answers: fc.Arbitrary<QueryResult> = fc.oneof(
+export const answers: fc.Arbitrary<KeyValueOrHostResult> = fc.oneof(
   results.filter(({ type }) =>
     ['get', 'scan', 'error'].includes(type),
-  ) as fc.Arbitrary<QueryResult>,
+  ) as fc.Arbitrary<KeyValueOrHostResult>,
   fc.record({ type: fc.constant('session' as const), acknowledged: numbers, executed: numbers }),
-  fc.constant<QueryResult>({ type: 'state', index: 7, hash, digest: hash }),
+  fc.constant<KeyValueOrHostResult>({ type: 'state', index: 7, hash, digest: hash }),
 );

@@ -1,61 +1,61 @@
 /** Tests the limits of the cost of one request and one entry. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 import { limits } from '../../src/base/limits.ts';
 import { RequestBudget, EntryBudget, SMALL_RESULT_BYTES } from '../../src/machine/budget.ts';
-import type { Command, Operation } from '../../src/key-value/command.ts';
+import type { KeyValueCommand, KeyValueOperation } from '../../src/key-value/command.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import { encodeResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
-import { READS_OF_OPENING } from '../../src/machine/context.ts';
+import { SCAN_OPEN_READS } from '../../src/machine/context.ts';
 import { ClientSessions } from '../../src/machine/client-sessions.ts';
-import { Session } from '../../src/machine/session.ts';
-import { Sessions } from '../../src/machine/sessions.ts';
-import { Overlay } from '../../src/machine/overlay.ts';
-import { sessionKey, SLOT, slotKey } from '../../src/machine/layout.ts';
+import { ClientSession } from '../../src/machine/session.ts';
+import { SessionCache } from '../../src/machine/session-cache.ts';
+import { WriteOverlay } from '../../src/machine/overlay.ts';
+import { sessionKey, SESSION_SLOT_LAYOUT, sessionSlotKey } from '../../src/machine/layout.ts';
 import { COUNTER_MIN } from '../../src/key-value/value.ts';
 import {
   applyNext,
   get,
   increment,
   key,
-  memory,
+  memoryDatabase,
   open,
   put,
-  repeated,
+  repeatedOutcome,
   request,
   resultsOf,
-  run,
+  runCommands,
   scan,
-  verdict,
+  resultKind,
 } from './support.ts';
 
 let machine: ReplicatedMachine;
 beforeEach(async () => {
-  machine = await open(memory());
+  machine = await open(memoryDatabase());
 });
 
-const big = (name: string): Operation => {
+const big = (name: string): KeyValueOperation => {
   return { type: 'put', key: key(name), value: new Uint8Array(limits.valueBytesMax).fill(3) };
 };
 const clientOf = (number: number): string => number.toString(16).padStart(64, '0');
 
 /** The first requests of a number of clients, all with the same commands. */
-const crowd = (count: number, ...commands: readonly Command[]) =>
+const crowd = (count: number, ...commands: readonly KeyValueCommand[]) =>
   Array.from({ length: count }, (_, i) => request({ first: 1n, client: clientOf(i), commands }));
-const list = (...then: readonly Operation[]): Command => {
+const list = (...then: readonly KeyValueOperation[]): KeyValueCommand => {
   return { type: 'transaction', compares: [], then, else: [] };
 };
 
 describe('a request', () => {
   test('returns at most one large value, and clients must request the others separately', async () => {
-    await run(machine, big('a'));
-    const results = await run(machine, get('a'), get('a'), increment('n'));
-    expect(results.map(verdict)).toEqual(['get', 'result-too-large', 'increment']);
+    await runCommands(machine, big('a'));
+    const results = await runCommands(machine, get('a'), get('a'), increment('n'));
+    expect(results.map(resultKind)).toEqual(['get', 'result-too-large', 'increment']);
   });
 
   test('never returns more than its limit', async () => {
-    for (let i = 0; i < 40; i++) await run(machine, put(`k${i}`, 'v'.repeat(4_000)));
+    for (let i = 0; i < 40; i++) await runCommands(machine, put(`k${i}`, 'v'.repeat(4_000)));
     const gets = Array.from({ length: 100 }, (_, i) => get(`k${i % 40}`));
     const kinds = [scan('k', null, 100), list(...gets), get('k1')];
     const commands = Array.from({ length: 256 }, (_, i) => kinds[i % 3]!);
@@ -67,18 +67,18 @@ describe('a request', () => {
   });
 
   test('a transaction with a too large answer is undone as a whole', async () => {
-    await run(machine, big('a'));
-    const results = await run(machine, list(put('b', 1n), get('a'), get('a')), get('b'));
+    await runCommands(machine, big('a'));
+    const results = await runCommands(machine, list(put('b', 1n), get('a'), get('a')), get('b'));
     expect(results[0]).toEqual({ type: 'error', code: 'result-too-large', operation: 2 });
     expect(results[1]).toMatchObject({ found: null });
   });
 
   test('runs a limited number of operations', async () => {
     const long = list(...Array.from({ length: 127 }, () => get('a')));
-    const results = await run(machine, ...Array.from({ length: 40 }, () => long), get('a'));
+    const results = await runCommands(machine, ...Array.from({ length: 40 }, () => long), get('a'));
     const fitting = limits.operationsPerRequestMax / 128;
     expect(results.slice(0, fitting).every(({ type }) => type === 'transaction')).toBe(true);
-    expect(results.slice(fitting).map(verdict)).toEqual(
+    expect(results.slice(fitting).map(resultKind)).toEqual(
       Array(41 - fitting).fill('too-many-operations'),
     );
   });
@@ -86,10 +86,10 @@ describe('a request', () => {
 
 describe('an entry', () => {
   test('limits its reads and answers: further reads get `busy`, and writes continue', async () => {
-    await run(machine, big('a'));
+    await runCommands(machine, big('a'));
     const last = request({ first: 1n, client: clientOf(99), commands: [put('b', 1n), get('b')] });
     const outcomes = await applyNext(machine, ...crowd(20, get('a')), last);
-    const verdicts = outcomes.map((outcome) => resultsOf(outcome).map(verdict).join());
+    const verdicts = outcomes.map((outcome) => resultsOf(outcome).map(resultKind).join());
     const fitting = Math.floor(limits.entryResultBytesMax / limits.valueBytesMax);
     expect(verdicts.filter((text) => text === 'get').length).toBe(fitting - 1);
     expect(verdicts.filter((text) => text === 'busy').length).toBe(20 - fitting + 1);
@@ -99,16 +99,16 @@ describe('an entry', () => {
   test('makes a limited number of reads', async () => {
     const scans = Array.from({ length: 256 }, () => scan('', null, 1));
     const outcomes = await applyNext(machine, ...crowd(40, ...scans));
-    const verdicts = outcomes.flatMap((outcome) => resultsOf(outcome).map(verdict));
+    const verdicts = outcomes.flatMap((outcome) => resultsOf(outcome).map(resultKind));
     expect(verdicts.filter((text) => text === 'scan').length).toBeLessThanOrEqual(
-      limits.entryReadsMax / READS_OF_OPENING,
+      limits.entryReadsMax / SCAN_OPEN_READS,
     );
     expect(verdicts.at(-1)).toBe('busy');
-    expect(await run(machine, get('a'))).toHaveLength(1);
+    expect(await runCommands(machine, get('a'))).toHaveLength(1);
   });
 
   test('loads only some results of large repeated requests into memory; lookup returns the others', async () => {
-    await run(machine, big('a'));
+    await runCommands(machine, big('a'));
     const sent = crowd(20, get('a'));
     for (const one of sent) await applyNext(machine, one);
     const outcomes = await applyNext(machine, ...sent);
@@ -149,14 +149,14 @@ test('a command may use all the space except that for the commands after it', ()
 });
 
 test('a slot that a later request has taken has no results of the earlier one', () => {
-  const own = new Session(sessionKey(clientOf(1)), { floor: 0n, highest: 0n });
+  const own = new ClientSession(sessionKey(clientOf(1)), { floor: 0n, highest: 0n });
   const sessions = new ClientSessions(clientOf(1), own);
-  const writes = new Overlay(memory(), 2, new Writer());
+  const writes = new WriteOverlay(memoryDatabase(), 2, new ByteWriter());
   const early = { first: 1n, last: 1n, digest: clientOf(7), index: 1 };
   const late = { first: 257n, last: 257n, digest: clientOf(8), index: 2 };
   const result = Uint8Array.of(1);
-  const slot = SLOT.encode(writes.arena, { request: late, results: [result] });
-  writes.put(slotKey(own.key, 257n), slot);
+  const slot = SESSION_SLOT_LAYOUT.encode(writes.arena, { request: late, results: [result] });
+  writes.put(sessionSlotKey(own.key, 257n), slot);
   expect(sessions.resultsOf(undefined, late, writes)).toEqual([result]);
   expect(sessions.resultsOf(undefined, early, writes)).toBeNull();
 });
@@ -173,12 +173,12 @@ test('C2: looking up other sessions at the same time does not lose one that an e
       digest: clientOf(i),
     });
   const outcomes = await applying;
-  expect(outcomes.at(-1)).toEqual(repeated(outcomes[0]!));
+  expect(outcomes.at(-1)).toEqual(repeatedOutcome(outcomes[0]!));
   expect(resultsOf(outcomes.at(-2))).toMatchObject([{ value: BigInt(sent.length) }]);
 });
 
 test('sessions in memory have a limit, and the most recently used ones stay', async () => {
-  const sessions = new Sessions(memory());
+  const sessions = new SessionCache(memoryDatabase());
   const clients = Array.from({ length: limits.sessionsInMemoryMax + 10 }, (_, i) => clientOf(i));
   const read = clients.map((client) => sessions.get(client));
   await Promise.all([...read, sessions.get(clientOf(0))]);

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 import { limits } from '../../src/base/limits.ts';
-import { decodeCommand, encodeCommand, type Command } from '../../src/key-value/command.ts';
+import { decodeCommand, encodeCommand, type KeyValueCommand } from '../../src/key-value/command.ts';
 import { commandProblem } from '../../src/key-value/command-problem.ts';
 import { decodeQuery } from '../../src/tools/simulator/queries.ts';
 import { encodeResult } from '../../src/key-value/result.ts';
@@ -15,7 +15,7 @@ describe('commands', () => {
     const long = (length: number): Uint8Array => new Uint8Array(length).fill(7);
     const key = long(limits.keyBytesMax);
     const value = long(limits.valueBytesMax);
-    const many = (count: number): Command => ({
+    const many = (count: number): KeyValueCommand => ({
       type: 'transaction',
       compares: Array.from({ length: count }, () => ({
         type: 'exists',
@@ -25,13 +25,18 @@ describe('commands', () => {
       then: [],
       else: Array.from({ length: count }, () => ({ type: 'get', key: long(1) })),
     });
-    const scan = (limit: number): Command => ({ type: 'scan', start: long(0), end: null, limit });
-    const good: Command[] = [{ type: 'put', key, value }, many(128), scan(1), scan(2_048)];
+    const scan = (limit: number): KeyValueCommand => ({
+      type: 'scan',
+      start: long(0),
+      end: null,
+      limit,
+    });
+    const good: KeyValueCommand[] = [{ type: 'put', key, value }, many(128), scan(1), scan(2_048)];
     for (const command of good) {
       expect(commandProblem(command)).toBeNull();
       expect(decodeCommand(encodeCommand(command)).ok).toBe(true);
     }
-    const bad: [Command, string][] = [
+    const bad: [KeyValueCommand, string][] = [
       [{ type: 'put', key, value: long(limits.valueBytesMax + 1) }, 'a value has'],
       [{ type: 'put', key: long(limits.keyBytesMax + 1), value }, 'a key has'],
       [{ type: 'get', key: long(0) }, 'a key has at least'],
@@ -88,7 +93,7 @@ test('queries write nothing, so a command that writes is no query', () => {
   const put = encodeCommand({ type: 'put', key: Uint8Array.of(1), value: 1n });
   expect(decodeQuery(put).ok).toBe(false);
   expect(decodeQuery(new Uint8Array()).ok).toBe(false);
-  expect(decodeQuery(new Writer(1).u8(0xff).finish()).ok).toBe(false);
+  expect(decodeQuery(new ByteWriter(1).u8(0xff).finish()).ok).toBe(false);
 });
 
 test('a prefix is the range of the keys that begin with it', () => {

@@ -2,12 +2,12 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { SpaceLimit } from '../../src/base/space-limit.ts';
-import type { Command, Put } from '../../src/key-value/command.ts';
+import type { KeyValueCommand, PutCommand } from '../../src/key-value/command.ts';
 import { keyValueMachine } from '../../src/key-value/machine.ts';
-import { decodeResult, type Result } from '../../src/key-value/result.ts';
-import type { Lasting } from '../../src/key-value/value.ts';
-import { openMachine } from '../../src/machine/executor.ts';
-import { EXPIRIES } from '../../src/machine/layout.ts';
+import { decodeResult, type KeyValueResult } from '../../src/key-value/result.ts';
+import type { ValueWithTtl } from '../../src/key-value/value.ts';
+import { openExecutor } from '../../src/machine/executor.ts';
+import { EXPIRY_INDEX_RANGE } from '../../src/machine/layout.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import { decodeHostResult, encodeHostQuery } from '../../src/machine/host-query.ts';
 import { encodeQuery } from '../../src/tools/simulator/queries.ts';
@@ -16,7 +16,7 @@ import {
   entryAt,
   get,
   increment,
-  memory,
+  memoryDatabase,
   open,
   remove,
   request,
@@ -24,20 +24,24 @@ import {
   scan,
   sha256,
   valueOf,
-  verdict,
-  type Memory,
+  resultKind,
+  type MemoryDatabase,
 } from './support.ts';
 
-const put = (name: string, value: string | bigint, expiry: Omit<Lasting, 'value'> = {}): Put => {
+const put = (
+  name: string,
+  value: string | bigint,
+  expiry: Omit<ValueWithTtl, 'value'> = {},
+): PutCommand => {
   return { type: 'put', key: utf8(name), value: valueOf(value), ...expiry };
 };
-const keysIn = (result: Result | undefined): readonly string[] =>
+const keysIn = (result: KeyValueResult | undefined): readonly string[] =>
   result?.type === 'scan' ? result.items.map(({ key }) => Buffer.from(key).toString()) : [];
 
-let database: Memory;
+let database: MemoryDatabase;
 let machine: ReplicatedMachine;
 beforeEach(async () => {
-  database = memory();
+  database = memoryDatabase();
   machine = await open(database);
 });
 
@@ -45,9 +49,9 @@ let first = 0n;
 /** Executes commands in an entry with this timestamp. */
 async function at(
   timestamp: number,
-  commands: readonly Command[],
+  commands: readonly KeyValueCommand[],
   limits: readonly SpaceLimit[] = [],
-): Promise<readonly Result[]> {
+): Promise<readonly KeyValueResult[]> {
   first += 300n;
   const asked = request({ first, acknowledged: first - 1n, commands });
   const entry = { ...entryAt(machine.applied.index + 1, [asked]), timestamp, limits };
@@ -57,7 +61,7 @@ async function at(
 
 /** The number of records that remain in the expiry index. */
 async function indexed(): Promise<number> {
-  return (await database.iterator(EXPIRIES).all()).length;
+  return (await database.iterator(EXPIRY_INDEX_RANGE).all()).length;
 }
 
 describe('X1: a value', () => {
@@ -68,7 +72,7 @@ describe('X1: a value', () => {
       put('c', 'y'),
     ]);
     const exists = { type: 'exists', key: utf8('a'), exists: true } as const;
-    const all: readonly Command[] = [
+    const all: readonly KeyValueCommand[] = [
       get('a'),
       scan('', null, 9),
       { type: 'transaction', compares: [exists], then: [get('b')], else: [] },
@@ -109,14 +113,14 @@ describe('X1: a value', () => {
     machine = await open(database, keyValueMachine(1));
     const expiring = put('a', '1', { ttlMs: 10 });
     const both = { type: 'transaction', compares: [], then: [put('b', ''), expiring], else: [] };
-    const results = await at(100, [expiring, both as Command, scan('', null, 9)]);
-    expect(results.map(verdict)).toEqual(['invalid-command', 'invalid-command', 'scan']);
+    const results = await at(100, [expiring, both as KeyValueCommand, scan('', null, 9)]);
+    expect(results.map(resultKind)).toEqual(['invalid-command', 'invalid-command', 'scan']);
     expect(keysIn(results[2])).toEqual([]);
   });
 });
 
 describe('X2: an entry', () => {
-  const many = (count: number, from = 0): readonly Command[] =>
+  const many = (count: number, from = 0): readonly KeyValueCommand[] =>
     Array.from({ length: count }, (_, i) => put(`k${from + i}`, 'v', { expiresAtMs: 200 }));
 
   test('deletes 1,024 expired records first, and two for each of its writes', async () => {
@@ -136,10 +140,12 @@ describe('X2: an entry', () => {
   test('frees the space of expired records before its commands need it (Q2)', async () => {
     const limits = [{ prefix: '', bytes: 1_000 }];
     const large = 'x'.repeat(700);
-    expect((await at(100, [put('a', large, { ttlMs: 10 })], limits)).map(verdict)).toEqual(['put']);
-    expect((await at(109, [put('b', large)], limits)).map(verdict)).toEqual(['no-space']);
-    expect((await at(110, [put('b', large)], limits)).map(verdict)).toEqual(['put']);
-    expect((await at(111, [remove('b')], limits)).map(verdict)).toEqual(['delete']);
+    expect((await at(100, [put('a', large, { ttlMs: 10 })], limits)).map(resultKind)).toEqual([
+      'put',
+    ]);
+    expect((await at(109, [put('b', large)], limits)).map(resultKind)).toEqual(['no-space']);
+    expect((await at(110, [put('b', large)], limits)).map(resultKind)).toEqual(['put']);
+    expect((await at(111, [remove('b')], limits)).map(resultKind)).toEqual(['delete']);
     expect(machine.usedSpace).toMatchObject([{ used: 0 }]);
   });
 
@@ -178,11 +184,11 @@ describe('X3: a read without the log', () => {
   beforeEach(async () => {
     wallMs = 0;
     const deps = { database, digest: sha256, machine: keyValueMachine(), wallMs: () => wallMs };
-    machine = await openMachine(deps);
+    machine = await openExecutor(deps);
   });
 
   /** The answer that a client compares with those of other nodes. */
-  async function polled(): Promise<Result> {
+  async function polled(): Promise<KeyValueResult> {
     const { result } = await machine.query(
       encodeHostQuery({ type: 'all', queries: [query] }),
       client,
@@ -226,7 +232,7 @@ describe('X3: a read without the log', () => {
     expect(await polled()).toMatchObject({ code: 'expiring' });
     expect(await local()).toMatchObject({ found: false });
     // The same holds after a restart.
-    machine = await openMachine({ database, digest: sha256, machine: keyValueMachine() });
+    machine = await openExecutor({ database, digest: sha256, machine: keyValueMachine() });
     expect(await local()).toMatchObject({ found: false });
     await at(111, []);
     expect(await indexed()).toBe(0);

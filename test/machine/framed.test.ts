@@ -3,11 +3,11 @@ import { expect, test, vi } from 'vitest';
 import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
 import { Rejected, type Context, type Machine } from '../../src/machine/api.ts';
-import { framed, type FaultReporter } from '../../src/machine/framed.ts';
-import { decodeFramedResult, encodeFramed } from '../../src/machine/frame.ts';
+import { toRawMachine, type MachineErrorReporter } from '../../src/machine/framed.ts';
+import { decodeFramedResult, encodeFramedCommand } from '../../src/machine/frame.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
-import { Faulty } from './faulty.ts';
-import { ALICE, applyNext, BOB, entryAt, memory, open, request } from './support.ts';
+import { FaultyDatabase } from './faulty-database.ts';
+import { ALICE, applyNext, BOB, entryAt, memoryDatabase, open, request } from './support.ts';
 
 const shown = (bytes: Uint8Array | undefined): string => {
   const decoded = decodeFramedResult(bytes ?? new Uint8Array());
@@ -22,7 +22,7 @@ const text = (bytes: Uint8Array | null): string => (bytes === null ? '' : `${fro
 /** A state machine that runs functions by name. A command is a name and an argument. */
 class Rig {
   readonly reported: string[] = [];
-  readonly database = new Faulty(memory());
+  readonly database = new FaultyDatabase(memoryDatabase());
   machine!: ReplicatedMachine;
   #next = 0n;
 
@@ -31,18 +31,19 @@ class Rig {
     query?: Machine['query'],
   ): Promise<Rig> {
     const rig = new Rig();
-    const report: FaultReporter = (code, error) => rig.reported.push(`${code}: ${error.message}`);
+    const report: MachineErrorReporter = (code, error) =>
+      rig.reported.push(`${code}: ${error.message}`);
     const apply = (command: Uint8Array, context: Context): never => {
       const [name = '', argument = ''] = text(command).split(' ');
       return functions[name]?.(context, argument) as never;
     };
     const machine = { name: 'test', apply, ...(query === undefined ? {} : { query }) };
-    rig.machine = await open(rig.database, framed(machine, report));
+    rig.machine = await open(rig.database, toRawMachine(machine, report));
     return rig;
   }
 
   async run(commands: readonly string[], role = 'writer', type = 'command' as 'command' | 'query') {
-    const raw = commands.map((command) => encodeFramed(type, utf8(command)));
+    const raw = commands.map((command) => encodeFramedCommand(type, utf8(command)));
     const first = this.#next + 1n;
     this.#next += BigInt(commands.length);
     const sent = request({ first, acknowledged: first - 1n, raw, role });
@@ -51,7 +52,7 @@ class Rig {
   }
 
   async ask(query: string, role = 'reader'): Promise<string> {
-    const encoded = encodeFramed('query', utf8(query));
+    const encoded = encodeFramedCommand('query', utf8(query));
     return shown((await this.machine.query(encoded, { id: BOB, role })).result);
   }
 }

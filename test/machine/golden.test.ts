@@ -1,6 +1,6 @@
 /** Tests everything on which nodes of two versions must agree during a rolling upgrade, back to commit 80091ea. */
 import { expect, test } from 'vitest';
-import { classic, onDirectory } from '../storage/fixtures.ts';
+import { classicLevel, useTempDirectory } from '../storage/fixtures.ts';
 import { digestOfHistory } from './history.ts';
 
 const SMALL = 'f38cffcfb72e5af32fce70a6745fa0cf3deac71ba4d9ca1e31522b36b826053a';
@@ -18,10 +18,10 @@ test.each([
 });
 
 let directory: string;
-onDirectory((fresh) => (directory = fresh));
+useTempDirectory((fresh) => (directory = fresh));
 
 test('the state machine does the same with LevelDB as in memory', async () => {
-  const database = classic(directory);
+  const database = classicLevel(directory);
   expect(await digestOfHistory(9, [], database)).toBe(SMALL);
   await database.close();
 });

@@ -1,18 +1,23 @@
 /** Long random histories that reach every limit, with one digest over results, state and answers. */
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 import { Random } from '../../src/base/random.ts';
 import { utf8 } from '../../src/base/bytes.ts';
-import type { Command, Compare, Operation, Relation } from '../../src/key-value/command.ts';
+import type {
+  KeyValueCommand,
+  TransactionCompare,
+  KeyValueOperation,
+  Relation,
+} from '../../src/key-value/command.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import type {
   MachineEntry,
   MachineRequest,
-  Outcome,
+  RequestOutcome,
   ReplicatedMachine,
 } from '../../src/machine/machine.ts';
-import { encodeQuery, type Query } from '../../src/tools/simulator/queries.ts';
+import { encodeQuery, type KeyValueOrHostQuery } from '../../src/tools/simulator/queries.ts';
 import { COUNTER_MAX, COUNTER_MIN, type Value } from '../../src/key-value/value.ts';
-import { entryAt, memory, open, request, sha256 } from './support.ts';
+import { entryAt, memoryDatabase, open, request, sha256 } from './support.ts';
 
 const CLIENTS = ['alice', 'bob', 'carol', 'dave'].map((name) => sha256(utf8(name)));
 const ROLES = ['writer', 'writer', 'writer', 'admin', 'reader', 'none'];
@@ -38,7 +43,7 @@ class Chance extends Random {
     return new Uint8Array(this.below(most)).fill(this.below(256));
   }
 
-  operation(taste: Taste): Operation {
+  operation(taste: Taste): KeyValueOperation {
     const key = this.key(taste);
     switch (this.below(6)) {
       case 0:
@@ -53,7 +58,7 @@ class Chance extends Random {
     }
   }
 
-  compare(taste: Taste): Compare {
+  compare(taste: Taste): TransactionCompare {
     const key = this.key(taste);
     const relation = this.pick(RELATIONS);
     const revision = { index: this.below(30), order: this.below(3) };
@@ -71,7 +76,7 @@ class Chance extends Random {
     return Array.from({ length: this.below(most + 1) }, item);
   }
 
-  command(taste: Taste): Command {
+  command(taste: Taste): KeyValueCommand {
     if (this.chance(1, taste.scans)) {
       const end = this.chance(1, 3) ? this.key(taste) : null;
       const start = this.chance(1, 2) ? new Uint8Array() : this.key(taste);
@@ -104,7 +109,7 @@ function requestOf(chance: Chance, taste: Taste, next: Map<string, bigint>): Mac
   return request({ client, first, acknowledged, raw: garbage });
 }
 
-function queries(chance: Chance, taste: Taste): readonly Query[] {
+function queries(chance: Chance, taste: Taste): readonly KeyValueOrHostQuery[] {
   return [
     { type: 'state' },
     { type: 'session' },
@@ -113,9 +118,9 @@ function queries(chance: Chance, taste: Taste): readonly Query[] {
   ];
 }
 
-export interface Step {
+export interface HistoryStep {
   readonly entry: MachineEntry;
-  readonly outcomes: readonly Outcome[];
+  readonly outcomes: readonly RequestOutcome[];
   readonly stateDigest: string;
 }
 
@@ -126,16 +131,16 @@ export interface Step {
  */
 export async function digestOfHistory(
   seed: number,
-  steps: Step[] = [],
-  database: MachineDatabase = memory(),
+  steps: HistoryStep[] = [],
+  database: MachineDatabase = memoryDatabase(),
 ): Promise<string> {
   const chance = new Chance(seed);
   const taste = Object.values(TASTES)[seed % 3] as Taste;
   const next = new Map<string, bigint>();
   let machine: ReplicatedMachine = await open(database);
   let digest = sha256(utf8(`history ${seed}`));
-  const add = (write: (writer: Writer) => unknown): void => {
-    const writer = new Writer().hex(digest);
+  const add = (write: (writer: ByteWriter) => unknown): void => {
+    const writer = new ByteWriter().hex(digest);
     write(writer);
     digest = sha256(writer.finish());
   };

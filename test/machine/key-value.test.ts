@@ -1,33 +1,38 @@
 /** Tests limits and special cases of the key-value commands. `model.test.ts` compares them with a model. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import type { Command, Compare, Relation, Transaction } from '../../src/key-value/command.ts';
+import type {
+  KeyValueCommand,
+  TransactionCompare,
+  Relation,
+  TransactionCommand,
+} from '../../src/key-value/command.ts';
 import { COUNTER_MAX, COUNTER_MIN } from '../../src/key-value/value.ts';
 import type { Revision } from '../../src/key-value/value.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import {
   applyNext,
-  ask,
+  queryMachine,
   get,
   increment,
   key,
-  memory,
-  one,
+  memoryDatabase,
+  applyRequest,
   open,
   put,
   remove,
   request,
   resultsOf,
-  run,
+  runCommands,
   scan,
   valueOf,
-  verdict,
-  verdictOf,
+  resultKind,
+  firstResultKind,
 } from './support.ts';
 
 let machine: ReplicatedMachine;
 beforeEach(async () => {
-  machine = await open(memory());
+  machine = await open(memoryDatabase());
 });
 
 test.each([
@@ -36,17 +41,17 @@ test.each([
   [COUNTER_MIN + 1n, -1n, 'increment'],
   [COUNTER_MIN, -1n, 'counter-overflow'],
 ])('%i and %i: %s', async (value, by, expected) => {
-  const results = await run(machine, put('n', value), increment('n', by));
-  expect(results.map(verdict)).toEqual(['put', expected]);
+  const results = await runCommands(machine, put('n', value), increment('n', by));
+  expect(results.map(resultKind)).toEqual(['put', expected]);
 });
 
 test('a scan stops at a limit in bytes, and its cursor misses nothing', async () => {
   const all = Array.from({ length: 9 }, (_, i) => `big${i}`);
   for (const name of all)
-    await run(machine, { type: 'put', key: key(name), value: new Uint8Array(300_000) });
+    await runCommands(machine, { type: 'put', key: key(name), value: new Uint8Array(300_000) });
   const pages: string[][] = [];
   for (let start: Uint8Array | null = key(''); start !== null;) {
-    const page = await ask(machine, { type: 'scan', start, end: null, limit: 100 });
+    const page = await queryMachine(machine, { type: 'scan', start, end: null, limit: 100 });
     if (page.type !== 'scan') throw new Error(page.type);
     pages.push(page.items.map((item) => Buffer.from(item.key).toString()));
     start = page.next;
@@ -55,7 +60,7 @@ test('a scan stops at a limit in bytes, and its cursor misses nothing', async ()
   expect(pages).toHaveLength(3);
 });
 
-const transaction = (parts: Partial<Transaction>): Transaction => {
+const transaction = (parts: Partial<TransactionCommand>): TransactionCommand => {
   return { type: 'transaction', compares: [], then: [], else: [], ...parts };
 };
 
@@ -63,10 +68,10 @@ describe('a transaction', () => {
   test('that fails halfway changes nothing and names the operation, and the other commands run', async () => {
     const then = [put('a', '1'), remove('t'), increment('t'), increment('x')];
     const texts = [put('t', 'text'), put('x', 'text')];
-    const results = await run(machine, ...texts, transaction({ then }), put('after', '1'));
+    const results = await runCommands(machine, ...texts, transaction({ then }), put('after', '1'));
     expect(results[2]).toEqual({ type: 'error', code: 'not-a-counter', operation: 3 });
     expect(results[3]).toEqual({ type: 'put', revision: { index: 1, order: 2 } });
-    expect(await run(machine, get('a'), get('t'))).toMatchObject([
+    expect(await runCommands(machine, get('a'), get('t'))).toMatchObject([
       { found: null },
       { found: { value: utf8('text') } },
     ]);
@@ -90,19 +95,23 @@ describe('a transaction', () => {
     ['n', 'equal', { index: 1, order: 1 }, true],
     ['n', 'greater', { index: 1, order: 0 }, true],
   ])('compares: %s is %s %s: %s', async (name, relation, to, holds) => {
-    const compare: Compare =
+    const compare: TransactionCompare =
       typeof to === 'object'
         ? { type: 'revision', key: key(name), relation, revision: to }
         : { type: 'value', key: key(name), relation, value: valueOf(to) };
-    await run(machine, put('a', '1'), put('n', 5n));
-    const [result] = await run(machine, transaction({ compares: [compare] }));
+    await runCommands(machine, put('a', '1'), put('n', 5n));
+    const [result] = await runCommands(machine, transaction({ compares: [compare] }));
     expect(result).toMatchObject({ succeeded: holds });
   });
 });
 
 /** P2: a command that names another client's key is refused, even in the branch of a transaction that does not run. */
 describe('P2: roles', () => {
-  const choice = (compared: string, then: string, other: typeof get | typeof remove): Command =>
+  const choice = (
+    compared: string,
+    then: string,
+    other: typeof get | typeof remove,
+  ): KeyValueCommand =>
     transaction({
       compares: [{ type: 'exists', key: key(compared), exists: false }],
       then: [remove(then)],
@@ -127,7 +136,9 @@ describe('P2: roles', () => {
     const answers: string[] = [];
     for (const [at, role] of [...prefixes, 'reader', 'stranger'].entries()) {
       const sent = request({ first: BigInt(at + 1), role, commands: [command] });
-      answers.push(verdictOf(await one(machine, sent)) === 'forbidden' ? 'no' : 'yes');
+      answers.push(
+        firstResultKind(await applyRequest(machine, sent)) === 'forbidden' ? 'no' : 'yes',
+      );
     }
     expect(answers.join(' ')).toBe(expected);
   });
@@ -137,6 +148,6 @@ test('a malformed command has its own result, and the other commands run', async
   const raw = [Uint8Array.of(99), new Uint8Array(), Uint8Array.of(1, 0, 0)];
   const sent = [request({ first: 1n, raw }), request({ first: 4n })];
   const [first, second] = await applyNext(machine, ...sent);
-  expect(resultsOf(first).map(verdict)).toEqual(Array(3).fill('invalid-command'));
-  expect(resultsOf(second).map(verdict)).toEqual(['put']);
+  expect(resultsOf(first).map(resultKind)).toEqual(Array(3).fill('invalid-command'));
+  expect(resultsOf(second).map(resultKind)).toEqual(['put']);
 });

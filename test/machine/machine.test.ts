@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { AssertionError } from '../../src/base/assert.ts';
-import type { Outcome } from '../../src/machine/machine.ts';
-import { Faulty } from './faulty.ts';
+import type { RequestOutcome } from '../../src/machine/machine.ts';
+import { FaultyDatabase } from './faulty-database.ts';
 import {
   BOB,
   applyNext,
-  ask,
+  queryMachine,
   entryAt,
   get,
   increment,
   key,
-  memory,
+  memoryDatabase,
   open,
   put,
   request,
@@ -18,7 +18,7 @@ import {
 
 describe('an entry', () => {
   test('out of order is an internal error', async () => {
-    const machine = await open(memory());
+    const machine = await open(memoryDatabase());
     await expect(machine.apply(entryAt(2, []))).rejects.toThrow(AssertionError);
     await machine.apply(entryAt(1, []));
     await expect(machine.apply(entryAt(1, []))).rejects.toThrow(AssertionError);
@@ -26,20 +26,20 @@ describe('an entry', () => {
   });
 
   test('reports its outcomes before they are written, and later queries see the state that contains them', async () => {
-    const database = new Faulty(memory());
+    const database = new FaultyDatabase(memoryDatabase());
     const machine = await open(database);
     let letGo = (): void => undefined;
     database.gate = new Promise((resolve) => (letGo = resolve));
     const asked = request({ first: 1n, commands: [put('a', 'new')] });
-    let heard: readonly Outcome[] | null = null;
-    const applied = new Promise<readonly Outcome[]>((resolve, fail) => {
+    let heard: readonly RequestOutcome[] | null = null;
+    const applied = new Promise<readonly RequestOutcome[]>((resolve, fail) => {
       const entry = entryAt(1, [asked]);
       machine.apply(entry, (outcomes) => (heard = outcomes)).then(resolve, fail);
     });
     while (heard === null) await new Promise(setImmediate);
     expect(machine.applied.index).toBe(0);
     const found = machine.lookup({ ...asked, count: 1 });
-    const read = ask(machine, get('a'));
+    const read = queryMachine(machine, get('a'));
     letGo();
     expect(await applied).toBe(heard);
     expect(await found).toMatchObject({ type: 'known', index: 1 });
@@ -47,7 +47,7 @@ describe('an entry', () => {
   });
 
   test('reads nothing from the database if it has only puts', async () => {
-    const real = memory();
+    const real = memoryDatabase();
     const machine = await open(real);
     await applyNext(machine, request({ first: 1n }));
     const read = (): never => {
@@ -60,7 +60,7 @@ describe('an entry', () => {
   });
 
   test('reads the sessions of a client once, however many requests need them', async () => {
-    const database = memory();
+    const database = memoryDatabase();
     await applyNext(await open(database), request({ first: 1n }));
     const machine = await open(database);
     // The first entry after a start also looks for what has expired (X2).
@@ -90,7 +90,7 @@ describe('an entry', () => {
   test.each(['lost', 'written-and-lost'] as const)(
     'changes everything or nothing if its write is %s, and stops the state machine',
     async (fault) => {
-      const database = new Faulty(memory());
+      const database = new FaultyDatabase(memoryDatabase());
       let machine = await open(database);
       const first = request({ first: 1n, commands: [increment('n'), put('a', '1')] });
       const second = request({ first: 3n, commands: [increment('n'), put('a', '2')] });
@@ -99,7 +99,7 @@ describe('an entry', () => {
       database.fault = fault;
       await expect(applyNext(machine, second)).rejects.toThrow('disk');
       await expect(applyNext(machine, second)).rejects.toThrow('failed before');
-      await expect(ask(machine, get('a'))).rejects.toThrow('failed before');
+      await expect(queryMachine(machine, get('a'))).rejects.toThrow('failed before');
       await expect(machine.lookup({ ...first, count: 2 })).rejects.toThrow('failed before');
 
       database.fault = 'none';
@@ -109,11 +109,11 @@ describe('an entry', () => {
         expect(machine.stateDigest).toBe(before);
         await applyNext(machine, second);
       }
-      const untroubled = await open(memory());
+      const untroubled = await open(memoryDatabase());
       await applyNext(untroubled, first);
       await applyNext(untroubled, second);
       expect(machine.stateDigest).toBe(untroubled.stateDigest);
-      expect(await ask(machine, get('n'))).toMatchObject({ found: { value: 2n } });
+      expect(await queryMachine(machine, get('n'))).toMatchObject({ found: { value: 2n } });
     },
   );
 });

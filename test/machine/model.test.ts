@@ -1,26 +1,29 @@
 /** Compares random histories with a simple model, with restarts in between. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Command } from '../../src/key-value/command.ts';
+import type { KeyValueCommand } from '../../src/key-value/command.ts';
 import type { ReplicatedMachine, MachineRequest } from '../../src/machine/machine.ts';
-import { Model, type ModelRequest } from '../../src/tools/simulator/checkers/model.ts';
+import {
+  KeyValueModel,
+  type KeyValueModelRequest,
+} from '../../src/tools/simulator/checkers/model.ts';
 import { commands, fewKeys, fewValues } from './arbitraries.ts';
 import {
   ALICE,
   applyNext,
-  ask,
+  queryMachine,
   BOB,
-  memory,
+  memoryDatabase,
   open,
   request,
   resultsOf,
   scan,
   sha256,
   timeOf,
-  type Memory,
+  type MemoryDatabase,
 } from './support.ts';
 
-type Sent = MachineRequest & { readonly plain: readonly Command[] };
+type Sent = MachineRequest & { readonly plain: readonly KeyValueCommand[] };
 interface Step {
   readonly requests: readonly Sent[];
   readonly restart: boolean;
@@ -53,23 +56,23 @@ const histories: fc.Arbitrary<readonly Step[]> = fc
     ),
   );
 
-function modelled(requests: readonly Sent[]): readonly ModelRequest[] {
+function modelled(requests: readonly Sent[]): readonly KeyValueModelRequest[] {
   return requests.map(({ plain, ...rest }) => ({ ...rest, commands: plain }));
 }
 
-async function expectState(machine: ReplicatedMachine, model: Model): Promise<void> {
+async function expectState(machine: ReplicatedMachine, model: KeyValueModel): Promise<void> {
   const all = scan('', null, 1_000);
-  expect(await ask(machine, all)).toEqual(model.scan(all.start, null, all.limit));
+  expect(await queryMachine(machine, all)).toEqual(model.scan(all.start, null, all.limit));
   const none = { acknowledged: 0n, executed: 0n };
   for (const client of [ALICE, BOB])
-    expect(await ask(machine, { type: 'session' }, { id: client })).toEqual({
+    expect(await queryMachine(machine, { type: 'session' }, { id: client })).toEqual({
       type: 'session',
       ...(model.clients.get(client)?.numbers ?? none),
     });
 }
 
 async function play(
-  database: Memory,
+  database: MemoryDatabase,
   steps: readonly Step[],
   restarts: boolean,
 ): Promise<ReplicatedMachine> {
@@ -85,9 +88,9 @@ describe('a random history', () => {
   test('has the same results as the model, with restarts at any time', async () => {
     await fc.assert(
       fc.asyncProperty(histories, async (steps) => {
-        const database = memory();
+        const database = memoryDatabase();
         let machine = await open(database);
-        const model = new Model();
+        const model = new KeyValueModel();
         for (const { requests, restart } of steps) {
           const index = machine.applied.index + 1;
           const expected = model.applyEntry(modelled(requests), [], index, timeOf(index));
@@ -107,8 +110,8 @@ describe('a random history', () => {
     await fc.assert(
       fc.asyncProperty(histories, async (steps) => {
         const [one, other] = [
-          await play(memory(), steps, true),
-          await play(memory(), steps, false),
+          await play(memoryDatabase(), steps, true),
+          await play(memoryDatabase(), steps, false),
         ];
         expect(one.applied).toEqual(other.applied);
         expect(one.stateDigest).toBe(other.stateDigest);
@@ -124,7 +127,7 @@ describe('a random history', () => {
         fc.pre(sha256(a) !== sha256(b));
         const digests = [];
         for (const written of [a, b]) {
-          const command: Command = { type: 'put', key: Uint8Array.of(9), value: written };
+          const command: KeyValueCommand = { type: 'put', key: Uint8Array.of(9), value: written };
           // Uses a new client, so that the write is executed.
           const more = request({
             client: sha256(Uint8Array.of(1)),
@@ -137,7 +140,7 @@ describe('a random history', () => {
               ? { ...step, requests: [...step.requests, { ...more, plain: [command] }] }
               : step,
           );
-          digests.push((await play(memory(), changed, false)).stateDigest);
+          digests.push((await play(memoryDatabase(), changed, false)).stateDigest);
         }
         expect(digests[0]).not.toBe(digests[1]);
       }),
@@ -148,7 +151,7 @@ describe('a random history', () => {
   test('sometimes repeats, collides, is too old, fails and commits transactions', () => {
     const seen = new Set<string>();
     for (const steps of fc.sample(histories, { numRuns: 200, seed: 7 })) {
-      const model = new Model();
+      const model = new KeyValueModel();
       for (const { requests } of steps)
         for (const { results } of model.applyEntry(modelled(requests)))
           for (const result of results)

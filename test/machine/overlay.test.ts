@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
-import { Writer } from '../../src/base/writer.ts';
-import { Overlay } from '../../src/machine/overlay.ts';
-import { memory, sha256 } from './support.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
+import { WriteOverlay } from '../../src/machine/overlay.ts';
+import { memoryDatabase, sha256 } from './support.ts';
 
 const key = fc.constantFrom(
   ...[[], [0], [0, 0], [1], [255]].map((bytes) => Uint8Array.from(bytes)),
@@ -20,9 +20,9 @@ const steps = fc.array(
 test('A2: undone writes leave no trace, whatever was read meanwhile', async () => {
   await fc.assert(
     fc.asyncProperty(steps, async (all) => {
-      const database = memory();
+      const database = memoryDatabase();
       await database.open();
-      const overlay = new Overlay(database, 7, new Writer());
+      const overlay = new WriteOverlay(database, 7, new ByteWriter());
       /** Contains only the writes that were kept. */
       let kept: [Uint8Array, Uint8Array | null][] = [];
       let begin = 0;
@@ -47,7 +47,7 @@ test('A2: undone writes leave no trace, whatever was read meanwhile', async () =
           const wanted = [...newest()].filter(([hex]) => hex !== '' && hex !== 'ff');
           expect(found).toEqual(wanted.sort(([a], [b]) => (a < b ? 1 : -1)));
         }
-      const plain = new Overlay(database, 7, new Writer());
+      const plain = new WriteOverlay(database, 7, new ByteWriter());
       for (const [at, value] of kept)
         if (value === null) plain.delete(at);
         else plain.put(at, value);

@@ -6,29 +6,29 @@ import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import {
   ALICE,
   applyNext,
-  ask,
+  queryMachine,
   BOB,
   entryAt,
   increment,
   key,
-  memory,
-  one,
+  memoryDatabase,
+  applyRequest,
   open,
   reopen,
-  repeated,
+  repeatedOutcome,
   request,
-  verdictOf,
-  type Memory,
+  firstResultKind,
+  type MemoryDatabase,
   type RequestParts,
 } from './support.ts';
 
 const [ONE, TWO] = ['11'.repeat(8), '22'.repeat(8)];
 
-let database: Memory;
+let database: MemoryDatabase;
 let machine: ReplicatedMachine;
 
 beforeEach(async () => {
-  database = memory();
+  database = memoryDatabase();
   machine = await open(database);
 });
 
@@ -37,7 +37,7 @@ function of(session: string | undefined, first: bigint, more: Partial<RequestPar
 }
 
 async function counter(): Promise<unknown> {
-  const answer = await ask(machine, { type: 'get', key: key('n') });
+  const answer = await queryMachine(machine, { type: 'get', key: key('n') });
   return answer.type === 'get' ? (answer.found?.value ?? 0n) : answer;
 }
 
@@ -46,35 +46,46 @@ const sessionId = (number: number): string => number.toString(16).padStart(16, '
 test('processes may use the same numbers, and disturb neither each other nor the session of the key', async () => {
   const sent = [of(ONE, 5n), of(TWO, 5n), of(undefined, 5n), of(ONE, 5n, { client: BOB })];
   const outcomes = await applyNext(machine, ...sent);
-  expect(new Set(outcomes.map(verdictOf))).toEqual(new Set(['increment']));
+  expect(new Set(outcomes.map(firstResultKind))).toEqual(new Set(['increment']));
   machine = await reopen(database);
-  expect(await applyNext(machine, ...sent)).toEqual(outcomes.map(repeated));
+  expect(await applyNext(machine, ...sent)).toEqual(outcomes.map(repeatedOutcome));
   expect(await counter()).toBe(4n);
 });
 
 test('a process may have distant sequence numbers in flight, because they are timestamps', async () => {
-  await one(machine, of(ONE, 1_000n));
-  expect(verdictOf(await one(machine, of(ONE, 9_000_000n, { acknowledged: 1n })))).toBe(
+  await applyRequest(machine, of(ONE, 1_000n));
+  expect(
+    firstResultKind(await applyRequest(machine, of(ONE, 9_000_000n, { acknowledged: 1n }))),
+  ).toBe('increment');
+  expect(firstResultKind(await applyRequest(machine, of(ONE, 5_000n, { acknowledged: 1n })))).toBe(
     'increment',
   );
-  expect(verdictOf(await one(machine, of(ONE, 5_000n, { acknowledged: 1n })))).toBe('increment');
 });
 
 test('a request that acknowledges itself is invalid, because it could never be repeated', async () => {
-  expect(verdictOf(await one(machine, of(ONE, 7n, { acknowledged: 7n })))).toBe('invalid-request');
+  expect(firstResultKind(await applyRequest(machine, of(ONE, 7n, { acknowledged: 7n })))).toBe(
+    'invalid-request',
+  );
 });
 
 test('C6: the first request of a new process voids all older requests that were not executed, in every session', async () => {
   const [executed, left, unopened] = [of(ONE, 10n), of(ONE, 20n), of(TWO, 30n)];
-  const first = await one(machine, executed);
+  const first = await applyRequest(machine, executed);
   const youngest = of(sessionId(3), 41n, { acknowledged: 40n });
   const outcomes = await applyNext(machine, youngest, left, unopened, executed);
-  expect(outcomes.map(verdictOf)).toEqual(['increment', 'superseded', 'superseded', 'increment']);
-  expect(outcomes.at(-1)).toEqual(repeated(first));
+  expect(outcomes.map(firstResultKind)).toEqual([
+    'increment',
+    'superseded',
+    'superseded',
+    'increment',
+  ]);
+  expect(outcomes.at(-1)).toEqual(repeatedOutcome(first));
   machine = await reopen(database);
-  expect(verdictOf(await one(machine, left))).toBe('superseded');
+  expect(firstResultKind(await applyRequest(machine, left))).toBe('superseded');
   // A process that still runs signs its commands again.
-  expect(verdictOf(await one(machine, of(ONE, 42n, { acknowledged: 10n })))).toBe('increment');
+  expect(firstResultKind(await applyRequest(machine, of(ONE, 42n, { acknowledged: 10n })))).toBe(
+    'increment',
+  );
   expect(await counter()).toBe(3n);
 });
 
@@ -82,9 +93,9 @@ test('nodes remember a limited number of requests of a process, those with the h
   const sent = Array.from({ length: limits.processRequestsMax + 1 }, (_, i) =>
     of(ONE, BigInt(10 + i)),
   );
-  for (const each of sent) await one(machine, each);
+  for (const each of sent) await applyRequest(machine, each);
   const again = await applyNext(machine, ...sent);
-  const codes = again.map(verdictOf);
+  const codes = again.map(firstResultKind);
   expect([codes[0], ...new Set(codes.slice(1))]).toEqual(['too-old', 'increment']);
   expect(await counter()).toBe(BigInt(sent.length));
 });
@@ -92,29 +103,36 @@ test('nodes remember a limited number of requests of a process, those with the h
 test('nodes remember a limited number of requests of a key, and forget the least recently used sessions', async () => {
   const max = limits.clientRequestsMax;
   const sent = Array.from({ length: max + 2 }, (_, i) => of(sessionId(i), BigInt(10 + i)));
-  for (const each of sent) await one(machine, each);
+  for (const each of sent) await applyRequest(machine, each);
   const records = async (): Promise<number> => (await database.keys().all()).length;
   const kept = await records();
-  expect(verdictOf(await one(machine, sent[0]!))).toBe('too-old');
-  expect(verdictOf(await one(machine, sent[1]!))).toBe('too-old');
-  expect(verdictOf(await one(machine, sent[2]!))).toBe('increment');
+  expect(firstResultKind(await applyRequest(machine, sent[0]!))).toBe('too-old');
+  expect(firstResultKind(await applyRequest(machine, sent[1]!))).toBe('too-old');
+  expect(firstResultKind(await applyRequest(machine, sent[2]!))).toBe('increment');
   expect(await counter()).toBe(BigInt(max + 2));
-  for (let i = 0; i < 20; i++) await one(machine, of(sessionId(1_000 + i), BigInt(9_000 + i)));
+  for (let i = 0; i < 20; i++)
+    await applyRequest(machine, of(sessionId(1_000 + i), BigInt(9_000 + i)));
   expect(await records()).toBe(kept);
 });
 
 test('a forgotten session continues above all forgotten numbers', async () => {
   const last = BigInt(limits.clientRequestsMax + 50);
-  await one(machine, of(ONE, 1n));
-  for (let i = 2n; i < last; i++) await one(machine, of(sessionId(Number(i)), i));
-  expect(verdictOf(await one(machine, of(ONE, 2n, { acknowledged: 1n })))).toBe('too-old');
-  expect(verdictOf(await one(machine, of(ONE, last, { acknowledged: 1n })))).toBe('increment');
-  expect(verdictOf(await one(machine, of(ONE, 2n, { acknowledged: 1n })))).toBe('too-old');
+  await applyRequest(machine, of(ONE, 1n));
+  for (let i = 2n; i < last; i++) await applyRequest(machine, of(sessionId(Number(i)), i));
+  expect(firstResultKind(await applyRequest(machine, of(ONE, 2n, { acknowledged: 1n })))).toBe(
+    'too-old',
+  );
+  expect(firstResultKind(await applyRequest(machine, of(ONE, last, { acknowledged: 1n })))).toBe(
+    'increment',
+  );
+  expect(firstResultKind(await applyRequest(machine, of(ONE, 2n, { acknowledged: 1n })))).toBe(
+    'too-old',
+  );
 });
 
 test('C1: the entry that removes a client deletes all its sessions', async () => {
-  const empty = await open(memory());
-  await one(machine, of(ONE, 5n, { commands: [] }));
+  const empty = await open(memoryDatabase());
+  await applyRequest(machine, of(ONE, 5n, { commands: [] }));
   await applyNext(empty, of(ONE, 5n, { commands: [] }));
   await applyNext(machine, of(ONE, 5n), of(TWO, 6n, { acknowledged: 5n }), of(undefined, 1n));
   await machine.apply(entryAt(machine.applied.index + 1, [], [ALICE]));
@@ -125,9 +143,9 @@ test('C1: the entry that removes a client deletes all its sessions', async () =>
 });
 
 test('the state shows whether an earlier release could still read the log', async () => {
-  await one(machine, of(undefined, 1n));
+  await applyRequest(machine, of(undefined, 1n));
   expect(machine.hasProcesses).toBe(false);
-  await one(machine, of(ONE, 1n));
+  await applyRequest(machine, of(ONE, 1n));
   expect(machine.hasProcesses).toBe(true);
   expect((await reopen(database)).hasProcesses).toBe(true);
 });
@@ -139,7 +157,7 @@ test('every request is executed once, whichever is repeated, at any time', async
   });
   await fc.assert(
     fc.asyncProperty(steps, async (all) => {
-      database = memory();
+      database = memoryDatabase();
       machine = await open(database);
       const executed = new Set<string>();
       for (let at = 0; at < all.length; at += 30) {

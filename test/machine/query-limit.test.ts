@@ -4,16 +4,16 @@ import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
 import type { Machine } from '../../src/machine/api.ts';
-import { errorCodeIn } from '../../src/machine/error-result.ts';
-import { openMachine } from '../../src/machine/executor.ts';
-import { encodeFramed } from '../../src/machine/frame.ts';
-import { framed } from '../../src/machine/framed.ts';
-import { QueryTimeout, type QueryLimit } from '../../src/machine/query-limit.ts';
+import { readErrorCode } from '../../src/machine/error-result.ts';
+import { openExecutor } from '../../src/machine/executor.ts';
+import { encodeFramedCommand } from '../../src/machine/frame.ts';
+import { toRawMachine } from '../../src/machine/framed.ts';
+import { QueryTimeout, type QueryTimeLimit } from '../../src/machine/query-limit.ts';
 import { StateReader } from '../../src/machine/state-reader.ts';
-import { ALICE, applyNext, memory, request, sha256 } from './support.ts';
+import { ALICE, applyNext, memoryDatabase, request, sha256 } from './support.ts';
 
 const NEVER = new Promise<never>(() => undefined);
-const QUERY = encodeFramed('query', utf8(''));
+const QUERY = encodeFramedCommand('query', utf8(''));
 const READER = { id: ALICE, role: 'reader' };
 
 const stuckInScan: NonNullable<Machine['query']> = async (_, state) => {
@@ -24,7 +24,7 @@ const stuckInScan: NonNullable<Machine['query']> = async (_, state) => {
 async function setUp(query: NonNullable<Machine['query']> = stuckInScan) {
   const timers = new Map<() => void, number>();
   const onTimeout = vi.fn<() => void>();
-  const limit: QueryLimit = {
+  const limit: QueryTimeLimit = {
     every: (intervalMs, callback) => {
       timers.set(callback, intervalMs);
       return () => timers.delete(callback);
@@ -37,11 +37,11 @@ async function setUp(query: NonNullable<Machine['query']> = stuckInScan) {
       for (let at = intervalMs; at <= ms && timers.has(callback); at += intervalMs) callback();
     await nextTurn();
   };
-  const database = memory();
+  const database = memoryDatabase();
   const own: Machine = { name: 'test', apply: (_, { state }) => state.put('a', '1'), query };
-  const raw = framed(own, () => undefined, limit);
-  const machine = await openMachine({ database, digest: sha256, machine: raw, queryLimit: limit });
-  await applyNext(machine, request({ first: 1n, raw: [encodeFramed('command', utf8(''))] }));
+  const raw = toRawMachine(own, () => undefined, limit);
+  const machine = await openExecutor({ database, digest: sha256, machine: raw, queryLimit: limit });
+  await applyNext(machine, request({ first: 1n, raw: [encodeFramedCommand('command', utf8(''))] }));
   const [attached, detached] = [
     vi.spyOn(database, 'attachResource'),
     vi.spyOn(database, 'detachResource'),
@@ -59,7 +59,7 @@ test('A6: a query is canceled at the limit, and its snapshot and scans are close
   await advance(limits.queryMsMax * 0.9);
   expect(resources()).toBe(2);
   await advance(limits.queryMsMax * 0.1);
-  expect(errorCodeIn((await answer).result)).toBe('query-timeout');
+  expect(readErrorCode((await answer).result)).toBe('query-timeout');
   expect([resources(), onTimeout.mock.calls.length]).toEqual([0, 1]);
   await machine.close();
 });
@@ -68,7 +68,7 @@ test('A6: a query that was ordered in the log is canceled, too, so that later en
   const { order, advance, resources } = await setUp();
   const result = order();
   await advance(limits.queryMsMax);
-  expect(errorCodeIn((await result) ?? new Uint8Array())).toBe('query-timeout');
+  expect(readErrorCode((await result) ?? new Uint8Array())).toBe('query-timeout');
   expect(resources()).toBe(0);
 });
 
@@ -84,7 +84,7 @@ test('A6: what later commands may read does not depend on how far a canceled que
     );
     const applied = applyNext(machine, request({ first: 2n, raw }));
     for (const _ of raw) await advance(limits.queryMsMax);
-    return (await applied)[0]?.results?.map((result) => errorCodeIn(result));
+    return (await applied)[0]?.results?.map((result) => readErrorCode(result));
   };
   const early = await resultsAfter(1);
   expect([early?.[0], early]).toEqual([

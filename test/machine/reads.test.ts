@@ -2,11 +2,21 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import { decodeQueryResult, encodeQuery } from '../../src/tools/simulator/queries.ts';
-import { ALICE, applyNext, ask, get, memory, open, put, request, scan } from './support.ts';
+import {
+  ALICE,
+  applyNext,
+  queryMachine,
+  get,
+  memoryDatabase,
+  open,
+  put,
+  request,
+  scan,
+} from './support.ts';
 
 describe('C5: a local read', () => {
   test('a scan sees the state at its index, although entries are applied meanwhile', async () => {
-    const machine = await open(memory());
+    const machine = await open(memoryDatabase());
     const all = Array.from({ length: 200 }, (_, i) => put(`k${String(i).padStart(3, '0')}`, 'old'));
     await applyNext(machine, request({ first: 1n, commands: all }));
     const question = encodeQuery(scan('', null, 1_000));
@@ -22,8 +32,10 @@ describe('C5: a local read', () => {
   });
 
   test('by an unknown client is forbidden, an invalid query is refused, and neither throws', async () => {
-    const machine = await open(memory());
-    expect(await ask(machine, get('a'), { role: 'stranger' })).toMatchObject({ code: 'forbidden' });
+    const machine = await open(memoryDatabase());
+    expect(await queryMachine(machine, get('a'), { role: 'stranger' })).toMatchObject({
+      code: 'forbidden',
+    });
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
         const { result } = await machine.query(bytes, { id: ALICE, role: 'reader' });
@@ -33,20 +45,25 @@ describe('C5: a local read', () => {
   });
 
   test('returns index, hash and digest if it asks for the state', async () => {
-    const machine = await open(memory());
+    const machine = await open(memoryDatabase());
     await applyNext(machine, request({ first: 1n }));
     const { index, hash } = machine.applied;
     const digest = machine.stateDigest;
-    expect(await ask(machine, { type: 'state' })).toEqual({ type: 'state', index, hash, digest });
+    expect(await queryMachine(machine, { type: 'state' })).toEqual({
+      type: 'state',
+      index,
+      hash,
+      digest,
+    });
   });
 });
 
 test.each<[string, number, (machine: ReplicatedMachine) => Promise<unknown>]>([
   ['applied position', 0, () => Promise.resolve()],
   ['session', 1, (machine) => machine.lookup({ ...request({ first: 1n }), count: 1 })],
-  ['item 61', 2, (machine) => ask(machine, get('a'))],
+  ['item 61', 2, (machine) => queryMachine(machine, get('a'))],
 ])('the error names a damaged record: %s', async (name, prefix, read) => {
-  const database = memory();
+  const database = memoryDatabase();
   const machine = await open(database);
   await applyNext(machine, request({ first: 1n, commands: [put('a', '1')] }));
   for (const each of await database.keys().all())
@@ -57,7 +74,7 @@ test.each<[string, number, (machine: ReplicatedMachine) => Promise<unknown>]>([
 });
 
 test('close waits for the present entry, and afterwards nothing works', async () => {
-  const machine = await open(memory());
+  const machine = await open(memoryDatabase());
   const applying = applyNext(machine, request({ first: 1n }));
   const closed = machine.close();
   expect(await applying).toHaveLength(1);

@@ -3,29 +3,36 @@ import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { formatSealed, NONCE_BYTES } from '../../src/base/sealed-value.ts';
 import { checkSealed } from '../../src/client/refusals.ts';
-import type { Command, Operation } from '../../src/key-value/command.ts';
-import { entryAt, memory, open, request, resultsOf, verdict } from './support.ts';
+import type { KeyValueCommand, KeyValueOperation } from '../../src/key-value/command.ts';
+import { entryAt, memoryDatabase, open, request, resultsOf, resultKind } from './support.ts';
 
 const SEALED = formatSealed({
   keyId: '0123abcd',
   nonce: new Uint8Array(NONCE_BYTES),
   box: new Uint8Array(48),
 });
-const put = (key: string, value: Uint8Array | bigint): Operation => ({
+const put = (key: string, value: Uint8Array | bigint): KeyValueOperation => ({
   type: 'put',
   key: utf8(key),
   value,
 });
 const plain = utf8('secret');
-const increment: Operation = { type: 'increment', key: utf8('acme/n'), by: 1n };
-const either = (then: readonly Operation[], otherwise: readonly Operation[]): Command => ({
+const increment: KeyValueOperation = { type: 'increment', key: utf8('acme/n'), by: 1n };
+const either = (
+  then: readonly KeyValueOperation[],
+  otherwise: readonly KeyValueOperation[],
+): KeyValueCommand => ({
   type: 'transaction',
   compares: [],
   then,
   else: otherwise,
 });
 
-const COMMANDS: readonly (readonly [string, Command, 'put' | 'delete' | 'transaction' | null])[] = [
+const COMMANDS: readonly (readonly [
+  string,
+  KeyValueCommand,
+  'put' | 'delete' | 'transaction' | null,
+])[] = [
   ['a sealed value', put('acme/a', SEALED), 'put'],
   ['a plain value', put('acme/a', plain), null],
   ['a plain value elsewhere', put('acme', plain), 'put'],
@@ -40,10 +47,10 @@ const COMMANDS: readonly (readonly [string, Command, 'put' | 'delete' | 'transac
 test.each(COMMANDS)(
   'Q4: below a sealed prefix, nodes and clients judge %s alike',
   async (_, command, done) => {
-    const machine = await open(memory());
+    const machine = await open(memoryDatabase());
     const asked = request({ first: 1n, acknowledged: 0n, commands: [command] });
     const [outcome] = await machine.apply({ ...entryAt(1, [asked]), sealed: ['acme/'] });
-    expect(resultsOf(outcome).map(verdict)).toEqual([done ?? 'not-sealed']);
+    expect(resultsOf(outcome).map(resultKind)).toEqual([done ?? 'not-sealed']);
     const check = (): void => checkSealed(command, ['acme/']);
     if (done === null)
       expect(check).toThrow(

@@ -3,23 +3,23 @@ import { beforeEach, expect, test } from 'vitest';
 import type { MachineRequest, ReplicatedMachine } from '../../src/machine/machine.ts';
 import {
   applyNext,
-  ask,
+  queryMachine,
   BOB,
   increment,
-  memory,
-  one,
+  memoryDatabase,
+  applyRequest,
   open,
   reopen,
-  repeated,
+  repeatedOutcome,
   request,
-  verdictOf,
-  type Memory,
+  firstResultKind,
+  type MemoryDatabase,
 } from './support.ts';
 
-let database: Memory;
+let database: MemoryDatabase;
 let machine: ReplicatedMachine;
 beforeEach(async () => {
-  database = memory();
+  database = memoryDatabase();
   machine = await open(database);
 });
 
@@ -41,20 +41,22 @@ test.each([
   [LAST, LAST - 1n, 1, 'increment'],
   [LAST, LAST - 1n, 2, 'invalid-request'],
 ])('from number %s, above %s, %i commands: %s', async (first, acknowledged, count, expected) => {
-  expect(verdictOf(await one(machine, counting(first, acknowledged, count)))).toBe(expected);
+  expect(firstResultKind(await applyRequest(machine, counting(first, acknowledged, count)))).toBe(
+    expected,
+  );
 });
 
 test('in a full window, used in any order, a number replaces the one 256 below it', async () => {
   const all = Array.from({ length: 256 }, (_, i) => counting(BigInt(((i * 101) % 256) + 1)));
   const outcomes = await applyNext(machine, ...all);
   machine = await reopen(database);
-  expect(await applyNext(machine, ...all)).toEqual(outcomes.map(repeated));
-  const next = await one(machine, counting(257n, 1n));
+  expect(await applyNext(machine, ...all)).toEqual(outcomes.map(repeatedOutcome));
+  const next = await applyRequest(machine, counting(257n, 1n));
   machine = await reopen(database);
-  expect(await one(machine, counting(257n, 1n))).toEqual(repeated(next));
-  expect(verdictOf(await one(machine, counting(1n)))).toBe('too-old');
-  expect((await one(machine, counting(2n))).index).toBe(1);
-  expect(await ask(machine, { type: 'get', key: increment('n').key })).toMatchObject({
+  expect(await applyRequest(machine, counting(257n, 1n))).toEqual(repeatedOutcome(next));
+  expect(firstResultKind(await applyRequest(machine, counting(1n)))).toBe('too-old');
+  expect((await applyRequest(machine, counting(2n))).index).toBe(1);
+  expect(await queryMachine(machine, { type: 'get', key: increment('n').key })).toMatchObject({
     found: { value: 257n },
   });
 });
@@ -63,7 +65,7 @@ test('a lookup knows executed and void requests, even after a restart, but not n
   const lookup = (sent: MachineRequest) => machine.lookup({ ...sent, count: sent.commands.length });
   const sent = counting(11n, 10n, 2);
   expect(await lookup(sent)).toEqual({ type: 'new' });
-  const { results } = await one(machine, sent);
+  const { results } = await applyRequest(machine, sent);
   for (const restarted of [false, true]) {
     if (restarted) machine = await reopen(database);
     const known = await lookup(sent);
@@ -78,10 +80,10 @@ test('a lookup knows executed and void requests, even after a restart, but not n
 });
 
 test('the session query returns the number above which a new process may begin', async () => {
-  const session = (id?: string) => ask(machine, { type: 'session' }, { id });
+  const session = (id?: string) => queryMachine(machine, { type: 'session' }, { id });
   expect(await session()).toEqual({ type: 'session', acknowledged: 0n, executed: 0n });
-  await one(machine, counting(9n, 4n, 2));
-  await one(machine, counting(7n, 3n));
+  await applyRequest(machine, counting(9n, 4n, 2));
+  await applyRequest(machine, counting(7n, 3n));
   for (const restarted of [false, true]) {
     if (restarted) machine = await reopen(database);
     expect(await session()).toEqual({ type: 'session', acknowledged: 4n, executed: 10n });

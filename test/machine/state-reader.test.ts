@@ -4,13 +4,21 @@ import type { DatabaseSnapshot, MachineDatabase } from '../../src/machine/databa
 import { APPLIED_KEY } from '../../src/machine/layout.ts';
 import type { RawQueryContext } from '../../src/machine/raw.ts';
 import { StateMissing, StateReader } from '../../src/machine/state-reader.ts';
-import { ALICE, applyNext, memory, open, put, request, type Memory } from './support.ts';
+import {
+  ALICE,
+  applyNext,
+  memoryDatabase,
+  open,
+  put,
+  request,
+  type MemoryDatabase,
+} from './support.ts';
 
 const KEYS = ['a', 'b'].map(utf8);
 
 /** The state after one entry, and after another that writes the same keys. */
-async function twoStates(): Promise<readonly [Memory, Memory]> {
-  const states = [memory(), memory()] as const;
+async function twoStates(): Promise<readonly [MemoryDatabase, MemoryDatabase]> {
+  const states = [memoryDatabase(), memoryDatabase()] as const;
   for (const [at, database] of states.entries()) {
     const machine = await open(database);
     for (let entry = 0; entry <= at; entry++) {
@@ -22,11 +30,14 @@ async function twoStates(): Promise<readonly [Memory, Memory]> {
 }
 
 /** A database in which another thread writes the second entry after a number of reads. */
-function written(states: readonly [Memory, Memory], reads: number): MachineDatabase {
+function written(
+  states: readonly [MemoryDatabase, MemoryDatabase],
+  reads: number,
+): MachineDatabase {
   let left = reads;
-  const now = (): Memory => states[left-- > 0 ? 0 : 1];
-  const snapshots = new Map<DatabaseSnapshot, Memory>();
-  const stateAt = (snapshot?: DatabaseSnapshot): Memory =>
+  const now = (): MemoryDatabase => states[left-- > 0 ? 0 : 1];
+  const snapshots = new Map<DatabaseSnapshot, MemoryDatabase>();
+  const stateAt = (snapshot?: DatabaseSnapshot): MemoryDatabase =>
     (snapshot && snapshots.get(snapshot)) ?? now();
   return {
     getSync: (key, { snapshot } = {}) => stateAt(snapshot).getSync(key),

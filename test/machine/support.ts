@@ -2,33 +2,37 @@
 import { createHash } from 'node:crypto';
 import { MemoryLevel } from 'memory-level';
 import { utf8 } from '../../src/base/bytes.ts';
-import { encodeCommand, type Command, type Operation } from '../../src/key-value/command.ts';
+import {
+  encodeCommand,
+  type KeyValueCommand,
+  type KeyValueOperation,
+} from '../../src/key-value/command.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import { keyValueMachine } from '../../src/key-value/machine.ts';
-import { openMachine } from '../../src/machine/executor.ts';
+import { openExecutor } from '../../src/machine/executor.ts';
 import type {
   ReplicatedMachine,
   MachineEntry,
   MachineRequest,
-  Outcome,
+  RequestOutcome,
 } from '../../src/machine/machine.ts';
 import type { RawMachine } from '../../src/machine/raw.ts';
 import type { Value } from '../../src/key-value/value.ts';
-import { decodeResult, type Result } from '../../src/key-value/result.ts';
+import { decodeResult, type KeyValueResult } from '../../src/key-value/result.ts';
 import {
   decodeQueryResult,
   encodeQuery,
-  type Query,
-  type QueryResult,
+  type KeyValueOrHostQuery,
+  type KeyValueOrHostResult,
 } from '../../src/tools/simulator/queries.ts';
 
 export function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-export type Memory = MemoryLevel<Uint8Array, Uint8Array>;
+export type MemoryDatabase = MemoryLevel<Uint8Array, Uint8Array>;
 
-export function memory(): Memory {
+export function memoryDatabase(): MemoryDatabase {
   return new MemoryLevel({ storeEncoding: 'view', keyEncoding: 'view', valueEncoding: 'view' });
 }
 
@@ -36,11 +40,11 @@ export function open(
   database: MachineDatabase,
   machine: RawMachine = keyValueMachine(),
 ): Promise<ReplicatedMachine> {
-  return openMachine({ database, digest: sha256, machine });
+  return openExecutor({ database, digest: sha256, machine });
 }
 
 /** Opens a new state machine with the old one's database, as after a crash. */
-export function reopen(database: Memory): Promise<ReplicatedMachine> {
+export function reopen(database: MemoryDatabase): Promise<ReplicatedMachine> {
   return open(database);
 }
 
@@ -51,7 +55,7 @@ export const BOB = sha256(utf8('bob'));
 export const valueOf = (value: string | bigint): Value =>
   typeof value === 'string' ? utf8(value) : value;
 
-export function put(name: string, value: string | bigint): Operation {
+export function put(name: string, value: string | bigint): KeyValueOperation {
   return { type: 'put', key: utf8(name), value: valueOf(value) };
 }
 
@@ -66,7 +70,7 @@ export function scan(start: string, end: string | null, limit: number) {
 
 export interface RequestParts {
   readonly first: bigint;
-  readonly commands?: readonly Command[];
+  readonly commands?: readonly KeyValueCommand[];
   readonly raw?: readonly Uint8Array[];
   readonly acknowledged?: bigint;
   readonly client?: string;
@@ -99,16 +103,16 @@ export function entryAt(
 export function applyNext(
   machine: ReplicatedMachine,
   ...requests: readonly MachineRequest[]
-): Promise<readonly Outcome[]> {
+): Promise<readonly RequestOutcome[]> {
   return machine.apply(entryAt(machine.applied.index + 1, requests));
 }
 
 /** The expected outcome if the request is repeated: the same results, without any work. */
-export function repeated(outcome: Outcome): Outcome {
+export function repeatedOutcome(outcome: RequestOutcome): RequestOutcome {
   return { ...outcome, work: 0 };
 }
 
-export function resultsOf(outcome: Outcome | undefined): readonly Result[] {
+export function resultsOf(outcome: RequestOutcome | undefined): readonly KeyValueResult[] {
   return (outcome?.results ?? []).map((bytes) => {
     const decoded = decodeResult(bytes);
     if (!decoded.ok) throw new Error(decoded.reason);
@@ -117,17 +121,20 @@ export function resultsOf(outcome: Outcome | undefined): readonly Result[] {
 }
 
 /** Applies an entry with one request, and returns its outcome. */
-export async function one(machine: ReplicatedMachine, sent: MachineRequest): Promise<Outcome> {
+export async function applyRequest(
+  machine: ReplicatedMachine,
+  sent: MachineRequest,
+): Promise<RequestOutcome> {
   const [outcome] = await applyNext(machine, sent);
   if (outcome === undefined) throw new Error('no outcome');
   return outcome;
 }
 
-export async function ask(
+export async function queryMachine(
   machine: ReplicatedMachine,
-  query: Query,
+  query: KeyValueOrHostQuery,
   { id = ALICE, role = 'reader' } = {},
-): Promise<QueryResult> {
+): Promise<KeyValueOrHostResult> {
   const decoded = decodeQueryResult((await machine.query(encodeQuery(query), { id, role })).result);
   if (!decoded.ok) throw new Error(decoded.reason);
   return decoded.value;
@@ -136,10 +143,10 @@ export async function ask(
 let numbers = 0n;
 
 /** Runs commands in a new entry, each with a new number of the client. */
-export async function run(
+export async function runCommands(
   machine: ReplicatedMachine,
-  ...commands: Command[]
-): Promise<readonly Result[]> {
+  ...commands: KeyValueCommand[]
+): Promise<readonly KeyValueResult[]> {
   numbers += 300n;
   const acknowledged = numbers - 1n;
   const [outcome] = await applyNext(machine, request({ first: numbers, acknowledged, commands }));
@@ -147,9 +154,10 @@ export async function run(
 }
 
 /** The code of an error, or the type of any other result. */
-export function verdict(result: Result | undefined): string {
+export function resultKind(result: KeyValueResult | undefined): string {
   return result === undefined ? 'none' : result.type === 'error' ? result.code : result.type;
 }
 
 /** The kind of the result of a request's first command. */
-export const verdictOf = (outcome: Outcome): string => verdict(resultsOf(outcome)[0]);
+export const firstResultKind = (outcome: RequestOutcome): string =>
+  resultKind(resultsOf(outcome)[0]);

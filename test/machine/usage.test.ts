@@ -4,22 +4,32 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { SpaceLimit } from '../../src/base/space-limit.ts';
-import type { Command } from '../../src/key-value/command.ts';
+import type { KeyValueCommand } from '../../src/key-value/command.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
-import { entryAt, get, memory, open, put, reopen, request, resultsOf, verdict } from './support.ts';
+import {
+  entryAt,
+  get,
+  memoryDatabase,
+  open,
+  put,
+  reopen,
+  request,
+  resultsOf,
+  resultKind,
+} from './support.ts';
 
 const RECORD_BYTES = 64;
 /** In addition to key and value, a record contains its revision and the type of its value. */
 const ITEM_BYTES = 13;
 const sizeOf = (key: string, value: string): number =>
   RECORD_BYTES + key.length + value.length + ITEM_BYTES;
-const remove = (key: string): Command => ({ type: 'delete', key: utf8(key) });
+const remove = (key: string): KeyValueCommand => ({ type: 'delete', key: utf8(key) });
 
 let first = 0n;
 async function run(
   machine: ReplicatedMachine,
   limits: readonly SpaceLimit[],
-  ...commands: readonly Command[]
+  ...commands: readonly KeyValueCommand[]
 ): Promise<readonly string[]> {
   first += 300n;
   const asked = request({ first, acknowledged: first - 1n, commands });
@@ -27,13 +37,13 @@ async function run(
     ...entryAt(machine.applied.index + 1, [asked]),
     limits,
   });
-  return resultsOf(outcome).map(verdict);
+  return resultsOf(outcome).map(resultKind);
 }
 
 test('Q1: a record counts as docs/sharing.md says', async () => {
   const page = readFileSync(new URL('../../docs/sharing.md', import.meta.url), 'utf8');
   const [, more] = /counts its key, its value and (\d+) bytes/u.exec(page) ?? [];
-  const machine = await open(memory());
+  const machine = await open(memoryDatabase());
   await run(machine, [{ prefix: '', bytes: 1_000 }], put('abcd', 'efgh'));
   expect(machine.usedSpace[0]?.used).toBe(8 + Number(more));
 });
@@ -42,7 +52,7 @@ describe('a limit', () => {
   const limits = [{ prefix: 'a/', bytes: 2 * sizeOf('a/1', 'xx') }];
 
   test('Q2: refuses a write that would leave more than the limit, and more than before', async () => {
-    const machine = await open(memory());
+    const machine = await open(memoryDatabase());
     expect(await run(machine, limits, put('a/1', 'xx'))).toEqual(['put']);
     expect(await run(machine, limits, put('a/2', 'xx'), put('a/3', ''), put('b', 'xxx'))).toEqual([
       'put',
@@ -61,7 +71,7 @@ describe('a limit', () => {
   });
 
   test('Q2: allows writes that free space if it was set too low, and is forgotten when no configuration has it', async () => {
-    const machine = await open(memory());
+    const machine = await open(memoryDatabase());
     await run(machine, [], put('a/1', 'xxxxxxxx'), put('a/2', 'xx'));
     const low = [{ prefix: 'a/', bytes: 1 }];
     await run(machine, low, get('a/1'));
@@ -75,7 +85,7 @@ describe('a limit', () => {
   });
 
   test('Q3: applies once older records are counted, a part of them with each entry', async () => {
-    const machine = await open(memory());
+    const machine = await open(memoryDatabase());
     for (let i = 0; i < 16; i++)
       await run(machine, [], ...Array.from({ length: 200 }, (_, j) => put(`a/${i}/${j}`, '')));
     const low = [{ prefix: '', bytes: 1 }];
@@ -109,7 +119,7 @@ test('Q3: the sums match the records, whatever was written, undone and executed 
   });
   await fc.assert(
     fc.asyncProperty(fc.array(entry, { minLength: 1, maxLength: 12 }), async (entries) => {
-      const database = memory();
+      const database = memoryDatabase();
       let machine = await open(database);
       for (const { commands, limits, isAhead, restarts } of entries) {
         first += 300n;

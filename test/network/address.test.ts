@@ -1,8 +1,13 @@
-import { REDIAL } from '../../src/base/redial.ts';
+import { REDIAL_BACKOFF } from '../../src/base/redial.ts';
 import { describe, expect, it } from 'vitest';
-import { formatAddress, networkOf, originOf, parseAddress } from '../../src/network/address.ts';
+import {
+  formatAddress,
+  subnetOf,
+  sourceAddressOf,
+  parseAddress,
+} from '../../src/network/address.ts';
 import { dialDelayMs } from '../../src/network/dialer.ts';
-import { readAddress } from '../../src/network/typed-address.ts';
+import { parseUserAddress } from '../../src/network/user-address.ts';
 
 describe('addresses', () => {
   it.each([
@@ -27,7 +32,7 @@ describe('addresses', () => {
     ['[2001:DB8:0:0::7]:1', '[2001:db8::7]:1'],
     ['[fe80::1%eth0]:0', '[fe80::1%eth0]:0'],
   ])('reads %j from a user as %s', (text, address) =>
-    expect(formatAddress(readAddress(text))).toBe(address),
+    expect(formatAddress(parseUserAddress(text))).toBe(address),
   );
 
   it.each([
@@ -41,7 +46,7 @@ describe('addresses', () => {
     ['a/b:1', 'a host has letters'],
     ['a..b:1', 'a host has letters'],
   ])('explains what is wrong with %j', (text, reason) =>
-    expect(() => readAddress(text)).toThrow(reason),
+    expect(() => parseUserAddress(text)).toThrow(reason),
   );
 
   it.each([
@@ -52,7 +57,7 @@ describe('addresses', () => {
     ['fe80::1%eth0', 'fe80:0:0:0::/64'],
     ['::1', '0:0:0:0::/64'],
     [undefined, 'unknown'],
-  ])('L2: %s counts as %s', (remote, origin) => expect(originOf(remote)).toBe(origin));
+  ])('L2: %s counts as %s', (remote, origin) => expect(sourceAddressOf(remote)).toBe(origin));
 
   it.each([
     ['10.1.2.3', '10.1.2.0/24'],
@@ -61,14 +66,14 @@ describe('addresses', () => {
     ['2001:db8::9', '2001:db8:0::/48'],
     [undefined, 'unknown'],
   ])('L2: %s belongs to the network %s', (remote, network) =>
-    expect(networkOf(originOf(remote))).toBe(network),
+    expect(subnetOf(sourceAddressOf(remote))).toBe(network),
   );
 });
 
 describe('L2: the backoff of dialing', () => {
   it('doubles up to the limit, and jitter shortens it by at most half', () => {
     for (let failures = 0; failures < 40; failures++) {
-      const whole = Math.min(REDIAL.minMs * 2 ** failures, REDIAL.maxMs);
+      const whole = Math.min(REDIAL_BACKOFF.minMs * 2 ** failures, REDIAL_BACKOFF.maxMs);
       expect(dialDelayMs(failures, 0)).toBe(whole / 2);
       expect(dialDelayMs(failures, 1)).toBe(whole);
     }

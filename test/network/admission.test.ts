@@ -1,24 +1,24 @@
 import { beforeEach, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { Admission } from '../../src/network/admission.ts';
+import { ConnectionAdmission } from '../../src/network/admission.ts';
 
 const HOME = '192.0.2.1';
 /** The number of attempts that one address may make at once. */
-const AT_ONCE = Math.ceil(limits.strangersMax / 3);
+const AT_ONCE = Math.ceil(limits.unauthenticatedMax / 3);
 const present = (): boolean => false;
 const missing = (): boolean => true;
 /** Addresses by number: first within one network, then each in a network of its own. */
 const neighbour = (number: number): string => `10.0.0.${number % 250}`;
 const anyone = (number: number): string => `10.${1 + (number >> 8)}.${number & 255}.7`;
 
-let admission: Admission;
+let admission: ConnectionAdmission;
 beforeEach(() => {
-  admission = new Admission();
+  admission = new ConnectionAdmission();
 });
 
 /** Connects and authenticates; false if it is refused. */
 function visit(address: string): boolean {
-  const authenticated = admission.arrive(address, present);
+  const authenticated = admission.admit(address, present);
   authenticated?.();
   return authenticated !== null;
 }
@@ -26,7 +26,7 @@ function visit(address: string): boolean {
 /** Opens `count` connections that never authenticate, and returns how many are accepted. */
 function flood(addressOf: (number: number) => string, count = 400, isMissing = present): number {
   const numbers = Array.from({ length: count }, (_, number) => number);
-  return numbers.filter((number) => admission.arrive(addressOf(number), isMissing) !== null).length;
+  return numbers.filter((number) => admission.admit(addressOf(number), isMissing) !== null).length;
 }
 
 /** Floods with 400 connections each second, and returns how many are accepted. */
@@ -41,7 +41,7 @@ function floodFor(seconds: number, addressOf: (number: number) => string): numbe
 
 it.each<[string, (number: number) => string, number]>([
   ['one address has a third', () => HOME, AT_ONCE],
-  ['250 addresses of one network have half', neighbour, limits.strangersMax / 2],
+  ['250 addresses of one network have half', neighbour, limits.unauthenticatedMax / 2],
 ])(
   'L2: %s of the quota for unauthenticated peers, and the rest is for other networks',
   (_, addressOf, atOnce) => {
@@ -72,7 +72,7 @@ it('L2: a new client is soon accepted, although fifty networks flood', () => {
 
 it('L2: all unauthenticated peers together are accepted at a limited rate, however many networks they have', () => {
   floodFor(30, anyone);
-  expect(floodFor(60, anyone)).toBeLessThanOrEqual((60 * limits.strangersMax) / 8 + 60);
+  expect(floodFor(60, anyone)).toBeLessThanOrEqual((60 * limits.unauthenticatedMax) / 8 + 60);
 });
 
 it('L2: a flood from elsewhere does not keep out clients from an address that authenticated before', () => {
@@ -97,24 +97,24 @@ it('L2: a node remembers only the most recent addresses', () => {
 });
 
 it('L2: many clients behind one address may connect at once, and each that authenticates frees its slot', () => {
-  const waiting = Array.from({ length: AT_ONCE }, () => admission.arrive(HOME, present));
-  expect(admission.arrive(HOME, present)).toBeNull();
+  const waiting = Array.from({ length: AT_ONCE }, () => admission.admit(HOME, present));
+  expect(admission.admit(HOME, present)).toBeNull();
   for (const authenticated of waiting) authenticated?.();
   for (let client = 0; client < 1_000; client++) expect(visit(HOME)).toBe(true);
 });
 
 it('L2: a monitoring probe that connects every second is not locked out', () => {
   for (let second = 0; second < 600; second++) {
-    expect(admission.arrive(HOME, present)).not.toBeNull();
+    expect(admission.admit(HOME, present)).not.toBeNull();
     admission.expire();
   }
 });
 
 it('L2: while a peer is missing, its address may try more often, without a disadvantage for others', () => {
-  const tries = limits.strangersMax;
+  const tries = limits.unauthenticatedMax;
   expect(flood(() => HOME, 400, missing)).toBe(AT_ONCE + tries);
   expect(visit(neighbour(0))).toBe(true);
   admission.expire();
   expect(flood(() => HOME, 400, missing)).toBeGreaterThan(tries);
-  expect(admission.arrive(HOME, present)).toBeNull();
+  expect(admission.admit(HOME, present)).toBeNull();
 });

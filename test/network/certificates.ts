@@ -3,37 +3,44 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../src/platform/clock.ts';
-import { makeRoot } from '../../src/network/certificates/authority.ts';
-import { issue, newKey } from '../../src/network/certificates/x509.ts';
-import type { Holder } from '../../src/network/certificates/x509.ts';
-import type { NodeTls } from '../../src/network/tls/door.ts';
-import { LiveCredentials } from '../../src/network/tls/live-credentials.ts';
+import { createRootAuthority } from '../../src/network/certificates/authority.ts';
+import { issueCertificate, generateTlsKeyPair } from '../../src/network/certificates/x509.ts';
+import type { CertificateAndKey } from '../../src/network/certificates/x509.ts';
+import type { NodeTls } from '../../src/network/tls/demultiplexer.ts';
+import { ReloadingCredentials } from '../../src/network/tls/reloading-credentials.ts';
 import type { Log } from '../../src/replica/ports.ts';
 
 const silent: Log = () => undefined;
 
-export class Certificates implements AsyncDisposable {
+export class TestCertificates implements AsyncDisposable {
   readonly directory: string;
-  readonly root: Holder;
+  readonly root: CertificateAndKey;
 
-  private constructor(directory: string, root: Holder) {
+  private constructor(directory: string, root: CertificateAndKey) {
     this.directory = directory;
     this.root = root;
   }
 
   /** `authority` is trusted, and signs all others. By default it is a new root. */
-  static async make(authority?: Holder): Promise<Certificates> {
+  static async make(authority?: CertificateAndKey): Promise<TestCertificates> {
     const directory = await mkdtemp(join(tmpdir(), 'tangaroa-certificates-'));
-    const root = authority ?? (await makeRoot('test'));
+    const root = authority ?? (await createRootAuthority('test'));
     await writeFile(join(directory, 'ca.pem'), root.certificate);
-    return new Certificates(directory, root);
+    return new TestCertificates(directory, root);
   }
 
   /** A certificate for `spiffe://test/<owner>` on loopback. It has expired if `days` is negative. */
-  async holder(owner: string, days = 30, uri = `spiffe://test/${owner}`): Promise<Holder> {
-    const { key, publicKey } = newKey();
+  async holder(
+    owner: string,
+    days = 30,
+    uri = `spiffe://test/${owner}`,
+  ): Promise<CertificateAndKey> {
+    const { key, publicKey } = generateTlsKeyPair();
     const order = { type: 'end', subject: `Test ${owner}`, publicKey, uri, days } as const;
-    return { certificate: await issue({ ...order, hosts: ['127.0.0.1'] }, this.root), key };
+    return {
+      certificate: await issueCertificate({ ...order, hosts: ['127.0.0.1'] }, this.root),
+      key,
+    };
   }
 
   /** The file with the certificate that a node shows. */
@@ -41,19 +48,19 @@ export class Certificates implements AsyncDisposable {
     return join(this.directory, `${name}.pem`);
   }
 
-  async save(name: string, { certificate, key }: Holder): Promise<void> {
+  async save(name: string, { certificate, key }: CertificateAndKey): Promise<void> {
     await writeFile(this.fileOf(name), certificate + key);
   }
 
   /** The TLS settings of the node `name`, with its own certificate unless `holder` is given. */
   async of(
     name: string,
-    options: Partial<NodeTls> & { readonly holder?: Holder; readonly log?: Log } = {},
+    options: Partial<NodeTls> & { readonly holder?: CertificateAndKey; readonly log?: Log } = {},
   ): Promise<NodeTls> {
     const { holder = await this.holder(`node/${name}`), log = silent, ...others } = options;
     await this.save(name, holder);
     const [ca, cert] = [join(this.directory, 'ca.pem'), this.fileOf(name)];
-    const credentials = await LiveCredentials.open(
+    const credentials = await ReloadingCredentials.open(
       { ca, own: { cert, key: cert } },
       () => ({ kind: 'node', name, host: '127.0.0.1' }),
       { log, clock: systemClock, renew: () => Promise.resolve() },

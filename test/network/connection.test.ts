@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { Connection } from '../../src/network/connection.ts';
-import { listening } from './harness.ts';
+import { listenOnLoopback } from './harness.ts';
 
 /** The writes that `Connection` asks of its stream. */
 interface Written {
@@ -42,7 +42,7 @@ let line: Socket;
 let frames: Uint8Array[];
 
 beforeEach(async () => {
-  const { port } = await listening(http);
+  const { port } = await listenOnLoopback(http);
   frames = [];
   server.once('connection', (ws) => ws.on('message', (data: Buffer) => frames.push(data)));
   line = connect(port, '127.0.0.1');

@@ -6,22 +6,25 @@ import { Certificate, ExtKeyUsage, Extension } from 'pkijs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { systemClock } from '../../src/platform/clock.ts';
-import { makeRoot } from '../../src/network/certificates/authority.ts';
-import { issue, newKey } from '../../src/network/certificates/x509.ts';
-import type { Holder, Order } from '../../src/network/certificates/x509.ts';
+import { createRootAuthority } from '../../src/network/certificates/authority.ts';
+import { issueCertificate, generateTlsKeyPair } from '../../src/network/certificates/x509.ts';
+import type {
+  CertificateAndKey,
+  CertificateTemplate,
+} from '../../src/network/certificates/x509.ts';
 import { readCredentials } from '../../src/network/tls/credentials.ts';
-import type { Credentials } from '../../src/network/tls/credentials.ts';
-import { faultOf } from '../../src/network/tls/ending.ts';
+import type { TlsCredentials } from '../../src/network/tls/credentials.ts';
+import { validityWarning } from '../../src/network/tls/expiry.ts';
 import { openNodeTls } from '../../src/network/tls/node-tls.ts';
-import { derOf, pemOf } from '../../src/network/tls/pem.ts';
-import { Certificates } from './certificates.ts';
+import { pemToDer, derToPem } from '../../src/network/tls/pem.ts';
+import { TestCertificates } from './certificates.ts';
 import { epochsAfter } from './harness.ts';
 
 const DAY_MS = 86_400_000;
 
-let certificates: Certificates;
+let certificates: TestCertificates;
 beforeEach(async () => {
-  certificates = await Certificates.make();
+  certificates = await TestCertificates.make();
 });
 afterEach(async () => {
   vi.useRealTimers();
@@ -29,17 +32,20 @@ afterEach(async () => {
 });
 
 /** Makes a certificate for the node alpha, or for an authority, signed by `signer`. */
-async function sign(signer: Holder, order: Partial<Order> = {}): Promise<Holder> {
-  const { key, publicKey } = newKey();
+async function sign(
+  signer: CertificateAndKey,
+  order: Partial<CertificateTemplate> = {},
+): Promise<CertificateAndKey> {
+  const { key, publicKey } = generateTlsKeyPair();
   const names = { subject: 'Alpha', uri: 'spiffe://test/node/alpha', hosts: ['node.example'] };
-  const full: Order = { type: 'end', days: 30, publicKey, ...names, ...order };
-  return { certificate: await issue(full, signer), key };
+  const full: CertificateTemplate = { type: 'end', days: 30, publicKey, ...names, ...order };
+  return { certificate: await issueCertificate(full, signer), key };
 }
 
-const authority = (subject: string, signer: Holder): Promise<Holder> =>
+const authority = (subject: string, signer: CertificateAndKey): Promise<CertificateAndKey> =>
   sign(signer, { type: 'root', subject });
 
-async function read(...parts: readonly string[]): Promise<Credentials> {
+async function read(...parts: readonly string[]): Promise<TlsCredentials> {
   const file = certificates.fileOf('alpha');
   await writeFile(file, parts.join(''));
   const ca = join(certificates.directory, 'ca.pem');
@@ -65,7 +71,7 @@ it('L1: an expired certificate matters only if the path to a trusted one needs i
   const { root } = certificates;
   const { certificate, key } = await sign(root);
   // The key of the root, certified by an older root that has expired.
-  const old = await makeRoot('old');
+  const old = await createRootAuthority('old');
   const publicKey = createPublicKey(root.key).export({ type: 'spki', format: 'pem' }) as string;
   const cross = await sign(old, { type: 'root', subject: 'Root of test', publicKey, days: -1 });
   const { endMs } = await read(certificate, cross.certificate, key);
@@ -80,16 +86,16 @@ it('L1: an expired certificate matters only if the path to a trusted one needs i
 
 it('L1: a certificate for servers only is refused', async () => {
   const holder = await sign(certificates.root);
-  const certificate = Certificate.fromBER(derOf(holder.certificate));
+  const certificate = Certificate.fromBER(pemToDer(holder.certificate));
   const keyPurposes = ['1.3.6.1.5.5.7.3.1'];
   const extnValue = new ExtKeyUsage({ keyPurposes }).toSchema().toBER();
   const others = certificate.extensions?.filter(({ extnID }) => extnID !== '2.5.29.37') ?? [];
   certificate.extensions = [...others, new Extension({ extnID: '2.5.29.37', extnValue })];
   const curve = { name: 'ECDSA', namedCurve: 'P-256' };
-  const der = derOf(certificates.root.key);
+  const der = pemToDer(certificates.root.key);
   const signer = await webcrypto.subtle.importKey('pkcs8', der, curve, false, ['sign']);
   await certificate.sign(signer, 'SHA-256');
-  const pem = pemOf('CERTIFICATE', certificate.toSchema(true).toBER());
+  const pem = derToPem('CERTIFICATE', certificate.toSchema(true).toBER());
   await expect(read(pem, holder.key)).rejects.toThrow('is not for use by both clients and servers');
 });
 
@@ -97,7 +103,7 @@ it('L1: a certificate that is not valid yet is used, with a warning', async () =
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 200 * DAY_MS });
   const { certificate, key } = await sign(certificates.root);
   vi.useRealTimers();
-  expect(faultOf(await read(certificate, key), Date.now())).toMatch(
+  expect(validityWarning(await read(certificate, key), Date.now())).toMatch(
     /^is not valid before 20.*clock/u,
   );
 });

@@ -1,6 +1,6 @@
 import dns from 'node:dns';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Stage, until } from './harness.ts';
+import { NetworkFixture, until } from './harness.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -9,7 +9,7 @@ test('if both addresses of a name fail, the log gives both reasons', async () =>
     { address: '127.0.0.1', family: 4 },
     { address: '::1', family: 6 },
   ];
-  await using stage = new Stage();
+  await using stage = new NetworkFixture();
   const alpha = await stage.node('alpha');
   const lookup = (_name: string, _options: object, done: (error: null, all: object) => void) =>
     done(null, found);

@@ -3,18 +3,18 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import type { End, Stage } from './harness.ts';
+import type { TestWebSocket, NetworkFixture } from './harness.ts';
 import {
   CONFIGURATION,
   epochsAfter,
-  HandClock,
+  SteppedClock,
   initiator,
   isUp,
   LOOPBACK,
   memberOf,
   nextProof,
   until,
-  onStage,
+  useNetworkFixture,
 } from './harness.ts';
 
 const [ALPHA, BETA, DELTA, GAMMA] = ['alpha', 'beta', 'delta', 'gamma'] as [
@@ -34,12 +34,12 @@ const WITHOUT_GAMMA: Partial<Configuration> = {
   members: members.filter(({ id }) => id !== GAMMA),
 };
 const NOWHERE = { host: '127.0.0.1', port: 1 };
-let stage: Stage;
-onStage((fresh) => (stage = fresh));
+let stage: NetworkFixture;
+useNetworkFixture((fresh) => (stage = fresh));
 
 describe('L1: either end dials', () => {
   it('L1, execution 11: the node with the lower id dials at once, and the other one after an election timeout without a link', async () => {
-    const clock = new HandClock();
+    const clock = new SteppedClock();
     const gamma = await stage.node('gamma', LOOPBACK, clock);
     stage.knows('gamma', NOWHERE);
     const alpha = await stage.node('alpha');
@@ -69,7 +69,7 @@ describe('L1: proofs of epochs before the proof of identity', () => {
   const epochs = epochsAfter(WITH_DELTA);
 
   /** Beta is behind, has received a Hello, and has signed first. */
-  async function greet(): Promise<End> {
+  async function greet(): Promise<TestWebSocket> {
     const beta = await stage.node('beta');
     const end = await stage.open(beta);
     end.sendFrame(initiator(beta, { role: 'peer', id: ALPHA }, undefined, epochs).hello);
@@ -132,7 +132,7 @@ describe('L1: a key that was rotated', () => {
   ])('L1: loses its link when it is %s, and gets no other', async (_, former, present, next) => {
     const epochs = epochsAfter(joint);
     const beta = await stage.node('beta', LOOPBACK, undefined, epochs);
-    const join = async (key: string): Promise<End> => {
+    const join = async (key: string): Promise<TestWebSocket> => {
       const end = await stage.open(beta);
       await end.prove(initiator(beta, { role: 'peer', id: GAMMA }, key, epochs.copy()));
       return end;
@@ -150,7 +150,7 @@ describe('L1: a key that was rotated', () => {
 
   it('L1, execution 19: a link with the old key, which may be stolen, does not replace one with the new key', async () => {
     const beta = await stage.node('beta', LOOPBACK, undefined, epochsAfter(joint));
-    const join = async (key: string): Promise<End> => {
+    const join = async (key: string): Promise<TestWebSocket> => {
       const end = await stage.open(beta);
       await end.prove(initiator(beta, { role: 'peer', id: GAMMA }, key, epochsAfter(joint)));
       return end;

@@ -4,8 +4,8 @@ import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { HandshakeFrame } from '../../src/consensus/model/handshake.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import type { Acceptor } from '../../src/crypto/acceptor.ts';
-import { acceptor, dialer, hear, shake } from './handshakes.ts';
+import type { HandshakeAcceptor } from '../../src/crypto/acceptor.ts';
+import { makeAcceptor, makeInitiator, feedFrames, runHandshake } from './handshakes.ts';
 import { CLIENT, CONFIGURATION, epochsAfter, memberOf, nextProof } from './harness.ts';
 
 const { members } = CONFIGURATION;
@@ -27,7 +27,10 @@ function epochFrame(proof: EpochProof): HandshakeFrame {
 describe('L1: the end that is behind signs first, and gets the epochs that it lacks', () => {
   it('L1: the initiator', () => {
     const [old, now] = [epochsAfter(), epochsAfter({}, WITH_DELTA)];
-    const { said, ours, theirs } = shake(dialer({ epochs: old }), acceptor({ epochs: now }));
+    const { said, ours, theirs } = runHandshake(
+      makeInitiator({ epochs: old }),
+      makeAcceptor({ epochs: now }),
+    );
     expect(said).toEqual(['hello', '  challenge', 'answer', '  epoch', '  epoch', '  welcome']);
     expect([ours.type, theirs.type]).toEqual(['connected', 'accepted']);
     expect(old.configuration).toEqual(now.configuration);
@@ -35,7 +38,10 @@ describe('L1: the end that is behind signs first, and gets the epochs that it la
 
   it('L1: the acceptor', () => {
     const [old, now] = [epochsAfter(), epochsAfter({}, WITH_DELTA)];
-    const { said, ours, theirs } = shake(dialer({ epochs: now }), acceptor({ epochs: old }));
+    const { said, ours, theirs } = runHandshake(
+      makeInitiator({ epochs: now }),
+      makeAcceptor({ epochs: old }),
+    );
     expect(said).toEqual([
       'hello',
       '  challenge',
@@ -52,16 +58,19 @@ describe('L1: the end that is behind signs first, and gets the epochs that it la
 
   it('L1: a node that the acceptor does not list yet is accepted after its proofs', () => {
     const epochs = epochsAfter(WITH_DELTA);
-    const { theirs } = shake(dialer({ id: 'delta', epochs }), acceptor({ epochs: epochsAfter() }));
+    const { theirs } = runHandshake(
+      makeInitiator({ id: 'delta', epochs }),
+      makeAcceptor({ epochs: epochsAfter() }),
+    );
     expect(theirs).toMatchObject({ type: 'accepted', id: 'delta' });
   });
 
   it('L1: an epoch may end during the handshake', () => {
     const [old, now] = [epochsAfter(), epochsAfter()];
-    const [initiator, beta] = [dialer({ epochs: old }), acceptor({ epochs: now })];
-    const answer = hear(initiator, hear(beta, [initiator.hello]));
+    const [initiator, beta] = [makeInitiator({ epochs: old }), makeAcceptor({ epochs: now })];
+    const answer = feedFrames(initiator, feedFrames(beta, [initiator.hello]));
     now.add(nextProof(now));
-    const steps = hear(beta, answer).map((frame) => initiator.receive(frame).type);
+    const steps = feedFrames(beta, answer).map((frame) => initiator.receive(frame).type);
     expect(steps).toEqual(['answer', 'connected']);
     expect(old.configuration.epoch).toBe(1);
   });
@@ -70,7 +79,10 @@ describe('L1: the end that is behind signs first, and gets the epochs that it la
 describe('L1: a removed client or node', () => {
   it('L1: a removed client gets the proofs, and a Reject that says when it was removed', () => {
     const [old, now] = [epochsAfter({}), epochsAfter({}, { clients: [] }, {})];
-    const { said, ours } = shake(dialer({ id: CLIENT, epochs: old }), acceptor({ epochs: now }));
+    const { said, ours } = runHandshake(
+      makeInitiator({ id: CLIENT, epochs: old }),
+      makeAcceptor({ epochs: now }),
+    );
     expect(said.slice(-3)).toEqual(['  epoch', '  epoch', '  reject']);
     expect(ours).toMatchObject({
       by: 'acceptor',
@@ -82,7 +94,10 @@ describe('L1: a removed client or node', () => {
 
   it('L1: a removed node may link, because it serves entries that others lack (G8)', () => {
     const epochs = epochsAfter(WITHOUT_GAMMA);
-    const { theirs } = shake(dialer({ id: 'gamma', epochs: epochsAfter() }), acceptor({ epochs }));
+    const { theirs } = runHandshake(
+      makeInitiator({ id: 'gamma', epochs: epochsAfter() }),
+      makeAcceptor({ epochs }),
+    );
     expect(theirs).toMatchObject({ type: 'accepted', id: 'gamma' });
   });
 
@@ -90,8 +105,8 @@ describe('L1: a removed client or node', () => {
     "L1: a removed node's key cannot authenticate as %s",
     (id) => {
       const epochs = epochsAfter(WITHOUT_GAMMA);
-      const liar = dialer({ id, key: 'gamma' });
-      const { said, theirs } = shake(liar, acceptor({ epochs }));
+      const liar = makeInitiator({ id, key: 'gamma' });
+      const { said, theirs } = runHandshake(liar, makeAcceptor({ epochs }));
       expect(theirs).toMatchObject({
         reject: { code: id === 'delta' ? 'unknown-id' : 'signature' },
       });
@@ -101,8 +116,8 @@ describe('L1: a removed client or node', () => {
 
   it("L1: a removed node's key cannot authenticate as a node that is ahead", () => {
     const epochs = epochsAfter(WITHOUT_GAMMA);
-    const liar = dialer({ epochs, key: 'gamma' });
-    const { theirs } = shake(liar, acceptor({ epochs: epochsAfter() }));
+    const liar = makeInitiator({ epochs, key: 'gamma' });
+    const { theirs } = runHandshake(liar, makeAcceptor({ epochs: epochsAfter() }));
     expect(theirs).toMatchObject({ reject: { code: 'signature' } });
   });
 });
@@ -114,9 +129,9 @@ describe('L1: proofs that are refused', () => {
   const other = nextProof(epochsAfter(), WITH_DELTA);
   const unsigned = { ...certificate, responses: certificate.responses.slice(1) };
 
-  function behind(): Acceptor {
-    const end = acceptor({ epochs: epochsAfter() });
-    end.receive(dialer({ epochs }).hello);
+  function behind(): HandshakeAcceptor {
+    const end = makeAcceptor({ epochs: epochsAfter() });
+    end.receive(makeInitiator({ epochs }).hello);
     return end;
   }
 
@@ -132,8 +147,8 @@ describe('L1: proofs that are refused', () => {
     const steps = proofs.map((proof) => end.receive(epochFrame(proof)));
     expect(steps.at(-1)).toMatchObject({ reject: { code: 'epoch', reason } });
 
-    const initiator = dialer({ epochs: epochsAfter() });
-    for (const frame of acceptor({ epochs }).receive(initiator.hello).frames)
+    const initiator = makeInitiator({ epochs: epochsAfter() });
+    for (const frame of makeAcceptor({ epochs }).receive(initiator.hello).frames)
       initiator.receive(frame);
     const ours = proofs.map((proof) => initiator.receive(epochFrame(proof)));
     expect(ours.at(-1)).toMatchObject({ by: 'initiator', code: 'epoch', reason });
@@ -145,15 +160,15 @@ describe('L1: proofs that are refused', () => {
     expect(behind().receive(epochFrame(first))).toMatchObject({
       reject: { code: 'malformed', reason },
     });
-    const initiator = dialer({ epochs });
+    const initiator = makeInitiator({ epochs });
     expect(initiator.takesEpochs).toBe(false);
     expect(initiator.receive(epochFrame(first))).toMatchObject({ code: 'malformed', reason });
   });
 
   it('L1: a Turn if no end is behind, and a second one', () => {
     const refused = { reject: { code: 'malformed', reason: 'a turn came out of turn' } };
-    const even = acceptor({ epochs });
-    even.receive(dialer({ epochs }).hello);
+    const even = makeAcceptor({ epochs });
+    even.receive(makeInitiator({ epochs }).hello);
     expect(even.receive({ kind: 'turn' })).toMatchObject(refused);
     const end = behind();
     end.receive({ kind: 'turn' });
@@ -161,9 +176,9 @@ describe('L1: proofs that are refused', () => {
   });
 
   it('L1: the initiator sends no proof to an end that is behind and lacks the right key', () => {
-    const { said, ours } = shake(
-      dialer({ epochs }),
-      acceptor({ epochs: epochsAfter(), key: 'mallory' }),
+    const { said, ours } = runHandshake(
+      makeInitiator({ epochs }),
+      makeAcceptor({ epochs: epochsAfter(), key: 'mallory' }),
     );
     expect(said).toEqual(['hello', '  challenge', 'turn', '  welcome']);
     expect(ours).toMatchObject({ by: 'initiator', code: 'signature' });

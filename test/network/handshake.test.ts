@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import type { HandshakeFrame } from '../../src/consensus/model/handshake.ts';
 import { NONCE_BYTES, REJECT_CODES } from '../../src/consensus/model/handshake.ts';
 import type { ClusterId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { acceptor, dialer, hear, shake } from './handshakes.ts';
+import { makeAcceptor, makeInitiator, feedFrames, runHandshake } from './handshakes.ts';
 import { CLIENT, CLUSTER, epochsAfter, keyOf, sha256 } from './harness.ts';
 
 const channel = sha256('channel');
@@ -12,13 +12,15 @@ const GAMMA = 'gamma' as NodeId;
 
 describe('L1: a handshake', () => {
   it('L1: proves the identities of two voters to each other', () => {
-    const { ours, theirs } = shake(dialer(), acceptor());
+    const { ours, theirs } = runHandshake(makeInitiator(), makeAcceptor());
     const { publicKey: key } = keyOf('alpha');
     expect(theirs).toMatchObject({ type: 'accepted', role: 'peer', id: 'alpha', key });
     expect(ours).toEqual({ type: 'connected', key: keyOf('beta').publicKey });
   });
 
-  it.each<[string, Parameters<typeof dialer>[0], Parameters<typeof acceptor>[0], string]>([
+  it.each<
+    [string, Parameters<typeof makeInitiator>[0], Parameters<typeof makeAcceptor>[0], string]
+  >([
     ['a client', { id: CLIENT }, {}, 'connected'],
     ['a voter with a higher id', { id: 'gamma' }, {}, 'connected'],
     ['another cluster', { clusterId: sha256('other') as ClusterId }, {}, 'does not serve'],
@@ -36,7 +38,7 @@ describe('L1: a handshake', () => {
     ['TLS that was stripped on the way', { channel }, { channel: null }, 'not signed'],
     ['TLS that was put around it on the way', { channel: null }, { channel }, 'not signed'],
   ])('L1: with %s', (_, dials, accepts, outcome) => {
-    const { said, ours, theirs } = shake(dialer(dials), acceptor(accepts));
+    const { said, ours, theirs } = runHandshake(makeInitiator(dials), makeAcceptor(accepts));
     expect(ours.type === 'failed' ? ours.reason : ours.type).toContain(outcome);
     // An end that is refused for its name is rejected right after its Hello.
     if (theirs.type === 'rejected' && theirs.reject.code !== 'signature')
@@ -45,25 +47,25 @@ describe('L1: a handshake', () => {
 
   it('L1: a Welcome proves nothing on another channel either if the acceptor signs first', () => {
     for (const signed of [null, sha256('another')]) {
-      const ahead = dialer({ channel, epochs: epochsAfter({}) });
-      const { said, ours } = shake(ahead, acceptor({ channel: signed }));
+      const ahead = makeInitiator({ channel, epochs: epochsAfter({}) });
+      const { said, ours } = runHandshake(ahead, makeAcceptor({ channel: signed }));
       expect(said).toEqual(['hello', '  challenge', 'turn', '  welcome']);
       expect(ours).toMatchObject({ type: 'failed', code: 'signature' });
     }
   });
 
   it('L1: refuses another version', () => {
-    const step = acceptor().receive({ ...dialer().hello, version: 2 });
+    const step = makeAcceptor().receive({ ...makeInitiator().hello, version: 2 });
     expect(step).toMatchObject({ type: 'rejected', reject: { code: 'version' } });
   });
 
   it('L1: an Answer proves nothing on another link, to another node, or in another role', () => {
     const refused = { reject: { code: 'signature' } };
-    const low = dialer();
-    const proof = hear(low, hear(acceptor(), [low.hello]));
-    const toGamma = dialer({ acceptor: GAMMA });
-    const other = hear(toGamma, hear(acceptor({ self: GAMMA }), [toGamma.hello]));
-    const asClient = dialer({ role: 'client' }).receive({
+    const low = makeInitiator();
+    const proof = feedFrames(low, feedFrames(makeAcceptor(), [low.hello]));
+    const toGamma = makeInitiator({ acceptor: GAMMA });
+    const other = feedFrames(toGamma, feedFrames(makeAcceptor({ self: GAMMA }), [toGamma.hello]));
+    const asClient = makeInitiator({ role: 'client' }).receive({
       kind: 'challenge',
       id: 'beta' as NodeId,
       nonce: sha256('acceptor'),
@@ -74,35 +76,35 @@ describe('L1: a handshake', () => {
       [other, sha256('acceptor')],
       [asClient.type === 'answer' ? asClient.frames : [], sha256('acceptor')],
     ] as const) {
-      const node = acceptor({ nonce });
-      hear(node, [low.hello]);
+      const node = makeAcceptor({ nonce });
+      feedFrames(node, [low.hello]);
       expect(node.receive(frames[0]!)).toMatchObject(refused);
     }
   });
 
   it("L1: a node's own signature proves nothing when it is sent back", () => {
-    const low = dialer();
-    const [proof] = hear(low, hear(acceptor(), [low.hello]));
+    const low = makeInitiator();
+    const [proof] = feedFrames(low, feedFrames(makeAcceptor(), [low.hello]));
     const { signature } = proof as Extract<HandshakeFrame, { kind: 'answer' }>;
     const step = low.receive({ kind: 'welcome', signature });
     expect(step).toMatchObject({ type: 'failed', by: 'initiator', code: 'signature' });
   });
 
   it('L1: accepts frames only in the expected order', () => {
-    const { hello } = dialer();
+    const { hello } = makeInitiator();
     const signature = new Uint8Array(64);
     const malformed = { reject: { code: 'malformed' } };
-    expect(acceptor().receive({ kind: 'answer', signature })).toMatchObject(malformed);
-    const twice = acceptor();
-    hear(twice, [hello]);
+    expect(makeAcceptor().receive({ kind: 'answer', signature })).toMatchObject(malformed);
+    const twice = makeAcceptor();
+    feedFrames(twice, [hello]);
     expect(twice.receive(hello)).toMatchObject(malformed);
-    const early = dialer().receive({ kind: 'welcome', signature });
+    const early = makeInitiator().receive({ kind: 'welcome', signature });
     expect(early).toMatchObject({ type: 'failed', code: 'malformed' });
   });
 
   it('L1: a Reject ends the handshake, and its text contains no control characters', () => {
     const reason = `\u001b[2J${'x'.repeat(255)}`;
-    const step = dialer().receive({ kind: 'reject', code: 'stopping', reason });
+    const step = makeInitiator().receive({ kind: 'reject', code: 'stopping', reason });
     expect(step).toMatchObject({ type: 'failed', by: 'acceptor', code: 'stopping' });
     if (step.type === 'failed') expect(step.reason).toMatch(/^[ -~]{1,200}$/u);
   });
@@ -144,7 +146,7 @@ describe('L1: frames of an attacker without a key', () => {
   it('L1: never make an acceptor accept', () => {
     fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 5 }), (frames) => {
-        const side = acceptor();
+        const side = makeAcceptor();
         for (const frame of frames) {
           const step = side.receive(frame);
           expect(step.type).not.toBe('accepted');
@@ -157,7 +159,7 @@ describe('L1: frames of an attacker without a key', () => {
   it('L1: never make an initiator connect', () => {
     fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 5 }), (frames) => {
-        const side = dialer();
+        const side = makeInitiator();
         for (const frame of frames) {
           const step = side.receive(frame);
           expect(step.type).not.toBe('connected');

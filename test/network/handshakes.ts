@@ -1,49 +1,49 @@
 /** Both ends of a handshake in one process, without a network. */
 import type { HandshakeFrame } from '../../src/consensus/model/handshake.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { Acceptor } from '../../src/crypto/acceptor.ts';
+import { HandshakeAcceptor } from '../../src/crypto/acceptor.ts';
 import type { AcceptorOptions, AcceptorStep } from '../../src/crypto/acceptor.ts';
-import type { Epochs } from '../../src/crypto/epochs.ts';
-import { Initiator } from '../../src/crypto/initiator.ts';
+import type { EpochHistory } from '../../src/crypto/epochs.ts';
+import { HandshakeInitiator } from '../../src/crypto/initiator.ts';
 import type { InitiatorOptions, InitiatorStep } from '../../src/crypto/initiator.ts';
 import { CLIENT, CLUSTER, handshakeDeps, sha256 } from './harness.ts';
 
 interface End {
   /** The name from which its key is derived; by default its own. */
   readonly key?: string;
-  readonly epochs?: Epochs;
+  readonly epochs?: EpochHistory;
 }
 
 /** An end that dials beta, by default alpha. */
-export function dialer({
+export function makeInitiator({
   key,
   epochs,
   ...options
-}: Partial<InitiatorOptions> & End = {}): Initiator {
+}: Partial<InitiatorOptions> & End = {}): HandshakeInitiator {
   const role = options.id === CLIENT ? 'client' : 'peer';
   const names = { clusterId: CLUSTER, role, id: 'alpha', acceptor: 'beta' as NodeId } as const;
   const whole = { ...names, nonce: sha256('initiator'), ...options };
   const own = whole.id === CLIENT ? 'client' : whole.id;
-  return new Initiator(whole, handshakeDeps(key ?? own, epochs));
+  return new HandshakeInitiator(whole, handshakeDeps(key ?? own, epochs));
 }
 
 /** An end that accepts, by default beta. */
-export function acceptor({
+export function makeAcceptor({
   key,
   epochs,
   ...options
-}: Partial<AcceptorOptions> & End = {}): Acceptor {
+}: Partial<AcceptorOptions> & End = {}): HandshakeAcceptor {
   const whole = {
     clusterId: CLUSTER,
     self: 'beta' as NodeId,
     nonce: sha256('acceptor'),
     ...options,
   };
-  return new Acceptor(whole, handshakeDeps(key ?? whole.self, epochs));
+  return new HandshakeAcceptor(whole, handshakeDeps(key ?? whole.self, epochs));
 }
 
 /** Runs a handshake, and returns the frames of both ends and the outcome for each. */
-export function shake(initiator: Initiator, other: Acceptor) {
+export function runHandshake(initiator: HandshakeInitiator, other: HandshakeAcceptor) {
   const said: string[] = [];
   let ours: InitiatorStep = { type: 'answer', frames: [initiator.hello] };
   let theirs: AcceptorStep = { type: 'challenge', frames: [] };
@@ -65,8 +65,8 @@ export function shake(initiator: Initiator, other: Acceptor) {
 }
 
 /** The answers of an end to these frames. */
-export function hear(
-  end: Acceptor | Initiator,
+export function feedFrames(
+  end: HandshakeAcceptor | HandshakeInitiator,
   frames: readonly HandshakeFrame[],
 ): readonly HandshakeFrame[] {
   return frames.flatMap((frame) => {

@@ -7,13 +7,13 @@ import { WebSocket } from 'ws';
 import type { ClientOptions } from 'ws';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { Configuration, Member } from '../../src/consensus/model/configuration.ts';
-import { DEFAULT_PARAMETERS, INITIAL } from '../../src/consensus/model/configuration.ts';
-import { hashChain } from '../../src/consensus/model/entry.ts';
-import type { HandshakeFrame, Reject } from '../../src/consensus/model/handshake.ts';
+import { DEFAULT_PARAMETERS, GENESIS_DEFAULTS } from '../../src/consensus/model/configuration.ts';
+import { chainHasher } from '../../src/consensus/model/entry.ts';
+import type { HandshakeFrame, RejectFrame } from '../../src/consensus/model/handshake.ts';
 import type { ClientId, ClusterId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
-import type { Epochs } from '../../src/crypto/epochs.ts';
-import { Initiator } from '../../src/crypto/initiator.ts';
+import type { EpochHistory } from '../../src/crypto/epochs.ts';
+import { HandshakeInitiator } from '../../src/crypto/initiator.ts';
 import type { HandshakeDeps } from '../../src/crypto/handshake.ts';
 import type { InitiatorOptions } from '../../src/crypto/initiator.ts';
 import type { Clock, Log } from '../../src/replica/ports.ts';
@@ -22,20 +22,20 @@ import { formatAddress } from '../../src/network/address.ts';
 import { systemClock } from '../../src/platform/clock.ts';
 import { NodeLinks } from '../../src/network/peer-links.ts';
 import {
-  freshBytes,
+  secureRandomBytes,
   nativeDigest as digest,
   nodeEd25519,
 } from '../../src/platform/native-crypto.ts';
-import type { NodeTls } from '../../src/network/tls/door.ts';
+import type { NodeTls } from '../../src/network/tls/demultiplexer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { epochsOf, proofAfter } from '../epochs.ts';
+import { epochsOf, proveNextEpoch } from '../epochs.ts';
 
 export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 export const CLUSTER = sha256('cluster') as ClusterId;
 export const CLIENT = sha256('client') as ClientId;
 export const LOOPBACK: Address = { host: '127.0.0.1', port: 0 };
 
-export interface Key {
+export interface TestKeyPair {
   readonly publicKey: Uint8Array;
   readonly sign: (message: Uint8Array) => Uint8Array;
 }
@@ -44,7 +44,7 @@ export const ed25519: Ed25519 = nodeEd25519();
 const secretOf = (name: string): Uint8Array => new Uint8Array(Buffer.from(sha256(name), 'hex'));
 
 /** The key derived from `name`. */
-export function keyOf(name: string): Key {
+export function keyOf(name: string): TestKeyPair {
   const secretKey = secretOf(name);
   return {
     publicKey: ed25519.publicKey(secretKey),
@@ -65,7 +65,7 @@ export function memberOf(id: string, key: string = id): Member {
 
 /** The voters alpha, beta and gamma, and one client. Each key is derived from the name. */
 export const CONFIGURATION: Configuration = {
-  ...INITIAL,
+  ...GENESIS_DEFAULTS,
   voters: ['alpha', 'beta', 'gamma'] as NodeId[],
   members: ['alpha', 'beta', 'gamma'].map((id) => memberOf(id)),
   clients: [
@@ -81,19 +81,19 @@ export const CONFIGURATION: Configuration = {
 };
 
 /** The known epochs after changes of that configuration, one for each epoch. */
-export function epochsAfter(...changes: readonly Partial<Configuration>[]): Epochs {
+export function epochsAfter(...changes: readonly Partial<Configuration>[]): EpochHistory {
   const epochs = epochsOf(CONFIGURATION);
   for (const change of changes) epochs.add(nextProof(epochs, change));
   return epochs;
 }
 
 /** The proof of the epoch after the newest one. */
-export function nextProof(epochs: Epochs, change: Partial<Configuration> = {}): EpochProof {
-  return proofAfter(epochs, change, { clusterId: CLUSTER, ed25519, secretOf });
+export function nextProof(epochs: EpochHistory, change: Partial<Configuration> = {}): EpochProof {
+  return proveNextEpoch(epochs, change, { clusterId: CLUSTER, ed25519, secretOf });
 }
 
 /** The dependencies of an end that has the key of `name`. */
-export function handshakeDeps(name: string, epochs: Epochs = epochsAfter()): HandshakeDeps {
+export function handshakeDeps(name: string, epochs: EpochHistory = epochsAfter()): HandshakeDeps {
   return {
     sign: keyOf(name).sign,
     ...epochs.forHandshakes({ clusterId: CLUSTER, digest }, { ed25519 }),
@@ -101,12 +101,12 @@ export function handshakeDeps(name: string, epochs: Epochs = epochsAfter()): Han
 }
 
 /** A node that a test can dial. */
-export interface Dialable {
+export interface DialableNode {
   readonly id: NodeId;
   readonly links: { readonly address: Address };
 }
 
-export interface TestNode extends Dialable {
+export interface NetworkTestNode extends DialableNode {
   readonly links: NodeLinks;
   readonly log: string[];
   readonly peerFrames: { from: NodeId; bytes: Uint8Array }[];
@@ -122,8 +122,8 @@ export interface TestNode extends Dialable {
   onPeerFrame: (from: NodeId) => void;
 }
 
-export class Stage implements AsyncDisposable {
-  readonly #nodes: TestNode[] = [];
+export class NetworkFixture implements AsyncDisposable {
+  readonly #nodes: NetworkTestNode[] = [];
   readonly #addresses = new Map<string, Address>();
   readonly #sockets: WebSocket[] = [];
 
@@ -132,10 +132,10 @@ export class Stage implements AsyncDisposable {
     name: string,
     listen: Address = LOOPBACK,
     clock: Clock = systemClock,
-    epochs: Epochs = epochsAfter(),
+    epochs: EpochHistory = epochsAfter(),
     tls: NodeTls | null = null,
     lateTls: () => Promise<NodeTls | null> = () => Promise.resolve(null),
-  ): Promise<TestNode> {
+  ): Promise<NetworkTestNode> {
     const id = name as NodeId;
     const log: string[] = [];
     const write: Log = (level, code, text) => log.push(`${level} ${code}: ${text}`);
@@ -146,14 +146,14 @@ export class Stage implements AsyncDisposable {
         clock,
         sign: keyOf(name).sign,
         ed25519,
-        randomBytes: freshBytes,
+        randomBytes: secureRandomBytes,
         chance: () => 0,
         tls,
         lateTls,
         addressOf: (peer) => this.#addresses.get(peer) ?? { host: '127.0.0.1', port: 1 },
       },
     );
-    const node: TestNode = {
+    const node: NetworkTestNode = {
       id,
       links,
       log,
@@ -191,22 +191,32 @@ export class Stage implements AsyncDisposable {
   }
 
   /** Opens a WebSocket to `node`, without a handshake. */
-  async open(node: Dialable, autoPong = true, tls: ClientOptions | null = null): Promise<End> {
+  async open(
+    node: DialableNode,
+    autoPong = true,
+    tls: ClientOptions | null = null,
+  ): Promise<TestWebSocket> {
     const url = `${tls === null ? 'ws' : 'wss'}://${formatAddress(node.links.address)}/`;
-    const end = new End(new WebSocket(url, { autoPong, ...tls }));
+    const end = new TestWebSocket(new WebSocket(url, { autoPong, ...tls }));
     this.#sockets.push(end.ws);
     await end.opened;
     return end;
   }
 
   /** Starts beta, and connects a client to it. */
-  async client(clock?: Clock): Promise<{ readonly node: TestNode; readonly end: End }> {
+  async client(
+    clock?: Clock,
+  ): Promise<{ readonly node: NetworkTestNode; readonly end: TestWebSocket }> {
     const node = await this.node('beta', LOOPBACK, clock);
     return { node, end: await this.join(node) };
   }
 
   /** Opens a link to `node` with a complete handshake, by default as its client. */
-  async join(node: Dialable, as: Partial<InitiatorOptions> = {}, autoPong = true): Promise<End> {
+  async join(
+    node: DialableNode,
+    as: Partial<InitiatorOptions> = {},
+    autoPong = true,
+  ): Promise<TestWebSocket> {
     const end = await this.open(node, autoPong);
     await end.prove(initiator(node, as));
     return end;
@@ -219,22 +229,22 @@ export class Stage implements AsyncDisposable {
 }
 
 /** Gives each test of a file its own fixture. */
-export function onStage(enter: (stage: Stage) => void): void {
-  let stage: Stage;
-  beforeEach(() => enter((stage = new Stage())));
+export function useNetworkFixture(enter: (stage: NetworkFixture) => void): void {
+  let stage: NetworkFixture;
+  beforeEach(() => enter((stage = new NetworkFixture())));
   afterEach(() => stage[Symbol.asyncDispose]());
 }
 
-export const isUp = (node: TestNode, peer: string): boolean =>
+export const isUp = (node: NetworkTestNode, peer: string): boolean =>
   node.links.peers().get(peer as NodeId)?.connected === true;
 
 /** The initiator, as CLIENT or as a voter with the key of its name. */
 export function initiator(
-  node: Dialable,
+  node: DialableNode,
   options: Partial<InitiatorOptions> = {},
   key?: string,
-  epochs?: Epochs,
-): Initiator {
+  epochs?: EpochHistory,
+): HandshakeInitiator {
   const defaults: InitiatorOptions = {
     clusterId: CLUSTER,
     role: 'client',
@@ -244,11 +254,11 @@ export function initiator(
   };
   const chosen = { ...defaults, ...options };
   const name = key ?? (chosen.role === 'client' ? 'client' : chosen.id);
-  return new Initiator(chosen, handshakeDeps(name, epochs));
+  return new HandshakeInitiator(chosen, handshakeDeps(name, epochs));
 }
 
 /** The test's end of a WebSocket. */
-export class End {
+export class TestWebSocket {
   readonly ws: WebSocket;
   readonly opened: Promise<void>;
   readonly closed: Promise<{ code: number; reason: string }>;
@@ -298,14 +308,14 @@ export class End {
   async nextFrame(): Promise<HandshakeFrame> {
     const bytes = await this.next();
     if (bytes === null) throw new Error('the link ended');
-    const context = { clusterId: CLUSTER, digest, naming: hashChain(digest) };
+    const context = { clusterId: CLUSTER, digest, naming: chainHasher(digest) };
     const decoded = decodeHandshake(bytes, context);
     if (!decoded.ok) throw new Error(decoded.reason);
     return decoded.value;
   }
 
   /** The whole handshake. */
-  async prove(side: Initiator): Promise<void> {
+  async prove(side: HandshakeInitiator): Promise<void> {
     this.sendFrame(side.hello);
     for (;;) {
       const step = side.receive(await this.nextFrame());
@@ -316,7 +326,7 @@ export class End {
   }
 
   /** Waits for a Reject, and for the end of the link after it. */
-  async rejection(): Promise<Reject> {
+  async rejection(): Promise<RejectFrame> {
     const frame = await this.nextFrame();
     if (frame.kind !== 'reject') throw new Error(`no reject but a ${frame.kind}`);
     if ((await this.next()) !== null) throw new Error('something came after the reject');
@@ -336,7 +346,7 @@ export async function until(holds: () => boolean): Promise<void> {
 }
 
 /** A clock that a test moves. The test also runs the callbacks of `every`. */
-export class HandClock implements Clock {
+export class SteppedClock implements Clock {
   #ms = 0;
   readonly #callbacks = new Set<() => void>();
   now = (): { monotonicMs: number; wallMs: number } => ({
@@ -365,14 +375,14 @@ export class HandClock implements Clock {
 }
 
 /** Lets `server` listen, and returns its address. */
-export async function listening(server: Server): Promise<Address> {
+export async function listenOnLoopback(server: Server): Promise<Address> {
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
   return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
 }
 
 /** Opens a socket that only sends `text`. Resolves when the node closes it. */
-export async function speak(
-  node: Dialable,
+export async function sendRawText(
+  node: DialableNode,
   text: string,
   heard: (chunk: Buffer) => void = () => undefined,
 ): Promise<void> {

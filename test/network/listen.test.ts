@@ -1,13 +1,13 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { listenAt } from '../../src/network/listen.ts';
+import { listenOnAllAddresses } from '../../src/network/listen.ts';
 
 test('a server answers at every address of its name, until it is closed', async () => {
   const server = createServer((_, response) => response.end('here'));
   const resolve = (): Promise<readonly string[]> =>
     Promise.resolve(['127.0.0.1', '127.0.0.2', '192.0.2.77']);
-  await listenAt(server, { host: 'localhost', port: 0 }, resolve);
+  await listenOnAllAddresses(server, { host: 'localhost', port: 0 }, resolve);
   const { port } = server.address() as AddressInfo;
   const ask = async (host: string): Promise<string> => {
     const headers = { connection: 'close' };

@@ -5,20 +5,20 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Log } from '../../src/replica/ports.ts';
 import { readCredentials } from '../../src/network/tls/credentials.ts';
 import { systemClock } from '../../src/platform/clock.ts';
-import { LiveCredentials } from '../../src/network/tls/live-credentials.ts';
-import { Certificates } from './certificates.ts';
+import { ReloadingCredentials } from '../../src/network/tls/reloading-credentials.ts';
+import { TestCertificates } from './certificates.ts';
 
-let certificates: Certificates;
+let certificates: TestCertificates;
 let log: string[];
 const write: Log = (level, code, text) => log.push(`${level} ${code}: ${text}`);
 
 beforeEach(async () => {
-  certificates = await Certificates.make();
+  certificates = await TestCertificates.make();
   log = [];
 });
 afterEach(() => certificates[Symbol.asyncDispose]());
 
-async function open(days = 90): Promise<LiveCredentials> {
+async function open(days = 90): Promise<ReloadingCredentials> {
   const holder = await certificates.holder('node/alpha', days);
   return (await certificates.of('alpha', { holder, log: write })).credentials;
 }
@@ -39,7 +39,7 @@ it('L1: a new certificate must contain the address under which the node is liste
   await certificates.save('alpha', await certificates.holder('node/alpha', 90));
   const [ca, cert] = [`${certificates.directory}/ca.pem`, certificates.fileOf('alpha')];
   let name = 'alpha';
-  const credentials = await LiveCredentials.open(
+  const credentials = await ReloadingCredentials.open(
     { ca, own: { cert, key: cert } },
     () => ({ kind: 'node', name, host: null }),
     { log: write, clock: systemClock, renew: () => Promise.resolve() },
@@ -77,7 +77,7 @@ it.each<[string, () => Promise<unknown>, string]>([
   [
     'is of another authority',
     async () => {
-      await using others = await Certificates.make();
+      await using others = await TestCertificates.make();
       await certificates.save('alpha', await others.holder('node/alpha'));
     },
     'is not signed by an authority',

@@ -1,7 +1,7 @@
 /** L1: tests which owner a certificate has, according to its names. */
 import type { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { ownerFault } from '../../src/network/tls/owner.ts';
+import { describeOwnerMismatch } from '../../src/network/tls/owner.ts';
 
 const ALPHA = 'URI:spiffe://test/node/alpha';
 
@@ -17,7 +17,7 @@ it.each<[string, string, string | null]>([
 ])('L1: a certificate with %s', (_, subjectAltName, fault) => {
   const certificate = { subjectAltName } as X509Certificate;
   const owner = { kind: 'node', name: 'alpha', host: null } as const;
-  expect(ownerFault(certificate, owner, null)).toBe(fault);
+  expect(describeOwnerMismatch(certificate, owner, null)).toBe(fault);
 });
 
 it('L1: an address may be an absolute name, although names in certificates never are', () => {
@@ -25,5 +25,5 @@ it('L1: an address may be an absolute name, although names in certificates never
     host === 'alpha.example' ? host : undefined;
   const certificate = { subjectAltName: 'DNS:alpha.example', checkHost } as X509Certificate;
   const owner = { kind: 'node', name: 'alpha', host: 'alpha.example.' } as const;
-  expect(ownerFault(certificate, owner, null)).toBeNull();
+  expect(describeOwnerMismatch(certificate, owner, null)).toBeNull();
 });

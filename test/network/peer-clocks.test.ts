@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Clock } from '../../src/replica/ports.ts';
 import { systemClock } from '../../src/platform/clock.ts';
-import { LOOPBACK, until, onStage } from './harness.ts';
-import type { Stage, TestNode } from './harness.ts';
+import { LOOPBACK, until, useNetworkFixture } from './harness.ts';
+import type { NetworkFixture, NetworkTestNode } from './harness.ts';
 
-let stage: Stage;
-onStage((fresh) => (stage = fresh));
+let stage: NetworkFixture;
+useNetworkFixture((fresh) => (stage = fresh));
 
 /** A clock that is `ms` ahead of the system's, with timers that run fifty times as often. */
 function clockAhead(ms: number): Clock {
@@ -16,7 +16,7 @@ function clockAhead(ms: number): Clock {
   };
 }
 
-const aboutClocks = (node: TestNode): string[] =>
+const aboutClocks = (node: NetworkTestNode): string[] =>
   node.log.filter((line) => line.includes('clock-differs'));
 
 test('N2: a wrong clock is logged once by its own node and by the others', async () => {

@@ -1,4 +1,4 @@
-import { REDIAL } from '../../src/base/redial.ts';
+import { REDIAL_BACKOFF } from '../../src/base/redial.ts';
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
@@ -8,13 +8,21 @@ import { limits } from '../../src/base/limits.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { dialDelayMs } from '../../src/network/dialer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { CLIENT, HandClock, initiator, isUp, listening, until, onStage } from './harness.ts';
-import { acceptor } from './handshakes.ts';
-import type { Stage } from './harness.ts';
+import {
+  CLIENT,
+  SteppedClock,
+  initiator,
+  isUp,
+  listenOnLoopback,
+  until,
+  useNetworkFixture,
+} from './harness.ts';
+import { makeAcceptor } from './handshakes.ts';
+import type { NetworkFixture } from './harness.ts';
 
 const [ALPHA, BETA, GAMMA] = ['alpha', 'beta', 'gamma'] as [NodeId, NodeId, NodeId];
-let stage: Stage;
-onStage((fresh) => (stage = fresh));
+let stage: NetworkFixture;
+useNetworkFixture((fresh) => (stage = fresh));
 
 /** Starts a server at the address of beta, which answers with `answers`. */
 async function atBeta(answers: (ws: WebSocket, socket: Socket) => void) {
@@ -25,7 +33,7 @@ async function atBeta(answers: (ws: WebSocket, socket: Socket) => void) {
     answers(ws, socket);
   });
   return {
-    address: await listening(http),
+    address: await listenOnLoopback(http),
     [Symbol.asyncDispose]: async () => {
       // Stops the nodes that dial it first, because they would dial again.
       await stage[Symbol.asyncDispose]();
@@ -132,7 +140,7 @@ describe('L2: links between peers', () => {
     const received: string[] = [];
     await using beta = await atBeta((ws) => {
       calls++;
-      const side = acceptor({ key: 'mallory' });
+      const side = makeAcceptor({ key: 'mallory' });
       ws.on('message', (data: Buffer) => {
         const frame = decodeHandshake(new Uint8Array(data));
         if (!frame.ok) throw new Error(frame.reason);
@@ -152,7 +160,7 @@ describe('L2: links between peers', () => {
   it("L1: frames right after a peer's proof are read, however large they are", async () => {
     const news = new Uint8Array(8 * limits.handshakeBytesMax).fill(7);
     await using beta = await atBeta((ws, socket) => {
-      const side = acceptor();
+      const side = makeAcceptor();
       ws.on('message', (data: Buffer) => {
         const frame = decodeHandshake(new Uint8Array(data));
         if (!frame.ok) throw new Error(frame.reason);
@@ -199,7 +207,7 @@ describe('L2: dialing again', () => {
       if (ms < 1_000 && ms > 2) delays.push(ms);
       return wait(run, ms);
     }) as typeof setTimeout);
-    const clock = new HandClock();
+    const clock = new SteppedClock();
     // Starts the dialed nodes before those that dial, so that no dial fails.
     await stage.node('gamma');
     const beta = await stage.node('beta');
@@ -211,7 +219,7 @@ describe('L2: dialing again', () => {
       await until(() => !isUp(alpha, BETA));
     }
     await until(() => links() === 5 && isUp(beta, ALPHA));
-    clock.pass(REDIAL.stableMs);
+    clock.pass(REDIAL_BACKOFF.stableMs);
     beta.links.closePeer(ALPHA, 'at last');
     await until(() => links() === 6);
     vi.restoreAllMocks();
@@ -289,7 +297,7 @@ describe('L2: clients', () => {
 
 describe('L2: a node detects dead connections', () => {
   it('L2: a node that hung itself does not blame others', async () => {
-    const clock = new HandClock();
+    const clock = new SteppedClock();
     const beta = await stage.node('beta', undefined, clock);
     const end = await stage.join(beta, { role: 'peer', id: 'alpha' });
     const pinged = new Promise((resolve) => end.ws.once('ping', resolve));
@@ -305,7 +313,7 @@ describe('L2: a node detects dead connections', () => {
 
   it('L2: an end that sends pings but does not read cannot fill the memory with pongs', async () => {
     // With a stopped clock, the node sends no pings and times out no peer, however slow the host is.
-    const beta = await stage.node('beta', undefined, new HandClock());
+    const beta = await stage.node('beta', undefined, new SteppedClock());
     const deaf = await stage.join(beta, { role: 'peer', id: 'alpha' });
     deaf.ws.pause();
     while (beta.links.sendToPeer(ALPHA, new Uint8Array(4 * 1024 * 1024)))

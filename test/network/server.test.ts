@@ -1,18 +1,26 @@
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { listenError } from '../../src/network/address.ts';
-import type { End, Stage, TestNode } from './harness.ts';
-import { CLIENT, HandClock, initiator, sha256, speak, until, onStage } from './harness.ts';
+import { toListenError } from '../../src/network/address.ts';
+import type { TestWebSocket, NetworkFixture, NetworkTestNode } from './harness.ts';
+import {
+  CLIENT,
+  SteppedClock,
+  initiator,
+  sha256,
+  sendRawText,
+  until,
+  useNetworkFixture,
+} from './harness.ts';
 
 /** The number of attempts that one address may make at once. */
-const FLOOD = Math.ceil(limits.strangersMax / 3);
+const FLOOD = Math.ceil(limits.unauthenticatedMax / 3);
 
-let stage: Stage;
-onStage((fresh) => (stage = fresh));
+let stage: NetworkFixture;
+useNetworkFixture((fresh) => (stage = fresh));
 
 /** Connects alpha and gamma from the address of the test, so that no peer is missing there. */
-async function joinPeers(beta: TestNode): Promise<End> {
+async function joinPeers(beta: NetworkTestNode): Promise<TestWebSocket> {
   await stage.join(beta, { role: 'peer', id: 'gamma' });
   return stage.join(beta, { role: 'peer', id: 'alpha' });
 }
@@ -85,13 +93,13 @@ describe('L1: the port refuses unknown peers', () => {
   });
 
   it('L1: an end with a slow handshake gets a reason, and is disconnected', async () => {
-    const clock = new HandClock();
+    const clock = new SteppedClock();
     const node = await stage.node('beta', undefined, clock);
     const end = await stage.open(node);
     end.sendFrame(initiator(node).hello);
     await end.nextFrame();
     // The same holds for ends that send nothing, or only a part of the request for a WebSocket.
-    const cut = ['', 'GET / HTTP/1.1\r\nHost: x\r\n'].map((text) => speak(node, text));
+    const cut = ['', 'GET / HTTP/1.1\r\nHost: x\r\n'].map((text) => sendRawText(node, text));
     while (node.links.counts.unauthenticated < 3) await new Promise(setImmediate);
     clock.pass(limits.slowHandshakeMs - 1_000);
     expect(node.links.counts.unauthenticated).toBe(3);
@@ -102,10 +110,10 @@ describe('L1: the port refuses unknown peers', () => {
   });
 
   it('L2: when many unauthenticated peers are connected, slow handshakes time out earlier', async () => {
-    const clock = new HandClock();
+    const clock = new SteppedClock();
     const node = await stage.node('beta', undefined, clock);
-    const many = limits.strangersMax + 1;
-    const cut = Array.from({ length: many }, () => speak(node, ''));
+    const many = limits.unauthenticatedMax + 1;
+    const cut = Array.from({ length: many }, () => sendRawText(node, ''));
     while (node.links.counts.unauthenticated < many) await new Promise(setImmediate);
     clock.pass(limits.handshakeTimeoutMs - 1_000);
     expect(node.links.counts.unauthenticated).toBe(many);
@@ -138,19 +146,19 @@ describe('L2: an address that misbehaves, and other parties that share it', () =
       'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\r\n',
     ],
   ])('L2: an end that endlessly sends %s has to wait, too', async (_, text) => {
-    const node = await stage.node('beta', undefined, new HandClock());
+    const node = await stage.node('beta', undefined, new SteppedClock());
     const clients = await stage.join(node);
     await joinPeers(node);
-    for (let i = 0; i < FLOOD; i++) await speak(node, text);
+    for (let i = 0; i < FLOOD; i++) await sendRawText(node, text);
     await expect(stage.open(node)).rejects.toThrow(/socket hang up|ECONNRESET/u);
     clients.send(Uint8Array.of(1));
     await until(() => node.clientFrames.length === 1);
   });
 
   it('L2: does not keep out a missing peer, because it may be the one that connects', async () => {
-    const node = await stage.node('beta', undefined, new HandClock());
+    const node = await stage.node('beta', undefined, new SteppedClock());
     const flood = async (): Promise<void> => {
-      for (let i = 0; i < FLOOD + 5; i++) await speak(node, 'x\r\n\r\n');
+      for (let i = 0; i < FLOOD + 5; i++) await sendRawText(node, 'x\r\n\r\n');
     };
     await flood();
     const alpha = await joinPeers(node);
@@ -166,7 +174,7 @@ describe('L2: an address that misbehaves, and other parties that share it', () =
 describe('L2: an end with a key', () => {
   it('L2: gets no link while it exceeds its rate limit, and its address counts as the source of a flood', async () => {
     // The node's clock is stopped, so no rate limit recovers.
-    const node = await stage.node('beta', undefined, new HandClock());
+    const node = await stage.node('beta', undefined, new SteppedClock());
     await joinPeers(node);
     node.holdsMs = 1;
     for (let i = 0; i < FLOOD; i++)
@@ -196,7 +204,7 @@ describe('addresses at which a node cannot listen', () => {
     ['ENOTFOUND', 'address-not-available'],
     ['EIO', 'listen-failed'],
   ])('the error that the system calls %s', (code, ours) => {
-    const error = listenError('host:80', Object.assign(new Error('x'), { code }));
+    const error = toListenError('host:80', Object.assign(new Error('x'), { code }));
     expect(error).toMatchObject({ code: ours, address: 'host:80' });
   });
 });

@@ -4,35 +4,43 @@ import type { Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ClientOptions } from 'ws';
-import { issue, newKey } from '../../src/network/certificates/x509.ts';
-import type { Holder } from '../../src/network/certificates/x509.ts';
-import { transportFrom } from '../../src/network/client-transport.ts';
+import { issueCertificate, generateTlsKeyPair } from '../../src/network/certificates/x509.ts';
+import type { CertificateAndKey } from '../../src/network/certificates/x509.ts';
+import { createNodeTransport } from '../../src/network/client-transport.ts';
 import {
-  BOUND_PROTOCOL,
-  channelOf,
-  ENDED_BEFORE_TLS,
+  ALPN_WITH_CERTIFICATES,
+  channelBindingOf,
+  CLOSED_BEFORE_TLS_MESSAGE,
   secureContext,
 } from '../../src/network/tls/channel.ts';
-import type { NodeTls } from '../../src/network/tls/door.ts';
-import { Certificates } from './certificates.ts';
-import type { End, TestNode } from './harness.ts';
-import { HandClock, initiator, isUp, listening, LOOPBACK, Stage, until } from './harness.ts';
+import type { NodeTls } from '../../src/network/tls/demultiplexer.ts';
+import { TestCertificates } from './certificates.ts';
+import type { TestWebSocket, NetworkTestNode } from './harness.ts';
+import {
+  SteppedClock,
+  initiator,
+  isUp,
+  listenOnLoopback,
+  LOOPBACK,
+  NetworkFixture,
+  until,
+} from './harness.ts';
 
-let stage: Stage;
-let certificates: Certificates;
+let stage: NetworkFixture;
+let certificates: TestCertificates;
 beforeEach(async () => {
-  stage = new Stage();
-  certificates = await Certificates.make();
+  stage = new NetworkFixture();
+  certificates = await TestCertificates.make();
 });
 afterEach(async () => {
   await stage[Symbol.asyncDispose]();
   await certificates[Symbol.asyncDispose]();
 });
 
-const node = (name: string, tls: NodeTls | null): Promise<TestNode> =>
+const node = (name: string, tls: NodeTls | null): Promise<NetworkTestNode> =>
   stage.node(name, LOOPBACK, undefined, undefined, tls);
-const isLinked = (to: string, from: TestNode): boolean => isUp(from, to);
-const logged = (from: TestNode, code: string): readonly string[] =>
+const isLinked = (to: string, from: NetworkTestNode): boolean => isUp(from, to);
+const logged = (from: NetworkTestNode, code: string): readonly string[] =>
   from.log.filter((line) => line.includes(` ${code}: `));
 
 /** The TLS options of a browser, which has no certificate, and does not know the channel. */
@@ -53,7 +61,7 @@ describe('L1: peers over TLS', () => {
     const beta = await node('beta', await certificates.of('beta'));
     let own: NodeTls | null = null;
     const late = (): Promise<NodeTls | null> => Promise.resolve(own);
-    const clock = new HandClock();
+    const clock = new SteppedClock();
     const alpha = await stage.node('alpha', LOOPBACK, clock, undefined, null, late);
     await until(() => logged(alpha, 'dial-failed').join().includes('this node speaks TLS only'));
     clock.pass(1_000);
@@ -62,7 +70,7 @@ describe('L1: peers over TLS', () => {
     await until(() => isLinked('alpha', beta) && isLinked('beta', alpha));
   });
 
-  it.each<[string, () => Promise<Holder>, string]>([
+  it.each<[string, () => Promise<CertificateAndKey>, string]>([
     [
       'swapped with another node’s',
       () => certificates.holder('node/gamma'),
@@ -77,7 +85,7 @@ describe('L1: peers over TLS', () => {
     [
       'of another authority',
       async () => {
-        await using others = await Certificates.make();
+        await using others = await TestCertificates.make();
         return others.holder('node/beta');
       },
       'is not signed by an authority that is trusted here',
@@ -106,19 +114,22 @@ describe('L1: peers over TLS', () => {
     const { certificate: cert, key } = await certificates.holder('node/beta');
     const ca = certificates.root.certificate;
     const own = await certificates.holder('node/alpha');
-    const relay = createTlsServer({ ca, cert, key, ALPNProtocols: [BOUND_PROTOCOL] }, (from) => {
-      const to = connectTls({
-        port: beta.links.address.port,
-        host: '127.0.0.1',
-        ALPNProtocols: [BOUND_PROTOCOL],
-        ca,
-        cert: own.certificate,
-        key: own.key,
-      });
-      for (const end of [from, to]) end.on('error', () => undefined);
-      from.pipe(to).pipe(from);
-    });
-    stage.knows('beta', await listening(relay));
+    const relay = createTlsServer(
+      { ca, cert, key, ALPNProtocols: [ALPN_WITH_CERTIFICATES] },
+      (from) => {
+        const to = connectTls({
+          port: beta.links.address.port,
+          host: '127.0.0.1',
+          ALPNProtocols: [ALPN_WITH_CERTIFICATES],
+          ca,
+          cert: own.certificate,
+          key: own.key,
+        });
+        for (const end of [from, to]) end.on('error', () => undefined);
+        from.pipe(to).pipe(from);
+      },
+    );
+    stage.knows('beta', await listenOnLoopback(relay));
     const alpha = await node('alpha', await certificates.of('alpha'));
     // Beta would dial alpha itself, and not through the relay.
     stage.knows('alpha', { host: '127.0.0.1', port: 1 });
@@ -143,7 +154,7 @@ describe('L1: peers over TLS', () => {
         }, 40);
       });
     });
-    stage.knows('beta', await listening(slow));
+    stage.knows('beta', await listenOnLoopback(slow));
     const alpha = await node('alpha', await certificates.of('alpha'));
     stage.knows('alpha', { host: '127.0.0.1', port: 1 });
     await until(() => isLinked('beta', alpha));
@@ -151,11 +162,11 @@ describe('L1: peers over TLS', () => {
   });
 
   it('L1: a trusted authority may be signed by another one', async () => {
-    const { key, publicKey } = newKey();
+    const { key, publicKey } = generateTlsKeyPair();
     const names = { subject: 'Test authority', uri: 'spiffe://test', hosts: ['127.0.0.1'] };
     const order = { type: 'intermediate', publicKey, days: 30, ...names } as const;
-    const authority = { certificate: await issue(order, certificates.root), key };
-    await using others = await Certificates.make(authority);
+    const authority = { certificate: await issueCertificate(order, certificates.root), key };
+    await using others = await TestCertificates.make(authority);
     const beta = await node('beta', await others.of('beta'));
     const alpha = await node('alpha', await others.of('alpha'));
     await until(() => isLinked('beta', alpha) && isLinked('alpha', beta));
@@ -186,7 +197,7 @@ describe('L1: peers over TLS', () => {
       };
       const events = { opened, received: () => undefined, closed: resolve };
       const address = `127.0.0.1:${beta.links.address.port}`;
-      const connection = transportFrom(undefined, tls)(address, events, 'beta');
+      const connection = createNodeTransport(undefined, tls)(address, events, 'beta');
     });
     expect(closed).toBeNull();
   });
@@ -195,7 +206,11 @@ describe('L1: peers over TLS', () => {
     const beta = await node('beta', await certificates.of('beta'));
     const { certificate: cert, key } = await certificates.holder('node/alpha');
     const to = { port: beta.links.address.port, host: '127.0.0.1', cert, key };
-    const options = { ...to, ca: certificates.root.certificate, ALPNProtocols: [BOUND_PROTOCOL] };
+    const options = {
+      ...to,
+      ca: certificates.root.certificate,
+      ALPNProtocols: [ALPN_WITH_CERTIFICATES],
+    };
     const first = connectTls(options);
     const session = await new Promise<Buffer>((resolve) => void first.once('session', resolve));
     const second = connectTls({ ...options, session });
@@ -206,7 +221,7 @@ describe('L1: peers over TLS', () => {
 
   it('L1: the log says if the other end does not use TLS', async () => {
     const old = createServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
-    stage.knows('beta', await listening(old));
+    stage.knows('beta', await listenOnLoopback(old));
     const alpha = await node('alpha', await certificates.of('alpha'));
     await until(() => logged(alpha, 'dial-failed').some((line) => line.includes('not speak TLS')));
     old.close();
@@ -215,7 +230,9 @@ describe('L1: peers over TLS', () => {
   it('L1: a node without certificates ends the connection before TLS begins, and the log says so', async () => {
     await node('beta', null);
     const alpha = await node('alpha', await certificates.of('alpha'));
-    await until(() => logged(alpha, 'dial-failed').some((line) => line.includes(ENDED_BEFORE_TLS)));
+    await until(() =>
+      logged(alpha, 'dial-failed').some((line) => line.includes(CLOSED_BEFORE_TLS_MESSAGE)),
+    );
   });
 
   it('L1: the log names a proxy that terminates TLS in front of a node, and the proxy gets nothing', async () => {
@@ -224,7 +241,7 @@ describe('L1: peers over TLS', () => {
     const proxy = createTlsServer({ cert, key }, (socket) => {
       socket.on('error', () => undefined).on('data', heard);
     });
-    stage.knows('beta', await listening(proxy));
+    stage.knows('beta', await listenOnLoopback(proxy));
     const alpha = await node('alpha', await certificates.of('alpha'));
     await until(() => logged(alpha, 'dial-failed').some((line) => line.includes('terminates TLS')));
     expect(heard).not.toHaveBeenCalled();
@@ -261,7 +278,7 @@ describe('L2: unauthenticated peers over TLS', () => {
   ])('L2: that %s leave nothing behind', async (_, come) => {
     // The node frees such connections before their deadline, which never comes in this test.
     const tls = await certificates.of('beta');
-    const beta = await stage.node('beta', LOOPBACK, new HandClock(), undefined, tls);
+    const beta = await stage.node('beta', LOOPBACK, new SteppedClock(), undefined, tls);
     const socket = come(beta.links.address.port).on('error', () => undefined);
     await new Promise<void>((resolve) => void socket.once('close', () => resolve()));
     await until(() => beta.links.counts.unauthenticated === 0);
@@ -292,9 +309,9 @@ describe('L1: clients over TLS', () => {
     bare.sendFrame(initiator(beta).hello);
     expect(await bare.rejection()).toMatchObject({ reason: 'client client shows no certificate' });
 
-    const open = async (owner: string): Promise<End> => {
+    const open = async (owner: string): Promise<TestWebSocket> => {
       const { certificate: cert, key } = await certificates.holder(owner);
-      const tls = { ...browser(), ALPNProtocols: [BOUND_PROTOCOL], cert, key };
+      const tls = { ...browser(), ALPNProtocols: [ALPN_WITH_CERTIFICATES], cert, key };
       return stage.open(beta, true, tls);
     };
     const other = await open('client/other');
@@ -302,7 +319,7 @@ describe('L1: clients over TLS', () => {
     expect((await other.rejection()).reason).toContain('is that of spiffe://test/client/other');
 
     const end = await open('client/client');
-    await end.prove(initiator(beta, { channel: channelOf(end.socket as Socket) }));
+    await end.prove(initiator(beta, { channel: channelBindingOf(end.socket as Socket) }));
     // These fields distinguish a slow connection from one that accepts nothing.
     const { _handle: handle } = end.socket as unknown as { _handle: { _parent: object } };
     expect(handle._parent).toMatchObject({ writeQueueSize: 0 });
@@ -314,9 +331,9 @@ describe('L1: clients over TLS', () => {
     async (wantsCertificates) => {
       const beta = await node('beta', await certificates.of('beta', { wantsCertificates }));
       const { certificate: cert, key } = await certificates.holder('client/client', -0.01);
-      const tls = { ...browser(), ALPNProtocols: [BOUND_PROTOCOL], cert, key };
+      const tls = { ...browser(), ALPNProtocols: [ALPN_WITH_CERTIFICATES], cert, key };
       const end = await stage.open(beta, true, tls);
-      const initiated = initiator(beta, { channel: channelOf(end.socket as Socket) });
+      const initiated = initiator(beta, { channel: channelBindingOf(end.socket as Socket) });
       if (!wantsCertificates) return end.prove(initiated);
       end.sendFrame(initiated.hello);
       const reason = expect.stringContaining('client client shows has expired') as string;

@@ -1,15 +1,15 @@
 /** Tests that only a few connections to one address are opened at a time. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Turns } from '../../src/network/web-socket.ts';
+import { DialLimiter } from '../../src/network/web-socket.ts';
 
 it('few dials begin at once, in the order of arrival, and one that is cancelled while it waits never begins', () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 40 }), { maxLength: 80 }), (ends) => {
-      const turns = new Turns();
+      const turns = new DialLimiter();
       const begun: number[] = [];
       const ended = new Set<number>();
-      const end = Array.from({ length: 30 }, (_, i) => turns.take('a:1', () => begun.push(i)));
+      const end = Array.from({ length: 30 }, (_, i) => turns.acquire('a:1', () => begun.push(i)));
       const open = (): number => begun.filter((i) => !ended.has(i)).length;
       expect(begun).toEqual([0, 1, 2, 3]);
       for (const i of ends) {
@@ -27,9 +27,9 @@ it('few dials begin at once, in the order of arrival, and one that is cancelled 
 });
 
 it('an address that does not answer delays no other one', () => {
-  const turns = new Turns();
-  for (let i = 0; i < 9; i++) turns.take('silent:1', () => undefined);
+  const turns = new DialLimiter();
+  for (let i = 0; i < 9; i++) turns.acquire('silent:1', () => undefined);
   let hasBegun = false;
-  turns.take('other:1', () => (hasBegun = true));
+  turns.acquire('other:1', () => (hasBegun = true));
   expect(hasBegun).toBe(true);
 });

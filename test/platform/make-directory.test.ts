@@ -2,14 +2,14 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { makeDirectory, nameMeanwhile } from '../../src/platform/make-directory.ts';
+import { createDirectoryAtomically, temporaryName } from '../../src/platform/make-directory.ts';
 
 test('remains of a killed command do no harm, even if it had the same process id', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'tangaroa-test-'));
   try {
-    mkdirSync(join(directory, nameMeanwhile('new')));
-    writeFileSync(join(directory, nameMeanwhile('new'), 'old.key'), '');
-    await makeDirectory(directory, 'last', async (workshop) =>
+    mkdirSync(join(directory, temporaryName('new')));
+    writeFileSync(join(directory, temporaryName('new'), 'old.key'), '');
+    await createDirectoryAtomically(directory, 'last', async (workshop) =>
       writeFileSync(join(workshop, 'last'), ''),
     );
     expect(readdirSync(directory)).toEqual(['last']);
@@ -23,9 +23,11 @@ test("the root of a new disk counts as empty, and keeps the file system's own fo
   const fill = async (workshop: string): Promise<void> => writeFileSync(join(workshop, 'last'), '');
   try {
     mkdirSync(join(directory, 'lost+found'));
-    await makeDirectory(directory, 'last', fill);
+    await createDirectoryAtomically(directory, 'last', fill);
     expect(readdirSync(directory).toSorted()).toEqual(['last', 'lost+found']);
-    await expect(makeDirectory(directory, 'last', fill)).rejects.toThrow('is not empty');
+    await expect(createDirectoryAtomically(directory, 'last', fill)).rejects.toThrow(
+      'is not empty',
+    );
   } finally {
     rmSync(directory, { recursive: true });
   }

@@ -10,18 +10,18 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { openClient } from '../../src/network/client-transport.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/server/cluster-folder.ts';
 import { testSecretKey } from '../../src/tools/simulator/fake-ed25519.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
-import { RealCluster, ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 
 /** Unpacks the stopped cluster of a release. */
 async function left(release: string): Promise<RealCluster> {
   const cluster = new RealCluster(mkdtempSync(path.join(tmpdir(), 'tangaroa-release-')), ['node1']);
   const { directory } = cluster;
   mkdirSync(directory);
-  const archive = path.join(ROOT, `test/fixtures/releases/${release}.tgz`);
+  const archive = path.join(REPO_ROOT, `test/fixtures/releases/${release}.tgz`);
   execFileSync('tar', ['-xzf', archive, '--strip-components=1', '-C', directory]);
   const key = (kind: 'node' | 'client', name: string, seed: number) =>
     ({ kind, name, secretKey: testSecretKey(seed) }) as const;
@@ -79,7 +79,7 @@ test('a backup that d914c6d made', async () => {
 
 test('keys with their history and leases that the etcd service of d914c6d wrote', async () => {
   await using cluster = await left('d914c6d-etcd');
-  const [port = 0] = await freePorts('127.0.0.1', 1);
+  const [port = 0] = await findFreePorts('127.0.0.1', 1);
   const call = async (name: string, body: object): Promise<unknown> => {
     const asked = { method: 'POST', body: JSON.stringify(body) };
     return (await fetch(`http://127.0.0.1:${port}/v3/${name}`, asked)).json();

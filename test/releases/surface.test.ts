@@ -9,12 +9,12 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { REPORTS } from '../../bench/reports/index.ts';
-import { attacksFor } from '../../scripts/attack/catalogue.ts';
+import { selectAttacks } from '../../scripts/attack/catalogue.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { buildProgram } from '../../src/cli/program.ts';
-import { fakeWorld } from '../cli/fake-world.ts';
-import { ROOT } from '../../scripts/cluster/real-cluster.ts';
-import { Stage } from '../monitoring/port/watched.ts';
+import { fakeEnvironment } from '../cli/fake-world.ts';
+import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { AdminPortFixture } from '../monitoring/port/admin-port-fixture.ts';
 
 /** Lists are texts with spaces between their items. */
 interface Surface {
@@ -30,7 +30,8 @@ interface Surface {
   readonly commands: Readonly<Record<string, string>>;
 }
 
-const readJson = (file: string): unknown => JSON.parse(readFileSync(path.join(ROOT, file), 'utf8'));
+const readJson = (file: string): unknown =>
+  JSON.parse(readFileSync(path.join(REPO_ROOT, file), 'utf8'));
 const released = readJson('test/fixtures/releases/surface.json') as Surface;
 const missing = (list: string, present: readonly string[]): readonly string[] =>
   list.split(' ').filter((item) => item !== '' && !present.includes(item));
@@ -43,7 +44,7 @@ function commandsOf(command: Command, above = ''): readonly (readonly [string, C
 }
 
 test('commands and their flags', async () => {
-  const commands = new Map(commandsOf(await buildProgram(fakeWorld({}).world, '0')));
+  const commands = new Map(commandsOf(await buildProgram(fakeEnvironment({}).world, '0')));
   const gone = Object.entries(released.commands).flatMap(([name, flags]) => {
     const command = commands.get(name);
     if (command === undefined) return [name];
@@ -70,7 +71,7 @@ test('exports for programs', async () => {
 });
 
 test('routes of the admin port', async () => {
-  await using stage = await new Stage(() => Promise.resolve(null)).start();
+  await using stage = await new AdminPortFixture(() => Promise.resolve(null)).start();
   for (const route of released.routes.split(' ')) {
     const { status } = await fetch(stage.url + route, { method: 'HEAD' });
     expect(`${route} ${status}`).toBe(`${route} 200`);
@@ -80,7 +81,7 @@ test('routes of the admin port', async () => {
 test('npm scripts, attacks and reports', () => {
   const { scripts } = readJson('package.json') as { scripts: object };
   expect(missing(released.scripts, Object.keys(scripts))).toEqual([]);
-  for (const name of released.attacks.split(' ')) expect(attacksFor(name), name).toHaveLength(1);
+  for (const name of released.attacks.split(' ')) expect(selectAttacks(name), name).toHaveLength(1);
   expect(
     missing(
       released.reports,

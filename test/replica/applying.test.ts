@@ -1,12 +1,12 @@
 import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import type { Recovered } from '../../src/consensus/model/record.ts';
+import type { RecoveredState } from '../../src/consensus/model/record.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { replayCommitted } from '../../src/replica/machine-entry.ts';
 import { certificateOf, chainOf, requestOf } from '../fixtures-crypto.ts';
-import { cluster, FakeMachine, FakeStore, Rig, test } from './harness.ts';
+import { cluster, FakeMachine, FakeStore, HostFixture, test } from './harness.ts';
 
 const indexes = (machine: FakeMachine): number[] => machine.entries.map(({ index }) => index);
 
@@ -85,7 +85,7 @@ describe('N6: applying', () => {
   test.each([true, false])(
     'entries that do not fit into memory are read again from the log: readable %s',
     async (is) => {
-      const rig = new Rig();
+      const rig = new HostFixture();
       const payload = new Uint8Array(limits.batchBytesMax);
       const fit = Math.floor(limits.applyQueueBytesMax / payload.length);
       const entries: Entry[] = chainOf(cluster, fit + 8).map((entry) => ({ ...entry, payload }));
@@ -121,7 +121,7 @@ describe('D1: entries that the state machine lost are applied again before the c
       );
     machine.applied = { index: 3, hash: entries[1]!.hash };
     const committed = positionOf(entries[7]!);
-    const recovered: Recovered = {
+    const recovered: RecoveredState = {
       genesis: cluster.genesis,
       term: null,
       accepted: null,

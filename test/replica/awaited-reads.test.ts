@@ -5,8 +5,8 @@ import { limits } from '../../src/base/limits.ts';
 import { encodeAwaitedQuery } from '../../src/wire/awaited-query.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import { chainOf } from '../fixtures-crypto.ts';
-import { ask, nonceOf, readOf } from './client-frames.ts';
-import { alice, cluster, type Rig, test } from './harness.ts';
+import { sendRead, nonceOf, readOf } from './client-frames.ts';
+import { alice, cluster, type HostFixture, test } from './harness.ts';
 
 const [second, third] = chainOf(cluster, 2);
 
@@ -14,11 +14,11 @@ const awaiting = (since: number, query = utf8('get')): Uint8Array =>
   encodeAwaitedQuery({ since, query });
 
 /** The node's messages about its state, without its replies to requests. */
-const said = (rig: Rig): readonly NodeToClientMessage[] =>
+const said = (rig: HostFixture): readonly NodeToClientMessage[] =>
   rig.links.toClients.flatMap(({ message }) => (message.kind === 'read-reply' ? [message] : []));
-const answers = (rig: Rig): number => said(rig).length;
+const answers = (rig: HostFixture): number => said(rig).length;
 
-async function apply(rig: Rig, entry = second): Promise<void> {
+async function apply(rig: HostFixture, entry = second): Promise<void> {
   await rig.wants({ type: 'apply', entries: [entry!] });
 }
 
@@ -27,7 +27,7 @@ describe('C8: a query that waits for an entry', () => {
     rig,
   }) => {
     const query = awaiting(3);
-    await ask(query, rig);
+    await sendRead(query, rig);
     await apply(rig);
     expect(answers(rig)).toBe(0);
     await apply(rig, third);
@@ -36,15 +36,15 @@ describe('C8: a query that waits for an entry', () => {
   });
 
   test('gets its answer at once if the entry is applied already', async ({ rig }) => {
-    await ask(awaiting(1), rig);
+    await sendRead(awaiting(1), rig);
     expect(answers(rig)).toBe(1);
   });
 
   test('gets its answer after a time limit in any case, and only once even if it is repeated', async ({
     rig,
   }) => {
-    await ask(awaiting(3), rig);
-    await ask(awaiting(3), rig);
+    await sendRead(awaiting(3), rig);
+    await sendRead(awaiting(3), rig);
     rig.clock.advance(limits.awaitedReadMs - 1);
     await rig.run();
     expect(answers(rig)).toBe(0);
@@ -54,7 +54,7 @@ describe('C8: a query that waits for an entry', () => {
   });
 
   test('is dropped when its client has disconnected', async ({ rig }) => {
-    await ask(awaiting(2), rig);
+    await sendRead(awaiting(2), rig);
     rig.host.clientDisconnected(alice.id);
     await apply(rig);
     expect(answers(rig)).toBe(0);
@@ -63,19 +63,19 @@ describe('C8: a query that waits for an entry', () => {
   test('gets its answer at once beyond the limits, so that a client fills no memory', async ({
     rig,
   }) => {
-    await ask(awaiting(2, new Uint8Array(limits.awaitedReadBytesMax + 1)), rig);
+    await sendRead(awaiting(2, new Uint8Array(limits.awaitedReadBytesMax + 1)), rig);
     expect(answers(rig)).toBe(1);
     for (let i = 0; i < limits.awaitedReadsPerClientMax; i++)
-      await ask(awaiting(2), rig, nonceOf(i));
+      await sendRead(awaiting(2), rig, nonceOf(i));
     expect(answers(rig)).toBe(1);
-    await ask(awaiting(2), rig, nonceOf(limits.awaitedReadsPerClientMax));
+    await sendRead(awaiting(2), rig, nonceOf(limits.awaitedReadsPerClientMax));
     expect(answers(rig)).toBe(2);
   });
 
   test('N3: makes the node report prepared entries to its peers at once', async ({ rig }) => {
     const waiting = (): unknown => rig.replyKinds.awaitedBy([], new Map());
     expect(waiting()).toEqual(new Set());
-    await ask(awaiting(2), rig);
+    await sendRead(awaiting(2), rig);
     expect(waiting()).toBe('all');
     await apply(rig);
     expect(waiting()).toEqual(new Set());

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
-import { ClientAccounts } from '../../src/replica/client-accounts.ts';
+import { ClientFairScheduler } from '../../src/replica/client-accounts.ts';
 
 const clients = Array.from({ length: 10 }, (_, at) => `client${at}` as unknown as ClientId);
 const [alice, bob] = clients as [ClientId, ClientId];
@@ -10,7 +10,7 @@ const LATE = 10 * limits.turnLateMs;
 
 /** A node with a turn of the event loop every 10 ms, each late by a given time. */
 class Node {
-  readonly accounts = new ClientAccounts();
+  readonly accounts = new ClientFairScheduler();
   nowMs = 0;
   readonly #lateMs: number;
 

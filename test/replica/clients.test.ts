@@ -4,15 +4,18 @@ import { limits } from '../../src/base/limits.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
-import { changeOf, nextOf } from '../changes.ts';
+import { signedChange, nextConfiguration } from '../changes.ts';
 import { batchOf, requestOf, entryOn, termEntryOn } from '../fixtures-crypto.ts';
-import type { Feature } from '../../src/replica/ports.ts';
-import { WORK_US } from '../../src/replica/work.ts';
-import { after, only, readOf, requestFrame } from './client-frames.ts';
-import { alice, bob, cluster, Rig, test } from './harness.ts';
+import type { PeerFeature } from '../../src/replica/ports.ts';
+import { WORK_COST_US } from '../../src/replica/work.ts';
+import { afterClientFrame, singleReply, readOf, requestFrame } from './client-frames.ts';
+import { alice, bob, cluster, HostFixture, test } from './harness.ts';
 
 /** Linked peers, some of which know a feature. */
-function peersOf(feature: Feature, knowing: readonly boolean[]): ReturnType<Rig['links']['peers']> {
+function peersOf(
+  feature: PeerFeature,
+  knowing: readonly boolean[],
+): ReturnType<HostFixture['links']['peers']> {
   return new Map(
     knowing.map((knows, i) => [
       cluster.nodes[i + 1]!,
@@ -24,27 +27,27 @@ function peersOf(feature: Feature, knowing: readonly boolean[]): ReturnType<Rig[
 describe('requests', () => {
   test('a valid request is verified, and passed to the core', async () => {
     const request = requestOf(cluster);
-    const rig = await after(requestFrame(request));
+    const rig = await afterClientFrame(requestFrame(request));
     expect(rig.core.inputs.find(({ type }) => type === 'requested')).toMatchObject({ request });
     expect(rig.core.inputs.at(-1)?.type).toBe('drained');
     expect(rig.links.toClients).toEqual([]);
   });
 
   test("L2: a turn of the event loop has a limited budget for clients' work", async ({ rig }) => {
-    const count = Math.ceil((2.5 * limits.turnUs) / WORK_US.signature);
+    const count = Math.ceil((2.5 * limits.turnUs) / WORK_COST_US.signature);
     for (let i = 1; i <= count; i++) {
       const request = requestOf(cluster, { first: BigInt(i), acknowledged: BigInt(i - 1) });
       rig.host.clientFrame(alice.id, requestFrame(request));
     }
-    const most = Math.ceil(limits.turnUs / WORK_US.signature);
+    const most = Math.ceil(limits.turnUs / WORK_COST_US.signature);
     const perTurn = await rig.turns(() => rig.inputs('requested').length);
     expect(perTurn).toEqual([most, most, count - 2 * most]);
   });
 
   describe('C2: a request in the session of a process', () => {
     const request = requestOf(cluster, { session: '0123456789abcdef' });
-    const isTaken = async (rig: Rig): Promise<boolean> => {
-      await after(requestFrame(request), rig);
+    const isTaken = async (rig: HostFixture): Promise<boolean> => {
+      await afterClientFrame(requestFrame(request), rig);
       return rig.core.inputs.some(({ type }) => type === 'requested');
     };
     test.each([
@@ -53,11 +56,12 @@ describe('requests', () => {
       ['a peer of an earlier release could not read the entry', [true, true, false], false],
       ['the node does not know what a quorum runs', [true], false],
     ])('%s', async (_, knowsSessions, taken) => {
-      const rig = new Rig();
+      const rig = new HostFixture();
       rig.links.peers = () => peersOf('sessions', knowsSessions);
       expect(rig.host.status().takesSessions).toBe(taken);
       expect(await isTaken(rig)).toBe(taken);
-      if (!taken) expect(only(rig)).toMatchObject({ kind: 'refusal', body: { code: 'stopping' } });
+      if (!taken)
+        expect(singleReply(rig)).toMatchObject({ kind: 'refusal', body: { code: 'stopping' } });
     });
 
     test('is accepted once the log contains one, whichever peers are linked', async ({ rig }) => {
@@ -93,12 +97,14 @@ describe('requests', () => {
     ['parameters', 'all peers know them', [true, true, true], 'invalid-request'],
     ['parameters', 'a peer is of an earlier release', [true, true, false], 'stopping'],
   ] as const)('P1, Q4, G10: the first change with %s: %s', async (novelty, _, knowing, code) => {
-    const rig = new Rig();
+    const rig = new HostFixture();
     rig.links.peers = () => peersOf(novelty, knowing);
-    const next = nextOf(cluster, NOVELTIES[novelty]);
+    const next = nextConfiguration(cluster, NOVELTIES[novelty]);
     // No administrator has signed the change, so it is refused in any case.
-    const change = changeOf(cluster, next, ['alice']);
-    const answer = only(await after(encodeClientMessage({ kind: 'change', change }), rig));
+    const change = signedChange(cluster, next, ['alice']);
+    const answer = singleReply(
+      await afterClientFrame(encodeClientMessage({ kind: 'change', change }), rig),
+    );
     expect(answer).toMatchObject({ kind: 'refusal', body: { code } });
   });
 
@@ -106,8 +112,8 @@ describe('requests', () => {
     const request = requestOf(cluster, { first: 5n });
 
     /** A fixture whose core knows the request. */
-    function knowing(): Rig {
-      const rig = new Rig();
+    function knowing(): HostFixture {
+      const rig = new HostFixture();
       rig.core.script = (input) =>
         input.type === 'requested' ? [{ type: 'repeated', request: input.request }] : [];
       return rig;
@@ -116,8 +122,8 @@ describe('requests', () => {
     test('gets the answer from its session', async () => {
       const rig = knowing();
       rig.machine.lookupAnswer = { type: 'known', index: 17, results: () => [utf8('was')] };
-      await after(requestFrame(request), rig);
-      expect(only(rig)).toMatchObject({
+      await afterClientFrame(requestFrame(request), rig);
+      expect(singleReply(rig)).toMatchObject({
         kind: 'client-reply',
         signed: { statement: { first: 5n, index: 17, requestDigest: request.digest } },
         results: [utf8('was')],
@@ -130,7 +136,7 @@ describe('requests', () => {
       async (lookupAnswer) => {
         const rig = knowing();
         rig.machine.lookupAnswer = lookupAnswer;
-        await after(requestFrame(request), rig);
+        await afterClientFrame(requestFrame(request), rig);
         expect(rig.links.toClients).toEqual([]);
       },
     );
@@ -156,7 +162,7 @@ describe('requests', () => {
         throw new Error('damaged');
       };
       rig.machine.lookupAnswer = { type: 'known', index: 17, results };
-      await after(requestFrame(request), rig);
+      await afterClientFrame(requestFrame(request), rig);
       expect(rig.ended).toBe('machine-failed');
     });
   });
@@ -192,14 +198,20 @@ describe('requests', () => {
         ],
       },
     ]);
-    expect(only(rig)).toMatchObject({ kind: 'client-reply', signed: { statement: { index: 3 } } });
+    expect(singleReply(rig)).toMatchObject({
+      kind: 'client-reply',
+      signed: { statement: { index: 3 } },
+    });
   });
 
   test('S4: overloaded', async ({ rig }) => {
     rig.core.script = (input) =>
       input.type === 'requested' ? [{ type: 'overloaded', request: input.request }] : [];
-    await after(requestFrame(requestOf(cluster, { first: 9n })), rig);
-    expect(only(rig)).toMatchObject({ kind: 'refusal', body: { code: 'overloaded', first: 9n } });
+    await afterClientFrame(requestFrame(requestOf(cluster, { first: 9n })), rig);
+    expect(singleReply(rig)).toMatchObject({
+      kind: 'refusal',
+      body: { code: 'overloaded', first: 9n },
+    });
   });
 });
 
@@ -235,12 +247,12 @@ describe('refusals', () => {
     ['a read of another client', encodeClientMessage(ofBob), 'forbidden', NONCE, /./u],
   ])('L2: %s', async (_, frame, code, first, detail) => {
     const isClosed = code === 'invalid-request';
-    const rig = new Rig();
+    const rig = new HostFixture();
     rig.host.clientFrame(alice.id, frame);
     // Other frames of a closed connection are dropped.
     if (isClosed) rig.host.clientFrame(alice.id, requestFrame(requestOf(cluster)));
     await rig.run();
-    const { body } = only(rig) as Extract<NodeToClientMessage, { kind: 'refusal' }>;
+    const { body } = singleReply(rig) as Extract<NodeToClientMessage, { kind: 'refusal' }>;
     expect(body).toMatchObject({ code, first, detail: expect.stringMatching(detail) as string });
     expect(rig.links.closed).toHaveLength(isClosed ? 1 : 0);
     expect(rig.core.types).toEqual([]);
@@ -249,17 +261,17 @@ describe('refusals', () => {
   test('a client that the configuration does not list', async ({ rig }) => {
     const unknown = 'ee'.repeat(32) as ClientId;
     rig.links.connected.add(unknown);
-    await after(requestFrame(requestOf(cluster, { client: unknown })), rig, unknown);
+    await afterClientFrame(requestFrame(requestOf(cluster, { client: unknown })), rig, unknown);
     expect(rig.links.toClients).toMatchObject([
       { to: unknown, message: { body: { code: 'unknown-client' } } },
     ]);
   });
 
   test('C1: a client that a later epoch lists is told to ask other nodes', async () => {
-    const rig = new Rig(undefined, () => [alice.publicKey]);
+    const rig = new HostFixture(undefined, () => [alice.publicKey]);
     const later = 'ee'.repeat(32) as ClientId;
     rig.links.connected.add(later);
-    await after(requestFrame(requestOf(cluster, { client: later })), rig, later);
+    await afterClientFrame(requestFrame(requestOf(cluster, { client: later })), rig, later);
     const detail = expect.stringContaining('is in epoch 0 still') as unknown;
     expect(rig.links.toClients).toMatchObject([
       { to: later, message: { body: { code: 'stopping', detail } } },
@@ -270,7 +282,7 @@ describe('refusals', () => {
     void rig.host.stop();
     rig.host.clientFrame(alice.id, requestFrame(requestOf(cluster, { first: 2n })));
     await rig.run();
-    expect(only(rig)).toMatchObject({ body: { code: 'stopping', first: 2n } });
+    expect(singleReply(rig)).toMatchObject({ body: { code: 'stopping', first: 2n } });
     expect(rig.core.types).toEqual([]);
     expect(rig.ended).toBe('resolved');
   });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { compareClocks, describeDifference } from '../../src/replica/clocks.ts';
+import { compareClocks, describeClockSkew } from '../../src/replica/clocks.ts';
 
 const HOUR = 3_600_000;
 const ALLOWED = 10_000;
@@ -13,7 +13,7 @@ function said(...ahead: readonly (number | null)[]): readonly string[] {
     return ms === null ? [] : [[id, { leastMs: ms, mostMs: ms }] as const];
   });
   return compareClocks(new Map(known), { voters: ids, allowedMs: ALLOWED })
-    .map(describeDifference)
+    .map(describeClockSkew)
     .map((text) => text.replace(", according to each node's own report (allowed: 10 s)", ''));
 }
 

@@ -3,18 +3,18 @@ import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { Term } from '../../src/consensus/model/ids.ts';
-import { clientsOfNodes } from '../../src/replica/reply-kinds.ts';
+import { nodesByOwnClient } from '../../src/replica/reply-kinds.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import {
-  BEGIN_EARLY_REPLIES,
+  EARLY_REPLIES_QUERY,
   decodeEarlyReply,
   sessionNonce,
-  askFor,
+  encodeReplyModeQuery,
 } from '../../src/wire/early-reply.ts';
 import type { EarlyReply } from '../../src/wire/early-reply.ts';
 import { batchOf, chainOf, entryOn, requestOf, termEntryOn } from '../fixtures-crypto.ts';
-import { after, ask } from './client-frames.ts';
-import { alice, cluster, Rig, test as withRig } from './harness.ts';
+import { afterClientFrame, sendRead } from './client-frames.ts';
+import { alice, cluster, HostFixture, test as withRig } from './harness.ts';
 
 const SESSION = '0123456789abcdef';
 const TERM = 1 as Term;
@@ -25,26 +25,26 @@ function entries(session: string | undefined = SESSION): readonly [Entry, Entry]
   return [first, entryOn(first, batchOf(requestOf(cluster, { session })))];
 }
 
-async function wanting(rig: Rig, query = BEGIN_EARLY_REPLIES): Promise<Rig> {
-  await ask(query, rig, sessionNonce(SESSION));
+async function wanting(rig: HostFixture, query = EARLY_REPLIES_QUERY): Promise<HostFixture> {
+  await sendRead(query, rig, sessionNonce(SESSION));
   rig.links.toClients.length = 0;
   return rig;
 }
 
-const test = withRig.extend<{ readonly asker: Rig }>({
+const test = withRig.extend<{ readonly asker: HostFixture }>({
   asker: async ({ rig }, use) => use(await wanting(rig)),
 });
 
-async function prepare(rig: Rig, some: readonly Entry[], term = TERM): Promise<void> {
+async function prepare(rig: HostFixture, some: readonly Entry[], term = TERM): Promise<void> {
   await rig.wants({ type: 'prepared', term, entries: some });
 }
 
-async function commit(rig: Rig, some: readonly Entry[]): Promise<void> {
+async function commit(rig: HostFixture, some: readonly Entry[]): Promise<void> {
   await rig.wants({ type: 'apply', entries: some });
 }
 
 /** The replies that clients got: early replies, or the indexes in ordinary ones. */
-function told(rig: Rig): readonly (EarlyReply | number)[] {
+function told(rig: HostFixture): readonly (EarlyReply | number)[] {
   return rig.links.toClients.map(({ message }) => {
     if (message.kind === 'client-reply') return message.signed.statement.index;
     if (message.kind !== 'read-reply') throw new Error(message.kind);
@@ -89,7 +89,7 @@ describe('C7: a client that asks for early replies', () => {
     const both = entries();
     await prepare(rig, both);
     const request = requestOf(cluster, { session: SESSION });
-    await after(encodeClientMessage({ kind: 'client-request', request }), rig);
+    await afterClientFrame(encodeClientMessage({ kind: 'client-request', request }), rig);
     await commit(rig, both);
     expect(told(rig)).toMatchObject([{ term: TERM }, 3]);
   });
@@ -101,11 +101,14 @@ describe('C7: a client that asks for early replies', () => {
   });
 
   test.each([
-    ['that did not ask', new Rig()],
-    ['that wants them no more', wanting(new Rig()).then((rig) => wanting(rig, askFor('usual')))],
+    ['that did not ask', new HostFixture()],
+    [
+      'that wants them no more',
+      wanting(new HostFixture()).then((rig) => wanting(rig, encodeReplyModeQuery('usual'))),
+    ],
     [
       'whose last connection has ended',
-      wanting(new Rig()).then((rig) => {
+      wanting(new HostFixture()).then((rig) => {
         rig.host.clientDisconnected(cluster.clients[0]!.id);
         return rig;
       }),
@@ -160,7 +163,7 @@ test('C7: the node executes only a few entries before their commit, and none tha
   await commit(rig, many.slice(0, 3));
   expect(rig.machine.ahead).toHaveLength(limits.executedAheadMax);
 
-  const next = await wanting(new Rig());
+  const next = await wanting(new HostFixture());
   await prepare(next, [{ ...many[0]!, content: cluster.genesis.content }, ...many.slice(1)]);
   expect(next.machine.ahead).toEqual([]);
 });
@@ -172,7 +175,7 @@ describe('N3: the voters that wait for the commit of an entry', () => {
   test('are none if all requests of the entry were answered early', async ({
     asker: { replyKinds },
   }) => {
-    expect(replyKinds.awaitedBy([second], clientsOfNodes(configuration))).toEqual(new Set());
+    expect(replyKinds.awaitedBy([second], nodesByOwnClient(configuration))).toEqual(new Set());
   });
 
   test('are all for the first entry of a term, and for programs that get ordinary replies', async ({
@@ -190,16 +193,16 @@ describe('N3: the voters that wait for the commit of an entry', () => {
     const clients = configuration.clients.map((each) =>
       each.id === alice.id ? { ...each, name } : each,
     );
-    const nodes = clientsOfNodes({ ...configuration, clients });
+    const nodes = nodesByOwnClient({ ...configuration, clients });
     expect(replyKinds.awaitedBy([second], nodes)).toEqual(new Set([name]));
   });
 
   test.each([true, false])(
     'are all if a client reads while this voter delays its Response: %s',
     async (holds) => {
-      const rig = new Rig();
+      const rig = new HostFixture();
       rig.core.isHolding = holds;
-      await ask(Uint8Array.of(2), rig);
+      await sendRead(Uint8Array.of(2), rig);
       expect(rig.core.types.includes('read')).toBe(holds);
     },
   );

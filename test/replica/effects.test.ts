@@ -4,22 +4,23 @@ import { limits } from '../../src/base/limits.ts';
 import type { Effect } from '../../src/consensus/core.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { certificateOf, chainOf } from '../fixtures-crypto.ts';
-import { proofBy } from './fetch-log.ts';
+import { serveProofOf } from './fetch-log.ts';
 import {
   cluster,
   fourth,
-  Rig,
+  HostFixture,
   second,
   send,
   someMessage,
   someRecord,
   store,
   third,
-  wantedOf,
+  requestedTermOf,
   test,
 } from './harness.ts';
 
-const sentBy = (rig: Rig): number[] => rig.links.sent.map(({ message }) => wantedOf(message));
+const sentBy = (rig: HostFixture): number[] =>
+  rig.links.sent.map(({ message }) => requestedTermOf(message));
 
 describe('writes', () => {
   test('records that arrive during a write form the next write, and `stored` names the highest ticket', async ({
@@ -98,7 +99,7 @@ describe('N3: a message is sent once everything that it promises is durable', ()
     );
     await fc.assert(
       fc.asyncProperty(steps, async (script) => {
-        const rig = new Rig();
+        const rig = new HostFixture();
         let ticket = 0;
         let number = 0;
         const wanted = new Map<number, number>();
@@ -147,7 +148,7 @@ describe('convention 10: a failed write stops the node', () => {
     await rig.store.fail(new Error('no space left on device'));
     expect(rig.ended).toBe('store-failed');
     expect(rig.lines).toContainEqual({ level: 'error', code: 'store-failed' });
-    rig.hear(second, someMessage(9, second));
+    rig.receiveFrom(second, someMessage(9, second));
     rig.host.peerConnected(third);
     rig.host.resign();
     rig.clock.advance(1_000);
@@ -163,7 +164,7 @@ describe('convention 10: a failed write stops the node', () => {
   test('an answer to a fetch that is being read is not sent either', async ({ rig }) => {
     rig.store.entries = [cluster.genesis];
     const open = rig.store.holdReads();
-    const proof = proofBy(certificateOf(cluster, 'commit', [cluster.genesis]));
+    const proof = serveProofOf(certificateOf(cluster, 'commit', [cluster.genesis]));
     await rig.wants(store(1), { type: 'serve', to: second, from: 1 as LogIndex, proof });
     await rig.store.fail(new Error('disk'));
     open();
@@ -263,7 +264,7 @@ test('D1, L2: while a full queue waits for a disk that hangs, peers wait as well
   await rig.wants(store(1, record));
   await rig.wants(store(2, ...Array<typeof record>(count).fill(record)));
   expect(rig.store.writes).toHaveLength(1);
-  rig.hear(second, someMessage(1, second));
+  rig.receiveFrom(second, someMessage(1, second));
   await rig.run();
   expect(rig.core.types).not.toContain('received');
   // Waiting uses no turn of the event loop.

@@ -1,5 +1,5 @@
 /** A log with a few entries, and a store for it. */
-import type { ServeProof } from '../../src/consensus/core.ts';
+import type { CommittedEntriesProof } from '../../src/consensus/core.ts';
 import { certifiedPosition } from '../../src/consensus/model/certificate.ts';
 import type { CommitCertificate } from '../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
@@ -8,19 +8,19 @@ import type { LogStore } from '../../src/replica/ports.ts';
 import { certificateOf, chainOf } from '../fixtures-crypto.ts';
 import { FetchServer } from '../../src/replica/fetch-server.ts';
 import type { FetchServerDeps } from '../../src/replica/fetch-server.ts';
-import { PeerAccounts } from '../../src/replica/peer-accounts.ts';
+import { PeerRateLimiter } from '../../src/replica/peer-accounts.ts';
 import { cluster, FakeStore } from './harness.ts';
 
 /** The interval between two answers that are not full. */
 export const INTERVAL_MS = 50;
 
 export const entries = [cluster.genesis, ...chainOf(cluster, 18)];
-export const at = (index: number): Entry => entries[index - 1]!;
+export const entryAtIndex = (index: number): Entry => entries[index - 1]!;
 export const certificateAt = (index: number): CommitCertificate =>
-  certificateOf(cluster, 'commit', [at(index)]);
+  certificateOf(cluster, 'commit', [entryAtIndex(index)]);
 
 /** The proof that the core names if it holds this certificate. */
-export function proofBy(commit: CommitCertificate): ServeProof {
+export function serveProofOf(commit: CommitCertificate): CommittedEntriesProof {
   return { committed: certifiedPosition(commit), headers: [], leader: null, commit };
 }
 
@@ -38,11 +38,13 @@ export function storeWith(certified: readonly number[], chunk: number): LogStore
 }
 
 /** A server of the log for all peers. By default its term and its time do not change. */
-export function serverOf(own: Pick<FetchServerDeps, 'store' | 'send'> & Partial<FetchServerDeps>) {
+export function makeFetchServer(
+  own: Pick<FetchServerDeps, 'store' | 'send'> & Partial<FetchServerDeps>,
+) {
   return new FetchServer({
     epochs: cluster.epochs,
     mayRead: () => true,
-    accounts: new PeerAccounts(),
+    accounts: new PeerRateLimiter(),
     core: { basicStatus: () => ({ term: 1 as Term, role: 'follower', prepared: 0 as LogIndex }) },
     nowMs: () => 0,
     onIdle: () => undefined,

@@ -1,18 +1,25 @@
 import { describe, expect } from 'vitest';
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 import { limits } from '../../src/base/limits.ts';
 import type { Effect } from '../../src/consensus/core.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
-import type { Entries } from '../../src/consensus/model/message.ts';
-import { readAnswer } from '../../src/replica/fetch-answer.ts';
-import { at, certificateAt, entries, INTERVAL_MS, proofBy, storeWith } from './fetch-log.ts';
-import type { FakeStore, Rig } from './harness.ts';
+import type { EntriesMessage } from '../../src/consensus/model/message.ts';
+import { readFetchAnswer } from '../../src/replica/fetch-answer.ts';
+import {
+  entryAtIndex,
+  certificateAt,
+  entries,
+  INTERVAL_MS,
+  serveProofOf,
+  storeWith,
+} from './fetch-log.ts';
+import type { FakeStore, HostFixture } from './harness.ts';
 import { cluster, fourth, second, settle, third, test } from './harness.ts';
 
 async function answerOf(from: number, newest: number, certified: readonly number[], chunk = 5) {
-  const request = { from: from as LogIndex, proof: proofBy(certificateAt(newest)) };
-  return (await readAnswer(storeWith(certified, chunk), request, cluster.epochs)).body;
+  const request = { from: from as LogIndex, proof: serveProofOf(certificateAt(newest)) };
+  return (await readFetchAnswer(storeWith(certified, chunk), request, cluster.epochs)).body;
 }
 
 describe('F5: answers to fetches', () => {
@@ -32,12 +39,15 @@ describe('F5: answers to fetches', () => {
     const far = limits.fetchHeadersMax + 100;
     const long: Entry[] = [...entries];
     for (let i = long.length; i < far; i++)
-      long.push({ ...at(3), header: { ...at(3).header, index: (i + 1) as LogIndex } });
+      long.push({
+        ...entryAtIndex(3),
+        header: { ...entryAtIndex(3).header, index: (i + 1) as LogIndex },
+      });
     const store = storeWith([4], 5) as FakeStore;
     store.entries = long;
     const newest = { ...certificateAt(18), headers: [long.at(-1)!.header] };
-    const request = { from: 2 as LogIndex, proof: proofBy(newest) };
-    const { body: answer } = await readAnswer(store, request, cluster.epochs);
+    const request = { from: 2 as LogIndex, proof: serveProofOf(newest) };
+    const { body: answer } = await readFetchAnswer(store, request, cluster.epochs);
     expect(answer?.entries).toEqual(entries.slice(1, 4));
     expect(answer?.commit).toEqual(certificateAt(4));
   });
@@ -48,12 +58,12 @@ describe('L2: a node answers fetches one at a time, with pauses', () => {
     type: 'serve',
     to,
     from: from as LogIndex,
-    proof: proofBy(certificateAt(18)),
+    proof: serveProofOf(certificateAt(18)),
   });
-  const answered = (rig: Rig): [NodeId, number][] =>
+  const answered = (rig: HostFixture): [NodeId, number][] =>
     rig.links.sent.map(({ to, message }) => [
       to,
-      (message as Entries).body.entries[0]!.header.index,
+      (message as EntriesMessage).body.entries[0]!.header.index,
     ]);
 
   test('a later request of a peer replaces its waiting one', async ({ rig }) => {
@@ -115,13 +125,13 @@ describe('L2: a node answers fetches one at a time, with pauses', () => {
   test('an answer has no more signatures than its receiver checks, and at least one entry', async () => {
     const { fetchSignaturesMax, unprovenSignaturesMax } = limits;
     const countOf = async (each: number, link: boolean): Promise<number | undefined> => {
-      const payload = new Writer().u32(each).finish();
+      const payload = new ByteWriter().u32(each).finish();
       const store = storeWith([], 100);
       const read = store.readCommitted;
       store.readCommitted = async (...bounds) =>
         (await read(...bounds)).map((entry) => ({ ...entry, payload }));
-      const proof = { ...proofBy(certificateAt(18)), ...(link ? { commit: null } : {}) };
-      const { body } = await readAnswer(store, { from: 3 as LogIndex, proof }, cluster.epochs);
+      const proof = { ...serveProofOf(certificateAt(18)), ...(link ? { commit: null } : {}) };
+      const { body } = await readFetchAnswer(store, { from: 3 as LogIndex, proof }, cluster.epochs);
       return body?.entries.length;
     };
     expect(await countOf(fetchSignaturesMax / 4, false)).toBe(4);

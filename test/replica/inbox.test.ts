@@ -6,7 +6,7 @@ import { describe, expect } from 'vitest';
 import { FairQueue } from '../../src/base/fair-queue.ts';
 import { limits } from '../../src/base/limits.ts';
 import { newestResponsesFirst } from '../../src/replica/tangaroa.ts';
-import { WORK_US } from '../../src/replica/work.ts';
+import { WORK_COST_US } from '../../src/replica/work.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import { batchOf, entryOn, requestOf, termEntryOn } from '../fixtures-crypto.ts';
 import {
@@ -17,7 +17,7 @@ import {
   second,
   someMessage,
   third,
-  wantedOf,
+  requestedTermOf,
   test,
 } from './harness.ts';
 
@@ -158,8 +158,8 @@ describe('L2: the host', () => {
   test('serves peers in turn, then clients, and then sends `drained`', async ({ rig }) => {
     const request = requestOf(cluster);
     rig.host.clientFrame(alice.id, encodeClientMessage({ kind: 'client-request', request }));
-    for (const wanted of [1, 2, 3]) rig.hear(second, someMessage(wanted, second));
-    rig.hear(third, someMessage(4, third));
+    for (const wanted of [1, 2, 3]) rig.receiveFrom(second, someMessage(wanted, second));
+    rig.receiveFrom(third, someMessage(4, third));
     expect(rig.clock.deferred).toHaveLength(1);
     const { queues } = rig.host.status();
     expect(queues).toMatchObject({ peerFrames: 4, clientFrames: 1, lookups: 0 });
@@ -167,7 +167,7 @@ describe('L2: the host', () => {
     await rig.run();
     expect(rig.host.status().queues).toMatchObject({ peerFrames: 0, peerBytes: 0, clientBytes: 0 });
     const received = rig.inputs('received');
-    expect(received.map(({ message }) => wantedOf(message))).toEqual([1, 4, 2, 3]);
+    expect(received.map(({ message }) => requestedTermOf(message))).toEqual([1, 4, 2, 3]);
     expect(received.map(({ from }) => from)).toEqual([second, third, second, second]);
     expect(rig.core.types).toEqual([...received.map(({ type }) => type), 'requested']);
     expect(rig.core.inputs.at(-1)?.type).toBe('drained');
@@ -176,15 +176,15 @@ describe('L2: the host', () => {
   test('a malformed frame closes its link, and drops the other frames of that link', async ({
     rig,
   }) => {
-    rig.hear(second, someMessage(1, second));
+    rig.receiveFrom(second, someMessage(1, second));
     rig.host.peerFrame(second, Uint8Array.of(1, 2, 3));
     // More frames than the host reads in one turn.
-    const many = 2 * (limits.turnUs / WORK_US.signature);
-    rig.hear(second, ...Array.from({ length: many }, () => someMessage(2, second)));
-    rig.hear(third, someMessage(3, third));
+    const many = 2 * (limits.turnUs / WORK_COST_US.signature);
+    rig.receiveFrom(second, ...Array.from({ length: many }, () => someMessage(2, second)));
+    rig.receiveFrom(third, someMessage(3, third));
     await rig.run();
     expect(rig.links.closed).toEqual([expect.stringMatching(/^n01: malformed frame/u)]);
-    expect(rig.verified.map(wantedOf)).toEqual([3]);
+    expect(rig.verified.map(requestedTermOf)).toEqual([3]);
     expect(rig.core.types).toEqual(['received']);
   });
 
@@ -193,13 +193,13 @@ describe('L2: the host', () => {
   }) => {
     const message = someMessage(1, third);
     message.signed.signature[0]! ^= 1;
-    rig.hear(second, message);
-    rig.hear(second, someMessage(2, second));
+    rig.receiveFrom(second, message);
+    rig.receiveFrom(second, someMessage(2, second));
     await rig.run();
     expect(rig.links.closed).toEqual([expect.stringMatching(/^n01: invalid suspect/u)]);
     expect(rig.core.types).toEqual([]);
     rig.host.peerConnected(second);
-    rig.hear(second, someMessage(2, second));
+    rig.receiveFrom(second, someMessage(2, second));
     await rig.run();
     expect(rig.core.types).toEqual(['connected', 'received']);
   });
@@ -219,7 +219,7 @@ describe('L2: the host', () => {
       sequence: 1 as never,
     });
     const message = { kind: 'append-entries', signed, entries: [entry], commit: null } as const;
-    rig.hear(third, message);
+    rig.receiveFrom(third, message);
     await rig.run();
     expect(rig.core.inputs[0]).toMatchObject({ type: 'accused', culprit: second, term: 1 });
     expect(rig.links.closed).toEqual([]);
@@ -229,8 +229,8 @@ describe('L2: the host', () => {
 describe('M6', () => {
   test('the host does not verify messages that the core does not want', async ({ rig }) => {
     rig.core.wanted = (message) => message.kind !== 'suspect';
-    rig.hear(second, someMessage(1, second));
-    rig.hear(second, response(second, 3));
+    rig.receiveFrom(second, someMessage(1, second));
+    rig.receiveFrom(second, response(second, 3));
     await rig.run();
     expect(rig.verified.map(({ kind }) => kind)).toEqual(['append-entries-response']);
     expect(rig.host.status().counters).toMatchObject({ unwanted: 1, verified: 1 });

@@ -6,11 +6,11 @@ import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
 import type { Verified } from '../../src/consensus/model/verified.ts';
-import { PeerAccounts } from '../../src/replica/peer-accounts.ts';
+import { PeerRateLimiter } from '../../src/replica/peer-accounts.ts';
 import { PeerHandler } from '../../src/replica/peer-handler.ts';
-import type { PeerWire } from '../../src/replica/protocol.ts';
-import { freshCounters } from '../../src/replica/measures.ts';
-import { WORK_US } from '../../src/replica/work.ts';
+import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
+import { zeroCounters } from '../../src/replica/node-metrics.ts';
+import { WORK_COST_US } from '../../src/replica/work.ts';
 
 /** A message. `beside` is the number of signatures in it that are cached. */
 interface Said {
@@ -29,13 +29,13 @@ class Room {
   leads: number | null = null;
   wants: (said: Said, from: NodeId) => boolean = () => true;
   onMessage: (from: NodeId, said: Said) => void = () => {};
-  readonly counters = freshCounters();
-  readonly accounts = new PeerAccounts();
+  readonly counters = zeroCounters();
+  readonly accounts = new PeerRateLimiter();
   readonly desk: PeerHandler<Said>;
   readonly #said: Said[] = [];
 
   constructor() {
-    const wire: Omit<PeerWire<Said>, 'encode' | 'entries'> = {
+    const wire: Omit<PeerMessageCodec<Said>, 'encode' | 'entries'> = {
       decode: (frame) => ({
         ok: true,
         value: this.#said[new DataView(frame.buffer).getUint32(0)] as Said,
@@ -119,7 +119,7 @@ describe('L2: all peers together', () => {
     }
     expect(late).toEqual([]);
     expect(heard).toBe((2 * 1_000 * seconds) / HEARTBEAT_MS);
-    const junkUs = (room.checked - heard) * WORK_US.signature;
+    const junkUs = (room.checked - heard) * WORK_COST_US.signature;
     expect(junkUs / seconds).toBeLessThan(500_000);
     expect(junkUs / seconds).toBeGreaterThan(0.4 * TRAITORS * limits.peerWasteUsPerSecond);
   });

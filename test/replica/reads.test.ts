@@ -1,38 +1,46 @@
 import { describe, expect } from 'vitest';
 import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
-import { evidenceId, subjectOf } from '../../src/consensus/model/evidence.ts';
+import { evidenceId, evidenceSubjectOf } from '../../src/consensus/model/evidence.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import type { HostStatus } from '../../src/replica/status.ts';
-import { WORK_US } from '../../src/replica/work.ts';
+import { WORK_COST_US } from '../../src/replica/work.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import {
   decodeEvidenceAnswer,
   encodeEvidenceAnswer,
   encodeEvidenceQuery,
 } from '../../src/wire/evidence.ts';
-import { contradict } from '../true-evidence.ts';
+import { makeEvidence } from '../valid-evidence.ts';
 import { chainOf, requestOf } from '../fixtures-crypto.ts';
-import { after, ask, askMany, nonceOf, only, readOf, requestFrame } from './client-frames.ts';
-import { alice, bob, cluster, fourth, Rig, test } from './harness.ts';
+import {
+  afterClientFrame,
+  sendRead,
+  sendReads,
+  nonceOf,
+  singleReply,
+  readOf,
+  requestFrame,
+} from './client-frames.ts';
+import { alice, bob, cluster, fourth, HostFixture, test } from './harness.ts';
 
 const MEGABYTE = new Uint8Array(limits.resultBytesMax);
 
 /** Alice sends a number of reads with this answer. */
-async function readMuch(rig: Rig, count: number, answer: object): Promise<void> {
+async function readMuch(rig: HostFixture, count: number, answer: object): Promise<void> {
   const { queryAnswer } = rig.machine;
   rig.machine.queryAnswer = { ...queryAnswer, ...answer };
-  for (let i = 0; i < count; i++) await ask(utf8('scan'), rig, nonceOf(i));
+  for (let i = 0; i < count; i++) await sendRead(utf8('scan'), rig, nonceOf(i));
   rig.machine.queryAnswer = queryAnswer;
 }
 
-async function lateRig(): Promise<Rig> {
-  const rig = new Rig();
+async function lateRig(): Promise<HostFixture> {
+  const rig = new HostFixture();
   await rig.makeLate();
   return rig;
 }
 
-async function executeMuch(rig: Rig): Promise<void> {
+async function executeMuch(rig: HostFixture): Promise<void> {
   rig.machine.work = limits.operationsPerRequestMax;
   await rig.wants({ type: 'apply', entries: chainOf(cluster, 20) });
 }
@@ -43,8 +51,8 @@ describe('C5: reads', () => {
   }) => {
     rig.machine.queryAnswer = { applied: 12, result: utf8('value'), work: 1 };
     const read = readOf(utf8('get'));
-    await after(encodeClientMessage(read), rig);
-    expect(only(rig)).toMatchObject({
+    await afterClientFrame(encodeClientMessage(read), rig);
+    expect(singleReply(rig)).toMatchObject({
       kind: 'read-reply',
       signed: {
         statement: {
@@ -62,16 +70,16 @@ describe('C5: reads', () => {
     rig,
   }) => {
     rig.core.isPastEpoch = true;
-    await ask(utf8('get'), rig);
-    expect(only(rig)).toMatchObject({ kind: 'refusal', body: { code: 'stopping' } });
+    await sendRead(utf8('get'), rig);
+    expect(singleReply(rig)).toMatchObject({ kind: 'refusal', body: { code: 'stopping' } });
     rig.links.toClients.length = 0;
-    await ask(Uint8Array.of(0xff), rig);
-    expect(only(rig)).toMatchObject({ kind: 'read-reply' });
+    await sendRead(Uint8Array.of(0xff), rig);
+    expect(singleReply(rig)).toMatchObject({ kind: 'read-reply' });
   });
 
   test('the status is JSON', async () => {
-    const rig = await ask(Uint8Array.of(0xff));
-    const { result } = only(rig) as Extract<NodeToClientMessage, { kind: 'read-reply' }>;
+    const rig = await sendRead(Uint8Array.of(0xff));
+    const { result } = singleReply(rig) as Extract<NodeToClientMessage, { kind: 'read-reply' }>;
     expect(JSON.parse(fromUtf8(result)!)).toMatchObject({
       state: 'running',
       core: { id: 'n00', role: 'follower', epoch: 0, term: 1, leader: 'n01', evidence: [] },
@@ -83,14 +91,14 @@ describe('C5: reads', () => {
   });
 
   test('V1: the status names evidence, and the node serves it by its id', async ({ rig }) => {
-    const body = contradict(fourth, cluster.signer(fourth));
+    const body = makeEvidence(fourth, cluster.signer(fourth));
     const { context, clusterId } = cluster;
-    const id = evidenceId(clusterId, subjectOf(body), context.digest);
+    const id = evidenceId(clusterId, evidenceSubjectOf(body), context.digest);
     rig.core.evidence = [body];
     const answer = async (query: Uint8Array): Promise<Uint8Array> => {
       rig.links.toClients.length = 0;
-      await ask(query, rig);
-      return (only(rig) as Extract<NodeToClientMessage, { kind: 'read-reply' }>).result;
+      await sendRead(query, rig);
+      return (singleReply(rig) as Extract<NodeToClientMessage, { kind: 'read-reply' }>).result;
     };
     const { core } = JSON.parse(fromUtf8(await answer(Uint8Array.of(0xff)))!) as HostStatus;
     expect(core.evidence).toEqual([
@@ -106,14 +114,17 @@ describe('C5: reads', () => {
   test('L2: a client that endlessly asks for evidence gets only the budget of one turn of the event loop', async ({
     rig,
   }) => {
-    const body = contradict(fourth, cluster.signer(fourth), { above: 1_000 });
+    const body = makeEvidence(fourth, cluster.signer(fourth), { above: 1_000 });
     const { context, clusterId } = cluster;
-    const query = encodeEvidenceQuery(evidenceId(clusterId, subjectOf(body), context.digest));
+    const query = encodeEvidenceQuery(
+      evidenceId(clusterId, evidenceSubjectOf(body), context.digest),
+    );
     rig.core.evidence = [body];
     const count = 50;
-    askMany(rig, count, query);
+    sendReads(rig, count, query);
     const bytes = encodeEvidenceAnswer(body).length;
-    const eachUs = WORK_US.signature + WORK_US.ownAnswer + bytes * WORK_US.byteAnswered;
+    const eachUs =
+      WORK_COST_US.signature + WORK_COST_US.ownAnswer + bytes * WORK_COST_US.byteAnswered;
     expect(Math.max(...(await rig.turns(() => rig.links.toClients.length)))).toBeLessThanOrEqual(
       Math.ceil(limits.turnUs / eachUs),
     );
@@ -121,22 +132,23 @@ describe('C5: reads', () => {
   });
 
   test.each([
-    ['an answer of a megabyte', (rig: Rig) => readMuch(rig, 6, { result: MEGABYTE })],
-    ['results of ordered requests', (rig: Rig) => executeMuch(rig)],
+    ['an answer of a megabyte', (rig: HostFixture) => readMuch(rig, 6, { result: MEGABYTE })],
+    ['results of ordered requests', (rig: HostFixture) => executeMuch(rig)],
     [
       'rows that a small answer took',
-      (rig: Rig) => readMuch(rig, 3, { work: limits.scanLimitMax }),
+      (rig: HostFixture) => readMuch(rig, 3, { work: limits.scanLimitMax }),
     ],
     [
       'bytes that are no frame yet',
-      (rig: Rig) => void rig.host.charge('client', alice.id, 100_000),
+      (rig: HostFixture) => void rig.host.charge('client', alice.id, 100_000),
     ],
   ])(
     'L2: a client that used much time of an overloaded node is served after others: %s',
     async (_, takeMuch) => {
       const rig = await lateRig();
       const answered = (): number => rig.links.toClients.length;
-      const read = (from: typeof alice): Promise<unknown> => ask(utf8('get'), rig, undefined, from);
+      const read = (from: typeof alice): Promise<unknown> =>
+        sendRead(utf8('get'), rig, undefined, from);
       await read(bob);
       await takeMuch(rig);
       rig.clock.advance(10);
@@ -148,7 +160,10 @@ describe('C5: reads', () => {
       expect(rig.host.charge('client', bob.id, 0)).toBe(0);
       expect(rig.lines.filter(({ code }) => code === 'client-waits')).toHaveLength(1);
       await read(alice);
-      await after(requestFrame(requestOf(cluster, { first: 900n, acknowledged: 899n })), rig);
+      await afterClientFrame(
+        requestFrame(requestOf(cluster, { first: 900n, acknowledged: 899n })),
+        rig,
+      );
       expect(answered()).toBe(before + 1);
       expect(rig.core.types).not.toContain('requested');
       expect(rig.host.status().queues.clientFrames).toBe(2);
@@ -162,7 +177,7 @@ describe('C5: reads', () => {
 
   test('L2: a request that a leader orders again is not charged to its client', async () => {
     const rig = await lateRig();
-    await ask(utf8('get'), rig, undefined, bob);
+    await sendRead(utf8('get'), rig, undefined, bob);
     rig.machine.executedIn = 1;
     await executeMuch(rig);
     rig.clock.advance(10);
@@ -180,8 +195,8 @@ describe('C5: reads', () => {
       await new Promise<void>((resolve) => begun.push(resolve));
       return rig.machine.queryAnswer;
     };
-    askMany(rig, 10, utf8('scan'));
-    await ask(utf8('scan'), rig, undefined, bob);
+    sendReads(rig, 10, utf8('scan'));
+    await sendRead(utf8('scan'), rig, undefined, bob);
     expect(begun).toHaveLength(limits.readsAtOnceMax);
     for (let done = 0; done < begun.length; done++) {
       begun[done]!();
@@ -201,9 +216,9 @@ describe('C5: reads', () => {
     };
     // One of the reads that run at once is bob's.
     const count = limits.readsPerClientMax + limits.readsAtOnceMax;
-    askMany(rig, count, utf8('get'));
-    await ask(utf8('get'), rig, undefined, bob);
-    expect(only(rig)).toMatchObject({ body: { code: 'overloaded' } });
+    sendReads(rig, count, utf8('get'));
+    await sendRead(utf8('get'), rig, undefined, bob);
+    expect(singleReply(rig)).toMatchObject({ body: { code: 'overloaded' } });
     answer();
     await rig.run();
     expect(rig.links.toClients).toHaveLength(count + 1);
@@ -212,7 +227,7 @@ describe('C5: reads', () => {
 
   test('a failure of the state machine stops the node', async ({ rig }) => {
     rig.machine.query = () => Promise.reject(new Error('damaged'));
-    await ask(utf8('get'), rig);
+    await sendRead(utf8('get'), rig);
     expect(rig.ended).toBe('machine-failed');
   });
 });

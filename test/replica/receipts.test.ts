@@ -5,36 +5,36 @@ import type { Hash } from '../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
-import type { Lookup } from '../../src/machine/machine.ts';
-import { askFor, sessionNonce } from '../../src/wire/early-reply.ts';
-import { encodeExecution, encodeReceiptQuery, RECEIPT_QUERY } from '../../src/wire/receipt.ts';
+import type { SessionLookup } from '../../src/machine/machine.ts';
+import { encodeReplyModeQuery, sessionNonce } from '../../src/wire/early-reply.ts';
+import { encodeExecution, encodeReceiptQuery, RECEIPT_OPCODE } from '../../src/wire/receipt.ts';
 import { batchOf, chainOf, entryOn, requestOf } from '../fixtures-crypto.ts';
-import { ask, only } from './client-frames.ts';
-import { bob, cluster, Rig } from './harness.ts';
+import { sendRead, singleReply } from './client-frames.ts';
+import { bob, cluster, HostFixture } from './harness.ts';
 
 const REQUEST = requestOf(cluster, { first: 5n });
 const RESULTS = [utf8('was')];
 const [, SECOND, THIRD] = chainOf(cluster, 3);
 const UNKNOWN = encodeExecution(null);
 
-const known = (index: number, results: readonly Uint8Array[] | null = RESULTS): Lookup => {
+const known = (index: number, results: readonly Uint8Array[] | null = RESULTS): SessionLookup => {
   return { type: 'known', index, results: () => results };
 };
 
 /** The answer to alice of a node that has executed two entries. */
 async function answer(
-  lookup: Lookup,
+  lookup: SessionLookup,
   query: Uint8Array,
-  adapt?: (rig: Rig) => void,
+  adapt?: (rig: HostFixture) => void,
   nonce?: string,
 ) {
-  const rig = new Rig();
+  const rig = new HostFixture();
   await rig.wants({ type: 'apply', entries: chainOf(cluster, 3) });
   rig.links.toClients.length = 0;
   rig.machine.lookupAnswer = lookup;
   adapt?.(rig);
-  await ask(query, rig, nonce);
-  const message = only(rig);
+  await sendRead(query, rig, nonce);
+  const message = singleReply(rig);
   return message.kind === 'read-reply' ? message.result : message;
 }
 
@@ -54,7 +54,7 @@ test('R1: a node does not confirm a request that it does not know, or that was v
 
 test('R1: a node reads an entry from before its restart from the log, and confirms nothing if the log begins above it', async () => {
   const { genesis } = cluster;
-  const keep = (rig: Rig): void => void (rig.store.entries = [genesis]);
+  const keep = (rig: HostFixture): void => void (rig.store.entries = [genesis]);
   const { header } = genesis;
   expect(await answer(known(header.index), about(REQUEST), keep)).toEqual(
     encodeExecution({ header, results: RESULTS }),
@@ -69,7 +69,7 @@ test('R1: only the client that sent the request may ask', async () => {
 
 test('R1: no node confirms a command that was not in the request', async () => {
   const lookup = known(SECOND!.header.index);
-  const knowing = (rig: Rig): void => void (rig.machine.knownDigest = REQUEST.digest);
+  const knowing = (rig: HostFixture): void => void (rig.machine.knownDigest = REQUEST.digest);
   expect(await answer(lookup, about(REQUEST), knowing)).not.toEqual(UNKNOWN);
   const { statement } = REQUEST;
   const other = 'ab'.repeat(32) as Hash;
@@ -87,7 +87,7 @@ test('R1: the query is about the session that its nonce begins with', async () =
   const session = '5e'.repeat(8);
   const ofProcess = requestOf(cluster, { first: 5n, session });
   const lookup = known(SECOND!.header.index);
-  const knowing = (rig: Rig): void => void (rig.machine.knownDigest = ofProcess.digest);
+  const knowing = (rig: HostFixture): void => void (rig.machine.knownDigest = ofProcess.digest);
   const query = about(ofProcess);
   expect(query).toEqual(about(REQUEST));
   expect(await answer(lookup, query, knowing, session + 'ab'.repeat(8))).not.toEqual(UNKNOWN);
@@ -100,13 +100,17 @@ describe('R2: a process that wants receipts', () => {
   const request = requestOf(cluster, { session: SESSION });
 
   /** The node's message about an entry with this request: the answer to R1's query, or an ordinary reply. */
-  async function told(some: ClientRequest, adapt?: (rig: Rig) => void) {
-    const rig = await ask(askFor('receipt'), new Rig(), sessionNonce(SESSION));
+  async function told(some: ClientRequest, adapt?: (rig: HostFixture) => void) {
+    const rig = await sendRead(
+      encodeReplyModeQuery('receipt'),
+      new HostFixture(),
+      sessionNonce(SESSION),
+    );
     rig.links.toClients.length = 0;
     adapt?.(rig);
     const entry = entryOn(cluster.genesis, batchOf(some));
     await rig.wants({ type: 'apply', entries: [entry] });
-    return { message: only(rig), entry, rig };
+    return { message: singleReply(rig), entry, rig };
   }
 
   test('gets the outcome of its request, as if it had asked', async () => {
@@ -138,8 +142,8 @@ describe('R2: a process that wants receipts', () => {
 
 test('R1: a malformed query reaches the state machine, which refuses it', async () => {
   const result = encodeError('invalid-query');
-  const refuse = (rig: Rig): void =>
+  const refuse = (rig: HostFixture): void =>
     void (rig.machine.queryAnswer = { applied: 2, result, work: 0 });
-  for (const query of [Uint8Array.of(RECEIPT_QUERY), Uint8Array.of(...about(REQUEST), 0)])
+  for (const query of [Uint8Array.of(RECEIPT_OPCODE), Uint8Array.of(...about(REQUEST), 0)])
     expect(await answer({ type: 'new' }, query, refuse)).toEqual(result);
 });

@@ -1,16 +1,22 @@
 /** L1: tests that a removed node learns of its removal, and can read nothing more of the log. */
 import { expect, test } from 'vitest';
 import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
-import type { Epochs } from '../../src/crypto/epochs.ts';
+import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import type { FetchRequest } from '../../src/replica/fetch-answer.ts';
-import { at, certificateAt, proofBy, serverOf, storeWith } from './fetch-log.ts';
-import { Rig, second, send, settle } from './harness.ts';
+import {
+  entryAtIndex,
+  certificateAt,
+  serveProofOf,
+  makeFetchServer,
+  storeWith,
+} from './fetch-log.ts';
+import { HostFixture, second, send, settle } from './harness.ts';
 
 const removed = 'n77' as NodeId;
 
 test('messages for all go only to nodes that this or a later epoch lists', async () => {
   for (const isListed of [true, false]) {
-    const rig = new Rig(undefined, undefined, () => isListed);
+    const rig = new HostFixture(undefined, undefined, () => isListed);
     rig.host.peerConnected(removed);
     await rig.wants(send(1, null, 'all'));
     const heard = rig.links.sent.map(({ to }) => to);
@@ -21,12 +27,12 @@ test('messages for all go only to nodes that this or a later epoch lists', async
 
 test('L1, execution 20: a removed node gets only entries of the epochs that list it, from which it learns that it was removed', async () => {
   const served: NodeId[] = [];
-  const end = { entry: at(5), headers: [], certificate: certificateAt(5) };
+  const end = { entry: entryAtIndex(5), headers: [], certificate: certificateAt(5) };
   const epochs = {
     configuration: { epoch: 1 },
     endAbove: (index: number) => (index <= 5 ? end : null),
-  } as unknown as Epochs;
-  const server = serverOf({
+  } as unknown as EpochHistory;
+  const server = makeFetchServer({
     store: storeWith([], 5),
     epochs,
     mayRead: (peer, epoch) => peer !== removed || epoch === 0,
@@ -34,9 +40,9 @@ test('L1, execution 20: a removed node gets only entries of the epochs that list
   });
   const from = (index: number): FetchRequest => ({
     from: index as LogIndex,
-    proof: proofBy(certificateAt(18)),
+    proof: serveProofOf(certificateAt(18)),
   });
-  const body = { entries: [at(19)], headers: [], leader: null, commit: null };
+  const body = { entries: [entryAtIndex(19)], headers: [], leader: null, commit: null };
   server.ask(removed, from(6));
   server.ask(removed, { body, after: null });
   await settle();

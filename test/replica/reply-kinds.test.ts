@@ -1,7 +1,7 @@
 /** C7, C10, R2: tests how long a node remembers the reply modes of processes, and what each mode means. */
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { ReplyKinds } from '../../src/replica/reply-kinds.ts';
+import { ReplyModeRegistry } from '../../src/replica/reply-kinds.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { alice } from './harness.ts';
 
@@ -9,7 +9,7 @@ const requestIn = (session: string) =>
   ({ statement: { client: alice.id, session } }) as ClientRequest;
 
 test('a process that repeats its reply mode is not forgotten in favour of ended ones', () => {
-  const kinds = new ReplyKinds();
+  const kinds = new ReplyModeRegistry();
   for (let i = 0; i < 2 * limits.connectionsPerClientMax; i++) {
     kinds.set(alice.id, 'lives on', 'receipt');
     kinds.set(alice.id, `ended ${i}`, 'early');
@@ -26,7 +26,7 @@ test.each([
 ] as const)(
   'C10: in the reply mode "%s", an entry with few requests gets %s replies, and one with many gets %s ones',
   (wish, few, many) => {
-    const kinds = new ReplyKinds();
+    const kinds = new ReplyModeRegistry();
     kinds.set(alice.id, 'a', wish);
     const request = requestIn('a');
     const entryOf = (length: number) => Array.from({ length }, () => request);

@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
-import { ASKED_MAX, ReplyToAsker } from '../../src/replica/reply-policy.ts';
+import { DIRECT_REQUESTS_MAX, DirectRequestTracker } from '../../src/replica/reply-policy.ts';
 
 it('C3: a node of plain Raft answers only clients that asked it, once, and remembers only the newest requests', () => {
-  const replyPolicy = new ReplyToAsker();
-  for (let at = 0; at <= ASKED_MAX; at++) replyPolicy.asked({ digest: `${at}` } as ClientRequest);
-  const heard = ['0', '1', '1', `${ASKED_MAX}`, 'another'].map((digest) =>
+  const replyPolicy = new DirectRequestTracker();
+  for (let at = 0; at <= DIRECT_REQUESTS_MAX; at++)
+    replyPolicy.asked({ digest: `${at}` } as ClientRequest);
+  const heard = ['0', '1', '1', `${DIRECT_REQUESTS_MAX}`, 'another'].map((digest) =>
     replyPolicy.repliesTo(digest),
   );
   expect(heard).toEqual([false, true, false, true, false]);

@@ -7,21 +7,21 @@ import type { LogIndex, Term } from '../../src/consensus/model/ids.ts';
 import type { SharedReply } from '../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { STATEMENT_CODE } from '../../src/consensus/model/signing.ts';
-import type { Outcome } from '../../src/machine/machine.ts';
-import type { Answers } from '../../src/replica/answers.ts';
-import { ReplyKinds } from '../../src/replica/reply-kinds.ts';
-import { ReplyToAsker } from '../../src/replica/reply-policy.ts';
+import type { RequestOutcome } from '../../src/machine/machine.ts';
+import type { ClientResponder } from '../../src/replica/client-responder.ts';
+import { ReplyModeRegistry } from '../../src/replica/reply-kinds.ts';
+import { DirectRequestTracker } from '../../src/replica/reply-policy.ts';
 import { SharedReplies } from '../../src/replica/shared-replies.ts';
 import {
   decodeNodeToClientMessage,
   encodeClientMessage,
   encodeNodeToClientMessage,
 } from '../../src/wire/client.ts';
-import { askFor, sessionNonce } from '../../src/wire/early-reply.ts';
-import type { ReplyWish } from '../../src/wire/early-reply.ts';
+import { encodeReplyModeQuery, sessionNonce } from '../../src/wire/early-reply.ts';
+import type { ReplyMode } from '../../src/wire/early-reply.ts';
 import { batchOf, entryOn, requestOf, termEntryOn } from '../fixtures-crypto.ts';
-import { after, ask } from './client-frames.ts';
-import { bob, cluster, Rig, test } from './harness.ts';
+import { afterClientFrame, sendRead } from './client-frames.ts';
+import { bob, cluster, HostFixture, test } from './harness.ts';
 
 const SESSION = '0123456789abcdef';
 const first = termEntryOn(cluster, cluster.genesis, 1);
@@ -33,14 +33,17 @@ const requests = (count: number): readonly ClientRequest[] =>
 
 const crowded = entryOn(first, batchOf(...requests(limits.crowdedRequests)));
 
-async function wanting(rig: Rig, wish: ReplyWish): Promise<Rig> {
-  await ask(askFor(wish), rig, sessionNonce(SESSION));
+async function wanting(rig: HostFixture, wish: ReplyMode): Promise<HostFixture> {
+  await sendRead(encodeReplyModeQuery(wish), rig, sessionNonce(SESSION));
   rig.links.toClients.length = 0;
   return rig;
 }
 
 /** The kinds of the messages to clients after these entries were committed. */
-async function repliesTo(rig: Rig, ...entries: readonly Entry[]): Promise<readonly string[]> {
+async function repliesTo(
+  rig: HostFixture,
+  ...entries: readonly Entry[]
+): Promise<readonly string[]> {
   await rig.wants({ type: 'apply', entries });
   return rig.links.toClients.map(({ message }) => message.kind);
 }
@@ -63,7 +66,7 @@ describe('C10: the requests of an entry with many clients', () => {
     await wanting(rig, 'early-spared');
     rig.machine.hasProcesses = true;
     const [, request] = requests(2) as [ClientRequest, ClientRequest];
-    await after(encodeClientMessage({ kind: 'client-request', request }), rig);
+    await afterClientFrame(encodeClientMessage({ kind: 'client-request', request }), rig);
     expect(await repliesTo(rig, first, crowded)).toEqual(['shared-reply']);
     const [reply] = rig.links.toClients.map(({ message }) => message);
     expect(reply).toMatchObject({ requestDigest: request.digest });
@@ -80,7 +83,7 @@ describe('C10: the requests of an entry with many clients', () => {
   test.each(['early', 'usual'] as const)(
     'C10: get a reply each from nodes whose clients want %s ones, as in earlier releases',
     async (wish) => {
-      const rig = await wanting(new Rig(), wish);
+      const rig = await wanting(new HostFixture(), wish);
       expect(await repliesTo(rig, first, crowded)).toEqual(
         times(limits.crowdedRequests, 'client-reply'),
       );
@@ -141,12 +144,16 @@ test('C10: a shared reply proves its own result alone', async ({ rig }) => {
 });
 
 test('C10: plain Raft signs nothing, so its nodes share no signature', () => {
-  const replyKinds = new ReplyKinds();
-  const answers = { shared: vi.fn<Answers['shared']>() };
-  const shared = new SharedReplies({ replyKinds, answers, replyPolicy: new ReplyToAsker() });
+  const replyKinds = new ReplyModeRegistry();
+  const answers = { shared: vi.fn<ClientResponder['shared']>() };
+  const shared = new SharedReplies({
+    replyKinds,
+    answers,
+    replyPolicy: new DirectRequestTracker(),
+  });
   const asked = requests(limits.crowdedRequests);
   replyKinds.set(asked[0]!.statement.client, SESSION, 'early-shared');
   const outcomes = asked.map(({ digest }) => ({ digest, index: 3, results: [utf8('done')] }));
-  expect(shared.tell(crowded, outcomes as unknown as readonly Outcome[])).toEqual(new Set());
+  expect(shared.send(crowded, outcomes as unknown as readonly RequestOutcome[])).toEqual(new Set());
   expect(answers.shared).not.toHaveBeenCalled();
 });

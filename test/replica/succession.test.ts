@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
-import { LoneHost, SELF } from '../fuzz/lone-host.ts';
-import { heardBy, play } from '../fuzz/targets/host.ts';
+import { IsolatedHost, SELF } from '../fuzz/isolated-host.ts';
+import { stepsReceivedBy, runSteps } from '../fuzz/targets/host.ts';
 import { trafficOf } from '../fuzz/traffic.ts';
 
 test.each(['tangaroa', 'raft'] as const)(
   'a new replica of %s continues where the last one stopped, with the same links, log and state machine',
   async (protocol) => {
-    const steps = heardBy(SELF, await trafficOf(protocol));
+    const steps = stepsReceivedBy(SELF, await trafficOf(protocol));
     // Peers quote signatures of the recorded node. Here this node has made all of them itself, so it does not consider
     // itself an old copy (B6).
     const middle = Math.floor(0.6 * steps.length);
-    const [one, several] = [new LoneHost(protocol), new LoneHost(protocol)];
+    const [one, several] = [new IsolatedHost(protocol), new IsolatedHost(protocol)];
     for (const lone of [one, several]) await lone.open();
-    await play(several, steps.slice(0, middle));
+    await runSteps(several, steps.slice(0, middle));
     const before = several.host.status().applied.index;
     await several.succeed();
-    await play(several, steps.slice(middle));
-    await play(one, steps);
+    await runSteps(several, steps.slice(middle));
+    await runSteps(one, steps);
     const { applied, stateDigest } = one.host.status();
     expect(several.host.status()).toMatchObject({ state: 'running', applied, stateDigest });
     expect(applied.index).toBeGreaterThan(before);

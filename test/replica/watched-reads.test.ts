@@ -4,12 +4,16 @@ import { expect, test, vi } from 'vitest';
 import { compareBytes, concatBytes, prefixRange, utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
-import type { Read } from '../../src/consensus/model/message.ts';
+import type { ReadRequest } from '../../src/consensus/model/message.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import type { QueuedRead } from '../../src/replica/read-queue.ts';
 import { WatchedReads } from '../../src/replica/watched-reads.ts';
 import type { WatchedReadsDeps } from '../../src/replica/watched-reads.ts';
-import { decodeChanged, encodeWatchQuery, seenOf } from '../../src/wire/watch-query.ts';
+import {
+  decodeWatchNotification,
+  encodeWatchQuery,
+  resultDigestPrefix,
+} from '../../src/wire/watch-query.ts';
 import { FakeMachine } from './fake-machine.ts';
 
 class Voter {
@@ -40,7 +44,7 @@ class Voter {
       charge: () => undefined,
       answers: {
         readReply: (_: unknown, __: unknown, result: Uint8Array) => {
-          const changed = decodeChanged(result);
+          const changed = decodeWatchNotification(result);
           if (changed.ok) this.told.push(changed.value);
         },
       },
@@ -61,10 +65,15 @@ class Voter {
       const key = utf8(name);
       const range = name.endsWith('/') ? prefixRange(key) : { start: key, end: null };
       const end = name.endsWith('/') ? range.end : concatBytes(key, Uint8Array.of(0));
-      return { query: key, seen: seenOf(portableDigest(utf8(answer))), start: range.start, end };
+      return {
+        query: key,
+        seen: resultDigestPrefix(portableDigest(utf8(answer))),
+        start: range.start,
+        end,
+      };
     });
     const query = encodeWatchQuery({ since, watched });
-    this.watched.subscribe({ statement: { client, nonce }, query } as unknown as Read, {
+    this.watched.subscribe({ statement: { client, nonce }, query } as unknown as ReadRequest, {
       since,
       watched,
     });
@@ -186,14 +195,14 @@ test('C9: a client with too many reads is notified of a change later', async () 
 
 test('C9: a subscription whose answers have all changed uses no capacity', async () => {
   const voter = new Voter();
-  for (let at = 0; at < 2 * limits.watchQuestionsPerClientMax; at++)
+  for (let at = 0; at < 2 * limits.subscriptionsPerClientMax; at++)
     await voter.ask({ a: 'an old answer' }, 1, `n${at}`);
   expect(voter.told).not.toContainEqual([]);
 });
 
 test('C9: subscriptions expire, and beyond the limit a voter reports that it cannot watch', async () => {
   const voter = new Voter();
-  for (let at = 0; at < limits.watchQuestionsPerClientMax; at++)
+  for (let at = 0; at < limits.subscriptionsPerClientMax; at++)
     await voter.ask({ a: 'a,1' }, 1, `n${at}`);
   await voter.ask({ a: 'a,1' }, 1, 'more');
   expect(voter.told).toEqual([[]]);
@@ -246,10 +255,12 @@ test('C9: a voter reads again after each write in a range, and prefixes cost no 
       const voter = new Voter();
       const isPrefix = to === null;
       const range = isPrefix ? prefixRange(start!) : { start: start!, end: end! };
-      const watched = [{ query: utf8('a'), seen: seenOf(portableDigest(utf8('a,1'))), ...range }];
+      const watched = [
+        { query: utf8('a'), seen: resultDigestPrefix(portableDigest(utf8('a,1'))), ...range },
+      ];
       const query = encodeWatchQuery({ since: 1, watched });
       voter.watched.subscribe(
-        { statement: { client: 'c', nonce: 'n' }, query } as unknown as Read,
+        { statement: { client: 'c', nonce: 'n' }, query } as unknown as ReadRequest,
         { since: 1, watched },
       );
       await settled();

@@ -4,15 +4,15 @@ import { limits } from '../../src/base/limits.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import { WORK_US } from '../../src/replica/work.ts';
+import { WORK_COST_US } from '../../src/replica/work.ts';
 import { decodePeerMessage } from '../../src/wire/peer.ts';
 import { batchOf, certificateOf, entryOn } from '../fixtures-crypto.ts';
 import { cluster, fourth, frameOf, response, second, someMessage, third } from './harness.ts';
-import type { Rig } from './harness.ts';
-import { appendOf, forwardOf, requests, TERM, test } from './library.ts';
+import type { HostFixture } from './harness.ts';
+import { appendOf, forwardOf, requests, TERM, test } from './counting-host.ts';
 
 /** Runs one turn of the event loop. */
-function turn(rig: Rig): void {
+function turn(rig: HostFixture): void {
   const deferred = rig.clock.deferred;
   rig.clock.deferred = [];
   for (const callback of deferred) callback();
@@ -24,12 +24,12 @@ describe('L2: in one turn of the event loop', () => {
   test('messages with many signatures are spread over many turns', async ({
     counting: { library, rig },
   }) => {
-    for (let i = 0; i < 9; i++) rig.hear(second, forwardOf(second, 500));
+    for (let i = 0; i < 9; i++) rig.receiveFrom(second, forwardOf(second, 500));
     for (let wanted = 1; rig.clock.deferred.length > 0; wanted++) {
       const before = library.checked;
-      rig.hear(third, someMessage(wanted, third));
+      rig.receiveFrom(third, someMessage(wanted, third));
       turn(rig);
-      expect(library.checked - before).toBeLessThan(limits.turnUs / WORK_US.signature + 502);
+      expect(library.checked - before).toBeLessThan(limits.turnUs / WORK_COST_US.signature + 502);
       if (wanted > 8) break;
     }
     const kinds = rig.core.inputs.flatMap((input) =>
@@ -78,14 +78,14 @@ describe('L2: in a second', () => {
   test('only a peer that causes useless checks has to wait', async ({
     counting: { library, rig },
   }) => {
-    const eachUs = WORK_US.frame + WORK_US.signature + WORK_US.signatureRead;
+    const eachUs = WORK_COST_US.frame + WORK_COST_US.signature + WORK_COST_US.signatureRead;
     const [most, inASecond] = [
       limits.peerWasteUsMax / eachUs,
       limits.peerWasteUsPerSecond / eachUs,
     ];
     const inATurn = limits.turnUs / eachUs;
     const flood = Math.ceil(most + inATurn + 2 * inASecond);
-    for (let i = 1; i <= flood; i++) rig.hear(second, someMessage(i, second));
+    for (let i = 1; i <= flood; i++) rig.receiveFrom(second, someMessage(i, second));
     await rig.run();
     const atOnce = library.checked;
     expect(atOnce).toBeGreaterThan(0.9 * most);
@@ -93,7 +93,7 @@ describe('L2: in a second', () => {
     // Waiting uses no turn of the event loop.
     expect(rig.clock.deferred).toEqual([]);
     expect(rig.host.status().queues.peerFrames).toBe(flood - atOnce);
-    rig.hear(fourth, someMessage(1, fourth));
+    rig.receiveFrom(fourth, someMessage(1, fourth));
     rig.host.peerConnected(second);
     await rig.run();
     expect(library.checked).toBe(atOnce + 1);
@@ -111,11 +111,11 @@ describe('L2: in a second', () => {
   }) => {
     // No time passes. The node reads two Responses for each voter and entry at once, far more than a peer's rate limit
     // allows.
-    const entries = Math.ceil(limits.peerWasteUsMax / WORK_US.signature);
+    const entries = Math.ceil(limits.peerWasteUsMax / WORK_COST_US.signature);
     for (let index = 1; index <= entries; index++) {
       rig.core.certifiedIndex = index as LogIndex;
       for (const position of [2 * index, 2 * index + 1])
-        rig.hear(second, response(second, position));
+        rig.receiveFrom(second, response(second, position));
       if (index % 64 === 0) await rig.run();
     }
     await rig.run();
@@ -126,7 +126,7 @@ describe('L2: in a second', () => {
   test('new entries and requests are not charged, because all nodes wait for them', async ({
     counting: { rig },
   }) => {
-    const count = Math.ceil(limits.peerWasteUsMax / WORK_US.signature / 500) + 2;
+    const count = Math.ceil(limits.peerWasteUsMax / WORK_COST_US.signature / 500) + 2;
     const frame = frameOf(forwardOf(second, 500));
     for (let i = 0; i < count; i++) rig.host.peerFrame(second, frame);
     await rig.run();
@@ -137,7 +137,7 @@ describe('L2: in a second', () => {
     rig,
   }) => {
     const most = limits.requestsPerBatchTarget;
-    for (const count of [most, most + 1]) rig.hear(second, forwardOf(second, count));
+    for (const count of [most, most + 1]) rig.receiveFrom(second, forwardOf(second, count));
     await rig.run();
     expect(rig.core.types).toEqual(['received']);
     expect(rig.links.closed).toEqual([expect.stringContaining(`${most + 1} requests`)]);
@@ -149,7 +149,8 @@ describe('L2: in a second', () => {
     for (let i = 0; i < 60; i++) rig.host.peerFrame(second, frame);
     await rig.run();
     const { unwanted } = rig.host.status().counters;
-    const readUs = 501 * WORK_US.signatureRead + WORK_US.frame + frame.length * WORK_US.byteRead;
+    const readUs =
+      501 * WORK_COST_US.signatureRead + WORK_COST_US.frame + frame.length * WORK_COST_US.byteRead;
     expect(unwanted).toBe(Math.ceil(limits.peerWasteUsMax / readUs));
   });
 });

@@ -3,26 +3,26 @@
  * traitors' own signatures. They cannot make signatures of others.
  */
 import type {
-  Base,
+  ElectionBase,
   Certificate,
   SuspicionCertificate,
 } from '../../src/consensus/model/certificate.ts';
 import type { Entry, VoteBundle } from '../../src/consensus/model/entry.ts';
-import { baseOf } from '../../src/consensus/model/certificate.ts';
+import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { NodeId, Term } from '../../src/consensus/model/ids.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
-import { NONE } from '../../src/consensus/model/position.ts';
+import { NO_POSITION } from '../../src/consensus/model/position.ts';
 import { isQuorum } from '../../src/consensus/model/quorum.ts';
 import type {
   NodeStatement,
   ResponseStatement,
   Signed,
 } from '../../src/consensus/model/statement.ts';
-import { baseKey } from '../../src/consensus/tangaroa/term.ts';
-import type { Book } from './book.ts';
-import { Impossible } from './words.ts';
-import type { World } from './world.ts';
+import { electionBaseKey } from '../../src/consensus/tangaroa/term.ts';
+import type { ScenarioRegistry } from './registry.ts';
+import { ImpossibleActionError } from './tokenizer.ts';
+import type { ScenarioCluster } from './cluster.ts';
 
 /** Scenarios do not leave the first epoch. */
 export const EPOCH = 0 as ResponseStatement['epoch'];
@@ -30,29 +30,32 @@ export const EPOCH = 0 as ResponseStatement['epoch'];
 type Phase = Certificate['phase'];
 
 /** The base with this name: the genesis, or the position that a certificate proves. */
-export function baseNamed(world: World, name: string): Base {
-  return name === 'genesis' ? world.keys.keyring.genesis : baseOf(world.book.certificate(name));
+export function findBase(world: ScenarioCluster, name: string): ElectionBase {
+  return name === 'genesis'
+    ? world.keys.keyring.genesis
+    : electionBaseOf(world.book.certificate(name));
 }
 
 export function electionStatement<K extends 'vote' | 'vote-refusal' | 'request-vote'>(
   kind: K,
   term: Term,
-  { rank, position }: Base,
+  { rank, position }: ElectionBase,
 ) {
   return { kind, epoch: EPOCH, term, baseRank: rank, base: position };
 }
 
 /** E4: assembles a vote bundle from the real votes for this base. */
-export function assembleBundle(world: World, term: Term, base: Base): VoteBundle {
+export function assembleBundle(world: ScenarioCluster, term: Term, base: ElectionBase): VoteBundle {
   const statement = electionStatement('vote', term, base);
   const given = world.book.votes.filter(
-    ({ statement: vote }) => vote.term === term && baseKey(vote) === baseKey(statement),
+    ({ statement: vote }) =>
+      vote.term === term && electionBaseKey(vote) === electionBaseKey(statement),
   );
   return { votes: quorumOf(world, given, statement, `votes in term ${term}`) };
 }
 
 /** S2: assembles a suspicion certificate from the Suspects that ask for this term or a later one. */
-export function assembleSuspicion(world: World, term: Term): SuspicionCertificate {
+export function assembleSuspicion(world: ScenarioCluster, term: Term): SuspicionCertificate {
   const given = world.book.suspects.filter(({ statement }) => statement.wanted >= term);
   const own = { kind: 'suspect', epoch: EPOCH, wanted: term, reason: 'silent' } as const;
   return { suspects: quorumOf(world, given, own, `suspicion for term ${term}`) };
@@ -60,7 +63,7 @@ export function assembleSuspicion(world: World, term: Term): SuspicionCertificat
 
 /** Picks one statement of each signer, and sorts them. Traitors sign their own now. */
 function quorumOf<S extends NodeStatement>(
-  world: World,
+  world: ScenarioCluster,
   given: readonly Signed<S>[],
   own: S,
   what: string,
@@ -69,7 +72,7 @@ function quorumOf<S extends NodeStatement>(
   for (const id of world.turned) bySigner.set(id, world.depsOf(id).sign(own));
   const signers = new Set(bySigner.keys());
   if (!isQuorum(world.configuration.voters, signers))
-    throw new Impossible(`no quorum of ${what}: ${[...signers].sort().join(' ')}`);
+    throw new ImpossibleActionError(`no quorum of ${what}: ${[...signers].sort().join(' ')}`);
   return [...bySigner.values()].sort(bySignerName);
 }
 
@@ -79,7 +82,7 @@ function bySignerName(a: Signed, b: Signed): number {
 
 /** N5: the headers run from the certified entry to the highest that a Response names. */
 export function assembleCertificate(
-  world: World,
+  world: ScenarioCluster,
   phase: Phase,
   entry: Entry,
   term: Term,
@@ -98,14 +101,14 @@ export function assembleCertificate(
 
 /** The lowest suitable Response that an honest signer really sent on this chain. A traitor signs what is needed. */
 function responseOf(
-  world: World,
+  world: ScenarioCluster,
   signer: NodeId,
   term: Term,
   phase: Phase,
   entry: Entry,
 ): Signed<ResponseStatement> {
   const accepted = positionOf(entry);
-  const prepared = phase === 'commit' ? accepted : NONE;
+  const prepared = phase === 'commit' ? accepted : NO_POSITION;
   const kind = 'append-entries-response';
   if (world.turned.includes(signer))
     return world.depsOf(signer).sign({ kind, epoch: EPOCH, term, accepted, prepared });
@@ -115,7 +118,7 @@ function responseOf(
     .sort((a, b) => counted(a, phase).index - counted(b, phase).index);
   if (lowest !== undefined) return lowest;
   const what = `${phase === 'prepare' ? 'accepted' : 'prepared'} ${world.book.label(accepted)}`;
-  throw new Impossible(`${signer} never signed that it ${what} in term ${term}`);
+  throw new ImpossibleActionError(`${signer} never signed that it ${what} in term ${term}`);
 }
 
 function counted({ statement }: Signed<ResponseStatement>, phase: Phase): Position {
@@ -123,7 +126,7 @@ function counted({ statement }: Signed<ResponseStatement>, phase: Phase): Positi
 }
 
 /** Whether the entry lies at or below the position. */
-function reaches(book: Book, position: Position, entry: Entry): boolean {
+function reaches(book: ScenarioRegistry, position: Position, entry: Entry): boolean {
   let at = book.entryAt(position);
   while (at !== null && at.header.index > entry.header.index) at = book.parentOf(at);
   return at?.hash === entry.hash;

@@ -2,17 +2,17 @@
 import { samePosition } from '../../src/consensus/model/position.ts';
 import type { TestNode } from '../consensus/tangaroa/node.ts';
 import { readSelection } from './selection.ts';
-import type { Words } from './words.ts';
-import type { World } from './world.ts';
+import type { LineTokenizer } from './tokenizer.ts';
+import type { ScenarioCluster } from './cluster.ts';
 
 /** Returns null if the condition holds, and otherwise the part that does not. */
-export type Condition = (world: World) => string | null;
+export type ScenarioCondition = (world: ScenarioCluster) => string | null;
 
 /** A condition about one node. `not` is set if the line expects that it does not hold. */
-type OfNode = (node: TestNode, world: World, not: boolean) => boolean;
+type OfNode = (node: TestNode, world: ScenarioCluster, not: boolean) => boolean;
 
 /** Every verb of a condition about nodes, such as `n2 n3 committed 3/1` or `all follows n1`. */
-const CONDITIONS: Readonly<Record<string, (words: Words) => OfNode>> = {
+const CONDITIONS: Readonly<Record<string, (words: LineTokenizer) => OfNode>> = {
   /** `n2 leads`, or `n2 leads 2` for a term. */
   leads: (words) => {
     const term = words.atTerm ? words.term() : null;
@@ -63,7 +63,7 @@ const CONDITIONS: Readonly<Record<string, (words: Words) => OfNode>> = {
 };
 
 /** An entry that does not exist yet is held by no node. In a line with `not`, however, the entry must exist. */
-function standing(words: Words, phase: 'accepted' | 'prepared'): OfNode {
+function standing(words: LineTokenizer, phase: 'accepted' | 'prepared'): OfNode {
   const name = words.word('an entry');
   return ({ core }, { book }, not) =>
     (not || book.has(name)) && samePosition(core.status()[phase], book.position(name));
@@ -72,7 +72,7 @@ function standing(words: Words, phase: 'accepted' | 'prepared'): OfNode {
 /**
  * Reads a condition. `not n2 n3 committed 3/1` means that it holds for neither. `sent vote from n2` means at any time.
  */
-export function readCondition(words: Words): Condition {
+export function readCondition(words: LineTokenizer): ScenarioCondition {
   const not = words.take('not');
   if (words.take('sent')) {
     const isMeant = readSelection(words);

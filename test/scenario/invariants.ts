@@ -4,50 +4,51 @@ import { candidateOrder } from '../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import type { Epochs } from '../../src/crypto/epochs.ts';
+import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import type { ProofVerifier } from '../../src/tools/simulator/proof-verifier.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { Recovered, StoreRecord } from '../../src/consensus/model/record.ts';
-import { Agreement } from '../../src/tools/simulator/checkers/agreement.ts';
-import { Certificates } from '../../src/tools/simulator/checkers/certificates.ts';
-import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
-import { Convictions } from '../../src/tools/simulator/checkers/convictions.ts';
-import { Specification } from '../../src/tools/simulator/checkers/specification.ts';
+import type { RecoveredState, StoreRecord } from '../../src/consensus/model/record.ts';
+import { AgreementChecker } from '../../src/tools/simulator/checkers/agreement.ts';
+import { CertificateChecker } from '../../src/tools/simulator/checkers/certificates.ts';
+import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
+import { ConvictionChecker } from '../../src/tools/simulator/checkers/convictions.ts';
+import { SpecificationChecker } from '../../src/tools/simulator/checkers/specification.ts';
 import type { TestCluster } from '../fixtures-crypto.ts';
 import type { TestNode } from '../consensus/tangaroa/node.ts';
 
-export class Invariants {
-  readonly agreement = new Agreement();
-  readonly #epochs: Epochs;
-  readonly #certificates: Certificates;
-  readonly #convictions: Convictions;
-  readonly #specification: Specification;
+export class ScenarioInvariants {
+  readonly agreement = new AgreementChecker();
+  readonly #epochs: EpochHistory;
+  readonly #certificates: CertificateChecker;
+  readonly #convictions: ConvictionChecker;
+  readonly #specification: SpecificationChecker;
 
   constructor(keys: TestCluster, isHonest: (node: NodeId) => boolean) {
     const { epochs } = keys;
     // Checks certificates with the proofs of epochs alone.
     const verifiers = new Map<Epoch, ProofVerifier>();
-    this.#certificates = new Certificates((epoch) => {
+    this.#certificates = new CertificateChecker((epoch) => {
       const verifier = verifiers.get(epoch) ?? keys.makeVerifier(epochs.beginningOf(epoch));
       verifiers.set(epoch, verifier);
       return verifier;
     });
     this.#epochs = epochs;
-    this.#convictions = new Convictions(isHonest);
-    this.#specification = new Specification({
+    this.#convictions = new ConvictionChecker(isHonest);
+    this.#specification = new SpecificationChecker({
       isHonest,
       votersOf: (epoch) => candidateOrder(epochs.configurationOf(epoch)),
       genesisOf: (epoch) => epochs.beginningOf(epoch),
     });
   }
 
-  started(node: NodeId, recovered: Recovered): void {
+  started(node: NodeId, recovered: RecoveredState): void {
     this.#specification.started(node, recovered);
   }
 
   /** Checks an effect of an honest core. */
   watch(node: NodeId, effect: Effect): void {
-    if (effect.type === 'halt') throw new Violation('running', `${node} stops: ${effect.text}`);
+    if (effect.type === 'halt')
+      throw new InvariantViolation('running', `${node} stops: ${effect.text}`);
     if (effect.type === 'report' && effect.code === 'rogue')
       this.#convictions.accused(node, String(effect.detail['culprit']) as NodeId, effect.text);
     if (effect.type !== 'store') return;
@@ -67,7 +68,10 @@ export class Invariants {
     const known = this.#epochs.proofOf((epoch + 1) as Epoch);
     if (known === null) this.#epochs.add(proof);
     else if (known.entry.hash !== proof.entry.hash)
-      throw new Violation('succession', `${node} enters another epoch ${epoch + 1} than others`);
+      throw new InvariantViolation(
+        'succession',
+        `${node} enters another epoch ${epoch + 1} than others`,
+      );
   }
 
   sent(node: NodeId, message: PeerMessage): void {
@@ -85,7 +89,10 @@ export class Invariants {
     for (const { id, core } of nodes) {
       const { index, hash } = core.status().committed;
       if (index > 1 && this.agreement.hashAt(index) !== hash)
-        throw new Violation('agreement', `${id} calls committed at ${index} what nobody applied`);
+        throw new InvariantViolation(
+          'agreement',
+          `${id} calls committed at ${index} what nobody applied`,
+        );
     }
   }
 }

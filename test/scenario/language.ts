@@ -9,21 +9,21 @@
  * - A term is a number, `now` (the highest of any honest node), or `now+1`.
  * - Where a line may end in `to n2 n3`, it means all other nodes without it.
  * - A file begins with a description in a comment, the mutants that it breaks (`breaks: no-rotation`) and the number of
- *   `nodes` and `standbys`, and ends with `live`. With the mutant some line must fail, and without it none.
+ *   `nodes` and `standbys`, and ends with `checkLiveness`. With the mutant some line must fail, and without it none.
  */
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { readCondition } from './conditions.ts';
-import { live } from './liveness.ts';
+import { checkLiveness } from './liveness.ts';
 import { readSelection } from './selection.ts';
-import { readDeed } from './traitors.ts';
-import { ScriptError, Words } from './words.ts';
-import type { World } from './world.ts';
+import { readTraitorAction } from './traitors.ts';
+import { ScriptError, LineTokenizer } from './tokenizer.ts';
+import type { ScenarioCluster } from './cluster.ts';
 
-export interface Command {
+export interface ScenarioCommand {
   readonly verb: string;
   /** Null for lines that only define the nodes. */
-  readonly act: ((world: World) => void) | null;
+  readonly act: ((world: ScenarioCluster) => void) | null;
   /** The traitor that acts. */
   readonly by?: NodeId;
   /** The node that becomes a traitor. */
@@ -32,11 +32,11 @@ export interface Command {
   readonly standbys?: number;
 }
 
-export interface Line {
+export interface ScenarioLine {
   readonly number: number;
   readonly text: string;
   /** Null for a comment or an empty line. */
-  readonly command: Command | null;
+  readonly command: ScenarioCommand | null;
 }
 
 export interface Scenario {
@@ -47,16 +47,16 @@ export interface Scenario {
   readonly size: number;
   readonly standbys: number;
   readonly traitors: readonly NodeId[];
-  readonly lines: readonly Line[];
+  readonly lines: readonly ScenarioLine[];
 }
 
 /** The indentation of a line that shows the outcome of the command above it. */
-export const OUTCOME = '    ';
+export const OUTCOME_INDENT = '    ';
 
-type Act = (world: World) => void;
+type Act = (world: ScenarioCluster) => void;
 
 /** Every verb of a line that does not begin with a traitor's name, except `nodes` and `traitor`. */
-const VERBS: Readonly<Record<string, (words: Words) => Act>> = {
+const VERBS: Readonly<Record<string, (words: LineTokenizer) => Act>> = {
   /**
    * `begin`: n1 is elected, and all nodes commit its first entry, 2/1. The file does not show the messages until then.
    */
@@ -152,21 +152,21 @@ const VERBS: Readonly<Record<string, (words: Words) => Act>> = {
    */
   live: (words) => {
     const withinMs = words.take('within') ? words.number('milliseconds') : null;
-    return (world) => live(world, withinMs);
+    return (world) => checkLiveness(world, withinMs);
   },
 };
 
-function forEach(words: Words, act: (world: World, id: NodeId) => void): Act {
+function forEach(words: LineTokenizer, act: (world: ScenarioCluster, id: NodeId) => void): Act {
   const ids = words.nodes();
   return (world) => {
     for (const id of ids) act(world, id);
   };
 }
 
-function readCommand(words: Words): Command {
+function readCommand(words: LineTokenizer): ScenarioCommand {
   const verb = words.next ?? '';
   if (words.atNode) {
-    const { by, deed } = readDeed(words);
+    const { by, deed } = readTraitorAction(words);
     return { verb, by, act: (world) => world.act(by, deed) };
   }
   const verbs = [...Object.keys(VERBS), 'nodes', 'standbys', 'traitor', 'every', 'try'];
@@ -191,15 +191,15 @@ function readCommand(words: Words): Command {
       const turns = words.node();
       return { verb, turns, act: (world) => world.turn(turns) };
     }
-    /** `every 100 n1 heartbeats 2/1`: the traitor repeats this every 100 ms from now on, also during `live`. */
+    /** `every 100 n1 heartbeats 2/1`: the traitor repeats this every 100 ms from now on, also during `checkLiveness`. */
     case 'every': {
       const ms = words.number('milliseconds');
-      const { by, deed } = readDeed(words);
+      const { by, deed } = readTraitorAction(words);
       return { verb, by, act: (world) => world.every(ms, by, deed) };
     }
     /** `try n1 asks 2 on C`: the traitor does this if it can. */
     case 'try': {
-      const { by, deed } = readDeed(words);
+      const { by, deed } = readTraitorAction(words);
       return { verb, by, act: (world) => world.try(by, deed) };
     }
     default:
@@ -209,17 +209,17 @@ function readCommand(words: Words): Command {
 
 /** Reads a script; throws a `ScriptError` that names file, line and what was expected. */
 export function parseScenario(text: string, name: string): Scenario {
-  const lines: Line[] = [];
+  const lines: ScenarioLine[] = [];
   const breaks: string[] = [];
   let size = 0;
   let standbys = 0;
   for (const [i, raw] of text.trimEnd().split('\n').entries()) {
-    if (raw.startsWith(OUTCOME)) continue;
+    if (raw.startsWith(OUTCOME_INDENT)) continue;
     const number = i + 1;
     const header = /^breaks:\s*(\S+)$/u.exec(raw.trim())?.[1];
     if (header !== undefined) breaks.push(header);
     const script = header === undefined ? raw.replace(/#.*/u, '') : '';
-    const words = new Words(script, `${name}:${number}`, size + standbys);
+    const words = new LineTokenizer(script, `${name}:${number}`, size + standbys);
     const command = words.next === undefined ? null : readCommand(words);
     words.end();
     if (command !== null && size === 0 && command.size === undefined)
@@ -236,7 +236,7 @@ export function parseScenario(text: string, name: string): Scenario {
 
 /**
  * Checks the whole file: the number of traitors is bounded, only traitors have commands of their own, and the file ends
- * with `live`.
+ * with `checkLiveness`.
  */
 function checkWhole({ name, size, traitors, lines }: Scenario): void {
   if (new Set(traitors).size > faultsTolerated(size))

@@ -1,15 +1,15 @@
 /** The end of every scenario: the network heals, and all clients' requests must be executed. */
 import { limits } from '../../src/base/limits.ts';
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
-import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
+import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
 import { TICK_MS } from '../consensus/tangaroa/cores.ts';
-import type { World } from './world.ts';
+import type { ScenarioCluster } from './cluster.ts';
 
 /**
  * Connects and starts all nodes, and lets all disks write. Clients send their requests to all nodes (C4), and one of
  * them sends a new one. All honest nodes must execute them in time, while the traitors keep acting.
  */
-export function live(world: World, withinMs: number | null): void {
+export function checkLiveness(world: ScenarioCluster, withinMs: number | null): void {
   world.loud = false;
   world.heal();
   for (const { id, up } of world.nodes) if (!up) world.restart(id);
@@ -27,7 +27,7 @@ export function live(world: World, withinMs: number | null): void {
   const left = world.outstanding().map(({ name }) => name);
   if (left.length > 0) {
     const what = `after ${boundMs} ms not executed everywhere: ${left.join(' ')}`;
-    throw new Violation('liveness', what);
+    throw new InvariantViolation('liveness', what);
   }
   const names = world.book.requests.map(([name]) => name).join(' ');
   world.events.length = 0;
@@ -38,7 +38,7 @@ export function live(world: World, withinMs: number | null): void {
  * The time for the present term, the terms of f traitors in a row, one term that fails because not all nodes are in it
  * yet, and one that succeeds. Each takes at most twice the longer timeout, which doubles from term to term (S3).
  */
-function patienceMs({ honestNodes, ids, configuration }: World): number {
+function patienceMs({ honestNodes, ids, configuration }: ScenarioCluster): number {
   const { electionTimeoutMs, requestTimeoutMs } = configuration.parameters;
   const longestMs = 2 * Math.max(electionTimeoutMs, requestTimeoutMs);
   const backoff = Math.max(...honestNodes.map(({ core }) => core.status().backoff));

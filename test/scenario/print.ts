@@ -9,10 +9,10 @@ import type {
   TermProof,
 } from '../../src/consensus/model/message.ts';
 import type { TestNode } from '../consensus/tangaroa/node.ts';
-import type { Book } from './book.ts';
-import type { Event } from './world.ts';
+import type { ScenarioRegistry } from './registry.ts';
+import type { ScenarioEvent } from './cluster.ts';
 
-export function describeMessage(message: PeerMessage, book: Book): string {
+export function describeMessage(message: PeerMessage, book: ScenarioRegistry): string {
   switch (message.kind) {
     case 'append-entries':
       return describeAppend(message, book);
@@ -48,11 +48,14 @@ export function describeMessage(message: PeerMessage, book: Book): string {
   }
 }
 
-function shown(certificate: Certificate | null, book: Book): string {
+function shown(certificate: Certificate | null, book: ScenarioRegistry): string {
   return certificate === null ? '' : `, showing ${book.describe(certificate)}`;
 }
 
-function describeAppend({ signed, entries, commit }: AppendEntries, book: Book): string {
+function describeAppend(
+  { signed, entries, commit }: AppendEntries,
+  book: ScenarioRegistry,
+): string {
   const { term, previous, head } = signed.statement;
   const what = entries.map((entry) => book.label(positionOf(entry))).join(' ');
   const text =
@@ -62,13 +65,16 @@ function describeAppend({ signed, entries, commit }: AppendEntries, book: Book):
   return `${text}${shown(commit, book)}`;
 }
 
-function describeEntries({ entries, headers, commit }: EntriesBody, book: Book): string {
+function describeEntries(
+  { entries, headers, commit }: EntriesBody,
+  book: ScenarioRegistry,
+): string {
   const what = entries.map((entry) => book.label(positionOf(entry))).join(' ');
   const more = headers.length === 0 ? '' : ` and ${headers.length} headers`;
   return `entries ${what}${more}${shown(commit, book)}`;
 }
 
-function describeProof(proof: TermProof, book: Book): string {
+function describeProof(proof: TermProof, book: ScenarioRegistry): string {
   switch (proof.type) {
     case 'genesis':
       return 'the genesis';
@@ -83,7 +89,7 @@ function describeProof(proof: TermProof, book: Book): string {
 }
 
 /** Describes the state of a node. */
-export function describeNode({ core, up, writes }: TestNode, book: Book): string {
+export function describeNode({ core, up, writes }: TestNode, book: ScenarioRegistry): string {
   if (!up) return 'down';
   const { role, epoch, term, leader, accepted, prepared, committed } = core.status();
   const who =
@@ -94,10 +100,10 @@ export function describeNode({ core, up, writes }: TestNode, book: Book): string
 }
 
 /** Joins successive equal events of several nodes into one line. */
-export function grouped(events: readonly Event[]): readonly string[] {
+export function groupEvents(events: readonly ScenarioEvent[]): readonly string[] {
   const lines: string[] = [];
   for (let i = 0; i < events.length;) {
-    const { who, to, what } = events[i] as Event;
+    const { who, to, what } = events[i] as ScenarioEvent;
     const names: string[] = [];
     for (; events[i]?.what === what && events[i]?.to === to; i++) names.push(events[i]?.who ?? '');
     const arrow = to === undefined ? '' : ` → ${to}`;

@@ -4,7 +4,7 @@
  */
 import { Random } from '../../src/base/random.ts';
 import { faultsTolerated, quorumSize } from '../../src/consensus/model/quorum.ts';
-import { KINDS } from './selection.ts';
+import { MESSAGE_KINDS } from './selection.ts';
 
 /** The same number always gives the same script. */
 export function randomScript(seed: number, size: number): string {
@@ -82,7 +82,7 @@ export function randomScript(seed: number, size: number): string {
   const delivery = (): string => {
     const verb = random.pick(['deliver', 'deliver', 'deliver', 'drop', 'block', 'settle']);
     if (verb === 'settle') return verb;
-    const kinds = percent(50) ? ` ${random.pick(Object.keys(KINDS))}` : '';
+    const kinds = percent(50) ? ` ${random.pick(Object.keys(MESSAGE_KINDS))}` : '';
     return `${verb}${kinds}${percent(50) ? ` from ${some(ids)}` : ''}${to()}`;
   };
   const line = (): string => {

@@ -6,7 +6,7 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { Violation } from '../../src/tools/simulator/checkers/checker.ts';
+import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
 import { parseScenario } from './language.ts';
 import { runScenario } from './run.ts';
 
@@ -80,7 +80,7 @@ test('a scenario begins with its nodes, has at most f traitors, and ends with a 
 });
 
 test('a condition that does not hold is a violation, which names its line and the events', () => {
-  expect(() => run('assert n2 leads')).toThrow(Violation);
+  expect(() => run('assert n2 leads')).toThrow(InvariantViolation);
   expect(() => run('assert n2 leads')).toThrow(
     'assert: not so: n2\n  at test.scenario:2: assert n2 leads',
   );

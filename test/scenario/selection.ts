@@ -1,10 +1,10 @@
 /** Selects messages by kind, sender and receiver: `append vote from n1 to n2 n3`. A missing part matches anything. */
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { Filter } from '../consensus/tangaroa/cores.ts';
-import type { Words } from './words.ts';
+import type { MessageFilter } from '../consensus/tangaroa/cores.ts';
+import type { LineTokenizer } from './tokenizer.ts';
 
 /** Short words for the kinds of messages. */
-export const KINDS = {
+export const MESSAGE_KINDS = {
   append: 'append-entries',
   response: 'append-entries-response',
   suspect: 'suspect',
@@ -21,11 +21,11 @@ export const KINDS = {
 } as const satisfies Readonly<Record<string, PeerMessage['kind']>>;
 
 /** Parses a selection without receivers, such as `append vote from n1 n2`. */
-export function readMessages(words: Words): Filter {
+export function readMessages(words: LineTokenizer): MessageFilter {
   const kinds: PeerMessage['kind'][] = [];
   while (words.next !== undefined && words.next !== 'from' && words.next !== 'to') {
-    const names = Object.keys(KINDS) as (keyof typeof KINDS)[];
-    kinds.push(KINDS[words.oneOf(names, 'a kind of message, “from” or “to”')]);
+    const names = Object.keys(MESSAGE_KINDS) as (keyof typeof MESSAGE_KINDS)[];
+    kinds.push(MESSAGE_KINDS[words.oneOf(names, 'a kind of message, “from” or “to”')]);
   }
   const senders = words.take('from') ? words.everybody() : 'all';
   return ({ from, message }) =>
@@ -34,7 +34,7 @@ export function readMessages(words: Words): Filter {
 }
 
 /** Parses a selection such as `append vote from n1 n2 to n3`. */
-export function readSelection(words: Words): Filter {
+export function readSelection(words: LineTokenizer): MessageFilter {
   const isMeant = readMessages(words);
   const receivers = words.to();
   return (sent) => isMeant(sent) && (receivers === 'all' || receivers.includes(sent.to));

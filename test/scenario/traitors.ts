@@ -4,13 +4,13 @@
  * these are no quorum, the line fails.
  */
 import type { Certificate, CommitCertificate } from '../../src/consensus/model/certificate.ts';
-import { baseOf } from '../../src/consensus/model/certificate.ts';
-import type { Content, Entry } from '../../src/consensus/model/entry.ts';
+import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
+import type { EntryContent, Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
-import type { NodeId, Sequence, Term } from '../../src/consensus/model/ids.ts';
+import type { NodeId, AppendSequence, Term } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage, TermProof } from '../../src/consensus/model/message.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
-import { NONE } from '../../src/consensus/model/position.ts';
+import { NO_POSITION } from '../../src/consensus/model/position.ts';
 import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
 import { entryOn } from '../fixtures-crypto.ts';
 import {
@@ -18,16 +18,16 @@ import {
   assembleBundle,
   assembleCertificate,
   assembleSuspicion,
-  baseNamed,
+  findBase,
   electionStatement,
 } from './assemble.ts';
 import { readMessages } from './selection.ts';
-import type { Nodes, TermWord, Words } from './words.ts';
-import { Impossible } from './words.ts';
-import type { Deed, World } from './world.ts';
+import type { NodeSelection, TermExpression, LineTokenizer } from './tokenizer.ts';
+import { ImpossibleActionError } from './tokenizer.ts';
+import type { TraitorAction, ScenarioCluster } from './cluster.ts';
 
 /** Every verb of a traitor. */
-const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
+const TRAITOR_ACTIONS: Readonly<Record<string, (words: LineTokenizer) => TraitorAction>> = {
   /**
    * `n1 makes A = x y on 2/1 in 1`: an entry with these requests; `in` is the term, by default the parent's.
    * `n1 makes T = bundle 2 on genesis`: the first entry of term 2, with its vote bundle; the base may be a certificate.
@@ -91,8 +91,8 @@ const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
         kind,
         epoch: EPOCH,
         term: term?.(world) ?? usual,
-        accepted: accepted === null ? NONE : book.position(accepted),
-        prepared: prepared === null ? NONE : book.position(prepared),
+        accepted: accepted === null ? NO_POSITION : book.position(accepted),
+        prepared: prepared === null ? NO_POSITION : book.position(prepared),
       });
       send(world, by, to, { kind, signed });
     };
@@ -129,7 +129,7 @@ const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
   asks: (words) => {
     const { term: word, base: name, to } = readElection(words, 'on');
     return (world, by) => {
-      const [term, base] = [word(world), baseNamed(world, name)];
+      const [term, base] = [word(world), findBase(world, name)];
       const kind = 'request-vote';
       const signed = world.depsOf(by).sign(electionStatement(kind, term, base));
       const suspicion = term === world.keys.firstTerm ? null : assembleSuspicion(world, term);
@@ -140,7 +140,7 @@ const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
   votes: (words) => {
     const { term, base, to } = readElection(words, 'on');
     return (world, by) => {
-      const statement = electionStatement('vote', term(world), baseNamed(world, base));
+      const statement = electionStatement('vote', term(world), findBase(world, base));
       send(world, by, to, { kind: 'vote', signed: world.depsOf(by).sign(statement) });
     };
   },
@@ -150,7 +150,7 @@ const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
     return (world, by) => {
       const certificate = world.book.certificate(base);
       const kind = 'vote-refusal';
-      const statement = electionStatement(kind, term(world), baseOf(certificate));
+      const statement = electionStatement(kind, term(world), electionBaseOf(certificate));
       send(world, by, to, { kind, signed: world.depsOf(by).sign(statement), certificate });
     };
   },
@@ -201,7 +201,7 @@ const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
     const to = words.to();
     return (world, by) => {
       const newest = world.history.findLast(isMeant);
-      if (newest === undefined) throw new Impossible('nothing like that was ever sent');
+      if (newest === undefined) throw new ImpossibleActionError('nothing like that was ever sent');
       send(world, by, to, newest.message);
     };
   },
@@ -210,35 +210,41 @@ const DEEDS: Readonly<Record<string, (words: Words) => Deed>> = {
 };
 
 /** Parses a traitor's line, such as `n4 suspects 2`. */
-export function readDeed(words: Words): { readonly by: NodeId; readonly deed: Deed } {
+export function readTraitorAction(words: LineTokenizer): {
+  readonly by: NodeId;
+  readonly deed: TraitorAction;
+} {
   const by = words.node();
-  return { by, deed: DEEDS[words.oneOf(Object.keys(DEEDS), "a traitor's verb")]!(words) };
+  return {
+    by,
+    deed: TRAITOR_ACTIONS[words.oneOf(Object.keys(TRAITOR_ACTIONS), "a traitor's verb")]!(words),
+  };
 }
 
-function inTerm(words: Words): TermWord | null {
+function inTerm(words: LineTokenizer): TermExpression | null {
   return words.take('in') ? words.term() : null;
 }
 
-function withCertificate(words: Words): string | null {
+function withCertificate(words: LineTokenizer): string | null {
   return words.take('with') ? words.word('a certificate') : null;
 }
 
 /** Parses `with C`. */
-function readCommit(words: Words): (world: World) => CommitCertificate | null {
+function readCommit(words: LineTokenizer): (world: ScenarioCluster) => CommitCertificate | null {
   const name = withCertificate(words);
   return ({ book }) => (name === null ? null : commitOf(book.certificate(name)));
 }
 
 function commitOf(certificate: Certificate): CommitCertificate {
   if (certificate.phase === 'commit') return certificate as CommitCertificate;
-  throw new Impossible('expected a commit certificate');
+  throw new ImpossibleActionError('expected a commit certificate');
 }
 
 /** Parses `B after A`: the entries above A, up to B; B alone without `after`. */
-function readRange(words: Words) {
+function readRange(words: LineTokenizer) {
   const name = words.word('an entry');
   const after = words.take('after') ? words.word('an entry') : null;
-  return ({ book }: World) => {
+  return ({ book }: ScenarioCluster) => {
     const head = book.entry(name);
     const previous = after === null ? book.positionBelow(head) : book.position(after);
     return { head, previous, entries: book.path(previous, positionOf(head)) };
@@ -246,20 +252,21 @@ function readRange(words: Words) {
 }
 
 /** Parses `2 on genesis to n1`. */
-function readElection(words: Words, before: 'on' | 'with') {
+function readElection(words: LineTokenizer, before: 'on' | 'with') {
   const term = words.term();
   words.need(before);
   return { term, base: words.word('genesis or a certificate'), to: words.to() };
 }
 
-function makesBundle(words: Words, name: string): Deed {
+function makesBundle(words: LineTokenizer, name: string): TraitorAction {
   const word = words.term();
   words.need('on');
   const baseName = words.word('genesis or a certificate');
   return (world) => {
-    const [term, base] = [word(world), baseNamed(world, baseName)];
+    const [term, base] = [word(world), findBase(world, baseName)];
     const parent = world.book.entryAt(base.position);
-    if (parent === null) throw new Impossible(`nobody has the entry that ${baseName} certifies`);
+    if (parent === null)
+      throw new ImpossibleActionError(`nobody has the entry that ${baseName} certifies`);
     make(world, name, parent, term, {
       kind: 'term',
       bundle: assembleBundle(world, term, base),
@@ -267,7 +274,7 @@ function makesBundle(words: Words, name: string): Deed {
   };
 }
 
-function makesBatch(words: Words, name: string): Deed {
+function makesBatch(words: LineTokenizer, name: string): TraitorAction {
   const names = [words.name('“bundle” or requests')];
   while (words.next !== 'on') names.push(words.name('a request or “on”'));
   words.need('on');
@@ -281,28 +288,28 @@ function makesBatch(words: Words, name: string): Deed {
 }
 
 function make(
-  world: World,
+  world: ScenarioCluster,
   name: string,
   parent: Entry,
   term: Term,
-  content: Exclude<Content, { kind: 'malformed' }>,
+  content: Exclude<EntryContent, { kind: 'malformed' }>,
 ): void {
   const timestamp = Math.max(parent.header.timestamp, world.now.wallMs);
   const entry = entryOn(parent, content, { epoch: EPOCH, term, timestamp });
   if (world.book.learn(entry, name) === null)
-    throw new Impossible(`${name} is ${world.book.label(positionOf(entry))}`);
+    throw new ImpossibleActionError(`${name} is ${world.book.label(positionOf(entry))}`);
 }
 
-function send(world: World, from: NodeId, to: Nodes, message: PeerMessage): void {
+function send(world: ScenarioCluster, from: NodeId, to: NodeSelection, message: PeerMessage): void {
   if (to === 'all') world.post(from, 'all', message);
   else for (const id of to) world.post(from, id, message);
 }
 
 /** M2: all traitors share one sequence, which grows for each of them. */
 function append(
-  world: World,
+  world: ScenarioCluster,
   by: NodeId,
-  to: Nodes,
+  to: NodeSelection,
   term: Term,
   said: {
     readonly previous: Position;
@@ -312,7 +319,7 @@ function append(
   },
 ): void {
   const { previous, head, ...beside } = said;
-  const sequence = (1_000 + world.history.length) as Sequence;
+  const sequence = (1_000 + world.history.length) as AppendSequence;
   const kind = 'append-entries';
   const statement = { kind, epoch: EPOCH, term, previous, head, sequence } as const;
   send(world, by, to, { kind, signed: world.depsOf(by).sign(statement), ...beside });

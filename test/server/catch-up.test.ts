@@ -1,31 +1,35 @@
 /** K4: tests a node whose log begins above its state, so that it installs a snapshot. */
 import { expect, test, vi } from 'vitest';
-import type { Recovered } from '../../src/consensus/model/record.ts';
+import type { RecoveredState } from '../../src/consensus/model/record.ts';
 import type { LoadedLog } from '../../src/replica/ports.ts';
-import type { Arrived } from '../../src/replica/snapshots/ports.ts';
-import { CatchUp } from '../../src/server/catch-up.ts';
-import type { CatchUpDeps } from '../../src/server/catch-up.ts';
+import type { DownloadedSnapshot } from '../../src/replica/snapshots/ports.ts';
+import { NodeCatchUp } from '../../src/server/catch-up.ts';
+import type { NodeCatchUpDeps } from '../../src/server/catch-up.ts';
 
 const INDEX = 9;
 
 /** A snapshot that a quorum has signed. */
-function snapshot(name: string, index = INDEX): Arrived {
+function snapshot(name: string, index = INDEX): DownloadedSnapshot {
   const checkpoints = [{ statement: { index, hash: name, snapshot: name } }];
-  return { manifest: { header: { index } }, checkpoints } as unknown as Arrived;
+  return { manifest: { header: { index } }, checkpoints } as unknown as DownloadedSnapshot;
 }
 
 /** The states that are written if `other` arrives while the first one is being written. */
-async function writtenWith(known: Arrived, other: Arrived) {
+async function writtenWith(known: DownloadedSnapshot, other: DownloadedSnapshot) {
   const machine = { applied: { index: 0 } };
-  const written: Arrived[] = [];
-  const write = (state: Arrived): Promise<boolean> => {
+  const written: DownloadedSnapshot[] = [];
+  const write = (state: DownloadedSnapshot): Promise<boolean> => {
     if (written.push(state) === 1) catchUp.take(other);
     machine.applied.index = state.manifest.header.index;
     return Promise.resolve(true);
   };
-  const resume = vi.fn<(state: Arrived) => void>();
+  const resume = vi.fn<(state: DownloadedSnapshot) => void>();
   const base = { header: { index: INDEX }, checkpoints: known.checkpoints };
-  const committed = { committed: { index: INDEX }, recent: [], tail: [] } as unknown as Recovered;
+  const committed = {
+    committed: { index: INDEX },
+    recent: [],
+    tail: [],
+  } as unknown as RecoveredState;
   const kept = { known: () => Promise.resolve(known), restore: write, install: write };
   const recover = vi.fn<LoadedLog['recover']>(() => Promise.resolve(committed));
   const deps = {
@@ -37,7 +41,7 @@ async function writtenWith(known: Arrived, other: Arrived) {
     entries: null,
     states: { kept, snapshots: { resume } },
   };
-  const catchUp = new CatchUp(deps as unknown as CatchUpDeps);
+  const catchUp = new NodeCatchUp(deps as unknown as NodeCatchUpDeps);
   await catchUp.run();
   return { catchUp, written, resume, recover };
 }

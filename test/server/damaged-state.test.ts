@@ -6,20 +6,20 @@ import { openClient } from '../../src/network/client-transport.ts';
 import { readCluster } from '../../src/server/cluster-folder.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { RunningNode } from '../../src/server/node.ts';
-import { Stage } from '../backup/stage.ts';
+import { BackupFixture } from '../backup/backup-fixture.ts';
 
 /** More than a block of LevelDB, and not compressible. */
 const VALUE_BYTES = 20_000;
 const KEYS = ['first', 'second', 'third'];
 
-let stage: Stage;
+let stage: BackupFixture;
 const logged: string[] = [];
 
 const start = (cluster: string): Promise<RunningNode> =>
   startNode({ store: stage.path(cluster, 'node1') }, { log: (_, code) => void logged.push(code) });
 
 beforeAll(async () => {
-  stage = await Stage.make(1);
+  stage = await BackupFixture.make(1);
   // Each start flushes the journal into a new table.
   for (const key of KEYS) {
     await using _ = await start('old');

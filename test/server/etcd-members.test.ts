@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
-import type { Place } from '../../src/etcd/api/ports.ts';
-import { clientUrlsOf, Members } from '../../src/server/etcd/members.ts';
+import type { Endpoint } from '../../src/etcd/api/ports.ts';
+import { clientUrlsOf, EtcdMemberDirectory } from '../../src/server/etcd/members.ts';
 
-const plain: Place = { host: '127.0.0.1', port: 2379, isSecure: false };
-const secure: Place = { host: '10.0.0.1', port: 2379, isSecure: true };
+const plain: Endpoint = { host: '127.0.0.1', port: 2379, isSecure: false };
+const secure: Endpoint = { host: '10.0.0.1', port: 2379, isSecure: true };
 
 const HERE = { address: '10.0.0.1:7101', isHere: true };
 const ELSEWHERE = { address: '10.0.0.2:7101', isHere: false };
@@ -55,13 +55,13 @@ test('each node reports only its own addresses, and the last ones of a stopped n
           : { node, ok: true, status: { node, appliedIndex: 0n, report: said[node] } },
       ),
     );
-  const members = new Members(
+  const members = new EtcdMemberDirectory(
     { statusAll } as never,
     'n1',
     () => configuration,
     () => false,
   );
-  members.serve(['127.0.0.1:2379']);
+  members.setOwnAddresses(['127.0.0.1:2379']);
   const listed = async (): Promise<readonly (readonly string[])[]> =>
     (await members.list(plain)).map(({ clientUrls }) => clientUrls);
   expect(await members.list(plain)).toMatchObject([{ peerUrl: 'http://127.0.0.1:7101' }, {}, {}]);

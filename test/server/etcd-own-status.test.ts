@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { NodeParts } from '../../src/server/node-parts.ts';
-import { ownStatus } from '../../src/server/etcd/api.ts';
-import { readReport } from '../../src/wire/report.ts';
+import type { NodeComponents } from '../../src/server/node-components.ts';
+import { collectEtcdStatus } from '../../src/server/etcd/api.ts';
+import { parseStatusReport } from '../../src/wire/report.ts';
 
 const NODES = ['n1', 'n2', 'n3', 'n4'];
 
@@ -21,13 +21,13 @@ function statusOf(
   const configuration = { voters: NODES, members: [], suspended: [], limits, parameters: {} };
   const parts = {
     context: {},
-    host: { status: () => readReport({ core, links, diverged }) },
+    host: { status: () => parseStatusReport({ core, links, diverged }) },
     epochs: { configuration, keySince: () => 1 },
     machine: { usedSpace: [{ prefix: '', used: 990, isCounted: true }] },
     disk: { use: { log: 1, state: 50, snapshots: 3 } },
     data: { self: 'n1', genesis: { document: { protocol: 'tangaroa' } } },
   };
-  return ownStatus(parts as unknown as NodeParts);
+  return collectEtcdStatus(parts as unknown as NodeComponents);
 }
 
 test.each([

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { HostStatus } from '../../src/replica/status.ts';
-import { handOver } from '../../src/server/node.ts';
+import { handOverLeadership } from '../../src/server/node.ts';
 
 /** n5 leads term 7, and has links to these nodes. Returns how often it polled for the end of the term. */
 async function looksWith(linked: readonly string[], voters: readonly string[]): Promise<number> {
@@ -13,7 +13,7 @@ async function looksWith(linked: readonly string[], voters: readonly string[]): 
     return { state: 'running', core: { id: 'n5', role: 'leader', term }, links } as never;
   };
   const configuration = { voters: voters as readonly NodeId[] } as Configuration;
-  await handOver({ status, resign: () => undefined }, { configuration }, 'tangaroa');
+  await handOverLeadership({ status, resign: () => undefined }, { configuration }, 'tangaroa');
   return looks;
 }
 

@@ -11,7 +11,7 @@ import type {
   RunningNode,
   TestCluster,
 } from '../../src/server/index.ts';
-import { testLog } from '../../src/server/test-cluster.ts';
+import { filterTestClusterLog } from '../../src/server/test-cluster.ts';
 
 const text = (bytes: Uint8Array | null): string => (bytes === null ? '' : `${fromUtf8(bytes)}`);
 
@@ -152,7 +152,7 @@ test('a raw machine gets commands and returns results unchanged, and has its own
 test('a test log shows an error of a machine once, not for each node', () => {
   const lines: string[] = [];
   let nowMs = 0;
-  const log = testLog(
+  const log = filterTestClusterLog(
     (_level, _code, line) => lines.push(line),
     () => nowMs,
   );

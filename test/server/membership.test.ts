@@ -3,22 +3,29 @@ import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
-import { Epochs } from '../../src/crypto/epochs.ts';
-import { authorsOf, settleKey, whyRemoved } from '../../src/server/membership.ts';
-import { changeOf, epochProofOf, nextOf, signedContent } from '../changes.ts';
+import { EpochHistory } from '../../src/crypto/epochs.ts';
+import {
+  describeChangeAuthors,
+  completeKeyRotation,
+  whyRemoved,
+} from '../../src/server/membership.ts';
+import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../changes.ts';
 import { entryOn, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
-import { SimKeys } from '../../src/tools/simulator/node/keys.ts';
+import { SimNodeKeys } from '../../src/tools/simulator/node/keys.ts';
 
 const cluster = makeTestCluster(4, { administrators: 2 });
 const [self] = cluster.nodes;
-const own = { self: self!, keys: new SimKeys(0, testSecretKey(0)) };
+const own = { self: self!, keys: new SimNodeKeys(0, testSecretKey(0)) };
 
 /** Successive epochs, each with one of these changes. */
-function follow(...changes: readonly Partial<Configuration>[]): Epochs {
-  const epochs = new Epochs(cluster.genesis);
+function follow(...changes: readonly Partial<Configuration>[]): EpochHistory {
+  const epochs = new EpochHistory(cluster.genesis);
   for (const change of changes) {
-    const next = { ...nextOf(cluster, change), epoch: (epochs.configuration.epoch + 1) as Epoch };
-    const entry = entryOn(epochs.current, signedContent(changeOf(cluster, next, ['carol'])));
+    const next = {
+      ...nextConfiguration(cluster, change),
+      epoch: (epochs.configuration.epoch + 1) as Epoch,
+    };
+    const entry = entryOn(epochs.current, signedContent(signedChange(cluster, next, ['carol'])));
     epochs.add(epochProofOf(cluster, entry));
   }
   return epochs;
@@ -29,7 +36,7 @@ const without: Partial<Configuration> = {
   members: cluster.configuration.members.slice(1),
 };
 
-const why = (epochs: Epochs, settled: number | null): string | null =>
+const why = (epochs: EpochHistory, settled: number | null): string | null =>
   whyRemoved({ ...own, epochs, settled: () => settled as Epoch | null });
 
 test('a removed node names the administrator who removed it, and the epoch', () => {
@@ -40,7 +47,7 @@ test('a removed node names the administrator who removed it, and the epoch', () 
 test('G9: the authors of a replacement by a standby are the voters that reported the dead node as silent', () => {
   const reason = { type: 'dead', silent: [{ statement: { node: 'n2' } }] };
   const entry = { content: { kind: 'configuration', reason } } as unknown as Entry;
-  expect(authorsOf(entry, follow())).toBe('the voters, who heard nothing from n2');
+  expect(describeChangeAuthors(entry, follow())).toBe('the voters, who heard nothing from n2');
 });
 
 test('a node counts as a member until an entry is committed in the epoch that does not list it', () => {
@@ -55,20 +62,20 @@ test('a further epoch proves the same, even if the node itself is far behind', (
 });
 
 test('a node with the same name and another key is not a member', () => {
-  const keys = new SimKeys(9, null);
+  const keys = new SimNodeKeys(9, null);
   const epochs = follow({});
   expect(whyRemoved({ self: self!, keys, epochs, settled: () => 1 as Epoch })).toMatch(/removed/u);
 });
 
 test("a node's next key replaces the present one in the epoch that lists it", async () => {
-  const keys = new SimKeys(0, testSecretKey(0));
+  const keys = new SimNodeKeys(0, testSecretKey(0));
   const [present, next] = [keys.present, keys.next];
-  await settleKey({ self: self!, keys }, cluster.genesis);
+  await completeKeyRotation({ self: self!, keys }, cluster.genesis);
   expect(keys.present).toBe(present);
   const members = cluster.configuration.members.map((member) =>
     member.id === self ? { ...member, publicKey: next.publicKey } : member,
   );
-  await settleKey({ self: self!, keys }, follow({ members }).current);
+  await completeKeyRotation({ self: self!, keys }, follow({ members }).current);
   expect(keys.present).toBe(next);
   expect(keys.pairOf(present.publicKey)).toBeNull();
 });

@@ -7,25 +7,25 @@ import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import type { EntriesBody, FetchEntriesBody } from '../../src/consensus/model/message.ts';
-import type { Epochs } from '../../src/crypto/epochs.ts';
-import { MissingEntries } from '../../src/server/missing-entries.ts';
-import type { MissingEntriesDeps } from '../../src/server/missing-entries.ts';
+import type { EpochHistory } from '../../src/crypto/epochs.ts';
+import { LostEntryFetcher } from '../../src/server/missing-entries.ts';
+import type { LostEntryFetcherDeps } from '../../src/server/missing-entries.ts';
 import { entryKey } from '../../src/storage/log-records.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
-import { item } from '../fixtures-crypto.ts';
-import { HandClock } from '../network/harness.ts';
+import { itemAt } from '../fixtures-crypto.ts';
+import { SteppedClock } from '../network/harness.ts';
 import {
   chain,
   cluster,
   entryRecords,
   memory,
-  OPTIONS,
+  LOG_OPTIONS,
   openWhole,
-  siblingOn,
+  forkOn,
 } from '../storage/fixtures.ts';
 
 const entries = chain(30);
-const LOST = { from: 5 as LogIndex, to: positionOf(item(entries, 19)) };
+const LOST = { from: 5 as LogIndex, to: positionOf(itemAt(entries, 19)) };
 const wanted = entries.slice(4, 20);
 const [self, ...others] = cluster.nodes as [NodeId, ...NodeId[]];
 
@@ -49,20 +49,20 @@ async function find(
 ): Promise<{ readonly asked: readonly NodeId[]; readonly stored: readonly Entry[] }> {
   const stored: Entry[] = [];
   const asked: NodeId[] = [];
-  const clock = new HandClock();
-  const missing = new MissingEntries({
+  const clock = new SteppedClock();
+  const missing = new LostEntryFetcher({
     clock,
     context: cluster.context,
     signer: cluster.signer(self),
     log: () => undefined,
     links: {
       peers: () =>
-        new Map(peers.map((_, i) => [item(others, i), { connected: true, lastHeardMs: null }])),
+        new Map(peers.map((_, i) => [itemAt(others, i), { connected: true, lastHeardMs: null }])),
       sendToPeer: (peer, frame) => {
         asked.push(peer);
         const message = decodePeerMessage(frame, cluster.context);
         if (!message.ok || message.value.kind !== 'fetch-entries') throw new Error('not a fetch');
-        const answer = item(peers, others.indexOf(peer))(message.value.body);
+        const answer = itemAt(peers, others.indexOf(peer))(message.value.body);
         const body = { entries: [], headers: [], leader: null, commit: null, ...answer };
         const signed = cluster.signer(peer).signBody({ kind: 'entries', body });
         if (answer !== null)
@@ -70,13 +70,13 @@ async function find(
         return true;
       },
     },
-    newest: { configuration: cluster.configuration } as Epochs,
+    newest: { configuration: cluster.configuration } as EpochHistory,
     store: {
       write: (records) => {
         for (const record of records) if (record.type === 'entry') stored.push(record.entry);
         return Promise.resolve();
       },
-    } as MissingEntriesDeps['store'],
+    } as LostEntryFetcherDeps['store'],
   });
   let isFound = false;
   void missing.find(LOST).then(() => (isFound = true));
@@ -98,9 +98,9 @@ test.each([
 });
 
 test('a lying peer costs only one query', async () => {
-  const forged = siblingOn(item(entries, 3), 70n);
+  const forged = forkOn(itemAt(entries, 3), 70n);
   const { stored, asked } = await find([
-    () => ({ entries: [forged, siblingOn(forged, 71n)] }),
+    () => ({ entries: [forged, forkOn(forged, 71n)] }),
     // Entries from another position in the same log.
     () => ({ entries: entries.slice(0, 3) }),
     honest(100),
@@ -116,13 +116,13 @@ test('a silent peer costs only its timeout', async () => {
 /** The answer of a node whose log lacks an entry, or null for none. */
 async function answerOf(from: number, to: number, isListed = true): Promise<EntriesBody | null> {
   const log = memory();
-  const { store } = await openWhole(log, OPTIONS);
+  const { store } = await openWhole(log, LOG_OPTIONS);
   await store.write(entryRecords(entries.slice(1)));
-  await log.del(entryKey(positionOf(item(entries, 5))));
+  await log.del(entryKey(positionOf(itemAt(entries, 5))));
   const sent: Uint8Array[] = [];
-  const missing = new MissingEntries({
+  const missing = new LostEntryFetcher({
     store,
-    clock: new HandClock(),
+    clock: new SteppedClock(),
     context: cluster.context,
     log: () => undefined,
     signer: cluster.signer(self),
@@ -130,10 +130,10 @@ async function answerOf(from: number, to: number, isListed = true): Promise<Entr
     newest: {
       configuration: cluster.configuration,
       isListedSince: () => isListed,
-    } as Partial<Epochs> as Epochs,
+    } as Partial<EpochHistory> as EpochHistory,
   });
-  const asker = item(others, 0);
-  const body = { from: from as LogIndex, head: positionOf(item(entries, to - 1)) };
+  const asker = itemAt(others, 0);
+  const body = { from: from as LogIndex, head: positionOf(itemAt(entries, to - 1)) };
   const question = cluster.signer(asker).signBody({ kind: 'fetch-entries', body });
   missing.peerFrame(asker, encodePeerMessage(question));
   for (let turns = 0; turns < 100 && sent.length === 0; turns++) await turn();

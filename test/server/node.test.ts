@@ -5,13 +5,13 @@ import { ClassicLevel } from 'classic-level';
 import { DamagedState } from '../../src/machine/raw.ts';
 import { HostFailure } from '../../src/replica/failure.ts';
 import type { HostFailureCode } from '../../src/replica/failure.ts';
-import { openingFailure, runningFailure } from '../../src/server/node-failure.ts';
+import { toStartupFailure, toRuntimeFailure } from '../../src/server/node-failure.ts';
 import { DamageError } from '../../src/storage/log-errors.ts';
-import { NODES, Stage } from '../backup/stage.ts';
+import { NODE_NAMES, BackupFixture } from '../backup/backup-fixture.ts';
 
-let stage: Stage;
+let stage: BackupFixture;
 beforeEach(async () => {
-  stage = await Stage.make();
+  stage = await BackupFixture.make();
 });
 afterEach(() => stage[Symbol.asyncDispose]());
 
@@ -51,13 +51,13 @@ describe('a node', () => {
       await put;
     }
     batch.mockRestore();
-    expect((await client.get('a')).value).toEqual(new TextEncoder().encode(`${NODES.length}`));
+    expect((await client.get('a')).value).toEqual(new TextEncoder().encode(`${NODE_NAMES.length}`));
   });
 });
 
 describe('the error of a stopped node', () => {
   const failure = (code: HostFailureCode, cause?: unknown): unknown =>
-    runningFailure('dir', new HostFailure(code, 'words', cause));
+    toRuntimeFailure('dir', new HostFailure(code, 'words', cause));
 
   it.each<[string, unknown, object]>([
     [
@@ -87,7 +87,7 @@ describe('the error of a stopped node', () => {
 
   it('a damaged state that cannot be opened can be rebuilt', () => {
     const damage = new DamagedState('position', 'cut short');
-    const error = openingFailure('dir', new HostFailure('machine-failed', '', damage));
+    const error = toStartupFailure('dir', new HostFailure('machine-failed', '', damage));
     expect(error).toMatchObject({ code: 'data-damaged' });
     expect(String(error)).toContain('rebuilt from the log');
   });

@@ -1,28 +1,28 @@
 /** W1: tests how a node monitors its own client, with which it writes for etcd clients. */
 import { expect, test, vi } from 'vitest';
-import { watchOwnClient } from '../../src/server/etcd/own-client.ts';
-import { renewingTls } from '../../src/network/tls/renewal.ts';
+import { createOwnClientMonitor } from '../../src/server/etcd/own-client.ts';
+import { createClientTlsReloader } from '../../src/network/tls/renewal.ts';
 import type { ClientDeps } from '../../src/client/ports.ts';
-import type { OwnClient } from '../../src/wire/report.ts';
-import { Certificates } from '../network/certificates.ts';
+import type { OwnClientStatus } from '../../src/wire/report.ts';
+import { TestCertificates } from '../network/certificates.ts';
 
 const VOTERS = ['n1', 'n2', 'n3', 'n4'];
 const REASON = 'its certificate has expired';
 
 test('a client that a quorum refuses for some seconds counts as cut off, and the reasons are logged once', () => {
-  const told: OwnClient[] = [];
+  const told: OwnClientStatus[] = [];
   let [nowMs, refusing]: [number, readonly string[]] = [0, []];
   const client = {
     known: { voters: VOTERS },
     get missing() {
       return refusing.map((node) => ({ node, address: 'h:1', reason: REASON }));
     },
-  } as unknown as Parameters<typeof watchOwnClient>[0]['client'];
-  const look = watchOwnClient({
+  } as unknown as Parameters<typeof createOwnClientMonitor>[0]['client'];
+  const look = createOwnClientMonitor({
     client,
     tls: () => undefined,
     nowMs: () => nowMs,
-    tell: (status) => told.push(status),
+    onChange: (status) => told.push(status),
   });
   const pass = (seconds: number): void => {
     for (let second = 0; second < seconds; second++) {
@@ -50,10 +50,10 @@ test('a client that a quorum refuses for some seconds counts as cut off, and the
 });
 
 test('a node or gateway warns once a day, from 30 days before the certificate of its client expires', async () => {
-  await using certificates = await Certificates.make();
+  await using certificates = await TestCertificates.make();
   const { certificate: cert } = await certificates.holder('client/n1', 40);
   const log: string[] = [];
-  const renewing = renewingTls(
+  const renewing = createClientTlsReloader(
     { cert },
     () => Promise.resolve({ cert }),
     () => ({}) as ClientDeps,

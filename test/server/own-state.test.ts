@@ -4,15 +4,15 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { encodeCommand } from '../../src/etcd/machine/command.ts';
 import { etcdMachine } from '../../src/etcd/machine/machine.ts';
 import { decodeAnswer, encodeQuery } from '../../src/etcd/machine/query.ts';
-import { decodeFramedResult, encodeFramed } from '../../src/machine/frame.ts';
-import { askOwnState } from '../../src/server/node.ts';
+import { decodeFramedResult, encodeFramedCommand } from '../../src/machine/frame.ts';
+import { queryLocalMachine } from '../../src/server/node.ts';
 import { put, range, txn } from '../etcd/machine/support.ts';
-import { applyNext, memory, open, request } from '../machine/support.ts';
+import { applyNext, memoryDatabase, open, request } from '../machine/support.ts';
 
-type Parts = Parameters<typeof askOwnState>[0];
+type Parts = Parameters<typeof queryLocalMachine>[0];
 
 const RANGE = { at: null, limit: 9, withValues: true, isCounting: true, resume: null };
-const QUESTION = encodeFramed(
+const QUESTION = encodeFramedCommand(
   'query',
   encodeQuery({ type: 'range', keys: range('a', null), ...RANGE }),
 );
@@ -22,19 +22,19 @@ function partsOf(machine: unknown, isCatchingUp: boolean): Parts {
 }
 
 test('a query is answered from the complete former state, or refused', async () => {
-  const database = memory();
+  const database = memoryDatabase();
   const machine = await open(database, etcdMachine(3));
   const write = (first: bigint, name: string): Promise<unknown> => {
     const command = encodeCommand(txn([put(name, 'v')]));
-    return applyNext(machine, request({ first, raw: [encodeFramed('command', command)] }));
+    return applyNext(machine, request({ first, raw: [encodeFramedCommand('command', command)] }));
   };
   await write(1n, 'a');
   const applying = write(2n, 'b');
-  const asked = askOwnState(partsOf(machine, false), QUESTION);
+  const asked = queryLocalMachine(partsOf(machine, false), QUESTION);
   await applying;
   // The installation of a state begins like this.
   const cleared = database.clear();
-  await expect(askOwnState(partsOf(machine, true), QUESTION)).rejects.toMatchObject({
+  await expect(queryLocalMachine(partsOf(machine, true), QUESTION)).rejects.toMatchObject({
     code: 'unreachable',
     retryable: true,
   });

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { formatSealed } from '../../src/base/sealed-value.ts';
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
-import { encrypt } from '../../src/crypto/box.ts';
-import { decodeQuery, writtenAnswer, type Question } from '../../src/etcd/machine/query.ts';
+import { encryptValue } from '../../src/crypto/box.ts';
+import { decodeQuery, etcdAnswerWriter, type EtcdDataQuery } from '../../src/etcd/machine/query.ts';
 import { encodeCommand } from '../../src/etcd/machine/command.ts';
 import { sealValues } from '../../src/server/seal-values.ts';
-import { FakeCluster, opened } from '../client/fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from '../client/fake-cluster.ts';
 import { MemoryNode } from '../etcd/api/memory-node.ts';
 import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
 
@@ -17,7 +17,9 @@ const rotated = sealerOf(sealingKeys('a', 'one', 'two'));
 const onProgress = (): Promise<void> => Promise.resolve();
 
 test('seals plain and older values once, keeps expiry, and leaves counters and other keys', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster(4, 'tangaroa', { edition: 2 }));
+  const { cluster, client, clock } = await clusterWithSession(
+    new FakeCluster(4, 'tangaroa', { edition: 2 }),
+  );
   const expiresAtMs = 2e12;
   await clock.until(client.put('a1', 'x', { expiresAtMs }));
   await clock.until(client.increment('a2'));
@@ -42,7 +44,7 @@ test('seals plain and older values once, keeps expiry, and leaves counters and o
 });
 
 test('a value that somebody changes meanwhile stays as it was written', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster());
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster());
   const other = cluster.client();
   const change = client.transaction.bind(client);
   client.transaction = async (...transaction) => {
@@ -70,8 +72,8 @@ test('seals the values of the etcd service, which keep their leases', async () =
     read: async (query: Uint8Array) => {
       const decoded = decodeQuery(query, 3);
       if (!decoded.ok) throw new Error(decoded.reason);
-      const answer = await node.ask(decoded.value as Question);
-      return { result: Writer.written(writtenAnswer(answer)) };
+      const answer = await node.ask(decoded.value as EtcdDataQuery);
+      return { result: ByteWriter.toBytes(etcdAnswerWriter(answer)) };
     },
   } as unknown as TangaroaClient;
   const options = { prefix: 'a', service: 'etcd', call: {} } as const;
@@ -87,7 +89,7 @@ test('seals the values of the etcd service, which keep their leases', async () =
 });
 
 test('a value that would be too large once it is sealed stays plain, and blocks no other', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster());
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster());
   const large = 'x'.repeat(2 ** 20 - 50);
   await clock.until(client.put('a1', large));
   await clock.until(client.put('a2', 'y'));
@@ -102,7 +104,7 @@ test('a value that would be too large once it is sealed stays plain, and blocks 
 });
 
 test('a value that somebody changes once is read again, and sealed', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster());
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster());
   const change = client.transaction.bind(client);
   client.transaction = async (...transaction) => {
     client.transaction = change;
@@ -116,9 +118,9 @@ test('a value that somebody changes once is read again, and sealed', async () =>
 });
 
 test('repairs a value that release 0.3.0 has sealed twice', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster());
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster());
   const [name, nonce, { id: keyId, secret }] = [utf8('a'), new Uint8Array(24), sealingKey('one')];
-  const box = encrypt(sealer.seal(name, utf8('x')), { secret, nonce, name });
+  const box = encryptValue(sealer.seal(name, utf8('x')), { secret, nonce, name });
   await clock.until(client.put('a', formatSealed({ keyId, nonce, box })));
   const options = { prefix: 'a', service: 'key-value', call: {} } as const;
   await clock.until(sealValues(options, { client, sealer, onProgress }));

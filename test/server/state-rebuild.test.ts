@@ -5,20 +5,20 @@ import { syncBuiltinESMExports } from 'node:module';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { itemKey } from '../../src/machine/layout.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { NodeOptions } from '../../src/server/node-options.ts';
-import { entryRange } from '../../src/storage/log-records.ts';
-import { COUNTER, Stage } from '../backup/stage.ts';
-import { classic } from '../storage/fixtures.ts';
+import { entryKeyRange } from '../../src/storage/log-records.ts';
+import { COUNTER_MACHINE, BackupFixture } from '../backup/backup-fixture.ts';
+import { classicLevel } from '../storage/fixtures.ts';
 
-let stage: Stage;
+let stage: BackupFixture;
 const inNode = (...names: string[]): string => stage.path('old/node1', ...names);
 const oldStates = (): string[] => readdirSync(inNode()).filter((name) => name.startsWith('state.'));
 const MACHINE = {
-  ...COUNTER,
+  ...COUNTER_MACHINE,
   query: (key, state) => state.get(key) ?? '',
-} satisfies typeof COUNTER;
+} satisfies typeof COUNTER_MACHINE;
 
 async function start(options: Partial<NodeOptions> = {}) {
   const lines: string[] = [];
@@ -36,13 +36,13 @@ async function read(key: string): Promise<string | null> {
 
 /** Opens the state as an earlier release does, and leaves a record in it that no entry has written. */
 async function openAsEarlierRelease(): Promise<void> {
-  await using state = classic(inNode('state'));
+  await using state = classicLevel(inNode('state'));
   await state.put(itemKey(utf8('deleted')), utf8('is back'));
   await state.compactRange(Uint8Array.of(0), Uint8Array.of(0xff));
 }
 
 beforeEach(async () => {
-  stage = await Stage.make(1);
+  stage = await BackupFixture.make(1);
   await using _ = await start();
   const client = await stage.client('old');
   await client.propose('visits');
@@ -69,7 +69,7 @@ test('D8: the state is rebuilt once after each opening by an earlier release, an
 
 test('D8: /readyz shows the progress, and a rebuild resumes after a crash', async () => {
   await openAsEarlierRelease();
-  const [port = 0] = await freePorts('127.0.0.1', 1);
+  const [port = 0] = await findFreePorts('127.0.0.1', 1);
   let resume = (): void => undefined;
   const paused = new Promise<void>((resolve) => (resume = resolve));
   const apply: typeof MACHINE.apply = async (...given) =>
@@ -127,8 +127,8 @@ test.for<[string, () => Promise<void> | void, RegExp]>([
 test('D8: the state is kept if the log lacks an entry', async () => {
   await openAsEarlierRelease();
   {
-    await using log = classic(inNode('log'));
-    const [, key] = await log.keys({ ...entryRange(0, 1_000), reverse: true }).all();
+    await using log = classicLevel(inNode('log'));
+    const [, key] = await log.keys({ ...entryKeyRange(0, 1_000), reverse: true }).all();
     await log.del(key as Uint8Array);
   }
   const stop = new AbortController();

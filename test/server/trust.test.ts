@@ -4,22 +4,22 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
-import { freePorts } from '../../src/network/free-ports.ts';
+import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { TlsFiles } from '../../src/network/tls/credentials.ts';
-import { readClientOfNode } from '../../src/server/cluster-folder.ts';
+import { readOwnClientOptions } from '../../src/server/cluster-folder.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { RunningNode } from '../../src/server/node.ts';
 import { run } from '../cli/fake-world.ts';
-import { Certificates } from '../network/certificates.ts';
+import { TestCertificates } from '../network/certificates.ts';
 
 const NODES = ['node1', 'node2', 'node3', 'node4'] as const;
 
 let cwd: string;
-let company: Certificates;
+let company: TestCertificates;
 const nodes = new Map<string, RunningNode>();
 beforeEach(async () => {
   cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-trust-'));
-  company = await Certificates.make();
+  company = await TestCertificates.make();
 });
 afterEach(async () => {
   await Promise.all([...nodes.values()].map((node) => node.stop()));
@@ -31,7 +31,7 @@ afterEach(async () => {
 const authoritiesOf = (id: string): string => path.join(cwd, 'c', id, 'tls', 'ca.pem');
 
 async function init(...flags: readonly string[]): Promise<void> {
-  const ports = await freePorts('127.0.0.1', NODES.length);
+  const ports = await findFreePorts('127.0.0.1', NODES.length);
   const addresses = ports.flatMap((port) => ['--address', `127.0.0.1:${port}`]);
   const made = await run(['init', 'c', ...addresses, ...flags], { cwd });
   expect(made).toMatchObject({ code: 0 });
@@ -105,11 +105,11 @@ test('L1: the client of a node with --plain reaches nodes with TLS only, and nod
 test('L1: after the root was replaced, the client of a node shows no certificate of the old one', async () => {
   await init('--tls', '--service', 'etcd');
   const directory = path.join(cwd, 'c', 'node1');
-  const { tls } = await readClientOfNode(directory, 'node1', {});
+  const { tls } = await readOwnClientOptions(directory, 'node1', {});
   expect(tls?.cert).toBeDefined();
   const root = path.join(company.directory, 'ca.pem');
   copyFileSync(root, authoritiesOf('node1'));
-  const after = await readClientOfNode(directory, 'node1', {});
+  const after = await readOwnClientOptions(directory, 'node1', {});
   expect(String(after.tls?.ca)).toBe(readFileSync(root, 'utf8'));
   expect(after.tls?.cert).toBeUndefined();
 });

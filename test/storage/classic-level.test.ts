@@ -4,7 +4,11 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GuardedLevel, WRITE_BUFFER_BYTES, type Level } from '../../src/storage/guarded-level.ts';
+import {
+  SafeLevelDb,
+  WRITE_BUFFER_BYTES,
+  type RawLevelDb,
+} from '../../src/storage/guarded-level.ts';
 import { filesOf, openLevel } from './levels.ts';
 import { ALL_KEYS } from './records.ts';
 
@@ -13,13 +17,13 @@ const VALUE_BYTES = 100_000;
 const BEYOND = Uint8Array.of(0xff);
 
 /** Writes a second version of the key, and returns how many versions a full compaction keeps. */
-async function versionsKept(level: Level): Promise<number> {
+async function versionsKept(level: RawLevelDb): Promise<number> {
   await level.put(KEY, randomBytes(VALUE_BYTES));
   await level.compactRange(ALL_KEYS.gte, ALL_KEYS.lt);
   return Math.round((await level.approximateSize(ALL_KEYS.gte, ALL_KEYS.lt)) / VALUE_BYTES);
 }
 
-async function withOneTable(): Promise<Level> {
+async function withOneTable(): Promise<RawLevelDb> {
   const level = await openLevel();
   await level.put(KEY, randomBytes(VALUE_BYTES));
   await level.compactRange(BEYOND, BEYOND);
@@ -27,7 +31,7 @@ async function withOneTable(): Promise<Level> {
 }
 
 test('a compaction keeps an old version for a snapshot, also for that of a plain iterator', async () => {
-  for (const hold of [(of: Level) => of.snapshot(), (of: Level) => of.iterator()]) {
+  for (const hold of [(of: RawLevelDb) => of.snapshot(), (of: RawLevelDb) => of.iterator()]) {
     const level = await withOneTable();
     hold(level);
     expect(await versionsKept(level)).toBe(2);
@@ -37,7 +41,7 @@ test('a compaction keeps an old version for a snapshot, also for that of a plain
 test('a guarded iterator holds no snapshot, and reads and seeks in its own state after a compaction', async () => {
   const level = await withOneTable();
   const before = level.getSync(KEY);
-  const iterator = new GuardedLevel(level, Infinity).iterator(ALL_KEYS);
+  const iterator = new SafeLevelDb(level, Infinity).iterator(ALL_KEYS);
   expect(await versionsKept(level)).toBe(1);
   for (let round = 0; round < 2; round++) {
     expect((await iterator.nextv(2)).map(([, value]) => value)).toEqual([before]);

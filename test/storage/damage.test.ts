@@ -9,15 +9,15 @@ import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { DamageError } from '../../src/storage/log-errors.ts';
 import {
-  ACCEPTED,
+  ACCEPTED_RECORD,
   commitKey,
-  encodeWrites,
+  encodeWriteCount,
   entryKey,
-  META,
-  PREPARED,
-  PROMISES,
-  TERM,
-  WRITES,
+  META_RECORD,
+  PREPARED_RECORD,
+  PROMISE_CHECKSUMS_RECORD,
+  TERM_RECORD,
+  WRITE_COUNT_RECORD,
 } from '../../src/storage/log-records.ts';
 import type { Database } from './fixtures.ts';
 import {
@@ -27,9 +27,9 @@ import {
   entryRecords,
   memory,
   open,
-  OPTIONS,
+  LOG_OPTIONS,
   preparedRecord,
-  siblingOn,
+  forkOn,
   termRecord,
   openWhole,
 } from './fixtures.ts';
@@ -42,12 +42,12 @@ const PROMISED = 11;
 
 /** All records of a log, and the names that errors must give for damage to them. */
 const records: readonly (readonly [string, Uint8Array])[] = [
-  ['the first record', META.key],
-  ['the number of writes', WRITES.key],
-  ['the digests of the promises', PROMISES.key],
-  ['the term record', TERM.key],
-  ['the accepted position', ACCEPTED.key],
-  ['the highest certificate', PREPARED.key],
+  ['the first record', META_RECORD.key],
+  ['the number of writes', WRITE_COUNT_RECORD.key],
+  ['the digests of the promises', PROMISE_CHECKSUMS_RECORD.key],
+  ['the term record', TERM_RECORD.key],
+  ['the accepted position', ACCEPTED_RECORD.key],
+  ['the highest certificate', PREPARED_RECORD.key],
   ['commit certificate 4', commitKey(4 as LogIndex)],
   ['commit certificate 7', commitKey(7 as LogIndex)],
   ...entries
@@ -128,7 +128,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
   });
 
   const promises = records.filter(([, key]) =>
-    [TERM.key, ACCEPTED.key, PREPARED.key].includes(key),
+    [TERM_RECORD.key, ACCEPTED_RECORD.key, PREPARED_RECORD.key].includes(key),
   );
   test.each(promises)('D6: damage that rolls %s back to an older one', async (name, key) => {
     const { store } = await open(database);
@@ -145,10 +145,10 @@ describe('D1: a node finds damage when it starts, and names it', () => {
 
   test('D6: a damaged log whose last write was of an earlier release proves no promise', async () => {
     const mark = { writes: 1, advance: () => undefined };
-    const damaged = { ...OPTIONS, mark, damage: 'a file' };
+    const damaged = { ...LOG_OPTIONS, mark, damage: 'a file' };
     await openWhole(database, damaged);
-    await database.put(WRITES.key, encodeWrites(2, OPTIONS.context.digest));
-    await openWhole(database, { ...OPTIONS, mark });
+    await database.put(WRITE_COUNT_RECORD.key, encodeWriteCount(2, LOG_OPTIONS.context.digest));
+    await openWhole(database, { ...LOG_OPTIONS, mark });
     await expect(openWhole(database, damaged)).rejects.toMatchObject({
       record: 'the digests of the promises',
     });
@@ -158,7 +158,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
     const newest = commitKey(COMMITTED as LogIndex);
     await database.put(newest, new Uint8Array(40));
     const mark = { writes: 1, advance: () => undefined };
-    const { recovered } = await openWhole(database, { ...OPTIONS, mark, damage: 'a file' });
+    const { recovered } = await openWhole(database, { ...LOG_OPTIONS, mark, damage: 'a file' });
     expect(recovered.committed).toEqual(positionOf(at(4)));
     expect(await database.get(newest)).toBeUndefined();
     expect(await damage(database)).toBe('none');
@@ -174,7 +174,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
 
   test('a certificate for an entry that is not on the chain', async () => {
     const { store } = await open(database);
-    await store.write([commitRecord([siblingOn(at(4), 70n)])]);
+    await store.write([commitRecord([forkOn(at(4), 70n)])]);
     expect(await damage(database)).toBe('commit certificate 5');
   });
 
@@ -186,27 +186,27 @@ describe('D1: a node finds damage when it starts, and names it', () => {
       },
     };
     const short = memory();
-    const { store } = await openWhole(short, { ...OPTIONS, mark });
+    const { store } = await openWhole(short, { ...LOG_OPTIONS, mark });
     await store.write(entryRecords(entries.slice(1, 4)));
     await store.write([termRecord(1)]);
     expect(mark.writes).toBe(2);
-    await openWhole(short, { ...OPTIONS, mark });
+    await openWhole(short, { ...LOG_OPTIONS, mark });
     // The power failed before the write counter was on the disk.
     const older = { ...mark, writes: 1 };
-    await openWhole(short, { ...OPTIONS, mark: older });
+    await openWhole(short, { ...LOG_OPTIONS, mark: older });
     expect(older.writes).toBe(2);
     for (const [made, record] of [
       [short, 'write 3'],
       [memory(), 'write 1'],
     ] as const)
       await expect(
-        openWhole(made, { ...OPTIONS, mark: { ...mark, writes: 5 } }),
+        openWhole(made, { ...LOG_OPTIONS, mark: { ...mark, writes: 5 } }),
       ).rejects.toMatchObject({ record });
   });
 
   test('nothing is deleted from a log that is damaged', async () => {
     const { store } = await open(database);
-    const sibling = siblingOn(at(5), 70n);
+    const sibling = forkOn(at(5), 70n);
     await store.write(entryRecords([sibling]));
     await database.del(entryKey(positionOf(at(2))));
     expect(await damage(database)).toBe('entry 2');

@@ -5,21 +5,27 @@ import { utf8 } from '../../src/base/bytes.ts';
 import {
   createDataDirectory,
   openDataDirectory,
-  readIdentity,
+  openNodeIdentity,
 } from '../../src/storage/data-directory.ts';
-import { forgetDamage, noteDamage } from '../../src/storage/databases.ts';
-import { databaseError, DiskError, diskError } from '../../src/storage/disk-error.ts';
+import { clearDamageMarker, writeDamageMarker } from '../../src/storage/databases.ts';
+import { toDatabaseError, DiskError, toDiskError } from '../../src/storage/disk-error.ts';
 import type { DiskErrorCode } from '../../src/storage/disk-error.ts';
 import { KeyFileError } from '../../src/storage/key-files.ts';
 import type { KeyFileCode } from '../../src/storage/key-files.ts';
-import { flush } from '../../src/storage/restore-state.ts';
+import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { nodeName, testSecretKey } from '../fixtures-crypto.ts';
-import { CONTENT, genesis, onDirectory, openWhole, OPTIONS } from './fixtures.ts';
+import {
+  DIRECTORY_CONTENT,
+  genesis,
+  useTempDirectory,
+  openWhole,
+  LOG_OPTIONS,
+} from './fixtures.ts';
 import { keysOf, put } from './records.ts';
 
 let parent: string;
 let path: string;
-onDirectory((directory) => {
+useTempDirectory((directory) => {
   parent = directory;
   path = join(parent, 'n00');
 });
@@ -36,7 +42,9 @@ async function codeOf(promise: Promise<unknown>): Promise<DiskErrorCode | KeyFil
 
 test('missing, or not a directory', async () => {
   expect(await codeOf(openDataDirectory(path))).toBe('data-missing');
-  expect(await codeOf(createDataDirectory(join(path, 'deeper'), CONTENT))).toBe('data-missing');
+  expect(await codeOf(createDataDirectory(join(path, 'deeper'), DIRECTORY_CONTENT))).toBe(
+    'data-missing',
+  );
   await writeFile(path, '');
   expect(await codeOf(openDataDirectory(path))).toBe('data-not-a-directory');
   await rm(path);
@@ -47,15 +55,15 @@ test('missing, or not a directory', async () => {
 });
 
 test('a key of another node, or of another cluster', async () => {
-  await createDataDirectory(path, { ...CONTENT, secretKey: testSecretKey(1) });
+  await createDataDirectory(path, { ...DIRECTORY_CONTENT, secretKey: testSecretKey(1) });
   expect(await codeOf(openDataDirectory(path))).toBe('key-not-listed');
   await rm(path, { recursive: true });
-  await createDataDirectory(path, { ...CONTENT, name: nodeName(9) });
+  await createDataDirectory(path, { ...DIRECTORY_CONTENT, name: nodeName(9) });
   expect(await codeOf(openDataDirectory(path))).toBe('key-not-listed');
 });
 
 describe('the data directory', () => {
-  beforeEach(() => createDataDirectory(path, CONTENT));
+  beforeEach(() => createDataDirectory(path, DIRECTORY_CONTENT));
 
   test('can be opened again and again', async () => {
     expect((await stat(join(path, 'node.key'))).mode & 0o777).toBe(0o600);
@@ -63,13 +71,13 @@ describe('the data directory', () => {
       await using directory = await openDataDirectory(path);
       expect(directory.self).toBe('n00');
       expect(directory.genesis).toEqual(genesis);
-      expect(directory.keys.present.secretKey).toEqual(CONTENT.secretKey);
-      await openWhole(directory.log, { ...OPTIONS, mark: directory.mark });
+      expect(directory.keys.present.secretKey).toEqual(DIRECTORY_CONTENT.secretKey);
+      await openWhole(directory.log, { ...LOG_OPTIONS, mark: directory.mark });
     }
   });
 
   test('does not replace an existing one', async () => {
-    expect(await codeOf(createDataDirectory(path, CONTENT))).toBe('data-exists');
+    expect(await codeOf(createDataDirectory(path, DIRECTORY_CONTENT))).toBe('data-exists');
   });
 
   test('is locked for a second process, which does not release the lock', async () => {
@@ -103,9 +111,9 @@ describe('the data directory', () => {
   });
 
   test('a damaged epochs.json counts as missing, and the log names it', async () => {
-    expect((await readIdentity(path)).epochsDamage).toBeNull();
+    expect((await openNodeIdentity(path)).epochsDamage).toBeNull();
     await writeFile(join(path, 'epochs.json'), '["00');
-    expect((await readIdentity(path)).epochsDamage).toContain('epochs.json');
+    expect((await openNodeIdentity(path)).epochsDamage).toContain('epochs.json');
     await (await openDataDirectory(path)).close();
   });
 
@@ -119,7 +127,7 @@ describe('the data directory', () => {
     await (await openDataDirectory(path)).close();
     await writeFile(join(path, 'node.old.key'), 'tangaroa-key');
     await writeFile(join(path, 'removed'), 'n00 was removed in epoch 1 by admin\n');
-    await expect(readIdentity(path)).rejects.toThrow('its key is erased');
+    await expect(openNodeIdentity(path)).rejects.toThrow('its key is erased');
     expect((await readdir(path)).filter((name) => name.endsWith('.key'))).toEqual([]);
   });
 
@@ -129,7 +137,7 @@ describe('the data directory', () => {
       await put(directory.log, utf8('kept'), utf8('1'));
       for (const key of ['one table', 'another']) {
         await put(directory.state, utf8(key), utf8('a value'));
-        await flush(directory.state);
+        await flushMemtable(directory.state);
       }
     };
     const tableIsGone = async (): Promise<void> => {
@@ -137,7 +145,7 @@ describe('the data directory', () => {
       await rm(join(path, 'state', table!));
     };
     // Like a node that finds damage while it runs.
-    const isNoted = (): Promise<void> => noteDamage(join(path, 'state'), 'missing files');
+    const isNoted = (): Promise<void> => writeDamageMarker(join(path, 'state'), 'missing files');
     for (const damage of [tableIsGone, isNoted]) {
       await fill();
       await damage();
@@ -156,7 +164,7 @@ describe('the data directory', () => {
     {
       await using directory = await openDataDirectory(path);
       await put(directory.state, utf8('synced'), utf8('1'));
-      await flush(directory.state);
+      await flushMemtable(directory.state);
       await put(directory.state, utf8('in a journal'), utf8('2'));
     }
     await using directory = await openDataDirectory(path);
@@ -175,7 +183,7 @@ describe('the data directory', () => {
       expect(directory.damage.log).toMatch(/MANIFEST-\d+: No such file/u);
       expect(directory.log.getSync(utf8('kept'))).toBeDefined();
     }
-    await forgetDamage(join(path, 'log'));
+    await clearDamageMarker(join(path, 'log'));
     await using directory = await openDataDirectory(path);
     expect(directory.damage.log).toBeNull();
   });
@@ -217,7 +225,7 @@ describe('errors of the disk', () => {
     ['data-damaged', opening(withCode('LEVEL_CORRUPTION', 'Corruption: bad record'))],
     ['disk-failed', withCode('EIO', 'EIO: i/o error, write')],
   ])('%s: %s', (code, error) => {
-    const described = diskError('/data/n1', error);
+    const described = toDiskError('/data/n1', error);
     expect(described.code).toBe(code);
     expect(described.message).toMatch(/^\/data\/n1: .+\(.+\)$/u);
     expect(described.cause).toBe(error);
@@ -226,7 +234,7 @@ describe('errors of the disk', () => {
   test('D6: a log that a file system cannot map into memory is not damaged, and is left alone', () => {
     // Some file systems refuse this, such as network folders. A repair would treat all tables as lost.
     const error = withCode('LEVEL_IO_ERROR', 'IO error: /data/n1/log/000005.ldb: No such device');
-    const codeIn = (part: 'log' | 'state'): string => databaseError(part, '/data/n1', error).code;
+    const codeIn = (part: 'log' | 'state'): string => toDatabaseError(part, '/data/n1', error).code;
     expect([codeIn('log'), codeIn('state')]).toEqual(['disk-failed', 'data-damaged']);
   });
 });

@@ -7,16 +7,16 @@ import process from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { beforeEach, expect, test } from 'vitest';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
-import { refuseLocked } from '../../src/storage/databases.ts';
-import { claimDirectory } from '../../src/storage/directory-claim.ts';
-import { CONTENT, onDirectory } from './fixtures.ts';
+import { checkDirectoryUnlocked } from '../../src/storage/databases.ts';
+import { lockDirectoryInProcess } from '../../src/storage/directory-claim.ts';
+import { DIRECTORY_CONTENT, useTempDirectory } from './fixtures.ts';
 
 const BUILT = new URL('../../dist/storage/', import.meta.url).href;
 const REFUSED = { code: 'data-locked', message: expect.stringContaining('this process') as string };
 
 let path: string;
-onDirectory((parent) => (path = join(parent, 'node')));
-beforeEach(() => createDataDirectory(path, CONTENT));
+useTempDirectory((parent) => (path = join(parent, 'node')));
+beforeEach(() => createDataDirectory(path, DIRECTORY_CONTENT));
 
 function codeInAnotherProcess(): string {
   const program = `import('${BUILT}databases.js').then(({ refuseLocked }) => refuseLocked(process.argv[1]))
@@ -39,7 +39,7 @@ test('every spelling of the path is refused, and so is another thread, and the l
   symlinkSync(path, `${path}-link`);
   for (const spelling of [path, `${path}/../node/`, relative('', path), `${path}-link`]) {
     await expect(openDataDirectory(spelling)).rejects.toMatchObject(REFUSED);
-    await expect(refuseLocked(spelling)).rejects.toMatchObject(REFUSED);
+    await expect(checkDirectoryUnlocked(spelling)).rejects.toMatchObject(REFUSED);
   }
   const { thread, outcome } = openInThread();
   expect(await outcome).toBe('data-locked');
@@ -57,10 +57,10 @@ test('one of two threads gets the directory, and releases it when it is terminat
 });
 
 test('closing a claim again does not release the next one', async () => {
-  const first = await claimDirectory(path, true);
+  const first = await lockDirectoryInProcess(path, true);
   first.close();
-  const second = await claimDirectory(path, true);
+  const second = await lockDirectoryInProcess(path, true);
   first.close();
-  await expect(claimDirectory(path, true)).rejects.toMatchObject(REFUSED);
+  await expect(lockDirectoryInProcess(path, true)).rejects.toMatchObject(REFUSED);
   second.close();
 });

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
 import type { DataDirectory } from '../../src/storage/data-directory.ts';
-import { forgetDamage } from '../../src/storage/databases.ts';
-import { classic, CONTENT, OPTIONS, termRecord, openWhole } from './fixtures.ts';
+import { clearDamageMarker } from '../../src/storage/databases.ts';
+import { classicLevel, DIRECTORY_CONTENT, LOG_OPTIONS, termRecord, openWhole } from './fixtures.ts';
 import type { WholeLog } from './fixtures.ts';
 
 let parent: string;
@@ -20,16 +20,16 @@ let manifests: readonly [Uint8Array, Uint8Array];
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'tangaroa-first-'));
   path = join(parent, 'node');
-  await createDataDirectory(path, CONTENT);
+  await createDataDirectory(path, DIRECTORY_CONTENT);
   const made = join(parent, 'made');
   // If the second manifest cannot be written, the first one stays.
   await mkdir(join(made, 'MANIFEST-000002'), { recursive: true });
-  await classic(made)
+  await classicLevel(made)
     .open()
     .catch(() => undefined);
   const first = await readFile(join(made, 'MANIFEST-000001'));
   await rm(made, { recursive: true });
-  const database = classic(made);
+  const database = classicLevel(made);
   await database.open();
   await database.close();
   manifests = [first, await readFile(join(made, 'MANIFEST-000002'))];
@@ -46,7 +46,7 @@ async function start(): Promise<{ readonly directory: DataDirectory; readonly lo
   const directory = await openDataDirectory(path);
   try {
     const { log: database, mark, damage } = directory;
-    const log = await openWhole(database, { ...OPTIONS, mark, damage: damage.log });
+    const log = await openWhole(database, { ...LOG_OPTIONS, mark, damage: damage.log });
     return { directory, log };
   } catch (error) {
     await directory.close();
@@ -132,7 +132,7 @@ test("D6: a node's promises survive damage, or the node stays stopped", async ()
   await damage();
   const again = await start();
   expect(again.log.recovered.term).toEqual(termRecord(1).record);
-  await forgetDamage(join(path, 'log'));
+  await clearDamageMarker(join(path, 'log'));
   await again.directory.close();
   // Without the write counter, nothing shows that these are the last promises.
   await damage();

@@ -7,12 +7,12 @@ import { MemoryLevel } from 'memory-level';
 import { afterEach, beforeEach } from 'vitest';
 import type {
   AcceptedRecord,
-  Recovered,
+  RecoveredState,
   StoreRecord,
   TermRecord,
 } from '../../src/consensus/model/record.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
-import { hashChain, positionOf } from '../../src/consensus/model/entry.ts';
+import { chainHasher, positionOf } from '../../src/consensus/model/entry.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
 import type { Epoch, LogIndex, Term } from '../../src/consensus/model/ids.ts';
 import { toHex } from '../../src/base/bytes.ts';
@@ -62,14 +62,14 @@ export const cluster = {
   context: {
     clusterId: genesis.clusterId,
     digest: portableDigest,
-    naming: hashChain(portableDigest),
+    naming: chainHasher(portableDigest),
   },
 };
 export const NOTHING_APPLIED = { index: 0, hash: ZERO_HASH };
 
 const [owner] = keys.configuration.members;
 if (owner === undefined) throw new Error('a cluster has members');
-export const OPTIONS: LevelLogOptions = {
+export const LOG_OPTIONS: LevelLogOptions = {
   genesis: cluster.genesis,
   applied: NOTHING_APPLIED,
   context: cluster.context,
@@ -78,10 +78,10 @@ export const OPTIONS: LevelLogOptions = {
 };
 
 /** The content of the node's data directory. */
-export const CONTENT = { genesis, name: owner.id, secretKey: testSecretKey(0) };
+export const DIRECTORY_CONTENT = { genesis, name: owner.id, secretKey: testSecretKey(0) };
 
 /** Gives each test of a file its own directory, which is deleted after the test. */
-export function onDirectory(enter: (directory: string) => void): void {
+export function useTempDirectory(enter: (directory: string) => void): void {
   let directory: string;
   beforeEach(() => enter((directory = mkdtempSync(join(tmpdir(), 'tangaroa-test-')))));
   afterEach(() => rmSync(directory, { recursive: true }));
@@ -95,14 +95,14 @@ export function chain(batches: number): readonly Entry[] {
 export const memory = (): MemoryLevel<Uint8Array, Uint8Array> =>
   new MemoryLevel({ keyEncoding: 'view', valueEncoding: 'view', storeEncoding: 'view' });
 
-export const classic = (path: string): ClassicLevel<Uint8Array, Uint8Array> =>
+export const classicLevel = (path: string): ClassicLevel<Uint8Array, Uint8Array> =>
   new ClassicLevel(path, { keyEncoding: 'view', valueEncoding: 'view' });
 
 export type Database = MemoryLevel<Uint8Array, Uint8Array> | ClassicLevel<Uint8Array, Uint8Array>;
 
 /** A log with the data from which a node would start. */
 export interface WholeLog extends LoadedLog {
-  readonly recovered: Recovered;
+  readonly recovered: RecoveredState;
 }
 
 export async function openWhole(
@@ -118,7 +118,7 @@ export function open(
   database: Database,
   applied: { readonly index: number; readonly hash: string } = NOTHING_APPLIED,
 ): Promise<WholeLog> {
-  return openWhole(database, { ...OPTIONS, applied });
+  return openWhole(database, { ...LOG_OPTIONS, applied });
 }
 
 export function entryRecords(entries: readonly Entry[]): readonly StoreRecord[] {
@@ -157,6 +157,6 @@ export function acceptedRecord(entry: Entry): {
 }
 
 /** Another child of `parent`, which forks the chain. */
-export function siblingOn(parent: Entry, first: bigint): Entry {
+export function forkOn(parent: Entry, first: bigint): Entry {
   return entryOn(parent, batchOf(requestOf(cluster, { first, from: 1 })), { term: 1 });
 }

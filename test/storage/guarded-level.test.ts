@@ -4,12 +4,16 @@ import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base/random.ts';
-import type { DatabaseIterator, KeysBetween } from '../../src/machine/database.ts';
-import { RECORDS } from '../../src/machine/layout.ts';
-import { freeze } from '../../src/storage/frozen-state.ts';
-import { GuardedLevel, GuardedReader, type Level } from '../../src/storage/guarded-level.ts';
-import { OpenSnapshots } from '../../src/storage/open-snapshots.ts';
-import type { StateTables } from '../../src/storage/restore-state.ts';
+import type { DatabaseIterator, DatabaseKeyRange } from '../../src/machine/database.ts';
+import { STATE_RECORDS_RANGE } from '../../src/machine/layout.ts';
+import { openFrozenState } from '../../src/storage/frozen-state.ts';
+import {
+  SafeLevelDb,
+  SafeLevelDbReader,
+  type RawLevelDb,
+} from '../../src/storage/guarded-level.ts';
+import { LevelDbSnapshotTracker } from '../../src/storage/open-snapshots.ts';
+import type { StateDatabase } from '../../src/storage/restore-state.ts';
 import { filesOf, openLevel } from './levels.ts';
 import { put } from './records.ts';
 
@@ -38,13 +42,13 @@ const sorted = (model: Model): readonly [number, number][] => [...model].sort(([
  * Finds a key with which one table ends and the next one of its level begins. Such a split appears long before a wrong
  * read.
  */
-function splitKey(level: Level): string | undefined {
+function splitKey(level: RawLevelDb): string | undefined {
   const [, , ...sortedLevels] = level.getProperty('leveldb.sstables').split(/--- level \d ---\n/u);
   return sortedLevels.flatMap((tables) => /\.\. '(\w+)'.*\n.*\['\1'/u.exec(tables)?.[1] ?? [])[0];
 }
 
 /** Entries that rewrite a few keys, while queries, snapshots (K1), compactions and deletions of ranges run. */
-async function exercise(database: StateTables, level: Level, seed: number): Promise<void> {
+async function exercise(database: StateDatabase, level: RawLevelDb, seed: number): Promise<void> {
   const random = new Random(seed);
   const model: Model = new Map();
   const background: Promise<unknown>[] = [];
@@ -58,9 +62,9 @@ async function exercise(database: StateTables, level: Level, seed: number): Prom
     expect(found).toBe(expected);
   };
   const beginSnapshot = (): (() => Promise<void>) => {
-    const [frozen, expected] = [freeze(database, TABLE_BYTES), sorted(model)];
-    const read = (range: Partial<KeysBetween>) =>
-      contentOf(frozen.iterator({ ...RECORDS, ...range }));
+    const [frozen, expected] = [openFrozenState(database, TABLE_BYTES), sorted(model)];
+    const read = (range: Partial<DatabaseKeyRange>) =>
+      contentOf(frozen.iterator({ ...STATE_RECORDS_RANGE, ...range }));
     return async () => {
       const found = [...(await read({ lt: keyOf(100) })), ...(await read({ gte: keyOf(100) }))];
       await frozen.close();
@@ -94,7 +98,7 @@ async function exercise(database: StateTables, level: Level, seed: number): Prom
       expect(splitKey(level), 'a key is split between two tables').toBeUndefined();
       if (step % 50 !== 49) continue;
       for (let n = 0; n < KEYS; n++) expect(stepIn(database.getSync(keyOf(n)))).toBe(model.get(n));
-      expect(await contentOf(database.iterator(RECORDS))).toEqual(sorted(model));
+      expect(await contentOf(database.iterator(STATE_RECORDS_RANGE))).toEqual(sorted(model));
     }
     await endSnapshot();
   } finally {
@@ -106,7 +110,7 @@ async function exercise(database: StateTables, level: Level, seed: number): Prom
 describe('D7: under the accesses of a node', () => {
   test.each([1, 2])('the guarded database behaves like a map, with seed %i', async (seed) => {
     const level = await openLevel();
-    await exercise(new GuardedLevel(level, TABLE_BYTES), level, seed);
+    await exercise(new SafeLevelDb(level, TABLE_BYTES), level, seed);
   });
 
   // If this fails after an update, check whether classic-level has both fixes: 20fb601 and 13e3c4e of google/leveldb.
@@ -124,11 +128,11 @@ describe('D7: under the accesses of a node', () => {
 
 describe('D7: flushes', () => {
   const TABLE = Buffer.alloc(TABLE_BYTES);
-  async function openGuarded(): Promise<{ level: Level; database: GuardedLevel }> {
+  async function openGuarded(): Promise<{ level: RawLevelDb; database: SafeLevelDb }> {
     const level = await openLevel();
-    return { level, database: new GuardedLevel(level, TABLE_BYTES) };
+    return { level, database: new SafeLevelDb(level, TABLE_BYTES) };
   }
-  async function writeTables(database: GuardedLevel, count: number): Promise<void> {
+  async function writeTables(database: SafeLevelDb, count: number): Promise<void> {
     for (let n = 0; n < count; n++) await put(database, keyOf(n), TABLE);
   }
 
@@ -136,7 +140,10 @@ describe('D7: flushes', () => {
     'a snapshot of %s postpones them, and writes wait only at 16 tables',
     async (owner) => {
       const { level, database } = await openGuarded();
-      const other = new GuardedReader(level, new OpenSnapshots(database.addReader().buffer));
+      const other = new SafeLevelDbReader(
+        level,
+        new LevelDbSnapshotTracker(database.addReader().buffer),
+      );
       const snapshot = (owner === 'this thread' ? database : other).snapshot();
       const journals = filesOf(level, '.log');
       await writeTables(database, 16);
@@ -153,8 +160,8 @@ describe('D7: flushes', () => {
   test('an iterator, a snapshot with all writes, and the snapshot of an ended thread postpone none', async () => {
     const { level, database } = await openGuarded();
     const ended = database.addReader();
-    new OpenSnapshots(ended.buffer).register();
-    const iterator = database.iterator(RECORDS);
+    new LevelDbSnapshotTracker(ended.buffer).register();
+    const iterator = database.iterator(STATE_RECORDS_RANGE);
     await writeTables(database, 1);
     ended.remove();
     database.snapshot();
@@ -168,7 +175,7 @@ describe('D7: flushes', () => {
     const snapshot = database.snapshot();
     await snapshot.close();
     expect(() => database.getSync(keyOf(0), { snapshot })).toThrow('not open');
-    expect(() => database.iterator({ ...RECORDS, snapshot })).toThrow('not open');
+    expect(() => database.iterator({ ...STATE_RECORDS_RANGE, snapshot })).toThrow('not open');
   });
 
   test('D1: the first synced write to each journal syncs the directory', async () => {

@@ -2,20 +2,20 @@ import { chmod, chown, readFile, stat, symlink, writeFile } from 'node:fs/promis
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { fullDiskOr } from '../../src/storage/disk-error.ts';
+import { diskFullErrorOr } from '../../src/storage/disk-error.ts';
 import { KeyFileError, readKeyFile, writeKeyFile } from '../../src/storage/key-files.ts';
 import type { KeyFileCode } from '../../src/storage/key-files.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { formatKeyFile, parseKeyFile } from '../../src/wire/key-file.ts';
 import type { KeyFile } from '../../src/wire/key-file.ts';
-import { onDirectory } from './fixtures.ts';
+import { useTempDirectory } from './fixtures.ts';
 
 let directory: string;
 let path: string;
 const secretKey = Uint8Array.from({ length: 32 }, (_, i) => 7 * i + 3);
 const key: KeyFile = { kind: 'node', name: 'alpha', secretKey };
 
-onDirectory((fresh) => {
+useTempDirectory((fresh) => {
   directory = fresh;
   path = join(directory, 'node.key');
 });
@@ -151,8 +151,8 @@ describe('key files', () => {
   test('the error names a full disk, whatever was written', () => {
     const full = Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' });
     const other = new Error('other');
-    expect(fullDiskOr('x.key', full, other).message).toMatch(/^x\.key: the disk is full/u);
-    expect(fullDiskOr('x.key', new Error('EIO'), other)).toBe(other);
+    expect(diskFullErrorOr('x.key', full, other).message).toMatch(/^x\.key: the disk is full/u);
+    expect(diskFullErrorOr('x.key', new Error('EIO'), other)).toBe(other);
   });
 
   test('a name that does not fit into the header is an internal error', () => {

@@ -15,16 +15,16 @@ import type { Database } from './fixtures.ts';
 import {
   acceptedRecord,
   chain,
-  classic,
+  classicLevel,
   cluster,
   commitRecord,
   entryRecords,
   memory,
-  onDirectory,
-  OPTIONS,
+  useTempDirectory,
+  LOG_OPTIONS,
   open,
   preparedRecord,
-  siblingOn,
+  forkOn,
   termRecord,
   openWhole,
 } from './fixtures.ts';
@@ -32,11 +32,11 @@ import {
 const at = (entries: readonly Entry[], index: number): Entry => entries[index - 1]!;
 
 let directory: string;
-onDirectory((fresh) => (directory = fresh));
+useTempDirectory((fresh) => (directory = fresh));
 
 const stores: readonly [string, () => Database][] = [
   ['memory-level', memory],
-  ['classic-level', () => classic(join(directory, 'log'))],
+  ['classic-level', () => classicLevel(join(directory, 'log'))],
 ];
 
 describe.each(stores)('D1: the log over %s', (_, make) => {
@@ -126,8 +126,8 @@ describe.each(stores)('D1: the log over %s', (_, make) => {
 
   test('for entries with the same index, the requested chain decides', async () => {
     const entries = chain(4);
-    const other = siblingOn(at(entries, 3), 90n);
-    const otherChild = siblingOn(other, 91n);
+    const other = forkOn(at(entries, 3), 90n);
+    const otherChild = forkOn(other, 91n);
     const { store } = await open(database);
     await store.write(entryRecords([...entries.slice(1), other, otherChild]));
     for (const tip of [at(entries, 5), otherChild, other, at(entries, 4)]) {
@@ -143,10 +143,10 @@ describe.each(stores)('D1: the log over %s', (_, make) => {
 
   test('other entries at or below the commit index are deleted, but chains above it stay', async () => {
     const entries = chain(6);
-    const low = siblingOn(at(entries, 3), 90n);
-    const lowChild = siblingOn(low, 91n);
-    const disconnected = siblingOn(lowChild, 93n);
-    const high = siblingOn(at(entries, 6), 92n);
+    const low = forkOn(at(entries, 3), 90n);
+    const lowChild = forkOn(low, 91n);
+    const disconnected = forkOn(lowChild, 93n);
+    const high = forkOn(at(entries, 6), 92n);
     const { store } = await open(database);
     await store.write([
       ...entryRecords([...entries.slice(1), low, lowChild, disconnected, high]),
@@ -163,7 +163,7 @@ describe.each(stores)('D1: the log over %s', (_, make) => {
   test('only recent headers of committed entries are loaded into memory', async () => {
     const entries = [...chain(0)];
     for (let i = 0; i < limits.recentHeaders + 10; i++)
-      entries.push(siblingOn(entries.at(-1)!, BigInt(i + 1)));
+      entries.push(forkOn(entries.at(-1)!, BigInt(i + 1)));
     const { store } = await open(database);
     await store.write(entryRecords(entries.slice(1)));
     const { recovered } = await open(database, positionOf(entries.at(-1)!));
@@ -209,7 +209,7 @@ test('N3: every write is one synced batch', async () => {
       };
     },
   };
-  const { store } = await openWhole(spied, OPTIONS);
+  const { store } = await openWhole(spied, LOG_OPTIONS);
   await store.write([...entryRecords(chain(2).slice(1)), termRecord(1)]);
   expect(written).toEqual([{ sync: true }]);
 });
@@ -221,7 +221,7 @@ describe('D1: logs that cannot be opened', () => {
   const later = makeEntry({ ...header, timestamp: 5 }, payload, content, context.digest);
   const clusterId = 'ab'.repeat(32) as typeof cluster.clusterId;
 
-  test.each<[string, Partial<typeof OPTIONS>, string]>([
+  test.each<[string, Partial<typeof LOG_OPTIONS>, string]>([
     ['a log of another cluster', { context: { ...context, clusterId } }, 'genesis-mismatch'],
     ['another genesis under the same cluster id', { genesis: later }, 'genesis-mismatch'],
     ['V3: a log of another node', { owner: other! }, 'key-not-of-log'],
@@ -233,7 +233,9 @@ describe('D1: logs that cannot be opened', () => {
   ])('%s', async (_, options, code) => {
     const database = memory();
     await open(database);
-    await expect(openWhole(database, { ...OPTIONS, ...options })).rejects.toMatchObject({ code });
+    await expect(openWhole(database, { ...LOG_OPTIONS, ...options })).rejects.toMatchObject({
+      code,
+    });
     await open(database);
   });
 

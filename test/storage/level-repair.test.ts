@@ -14,21 +14,21 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { describe, expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { noteDamage, openPart } from '../../src/storage/databases.ts';
-import { onDirectory } from './fixtures.ts';
+import { writeDamageMarker, openNodeDatabase } from '../../src/storage/databases.ts';
+import { useTempDirectory } from './fixtures.ts';
 import { keysOf, put } from './records.ts';
 
 const REPAIR = new URL('../../dist/storage/level-repair.js', import.meta.url).href;
 
 let directory = '';
-onDirectory((fresh) => (directory = fresh));
+useTempDirectory((fresh) => (directory = fresh));
 
 /**
  * Opens the log like one process of a node, returns its content, and adds a record. LevelDB makes a table of the record
  * at the next start.
  */
 async function live(added: string | null): Promise<readonly string[]> {
-  const { database } = await openPart(directory, 'log');
+  const { database } = await openNodeDatabase(directory, 'log');
   try {
     const found = (await keysOf(database)).map((key) => Buffer.from(key).toString());
     if (added !== null) await put(database, utf8(added), utf8('value'));
@@ -57,13 +57,13 @@ test.each([
     // After the key, LevelDB stores the kind of its record.
     if (at >= 0) writeFileSync(join(log, table), bytes.fill(0x41, at + 6, at + 7));
   }
-  await noteDamage(log, 'a record is not what was written');
+  await writeDamageMarker(log, 'a record is not what was written');
   if (wasStopped) mkdirSync(join(log, 'lost', 'alone'), { recursive: true });
   expect(await live(null)).toEqual(['first', 'third']);
 });
 
 test('a write with a damaged sequence number does not make LevelDB abort', async () => {
-  const { database } = await openPart(directory, 'log');
+  const { database } = await openNodeDatabase(directory, 'log');
   for (const key of ['first', 'second']) await put(database, utf8(key), utf8('value'));
   await database.close();
   const log = join(directory, 'log');
@@ -79,7 +79,7 @@ test('a write with a damaged sequence number does not make LevelDB abort', async
 describe('the process that repairs', () => {
   test('loses no table if it is killed', async () => {
     const log = await makeTables();
-    await noteDamage(log, 'a record is not what was written');
+    await writeDamageMarker(log, 'a record is not what was written');
     const ended = join(directory, 'ended');
     writeFileSync(ended, '#!/bin/sh\nkill -TERM $$\n', { mode: 0o755 });
     const { execPath } = process;

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { onTestFinished } from 'vitest';
-import { WRITE_BUFFER_BYTES, type Level } from '../../src/storage/guarded-level.ts';
+import { WRITE_BUFFER_BYTES, type RawLevelDb } from '../../src/storage/guarded-level.ts';
 
-export async function openLevel(writeBufferSize = WRITE_BUFFER_BYTES): Promise<Level> {
+export async function openLevel(writeBufferSize = WRITE_BUFFER_BYTES): Promise<RawLevelDb> {
   const directory = mkdtempSync(join(tmpdir(), 'tangaroa-level-'));
-  const level: Level = new ClassicLevel(directory, {
+  const level: RawLevelDb = new ClassicLevel(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
     writeBufferSize,
@@ -23,6 +23,6 @@ export async function openLevel(writeBufferSize = WRITE_BUFFER_BYTES): Promise<L
   return level;
 }
 
-export function filesOf(level: Level, ending: '.ldb' | '.log'): readonly string[] {
+export function filesOf(level: RawLevelDb, ending: '.ldb' | '.log'): readonly string[] {
   return readdirSync(level.location).filter((name) => name.endsWith(ending));
 }

@@ -3,40 +3,40 @@ import { expect, test } from 'vitest';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId, PublicKey } from '../../src/consensus/model/ids.ts';
-import { Epochs } from '../../src/crypto/epochs.ts';
-import { proofAfter } from '../epochs.ts';
+import { EpochHistory } from '../../src/crypto/epochs.ts';
+import { proveNextEpoch } from '../epochs.ts';
 import { certificateOf, fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
 import {
   acceptedRecord,
   cluster,
   memory,
   open,
-  OPTIONS,
+  LOG_OPTIONS,
   termRecord,
   openWhole,
 } from './fixtures.ts';
 
-const self = OPTIONS.owner.id;
+const self = LOG_OPTIONS.owner.id;
 const keyOf = (number: number): PublicKey => fakeEd25519.publicKey(testSecretKey(number));
 
 /** The proof of the next epoch, in which this node has that key. */
-function rotated(epochs: Epochs, publicKey: PublicKey): EpochProof {
+function rotated(epochs: EpochHistory, publicKey: PublicKey): EpochProof {
   const members = epochs.configuration.members.map((member) =>
     member.id === self ? { ...member, publicKey } : member,
   );
   const secretOf = (voter: NodeId): Uint8Array => testSecretKey(Number(voter.slice(1)));
   const { clusterId } = cluster;
-  const proof = proofAfter(epochs, { members }, { clusterId, ed25519: fakeEd25519, secretOf });
+  const proof = proveNextEpoch(epochs, { members }, { clusterId, ed25519: fakeEd25519, secretOf });
   epochs.add(proof);
   return proof;
 }
 
 test("G4: a log belongs to its node's present key, however often that changes while the node runs", async () => {
   const database = memory();
-  const epochs = new Epochs(cluster.genesis);
-  const pair = { present: OPTIONS.owner.publicKey, next: keyOf(71) };
+  const epochs = new EpochHistory(cluster.genesis);
+  const pair = { present: LOG_OPTIONS.owner.publicKey, next: keyOf(71) };
   const keys = (): readonly PublicKey[] => [pair.present, pair.next];
-  const { store } = await openWhole(database, { ...OPTIONS, keys });
+  const { store } = await openWhole(database, { ...LOG_OPTIONS, keys });
   for (const number of [72, 73]) {
     const proof = rotated(epochs, pair.next);
     await store.write([
@@ -46,15 +46,15 @@ test("G4: a log belongs to its node's present key, however often that changes wh
     Object.assign(pair, { present: pair.next, next: keyOf(number) });
   }
   const owner = { id: self, publicKey: pair.present };
-  const loaded = await openWhole(database, { ...OPTIONS, owner, keys });
+  const loaded = await openWhole(database, { ...LOG_OPTIONS, owner, keys });
   expect(loaded.epochs.configuration.epoch).toBe(2);
-  const stolen = { ...OPTIONS, owner: { id: self, publicKey: keyOf(99) } };
+  const stolen = { ...LOG_OPTIONS, owner: { id: self, publicKey: keyOf(99) } };
   await expect(openWhole(database, stolen)).rejects.toMatchObject({ code: 'key-not-of-log' });
 });
 
 test('G6: promises of an epoch do not bind the node once the epoch is over', async () => {
   const database = memory();
-  const proof = rotated(new Epochs(cluster.genesis), keyOf(71));
+  const proof = rotated(new EpochHistory(cluster.genesis), keyOf(71));
   const { entry } = proof;
   const { store } = await open(database);
   await store.write([
@@ -75,7 +75,7 @@ test('G6: promises of an epoch do not bind the node once the epoch is over', asy
 
 test('G6: an epoch whose end only the state knows is still open, because its proof was lost', async () => {
   const database = memory();
-  const { entry } = rotated(new Epochs(cluster.genesis), keyOf(71));
+  const { entry } = rotated(new EpochHistory(cluster.genesis), keyOf(71));
   const { store } = await open(database);
   await store.write([{ type: 'entry', entry }]);
   const { recovered } = await open(database, positionOf(entry));
@@ -89,7 +89,7 @@ test('G6: an epoch whose end only the state knows is still open, because its pro
 
 test('G6: a log that begins with the end of its epoch waits for the proof', async () => {
   const database = memory();
-  const { entry } = rotated(new Epochs(cluster.genesis), keyOf(71));
+  const { entry } = rotated(new EpochHistory(cluster.genesis), keyOf(71));
   const { store } = await open(database);
   // K6: the state came from peers, whose checkpoint proves it.
   const checkpoint = cluster.signer(cluster.nodes[0] as NodeId).sign({
@@ -100,7 +100,7 @@ test('G6: a log that begins with the end of its epoch waits for the proof', asyn
     snapshot: 'ab'.repeat(32) as Hash,
     keepsFrom: 1 as LogIndex,
   });
-  await store.cut({ header: entry.header, checkpoints: [checkpoint] });
+  await store.compact({ header: entry.header, checkpoints: [checkpoint] });
   const { recovered } = await open(database, positionOf(entry));
   expect(recovered).toMatchObject({ committed: positionOf(entry), recent: [{ hash: entry.hash }] });
 });

@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { messageOf } from '../../src/base/text.ts';
-import type { Recovered } from '../../src/consensus/model/record.ts';
+import { errorText } from '../../src/base/text.ts';
+import type { RecoveredState } from '../../src/consensus/model/record.ts';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
-import { noteDamage } from '../../src/storage/databases.ts';
+import { writeDamageMarker } from '../../src/storage/databases.ts';
 import { errorCodes } from '../../src/platform/error-code.ts';
 import { LogError } from '../../src/storage/log-errors.ts';
 import {
   acceptedRecord,
   chain,
-  CONTENT,
+  DIRECTORY_CONTENT,
   entryRecords,
-  OPTIONS,
+  LOG_OPTIONS,
   termRecord,
   openWhole,
 } from './fixtures.ts';
@@ -31,10 +31,10 @@ let path: string;
 async function live(
   directory: string,
   ...writes: readonly Parameters<typeof entryRecords>[0][]
-): Promise<Recovered> {
+): Promise<RecoveredState> {
   await using data = await openDataDirectory(directory);
   const { log, mark, damage } = data;
-  const { store, recovered } = await openWhole(log, { ...OPTIONS, mark, damage: damage.log });
+  const { store, recovered } = await openWhole(log, { ...LOG_OPTIONS, mark, damage: damage.log });
   for (const each of writes)
     await store.write([...entryRecords(each), acceptedRecord(each.at(-1)!)]);
   return recovered;
@@ -44,10 +44,10 @@ async function live(
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'tangaroa-lost-'));
   whole = join(parent, 'whole');
-  await createDataDirectory(whole, CONTENT);
+  await createDataDirectory(whole, DIRECTORY_CONTENT);
   {
     await using data = await openDataDirectory(whole);
-    const { store } = await openWhole(data.log, { ...OPTIONS, mark: data.mark });
+    const { store } = await openWhole(data.log, { ...LOG_OPTIONS, mark: data.mark });
     await store.write([termRecord(1), ...entryRecords(entries.slice(1, 4))]);
   }
   const again = Array.from({ length: 200 }, () => entries.slice(4));
@@ -67,11 +67,11 @@ async function renew(): Promise<void> {
  * Starts like a node: if LevelDB finds damage only when the content is read, the log is repaired before it is opened
  * again.
  */
-async function liveRepaired(): Promise<Recovered | LogError> {
+async function liveRepaired(): Promise<RecoveredState | LogError> {
   return live(path)
     .catch(async (error: unknown) => {
       if (!errorCodes(error).includes('LEVEL_CORRUPTION')) throw error;
-      await noteDamage(join(path, 'log'), messageOf(error));
+      await writeDamageMarker(join(path, 'log'), errorText(error));
       return live(path);
     })
     .catch((error: unknown) => {

@@ -7,13 +7,13 @@ import type { ClientId } from '../../src/consensus/model/ids.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { eraseKeys, NodeKeys } from '../../src/storage/node-keys.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
-import { onDirectory } from './fixtures.ts';
+import { useTempDirectory } from './fixtures.ts';
 
 let path: string;
 const at = (name: string): string => join(path, name);
 const open = (): Promise<NodeKeys> => NodeKeys.open(path);
 
-onDirectory((directory) => (path = directory));
+useTempDirectory((directory) => (path = directory));
 beforeEach(async () => {
   await writeKeyFile(at('node.key'), { kind: 'node', name: 'n1', secretKey: testSecretKey(1) });
 });

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { portableDigest as digest } from '../../src/crypto/digest.ts';
-import { PartFiles } from '../../src/storage/part-files.ts';
-import { onDirectory } from './fixtures.ts';
+import { FileSnapshotPartStore } from '../../src/storage/part-files.ts';
+import { useTempDirectory } from './fixtures.ts';
 
 let directory = '';
-onDirectory((fresh) => (directory = fresh));
+useTempDirectory((fresh) => (directory = fresh));
 
 const parts = Array.from({ length: 40 }, (_, i) => utf8(`part ${i}`));
 const names = parts.map(digest);
 
 test('a part that is needed again while it is deleted exists in the end', async () => {
-  const files = await PartFiles.open(directory);
+  const files = await FileSnapshotPartStore.open(directory);
   for (const [i, part] of parts.entries()) await files.write(names[i]!, part);
   const deleted = files.keep(new Set());
   // A caller that asks now must write the part again.
@@ -29,10 +29,10 @@ test('a part that is needed again while it is deleted exists in the end', async 
 
 test('a part that a disk changed counts as missing, even after a restart, and incomplete ones are deleted', async () => {
   const [name, part] = [names[0]!, parts[0]!];
-  await (await PartFiles.open(directory)).write(name, part);
+  await (await FileSnapshotPartStore.open(directory)).write(name, part);
   writeFileSync(join(directory, name), 'a flipped bit');
   writeFileSync(join(directory, `${names[1]}.new`), 'half');
-  const files = await PartFiles.open(directory);
+  const files = await FileSnapshotPartStore.open(directory);
   expect(await files.read(name)).toBeNull();
   expect(files.has(name)).toBe(false);
   await files.write(name, part);
@@ -42,7 +42,7 @@ test('a part that a disk changed counts as missing, even after a restart, and in
 
 test('other files stay unchanged', async () => {
   writeFileSync(join(directory, 'notes.txt'), 'keep me');
-  const files = await PartFiles.open(directory);
+  const files = await FileSnapshotPartStore.open(directory);
   await files.keep(new Set());
   expect(readdirSync(directory)).toEqual(['notes.txt']);
 });

@@ -11,15 +11,15 @@ import {
   memory,
   open,
   preparedRecord,
-  siblingOn,
+  forkOn,
   termRecord,
 } from './fixtures.ts';
 
 test('D1, E2: a process is killed, and then loses power, while it catches up beside its prepared chain', async () => {
   const database = memory();
   const entries = chain(6); // indexes 1 to 8, which are being committed
-  const a = [siblingOn(entries[2]!, 90n)]; // indexes 4 to 9, prepared by this node with its highest certificate
-  while (a.length < 6) a.push(siblingOn(a.at(-1)!, 90n + BigInt(a.length)));
+  const a = [forkOn(entries[2]!, 90n)]; // indexes 4 to 9, prepared by this node with its highest certificate
+  while (a.length < 6) a.push(forkOn(a.at(-1)!, 90n + BigInt(a.length)));
   const { store } = await open(database);
   await store.write([
     ...entryRecords([...entries.slice(1), ...a]),

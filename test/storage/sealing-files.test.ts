@@ -23,10 +23,10 @@ import {
 } from '../../src/storage/sealing-files.ts';
 import { formatSealingFile } from '../../src/wire/sealing-file.ts';
 import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
-import { onDirectory } from './fixtures.ts';
+import { useTempDirectory } from './fixtures.ts';
 
 let directory: string;
-onDirectory((fresh) => (directory = fresh));
+useTempDirectory((fresh) => (directory = fresh));
 
 const key = utf8('acme/a');
 

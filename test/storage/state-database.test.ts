@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { equalBytes } from '../../src/base/bytes.ts';
 import { itemRange } from '../../src/machine/layout.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
-import type { StateTables } from '../../src/storage/restore-state.ts';
+import type { StateDatabase } from '../../src/storage/restore-state.ts';
 import { compactingDatabase } from '../../src/storage/state-database.ts';
 import { decodeQueryResult, encodeQuery } from '../../src/tools/simulator/queries.ts';
 import { ALICE, applyNext, key, open, put, request } from '../machine/support.ts';
@@ -33,7 +33,7 @@ afterEach(async () => {
 /** A database in which a round of a scan, and a probe, take these times. */
 function slowed(ms: { readonly round: number; readonly probe: number }): MachineDatabase {
   let nowMs = 0;
-  const database: StateTables = {
+  const database: StateDatabase = {
     open: () => level.open(),
     close: () => level.close(),
     clear: (range) => level.clear(range),
@@ -46,7 +46,7 @@ function slowed(ms: { readonly round: number; readonly probe: number }): Machine
       return level.compactRange(start, end);
     },
     iterator: (options) => {
-      const iterator = (level as StateTables).iterator(options);
+      const iterator = (level as StateDatabase).iterator(options);
       return {
         nextv: (size) => {
           // An empty range has no deleted records in the way.

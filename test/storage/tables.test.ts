@@ -5,19 +5,19 @@ import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { noteDamage, openPart } from '../../src/storage/databases.ts';
+import { writeDamageMarker, openNodeDatabase } from '../../src/storage/databases.ts';
 import { isolateDamage } from '../../src/storage/tables.ts';
-import { onDirectory } from './fixtures.ts';
+import { useTempDirectory } from './fixtures.ts';
 import { keysOf, put } from './records.ts';
 
 const DATABASES = new URL('../../dist/storage/databases.js', import.meta.url).href;
 
 let directory = '';
-onDirectory((fresh) => (directory = fresh));
+useTempDirectory((fresh) => (directory = fresh));
 
 /** Makes a log with one table, in which each record is a block. */
 async function makeTable(records: number): Promise<string> {
-  const { database } = await openPart(directory, 'log');
+  const { database } = await openNodeDatabase(directory, 'log');
   for (let i = 0; i < records; i++)
     await put(database, utf8(`a key with a long prefix ${1000 + i}`), utf8('v'.repeat(5000)));
   await database.close();
@@ -30,13 +30,13 @@ async function makeTable(records: number): Promise<string> {
 }
 
 async function keys(): Promise<readonly Uint8Array[]> {
-  await using database = (await openPart(directory, 'log')).database;
+  await using database = (await openNodeDatabase(directory, 'log')).database;
   return await keysOf(database);
 }
 
 async function keysAfterRepair(): Promise<readonly Uint8Array[]> {
   await expect(keys()).rejects.toThrow('Corruption');
-  await noteDamage(join(directory, 'log'), 'a table is damaged');
+  await writeDamageMarker(join(directory, 'log'), 'a table is damaged');
   return keys();
 }
 

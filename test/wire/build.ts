@@ -2,18 +2,18 @@
 import { limits } from '../../src/base/limits.ts';
 import { makeEntry } from '../../src/tools/simulator/make-entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
-import type { Header } from '../../src/consensus/model/header.ts';
+import type { EntryHeader } from '../../src/consensus/model/header.ts';
 import type {
   ClientId,
   Epoch,
   Hash,
   LogIndex,
   NodeId,
-  Sequence,
+  AppendSequence,
   Term,
 } from '../../src/consensus/model/ids.ts';
 import type { AppendEntries } from '../../src/consensus/model/message.ts';
-import type { Position, Rank } from '../../src/consensus/model/position.ts';
+import type { Position, CertificateRank } from '../../src/consensus/model/position.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import type {
   NodeStatement,
@@ -22,30 +22,30 @@ import type {
   Signed,
   VoteStatement,
 } from '../../src/consensus/model/statement.ts';
-import { encodeContent } from '../../src/wire/payload.ts';
+import { encodeEntryContent } from '../../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../../src/wire/request.ts';
 import { context } from '../arbitraries.ts';
 
 export const epoch = (value: number): Epoch => value as Epoch;
 export const term = (value: number): Term => value as Term;
 export const hashOf = (byte: string): Hash => byte.repeat(32) as Hash;
-export const at = (index: number, byte: string): Position => ({
+export const positionAt = (index: number, byte: string): Position => ({
   index: index as LogIndex,
   hash: hashOf(byte),
 });
-export const rank = (e: number, t: number, i: number): Rank => ({
+export const rank = (e: number, t: number, i: number): CertificateRank => ({
   epoch: epoch(e),
   term: term(t),
   index: i as LogIndex,
 });
-export const sequence = (value: number): Sequence => value as Sequence;
+export const sequence = (value: number): AppendSequence => value as AppendSequence;
 export const client: ClientId = 'cc'.repeat(32) as ClientId;
 
 export function signedBy<S extends NodeStatement>(signer: string, statement: S): Signed<S> {
   return { signer: signer as NodeId, statement, signature: new Uint8Array(64).fill(0x5a) };
 }
 
-export const header: Header = {
+export const header: EntryHeader = {
   index: 7 as LogIndex,
   epoch: epoch(1),
   term: term(3),
@@ -59,8 +59,8 @@ export const response: ResponseStatement = {
   kind: 'append-entries-response',
   epoch: epoch(1),
   term: term(3),
-  accepted: at(9, 'a9'),
-  prepared: at(7, 'a7'),
+  accepted: positionAt(9, 'a9'),
+  prepared: positionAt(7, 'a7'),
 };
 
 export const vote: VoteStatement = {
@@ -68,7 +68,7 @@ export const vote: VoteStatement = {
   epoch: epoch(1),
   term: term(3),
   baseRank: rank(1, 2, 6),
-  base: at(6, 'a6'),
+  base: positionAt(6, 'a6'),
 };
 
 export function requestOf(
@@ -91,7 +91,7 @@ export function batchOf(requests: readonly ClientRequest[], index = 7): Entry {
   const content = { kind: 'batch', requests } as const;
   return makeEntry(
     { ...fields, kind: 'batch', index: index as LogIndex },
-    encodeContent(content),
+    encodeEntryContent(content),
     content,
     context.digest,
   );
@@ -104,8 +104,8 @@ export function appendEntries(entries: readonly Entry[]): AppendEntries {
       kind: 'append-entries',
       epoch: epoch(1),
       term: term(3),
-      previous: at(6, 'a6'),
-      head: at(6 + entries.length, 'a8'),
+      previous: positionAt(6, 'a6'),
+      head: positionAt(6 + entries.length, 'a8'),
       sequence: sequence(4),
     }),
     entries,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { peerMessages } from '../arbitrary-messages.ts';
-import { codecs, mutated } from './codecs.ts';
+import { codecs, mutatedBytes } from './codecs.ts';
 
 const RUNS = 30;
 
@@ -17,7 +17,7 @@ describe.each(codecs)('one canonical form: $name', ({ sample, decode }) => {
 
   test('changed bytes are refused with a reason, or are the canonical form of another value', () => {
     fc.assert(
-      fc.property(mutated(sample), (bytes) => {
+      fc.property(mutatedBytes(sample), (bytes) => {
         const decoded = decode(bytes);
         if (decoded.ok) expect(decoded.value.bytes).toEqual(bytes);
         else expect(decoded.reason).toMatch(/^\S.{4,300}$/su);

@@ -2,11 +2,11 @@
 import type { Arbitrary } from 'fast-check';
 import fc from 'fast-check';
 import { decode } from '../../src/base/binary.ts';
-import { Writer } from '../../src/base/writer.ts';
-import type { Decoded } from '../../src/base/binary.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
+import type { DecodeResult } from '../../src/base/binary.ts';
 import { PROTOCOL_VERSION } from '../../src/consensus/model/handshake.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
-import type { AnyBody, Body } from '../../src/consensus/model/message.ts';
+import type { DigestSignedBody, PeerMessageBody } from '../../src/consensus/model/message.ts';
 import { STATEMENT_CODE, writeStatement } from '../../src/consensus/model/signing.ts';
 import { decodeCommand, encodeCommand } from '../../src/key-value/command.ts';
 import { decodeResult, encodeResult } from '../../src/key-value/result.ts';
@@ -16,7 +16,7 @@ import {
   encodeQuery,
   encodeQueryResult,
 } from '../../src/tools/simulator/queries.ts';
-import { BODIES, encodeBody } from '../../src/wire/body.ts';
+import { BODY_CODECS, encodeBody } from '../../src/wire/body.ts';
 import {
   decodeClientMessage,
   decodeNodeToClientMessage,
@@ -24,9 +24,9 @@ import {
   encodeNodeToClientMessage,
   encodeResults,
 } from '../../src/wire/client.ts';
-import { decodeProof, encodeProof } from '../../src/wire/epoch-proof.ts';
+import { decodeEpochProof, encodeEpochProof } from '../../src/wire/epoch-proof.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { decodeContent, encodeContent } from '../../src/wire/payload.ts';
+import { decodeEntryContent, encodeEntryContent } from '../../src/wire/payload.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '../../src/wire/raft.ts';
 import {
@@ -47,7 +47,7 @@ import {
   encodeVoteRecord,
 } from '../../src/wire/record.ts';
 import { decodeRequest, encodeCommands } from '../../src/wire/request.ts';
-import { signed } from '../../src/wire/signed.ts';
+import { signedCodec } from '../../src/wire/signed.ts';
 import { client, epoch, hashOf, signedBy } from './build.ts';
 import {
   anyCertificate,
@@ -79,26 +79,26 @@ import {
 } from '../machine/arbitraries.ts';
 import { raftContext, raftMessages } from '../consensus/raft/arbitrary.ts';
 import { headerKindOf } from '../../src/consensus/model/entry.ts';
-import type { Content } from '../../src/consensus/model/entry.ts';
+import type { EntryContent } from '../../src/consensus/model/entry.ts';
 
 /** A value with its bytes and its decoder. The type of the value stays inside. */
-export interface Sample {
+export interface CodecSample {
   readonly value: unknown;
   readonly bytes: Uint8Array;
 }
 export interface Codec {
   readonly name: string;
-  readonly sample: Arbitrary<Sample>;
-  readonly decode: (bytes: Uint8Array) => Decoded<Sample>;
+  readonly sample: Arbitrary<CodecSample>;
+  readonly decode: (bytes: Uint8Array) => DecodeResult<CodecSample>;
 }
 
 function codec<T>(
   name: string,
   values: Arbitrary<T>,
   encode: (value: T) => Uint8Array,
-  read: (bytes: Uint8Array) => Decoded<T>,
+  read: (bytes: Uint8Array) => DecodeResult<T>,
 ): Codec {
-  const sampleOf = (value: T): Sample => ({ value, bytes: encode(value) });
+  const sampleOf = (value: T): CodecSample => ({ value, bytes: encode(value) });
   return {
     name,
     sample: values.map(sampleOf),
@@ -112,17 +112,17 @@ function codec<T>(
 function each<T>(
   values: Readonly<Record<string, Arbitrary<T>>>,
   encode: (value: T) => Uint8Array,
-  read: (bytes: Uint8Array) => Decoded<T>,
+  read: (bytes: Uint8Array) => DecodeResult<T>,
 ): readonly Codec[] {
   return Object.entries(values).map(([name, value]) => codec(name, value, encode, read));
 }
 
 /** Contents may have the value `malformed`. Here it becomes a reason, as with the other decoders. */
 function payloadCodec(kind: 'batch' | 'term' | 'configuration'): Codec {
-  type Sound = Exclude<Content, { kind: 'malformed' }>;
+  type Sound = Exclude<EntryContent, { kind: 'malformed' }>;
   const values = content.filter((value) => headerKindOf(value) === kind);
-  return codec<Sound>(`payload of kind ${kind}`, values, encodeContent, (bytes) => {
-    const decoded = decodeContent(kind, bytes, context);
+  return codec<Sound>(`payload of kind ${kind}`, values, encodeEntryContent, (bytes) => {
+    const decoded = decodeEntryContent(kind, bytes, context);
     return decoded.kind === 'malformed'
       ? { ok: false, reason: decoded.reason }
       : { ok: true, value: decoded };
@@ -132,9 +132,12 @@ function payloadCodec(kind: 'batch' | 'term' | 'configuration'): Codec {
 const { digest } = context;
 
 /** A body from a sender that signs the digest of arbitrary bytes, so that only the layout can refuse it. */
-function bodyCodec<B extends Body>(kind: B['kind'], values: Arbitrary<B>): Codec {
-  return codec<AnyBody>(`body of ${kind}`, values, encodeBody, (bytes) =>
-    decode(bytes, (reader) => ({ kind, body: BODIES[kind].read(reader, context) }) as Body),
+function bodyCodec<B extends PeerMessageBody>(kind: B['kind'], values: Arbitrary<B>): Codec {
+  return codec<DigestSignedBody>(`body of ${kind}`, values, encodeBody, (bytes) =>
+    decode(
+      bytes,
+      (reader) => ({ kind, body: BODY_CODECS[kind].read(reader, context) }) as PeerMessageBody,
+    ),
   );
 }
 
@@ -145,8 +148,8 @@ const resultsCodec: Codec = codec(
   encodeResults,
   (bytes) => {
     const statement = { ...REPLY.statement, resultsDigest: digest(bytes) };
-    const frame = new Writer().u8(PROTOCOL_VERSION).u8(STATEMENT_CODE['client-reply']);
-    signed('client-reply').write(frame, { ...REPLY, statement });
+    const frame = new ByteWriter().u8(PROTOCOL_VERSION).u8(STATEMENT_CODE['client-reply']);
+    signedCodec('client-reply').write(frame, { ...REPLY, statement });
     const decoded = decodeNodeToClientMessage(frame.raw(bytes).finish(), context);
     if (!decoded.ok) return decoded;
     if (decoded.value.kind !== 'client-reply') throw new Error('a reply');
@@ -173,7 +176,7 @@ const commandsCodec: Codec = codec(
     // The sender chooses a matching count: the first four bytes are the list's own count.
     const count = bytes.length < 4 ? 1 : new DataView(bytes.buffer).getUint16(2);
     const statement = { ...REQUEST, count, commandsDigest: digest(bytes) };
-    const writer = writeStatement(new Writer(), statement).raw(new Uint8Array(64));
+    const writer = writeStatement(new ByteWriter(), statement).raw(new Uint8Array(64));
     const decoded = decodeRequest(writer.raw(bytes).finish(), context);
     return decoded.ok ? { ok: true, value: decoded.value.commands } : decoded;
   },
@@ -255,8 +258,8 @@ export const codecs: readonly Codec[] = [
     (value) => encodeEpochRecord(value, digest),
     (bytes) => decodeEpochRecord(bytes, context),
   ),
-  codec('proof of an epoch in a file', epochProof, encodeProof, (bytes) =>
-    decodeProof(bytes, context),
+  codec('proof of an epoch in a file', epochProof, encodeEpochProof, (bytes) =>
+    decodeEpochProof(bytes, context),
   ),
   codec(
     'record of a vote',
@@ -271,7 +274,7 @@ export const codecs: readonly Codec[] = [
 ];
 
 /** Changes, drops, doubles and adds bytes, like a faulty transport or disk. */
-export function mutated(sample: Arbitrary<Sample>): Arbitrary<Uint8Array> {
+export function mutatedBytes(sample: Arbitrary<CodecSample>): Arbitrary<Uint8Array> {
   const at = fc.nat();
   const byte = fc.nat({ max: 255 });
   return fc

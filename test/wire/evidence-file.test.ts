@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { evidenceId, subjectOf } from '../../src/consensus/model/evidence.ts';
+import { evidenceId, evidenceSubjectOf } from '../../src/consensus/model/evidence.ts';
 import type { ClusterId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
@@ -10,8 +10,8 @@ import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { decodeEvidence, encodeEvidence } from '../../src/wire/evidence.ts';
 import { formatEvidenceLine, parseEvidenceLine } from '../../src/wire/evidence-file.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
-import { contradict, signerOf } from '../true-evidence.ts';
-import type { EvidencePlan } from '../true-evidence.ts';
+import { makeEvidence, signerOf } from '../valid-evidence.ts';
+import type { EvidencePlan } from '../valid-evidence.ts';
 
 const CLUSTER = 'c1'.repeat(32) as ClusterId;
 const CULPRIT = 'node3' as NodeId;
@@ -21,9 +21,10 @@ const signer = signerOf(
   { self: CULPRIT, secretKey: testSecretKey(3), clusterId: CLUSTER },
   portableEd25519,
 );
-const make = (plan?: EvidencePlan): EvidenceBody => contradict(CULPRIT, signer, plan);
+const make = (plan?: EvidencePlan): EvidenceBody => makeEvidence(CULPRIT, signer, plan);
 const lineOf = (body: EvidenceBody): string => formatEvidenceLine(CLUSTER, body, portableDigest);
-const idOf = (body: EvidenceBody): string => evidenceId(CLUSTER, subjectOf(body), portableDigest);
+const idOf = (body: EvidenceBody): string =>
+  evidenceId(CLUSTER, evidenceSubjectOf(body), portableDigest);
 
 const PLANS: readonly EvidencePlan[] = [
   {},

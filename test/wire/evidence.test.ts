@@ -2,7 +2,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { evidenceId, isSameEvidence, subjectOf } from '../../src/consensus/model/evidence.ts';
+import {
+  evidenceId,
+  isSameEvidence,
+  evidenceSubjectOf,
+} from '../../src/consensus/model/evidence.ts';
 import type { ClusterId, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
@@ -17,8 +21,8 @@ import {
 } from '../../src/wire/evidence.ts';
 import { evidence as anyEvidence } from '../arbitraries.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
-import { contradict, signerOf } from '../true-evidence.ts';
-import type { EvidencePlan } from '../true-evidence.ts';
+import { makeEvidence, signerOf } from '../valid-evidence.ts';
+import type { EvidencePlan } from '../valid-evidence.ts';
 
 const CLUSTER = 'c1'.repeat(32) as ClusterId;
 const CULPRIT = 'node3' as NodeId;
@@ -27,8 +31,9 @@ const signer = signerOf(
   { self: CULPRIT, secretKey: testSecretKey(3), clusterId: CLUSTER },
   portableEd25519,
 );
-const make = (plan?: EvidencePlan): EvidenceBody => contradict(CULPRIT, signer, plan);
-const idOf = (body: EvidenceBody): string => evidenceId(CLUSTER, subjectOf(body), portableDigest);
+const make = (plan?: EvidencePlan): EvidenceBody => makeEvidence(CULPRIT, signer, plan);
+const idOf = (body: EvidenceBody): string =>
+  evidenceId(CLUSTER, evidenceSubjectOf(body), portableDigest);
 
 describe('the id', () => {
   test('does not depend on the finder or on additional headers', () => {
@@ -49,7 +54,11 @@ describe('the id', () => {
       make({ index: 413 }),
     ];
     for (const other of others) expect(isSameEvidence(body, other)).toBe(false);
-    const elsewhere = evidenceId('c2'.repeat(32) as ClusterId, subjectOf(body), portableDigest);
+    const elsewhere = evidenceId(
+      'c2'.repeat(32) as ClusterId,
+      evidenceSubjectOf(body),
+      portableDigest,
+    );
     const ids = [body, ...others].map(idOf);
     expect(new Set([...ids, elsewhere]).size).toBe(others.length + 2);
   });

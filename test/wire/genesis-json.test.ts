@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
-import { contextOf } from '../../src/wire/context.ts';
-import { decodeContent } from '../../src/wire/payload.ts';
+import { createWireContext } from '../../src/wire/context.ts';
+import { decodeEntryContent } from '../../src/wire/payload.ts';
 import { formatGenesis, makeGenesis, parseGenesis } from '../../src/wire/genesis.ts';
-import { document, key } from './genesis-document.ts';
+import { document, repeatedByteHex } from './genesis-document.ts';
 
 /** The document after somebody has edited it. */
 function edited(change: (json: Json) => unknown): string {
@@ -59,7 +59,11 @@ describe('the document as JSON', () => {
     expect(parseGenesis(text, portableDigest)).toEqual({ ok: true, genesis: of(2) });
     // The genesis entry is also read from a log.
     const { header, payload } = of(2).entry;
-    const content = decodeContent(header.kind, payload, contextOf(of(2), portableDigest));
+    const content = decodeEntryContent(
+      header.kind,
+      payload,
+      createWireContext(of(2), portableDigest),
+    );
     expect(content).toMatchObject({ kind: 'configuration', reason: { type: 'genesis' } });
   });
 
@@ -86,7 +90,11 @@ describe('the document as JSON', () => {
   /** A field, its wrong value (undefined: it is missing), and the reason. */
   const faults: readonly (readonly [string, unknown, string])[] = [
     ['nonce', undefined, 'must be 64 hexadecimal digits in small letters, not undefined'],
-    ['nonce', key(0xab).toUpperCase(), 'must be 64 hexadecimal digits in small letters'],
+    [
+      'nonce',
+      repeatedByteHex(0xab).toUpperCase(),
+      'must be 64 hexadecimal digits in small letters',
+    ],
     ['extra', 1, 'document has an unknown field "extra": known are protocol, service, edition, '],
     ['protocol', 'paxos', 'document.protocol must be one of tangaroa, raft, not "paxos"'],
     ['edition', 4, 'document.edition: this release knows no edition 4 of the etcd service'],
@@ -102,7 +110,11 @@ describe('the document as JSON', () => {
     ['voters.0.address', 'localhost', 'voters: the address of node-1 is not host:port'],
     ['voters.0.address', 'a:65536', 'voters: the address of node-1 is not host:port'],
     ['voters.0.address', '127.0.0.1:4702', 'the address 127.0.0.1:4702 is listed twice'],
-    ['clients.0.publicKey', key(1), `voters, clients: the key ${key(1)} is listed twice`],
+    [
+      'clients.0.publicKey',
+      repeatedByteHex(1),
+      `voters, clients: the key ${repeatedByteHex(1)} is listed twice`,
+    ],
     ['clients.0.name', 'writer', 'clients: not sorted by name, or a name twice'],
     [
       'clients.0.role',

@@ -4,22 +4,22 @@ import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
 import type { ClusterId, LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
 import { hashHeader } from '../../src/consensus/model/header.ts';
-import { termName } from '../../src/consensus/raft/naming.ts';
+import { raftEntryHash } from '../../src/consensus/raft/naming.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { deriveClientId } from '../../src/wire/configuration.ts';
 import { checkGenesis, formatGenesis, makeGenesis, parseGenesis } from '../../src/wire/genesis.ts';
 import type { Genesis, GenesisDocument } from '../../src/wire/genesis.ts';
-import { decodeContent, encodeContent } from '../../src/wire/payload.ts';
-import { PROTOCOL_NAMES, namingOf } from '../../src/wire/protocol.ts';
+import { decodeEntryContent, encodeEntryContent } from '../../src/wire/payload.ts';
+import { PROTOCOL_NAMES, entryHasherOf } from '../../src/wire/protocol.ts';
 import type { WireContext } from '../../src/wire/context.ts';
 import { decodeEntryRecord, encodeEntryRecord } from '../../src/wire/record.ts';
 import { epoch } from './build.ts';
-import { document, key } from './genesis-document.ts';
+import { document, repeatedByteHex } from './genesis-document.ts';
 
 const genesis = makeGenesis(document, portableDigest);
 
 function contextOf({ clusterId, document: { protocol } }: Genesis): WireContext {
-  return { clusterId, digest: portableDigest, naming: namingOf(protocol, portableDigest) };
+  return { clusterId, digest: portableDigest, naming: entryHasherOf(protocol, portableDigest) };
 }
 
 describe('section 1: the genesis', () => {
@@ -54,8 +54,8 @@ describe('section 1: the genesis', () => {
         ok: true,
         value: made.entry,
       });
-      const other = { ...ctx, clusterId: key(0xcd) as ClusterId };
-      expect(decodeContent('configuration', made.entry.payload, other)).toEqual({
+      const other = { ...ctx, clusterId: repeatedByteHex(0xcd) as ClusterId };
+      expect(decodeEntryContent('configuration', made.entry.payload, other)).toEqual({
         kind: 'malformed',
         reason: 'configuration: the genesis of another cluster',
       });
@@ -71,7 +71,7 @@ describe('section 1: the genesis', () => {
       ...contextOf(genesis),
       clusterId: portableDigest(payload) as string as ClusterId,
     };
-    expect(decodeContent('configuration', payload, ctx)).toEqual({
+    expect(decodeEntryContent('configuration', payload, ctx)).toEqual({
       kind: 'malformed',
       reason: 'configuration: the genesis of another protocol',
     });
@@ -83,7 +83,7 @@ describe('section 1: the genesis', () => {
     expect(raft.clusterId).toMatchInlineSnapshot(
       `"35b91af77654097b4c0f9a090c848f16ceedc52437f44d00ed8e6889921a6189"`,
     );
-    expect(raft.entry.hash).toBe(termName(1 as LogIndex, 0 as Term));
+    expect(raft.entry.hash).toBe(raftEntryHash(1 as LogIndex, 0 as Term));
     expect(raft.entry.header.payloadDigest).toBe(ZERO_HASH);
     expect(genesis.entry.hash).toBe(hashHeader(genesis.entry.header, portableDigest));
   });
@@ -114,7 +114,7 @@ describe('section 1: the genesis', () => {
     const shared = makeGenesis({ ...document, clients: two, administrators: 2 }, portableDigest);
     expect(shared.configuration.administrators).toBe(2);
     const { payload } = shared.entry;
-    expect(decodeContent('configuration', payload, contextOf(shared))).toMatchObject({
+    expect(decodeEntryContent('configuration', payload, contextOf(shared))).toMatchObject({
       configuration: { administrators: 2 },
     });
     const text = formatGenesis(shared.document);
@@ -132,7 +132,7 @@ describe('section 1: the genesis', () => {
     const changes: readonly Partial<GenesisDocument>[] = [
       { protocol: 'raft' },
       { name: 'haven' },
-      { nonce: key(0xac) },
+      { nonce: repeatedByteHex(0xac) },
       { createdMs: document.createdMs + 1 },
       { voters: document.voters.slice(1) },
       { clients: document.clients.slice(1) },
@@ -170,7 +170,7 @@ test('64 voters and 1,024 clients, the largest configuration, fit a payload', ()
   };
   const { configuration, document: sorted } = makeGenesis(largest, portableDigest);
   const reason = { type: 'signed', digest: ZERO_HASH, signatures: [] } as const;
-  expect(encodeContent({ kind: 'configuration', configuration, reason }).length).toBeLessThan(
+  expect(encodeEntryContent({ kind: 'configuration', configuration, reason }).length).toBeLessThan(
     262_144,
   );
   expect(parseGenesis(formatGenesis(sorted), portableDigest).ok).toBe(true);

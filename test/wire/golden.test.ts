@@ -1,7 +1,7 @@
 /** Tests each byte of the layout, because later releases must be able to read signed, hashed and stored data. */
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 import { encode } from '../../src/base/codec.ts';
 import { hashHeader, headerLayout } from '../../src/consensus/model/header.ts';
 import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
@@ -13,7 +13,7 @@ import { encodeAcceptedRecord, encodeEntryRecord } from '../../src/wire/record.t
 import { context } from '../arbitraries.ts';
 import {
   appendEntries,
-  at,
+  positionAt,
   batchOf,
   client,
   epoch,
@@ -28,7 +28,7 @@ import {
   vote,
 } from './build.ts';
 
-const base = { epoch: epoch(1), term: term(3), baseRank: rank(1, 2, 6), base: at(6, 'a6') };
+const base = { epoch: epoch(1), term: term(3), baseRank: rank(1, 2, 6), base: positionAt(6, 'a6') };
 const body = { bodyDigest: hashOf('bd') };
 
 const statements: readonly Statement[] = [
@@ -36,8 +36,8 @@ const statements: readonly Statement[] = [
     kind: 'append-entries',
     epoch: epoch(1),
     term: term(3),
-    previous: at(6, 'a6'),
-    head: at(8, 'a8'),
+    previous: positionAt(6, 'a6'),
+    head: positionAt(8, 'a8'),
     sequence: sequence(4),
   },
   response,
@@ -103,7 +103,7 @@ const statements: readonly Statement[] = [
 ];
 
 const fieldsOf = (statement: Statement): string =>
-  toHex(writeStatement(new Writer(), statement).finish());
+  toHex(writeStatement(new ByteWriter(), statement).finish());
 
 test('M1: the statement of every kind has its layout', () => {
   const layouts = statements.map((statement) => [statement.kind, fieldsOf(statement)]);
@@ -234,7 +234,7 @@ test('D1: the records of an entry and of an accepted position', () => {
   const record = {
     epoch: epoch(1),
     term: term(3),
-    position: at(9, 'a9'),
+    position: positionAt(9, 'a9'),
     silentUpTo: 0 as LogIndex,
   };
   expect(toHex(encodeAcceptedRecord(record, context.digest))).toMatchInlineSnapshot(

@@ -4,7 +4,13 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, utf8 } from '../../src/base/bytes.ts';
 import type { Hash } from '../../src/consensus/model/ids.ts';
 import { portableDigest as digest } from '../../src/crypto/digest.ts';
-import { hashLeaf, pathFrom, rootFrom, rootOf, treeOf } from '../../src/wire/hash-tree.ts';
+import {
+  hashLeaf,
+  inclusionProof,
+  rootFromInclusionProof,
+  merkleRootOf,
+  buildMerkleTree,
+} from '../../src/wire/hash-tree.ts';
 
 /** The test vectors of Certificate Transparency: the root over the first leaves. */
 const LEAVES = [
@@ -18,7 +24,7 @@ test.each([
   [3, 'aeb6bcfe274b70a14fb067a5e5578264db0fa9b51af5e0ba159158f329e06e77'],
   [8, '5dc9da79a70659a9ad559cb701ded9a2ab9d823aad2f4960cfe370eff4604328'],
 ])('the root of %i leaves is that of RFC 9162', (count, root) => {
-  expect(rootOf(treeOf(LEAVES.slice(0, count), digest))).toBe(root);
+  expect(merkleRootOf(buildMerkleTree(LEAVES.slice(0, count), digest))).toBe(root);
 });
 
 describe('a path from a leaf to the root', () => {
@@ -32,29 +38,33 @@ describe('a path from a leaf to the root', () => {
     fc.assert(
       fc.property(places, places, ({ count, place }, other) => {
         const leaves = leavesOf(count);
-        const tree = treeOf(leaves, digest);
-        const path = pathFrom(place, tree);
+        const tree = buildMerkleTree(leaves, digest);
+        const path = inclusionProof(place, tree);
         const leaf = leaves[place] as Hash;
-        expect(rootFrom(leaf, { place, count, path }, digest)).toBe(rootOf(tree));
-        const elsewhere = rootFrom(leaf, { place: other.place, count, path }, digest);
-        if (other.place !== place) expect(elsewhere).not.toBe(rootOf(tree));
+        expect(rootFromInclusionProof(leaf, { place, count, path }, digest)).toBe(
+          merkleRootOf(tree),
+        );
+        const elsewhere = rootFromInclusionProof(leaf, { place: other.place, count, path }, digest);
+        if (other.place !== place) expect(elsewhere).not.toBe(merkleRootOf(tree));
         const shorter = path.length === 0 ? [] : [path.slice(1), path.with(0, leaf)];
         for (const wrong of [[...path, leaf], ...shorter])
-          expect(rootFrom(leaf, { place, count, path: wrong }, digest)).not.toBe(rootOf(tree));
+          expect(rootFromInclusionProof(leaf, { place, count, path: wrong }, digest)).not.toBe(
+            merkleRootOf(tree),
+          );
       }),
     );
   });
 
   test('C10: does not prove an inner node as a leaf', () => {
     const leaves = leavesOf(4);
-    const tree = treeOf(leaves, digest);
+    const tree = buildMerkleTree(leaves, digest);
     const [left, right] = tree[1] as [Hash, Hash];
     // The bytes under the hash of the left inner node, offered as the content of a leaf.
     const inside = fromHex(`${leaves[0]}${leaves[1]}`) as Uint8Array;
     const asLeaf = hashLeaf(inside, digest);
     expect(asLeaf).not.toBe(left);
     const way = { place: 0, count: 2, path: [right] };
-    expect(rootFrom(left, way, digest)).toBe(rootOf(tree));
-    expect(rootFrom(asLeaf, way, digest)).not.toBe(rootOf(tree));
+    expect(rootFromInclusionProof(left, way, digest)).toBe(merkleRootOf(tree));
+    expect(rootFromInclusionProof(asLeaf, way, digest)).not.toBe(merkleRootOf(tree));
   });
 });

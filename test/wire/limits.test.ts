@@ -5,13 +5,13 @@
 import type { Arbitrary } from 'fast-check';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Writer } from '../../src/base/writer.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
 import { concatBytes } from '../../src/base/bytes.ts';
-import type { Decoded } from '../../src/base/binary.ts';
+import type { DecodeResult } from '../../src/base/binary.ts';
 import { limits } from '../../src/base/limits.ts';
 import { headerLayout } from '../../src/consensus/model/header.ts';
 import type { Certificate } from '../../src/consensus/model/certificate.ts';
-import type { Header } from '../../src/consensus/model/header.ts';
+import type { EntryHeader } from '../../src/consensus/model/header.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import { writeStatement } from '../../src/consensus/model/signing.ts';
 import { encodeBody } from '../../src/wire/body.ts';
@@ -22,7 +22,7 @@ import {
   encodeNodeToClientMessage,
 } from '../../src/wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { decodeContent } from '../../src/wire/payload.ts';
+import { decodeEntryContent } from '../../src/wire/payload.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
 import { encodeCertificateRecord, decodeCommitRecord } from '../../src/wire/record.ts';
 import { decodeRequest } from '../../src/wire/request.ts';
@@ -39,7 +39,8 @@ import {
   vote,
 } from './build.ts';
 
-const reasonOf = (decoded: Decoded<unknown>): string => (decoded.ok ? 'accepted' : decoded.reason);
+const reasonOf = (decoded: DecodeResult<unknown>): string =>
+  decoded.ok ? 'accepted' : decoded.reason;
 
 const zeros = (length: number): Uint8Array => new Uint8Array(length);
 const peer = (bytes: Uint8Array): string => reasonOf(decodePeerMessage(bytes, context));
@@ -58,7 +59,7 @@ function suspect(certificate: Certificate | null): Uint8Array {
   return encodePeerMessage({ kind: 'suspect', signed, certificate });
 }
 
-function suspectWith(headers: readonly Header[], signers: readonly string[]): Uint8Array {
+function suspectWith(headers: readonly EntryHeader[], signers: readonly string[]): Uint8Array {
   const responses = signers.map((signer) => signedBy(signer, response));
   return suspect({ phase: 'prepare', headers, hash: context.digest(zeros(0)), responses });
 }
@@ -124,7 +125,8 @@ describe('counts', () => {
   });
 
   test('N5: a certificate has 1 to 64 headers', () => {
-    const headers = (count: number): readonly Header[] => Array<Header>(count).fill(header);
+    const headers = (count: number): readonly EntryHeader[] =>
+      Array<EntryHeader>(count).fill(header);
     expect(peer(suspectWith(headers(64), ['a']))).toBe('accepted');
     expect(peer(suspectWith(headers(65), ['a']))).toBe(
       '65 headers of a certificate, where 1 to 64 are allowed',
@@ -190,7 +192,7 @@ describe('C1: requests', () => {
     const changed = Uint8Array.from(request.bytes);
     changed.set([3], changed.length - 1);
     expect(decoded(changed)).toBe('the commands do not have the digest that is signed for');
-    const writer = writeStatement(new Writer(), { ...request.statement, count: 1 });
+    const writer = writeStatement(new ByteWriter(), { ...request.statement, count: 1 });
     const fewer = writer.raw(request.bytes.subarray(82)).finish();
     expect(decoded(fewer)).toBe('2 commands where 1 are signed for');
   });
@@ -201,18 +203,18 @@ describe('entries', () => {
     const entry = batchOf([requestOf([zeros(1)])]);
     const kinds = ['batch', 'term', 'configuration'] as const;
     for (const kind of kinds)
-      expect(decodeContent(kind, zeros(3), context)).toMatchObject({ kind: 'malformed' });
-    const many = new Writer().u32(limits.requestsPerBatchMax + 1).finish();
-    expect(decodeContent('batch', many, context)).toEqual({
+      expect(decodeEntryContent(kind, zeros(3), context)).toMatchObject({ kind: 'malformed' });
+    const many = new ByteWriter().u32(limits.requestsPerBatchMax + 1).finish();
+    expect(decodeEntryContent('batch', many, context)).toEqual({
       kind: 'malformed',
       reason: 'batch: 4097 requests, where 0 to 4096 are allowed',
     });
     const request = requestOf([zeros(1)]);
-    const wrong = new Writer()
+    const wrong = new ByteWriter()
       .u32(1)
       .bytes(Uint8Array.of(...request.bytes, 0))
       .finish();
-    expect(decodeContent('batch', wrong, context)).toEqual({
+    expect(decodeEntryContent('batch', wrong, context)).toEqual({
       kind: 'malformed',
       reason: 'batch: request: 1 bytes too many',
     });
@@ -228,7 +230,7 @@ describe('entries', () => {
   });
 
   test('a payload above its limit is refused before it is read', () => {
-    const writer = new Writer().raw(encodePeerMessage(appendEntries([])).subarray(0, -5));
+    const writer = new ByteWriter().raw(encodePeerMessage(appendEntries([])).subarray(0, -5));
     headerLayout.write(writer.u32(1), header);
     writer.u32(limits.batchBytesMax + 1);
     expect(peer(writer.finish())).toBe('2097153 bytes where at most 2097152 are allowed');

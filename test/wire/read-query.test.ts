@@ -2,17 +2,17 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { NODE_CODES } from '../../src/base/node-codes.ts';
+import { NODE_OPCODES } from '../../src/base/node-codes.ts';
 import type { EvidenceId } from '../../src/consensus/model/evidence.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { encodeHostQuery } from '../../src/machine/host-query.ts';
 import { encodeAwaitedQuery } from '../../src/wire/awaited-query.ts';
-import { askFor } from '../../src/wire/early-reply.ts';
+import { encodeReplyModeQuery } from '../../src/wire/early-reply.ts';
 import { encodeEvidenceQuery } from '../../src/wire/evidence.ts';
 import { NEXT_KEY_QUERY } from '../../src/wire/next-key.ts';
 import { decodeReadQuery, decodeStorageQuery } from '../../src/wire/read-query.ts';
 import { encodeReceiptQuery } from '../../src/wire/receipt.ts';
-import { snapshotQuery } from '../../src/wire/snapshot-query.ts';
+import { snapshotQueryCodec } from '../../src/wire/snapshot-query.ts';
 import { encodeWatchQuery } from '../../src/wire/watch-query.ts';
 import { makeTestCluster, requestOf } from '../fixtures-crypto.ts';
 
@@ -26,14 +26,14 @@ const watch = { since: 3, watched: [watched] };
 
 const STORAGE = [
   { bytes: encodeReceiptQuery(request), query: { type: 'receipt', request } },
-  { bytes: snapshotQuery.encode(snapshot), query: { type: 'snapshot', snapshot } },
+  { bytes: snapshotQueryCodec.encode(snapshot), query: { type: 'snapshot', snapshot } },
   { bytes: NEXT_KEY_QUERY, query: { type: 'next-key' } },
 ];
 const OTHERS = [
-  { bytes: askFor('receipt'), query: { type: 'reply-mode', mode: 'receipt' } },
+  { bytes: encodeReplyModeQuery('receipt'), query: { type: 'reply-mode', mode: 'receipt' } },
   { bytes: encodeWatchQuery(watch), query: { type: 'watch', watch } },
   { bytes: encodeAwaitedQuery(awaited), query: { type: 'awaited', awaited } },
-  { bytes: Uint8Array.of(NODE_CODES.status), query: { type: 'status' } },
+  { bytes: Uint8Array.of(NODE_OPCODES.status), query: { type: 'status' } },
   { bytes: encodeEvidenceQuery(id), query: { type: 'evidence', id } },
 ];
 
@@ -54,8 +54,8 @@ describe('the state machine gets', () => {
   });
 
   test('an awaited query without an index, and an unknown reply mode', () => {
-    expect(decodeReadQuery(Uint8Array.of(NODE_CODES.awaited))).toEqual(MACHINE);
-    expect(decodeReadQuery(Uint8Array.of(NODE_CODES.replies, 99))).toEqual(MACHINE);
+    expect(decodeReadQuery(Uint8Array.of(NODE_OPCODES.awaited))).toEqual(MACHINE);
+    expect(decodeReadQuery(Uint8Array.of(NODE_OPCODES.replies, 99))).toEqual(MACHINE);
   });
 });
 
@@ -70,7 +70,7 @@ test('C8: an awaited query wraps only operations that read storage', () => {
 });
 
 test('no bytes make the decoder throw', () => {
-  const codes = fc.constantFrom(...Object.values(NODE_CODES));
+  const codes = fc.constantFrom(...Object.values(NODE_OPCODES));
   const property = fc.property(codes, fc.uint8Array({ maxLength: 100 }), (code, rest) => {
     expect(() => decodeReadQuery(Uint8Array.of(code, ...rest))).not.toThrow();
   });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { baseOf } from '../../src/consensus/model/certificate.ts';
+import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import {
   decodeAcceptedRecord,
   decodeEntryHeader,
@@ -91,7 +91,7 @@ test('D1: an entry that was replaced by another one has another hash', () => {
 test('E3: a certified base that does not match its certificate is our bug, and is never written', () => {
   fc.assert(
     fc.property(termRecord, anyCertificate, term, epoch, (record, certificate, t, e) => {
-      const base = baseOf(certificate);
+      const base = electionBaseOf(certificate);
       const lock = { ...base, position: { ...base.position, hash: hashOf('ee') } };
       const broken = { ...record, term: t, epoch: e, lock };
       expect(() => encodeTermRecord(broken, context.digest)).toThrow('a base is the position');

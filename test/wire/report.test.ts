@@ -5,9 +5,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
-import { Measures, readMeasures } from '../../src/replica/measures.ts';
-import { readReport } from '../../src/wire/report.ts';
-import type { Evidence, Report } from '../../src/wire/report.ts';
+import { NodeMetrics, summarizeMetrics } from '../../src/replica/node-metrics.ts';
+import { parseStatusReport } from '../../src/wire/report.ts';
+import type { EvidenceSummary, StatusReport } from '../../src/wire/report.ts';
 
 const HASH = 'ab'.repeat(32);
 const position = { index: 9, hash: HASH } as Position;
@@ -46,9 +46,9 @@ const WHOLE = {
   snapshots: { logFrom: 1, stable: { index: 5, bytes: 70 }, fetching: { index: 6, percent: 40 } },
   etcd: ['127.0.0.1:2379'],
   disk: { log: 1, state: 2, snapshots: 3 },
-  ...readMeasures(new Measures(), 0),
-  queues: readReport({}).queues,
-} as unknown as Required<Report>;
+  ...summarizeMetrics(new NodeMetrics(), 0),
+  queues: parseStatusReport({}).queues,
+} as unknown as Required<StatusReport>;
 
 function fixture(release: string): unknown {
   const file = path.join(import.meta.dirname, '../fixtures/reports', `${release}.json`);
@@ -56,20 +56,20 @@ function fixture(release: string): unknown {
 }
 
 test('a report is read as it was written', () => {
-  expect(readReport(JSON.parse(JSON.stringify(WHOLE)))).toEqual(WHOLE);
+  expect(parseStatusReport(JSON.parse(JSON.stringify(WHOLE)))).toEqual(WHOLE);
 });
 
 describe("the known part of an earlier release's report is read", () => {
   test('95fb82d: except for a digest that is there twice, and without a count of signatures', () => {
-    const given = fixture('95fb82d') as Report;
+    const given = fixture('95fb82d') as StatusReport;
     const { index, hash } = given.applied;
     const counters = { ...given.counters, signatures: 0 };
-    expect(readReport(given)).toEqual({ ...given, applied: { index, hash }, counters });
+    expect(parseStatusReport(given)).toEqual({ ...given, applied: { index, hash }, counters });
   });
 
   test('80091ea: missing fields count as empty', () => {
-    const given = fixture('80091ea') as Report;
-    const report = readReport(given);
+    const given = fixture('80091ea') as StatusReport;
+    const report = parseStatusReport(given);
     expect(report.core).toEqual({ ...given.core, progress: [], dead: [] });
     expect(report.links).toEqual(given.links);
     expect(report).toMatchObject({ clockMs: 0, refused: [] });
@@ -78,14 +78,15 @@ describe("the known part of an earlier release's report is read", () => {
 });
 
 test('a node that repairs its log reports only indexes', () => {
-  const { core } = readReport({ core: { role: 'repairing', accepted: 7 } });
+  const { core } = parseStatusReport({ core: { role: 'repairing', accepted: 7 } });
   expect(core).toMatchObject({ role: 'repairing', accepted: { index: 7 } });
 });
 
 describe('reports of a lying node', () => {
-  const evidenceOf = (culprit: unknown): Partial<Evidence> => ({ culprit }) as Evidence;
+  const evidenceOf = (culprit: unknown): Partial<EvidenceSummary> =>
+    ({ culprit }) as EvidenceSummary;
 
-  test.each<[string, (report: Report) => unknown, object, unknown]>([
+  test.each<[string, (report: StatusReport) => unknown, object, unknown]>([
     ['number', ({ core }) => core.term, { core: { term: -1 } }, 0],
     ['endless number', ({ core }) => core.term, { core: { term: 1e300 } }, 0],
     ['time', ({ clockMs }) => clockMs, { clockMs: 9e15 }, 0],
@@ -102,12 +103,12 @@ describe('reports of a lying node', () => {
       0,
     ],
   ])('cannot mislead by an invalid %s', (_what, read, json, expected) => {
-    expect(read(readReport(json))).toEqual(expected);
+    expect(read(parseStatusReport(json))).toEqual(expected);
   });
 
   test('cannot fill the screen', () => {
     const evidence = Array.from({ length: 9_000 }, () => evidenceOf('n1'));
-    const { core } = readReport({ core: { evidence, role: 'x'.repeat(9_000) } });
+    const { core } = parseStatusReport({ core: { evidence, role: 'x'.repeat(9_000) } });
     expect(core.evidence).toHaveLength(2 * limits.votersMax * limits.evidencePerCulpritMax);
     expect(core.role).toBe('');
   });
@@ -117,10 +118,10 @@ describe('reports of a lying node', () => {
     const said = fc.object({ key: words, maxDepth: 4, withNullPrototype: true });
     fc.assert(
       fc.property(said, (json) => {
-        const report = readReport(json);
+        const report = parseStatusReport(json);
         const text = JSON.stringify(report);
         expect(text).not.toMatch(/\p{C}/u);
-        expect(readReport(JSON.parse(text))).toEqual(report);
+        expect(parseStatusReport(JSON.parse(text))).toEqual(report);
       }),
       { seed: 1 },
     );

@@ -3,7 +3,7 @@
  * is the shortest path. It needs no Node library that would slow etcd down.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { loadMethods } from '../../../src/etcd/api/messages/schema.ts';
+import { loadRpcMethods } from '../../../src/etcd/api/messages/schema.ts';
 import type { DriverClient, LoadDriver } from '../../contract.ts';
 import { openGrpcChannel } from './grpc.ts';
 import type { GrpcChannel } from './grpc.ts';
@@ -25,7 +25,7 @@ const SYNCS_COUNTED = [
   ['etcd_disk_backend_commit_duration_seconds_count', 2],
 ] as const;
 
-const METHODS = loadMethods();
+const METHODS = loadRpcMethods();
 
 /** Finds a method of etcd's API, such as `KV.put`. The caller decodes the response only if it needs it. */
 function findMethod(name: string) {

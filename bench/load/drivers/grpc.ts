@@ -7,18 +7,18 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import {
-  FLAG,
+  FRAME_FLAG,
   FrameReader,
   FrameWriter,
-  PAYLOAD_BYTES_MAX,
+  FRAME_PAYLOAD_BYTES_MAX,
   PREFACE,
-  SETTING,
-  TYPE,
+  HTTP2_SETTING,
+  FRAME_TYPE,
   UINT31_MAX,
 } from '../../../src/etcd/http2/frames.ts';
-import type { Frame } from '../../../src/etcd/http2/frames.ts';
-import { WINDOW_BYTES } from '../../../src/etcd/http2/outgoing.ts';
-import { readSettings } from '../../../src/etcd/http2/settings.ts';
+import type { Http2Frame } from '../../../src/etcd/http2/frames.ts';
+import { INITIAL_WINDOW_BYTES } from '../../../src/etcd/http2/outgoing.ts';
+import { parseHttp2Settings } from '../../../src/etcd/http2/settings.ts';
 import { encodeGrpcHeaders, isGrpcStatusOk } from './grpc-headers.ts';
 
 interface Call {
@@ -29,9 +29,9 @@ interface Call {
 
 const PREFIX_BYTES = 5;
 const SETTINGS = [
-  [SETTING.headerTableBytes, 0],
-  [SETTING.enablePush, 0],
-  [SETTING.initialWindow, UINT31_MAX],
+  [HTTP2_SETTING.headerTableBytes, 0],
+  [HTTP2_SETTING.enablePush, 0],
+  [HTTP2_SETTING.initialWindow, UINT31_MAX],
 ] as const;
 /** Refills the connection's window when this many bytes of it were used. */
 const REFILL_BYTES = 2 ** 24;
@@ -39,7 +39,7 @@ const REFILL_BYTES = 2 ** 24;
 /** Encodes an uncompressed, length-prefixed gRPC message. */
 function encodeMessage(parts: readonly Uint8Array[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
-  if (PREFIX_BYTES + length > PAYLOAD_BYTES_MAX)
+  if (PREFIX_BYTES + length > FRAME_PAYLOAD_BYTES_MAX)
     throw new RangeError(`a call of ${length} bytes does not fit a frame`);
   const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...parts]);
   message.writeUInt32BE(length, 1);
@@ -57,7 +57,7 @@ export class GrpcChannel {
   #headers = new Map<string, ReturnType<typeof encodeGrpcHeaders>>();
   #nextStream = 1;
   #streamsMax = UINT31_MAX;
-  #window = WINDOW_BYTES;
+  #window = INITIAL_WINDOW_BYTES;
   #used = 0;
   #ended: Error | null = null;
   #resolveReady: () => void = () => undefined;
@@ -77,7 +77,7 @@ export class GrpcChannel {
     socket.on('close', () => this.#end(new Error(`${authority} closed the connection`)));
     socket.write(PREFACE);
     this.#write().settings(SETTINGS);
-    this.#write().numbers(TYPE.windowUpdate, 0, UINT31_MAX - WINDOW_BYTES);
+    this.#write().numbers(FRAME_TYPE.windowUpdate, 0, UINT31_MAX - INITIAL_WINDOW_BYTES);
   }
 
   get hasEnded(): boolean {
@@ -107,7 +107,7 @@ export class GrpcChannel {
       this.#nextStream += 2;
       this.#calls.set(stream, call);
       this.#write().headers(stream, this.#headersOf(path, stream), 0);
-      this.#writeFrame(TYPE.data, FLAG.endStream, stream, body);
+      this.#writeFrame(FRAME_TYPE.data, FRAME_FLAG.endStream, stream, body);
     }
   }
 
@@ -136,36 +136,37 @@ export class GrpcChannel {
       return;
     }
     if (this.#used < REFILL_BYTES) return;
-    this.#write().numbers(TYPE.windowUpdate, 0, this.#used);
+    this.#write().numbers(FRAME_TYPE.windowUpdate, 0, this.#used);
     this.#used = 0;
   }
 
-  #handle({ type, flags, stream, payload }: Frame): void {
+  #handle({ type, flags, stream, payload }: Http2Frame): void {
     const call = this.#calls.get(stream);
     switch (type) {
-      case TYPE.data:
+      case FRAME_TYPE.data:
         this.#used += payload.length;
         call?.chunks.push(payload);
         return;
-      case TYPE.headers:
-        if (call !== undefined && (flags & FLAG.endStream) !== 0)
+      case FRAME_TYPE.headers:
+        if (call !== undefined && (flags & FRAME_FLAG.endStream) !== 0)
           this.#finish(stream, call, payload);
         return;
-      case TYPE.reset:
+      case FRAME_TYPE.reset:
         call?.reject(
           new Error(`${this.#authority} reset the stream of a call (${payload.toString('hex')})`),
         );
         this.#calls.delete(stream);
         return this.#sendWaiting();
-      case TYPE.settings:
+      case FRAME_TYPE.settings:
         return this.#onSettings(flags, payload);
-      case TYPE.ping:
-        if ((flags & FLAG.ack) === 0) this.#writeFrame(TYPE.ping, FLAG.ack, 0, payload);
+      case FRAME_TYPE.ping:
+        if ((flags & FRAME_FLAG.ack) === 0)
+          this.#writeFrame(FRAME_TYPE.ping, FRAME_FLAG.ack, 0, payload);
         return;
-      case TYPE.windowUpdate:
+      case FRAME_TYPE.windowUpdate:
         if (stream === 0) this.#window += payload.readUInt32BE(0) & UINT31_MAX;
         return this.#sendWaiting();
-      case TYPE.goAway:
+      case FRAME_TYPE.goAway:
         return this.#end(new Error(`${this.#authority} ends the connection`));
       default:
     }
@@ -181,9 +182,10 @@ export class GrpcChannel {
   }
 
   #onSettings(flags: number, payload: Buffer): void {
-    if ((flags & FLAG.ack) !== 0) return;
-    this.#streamsMax = readSettings(payload).get(SETTING.streamsMax) ?? this.#streamsMax;
-    this.#write().begin(TYPE.settings, FLAG.ack, 0, 0);
+    if ((flags & FRAME_FLAG.ack) !== 0) return;
+    this.#streamsMax =
+      parseHttp2Settings(payload).get(HTTP2_SETTING.streamsMax) ?? this.#streamsMax;
+    this.#write().begin(FRAME_TYPE.settings, FRAME_FLAG.ack, 0, 0);
     this.#resolveReady();
   }
 

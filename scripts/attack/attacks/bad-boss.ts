@@ -1,27 +1,27 @@
 /** Attacks by a faulty leader. In plain Raft, an attacker can take the leadership at any time. */
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
-import { claiming } from '../../../src/tools/simulator/adversary/attacks/leader-claims.ts';
-import { equivocationIn } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
-import type { Style } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
-import { mangling } from '../../../src/tools/simulator/adversary/attacks/leader-mangle.ts';
+import { falseCommitAttack } from '../../../src/tools/simulator/adversary/attacks/leader-claims.ts';
+import { equivocateWithStyle } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
+import type { EquivocationStyle } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
+import { invalidEntryAttack } from '../../../src/tools/simulator/adversary/attacks/leader-mangle.ts';
 import {
-  censoring,
-  leaveFaultsOut,
-  stalling,
-  starving,
+  censorAttack,
+  ignoreMaxVotersAttack,
+  stallAttack,
+  starveAttack,
 } from '../../../src/tools/simulator/adversary/attacks/leader-neglect.ts';
-import { quitAtOnce } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
+import { resignAtOnceAttack } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
 import {
-  misread,
-  misreport,
-  pretend,
+  wrongReadsAttack,
+  wrongResultsAttack,
+  falseAcknowledgementAttack,
 } from '../../../src/tools/simulator/adversary/attacks/voter-lies.ts';
-import * as dictators from '../../../src/tools/simulator/raft/adversary/attacks/dictators.ts';
-import * as rulers from '../../../src/tools/simulator/raft/adversary/attacks/rulers.ts';
+import * as dictators from '../../../src/tools/simulator/raft/adversary/attacks/false-leaders.ts';
+import * as rulers from '../../../src/tools/simulator/raft/adversary/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
-import { VICTIM } from '../lab/cluster.ts';
-import { keyOf } from '../load/ledger.ts';
+import { VICTIM_CLIENT } from '../lab/cluster.ts';
+import { loadRecordKey } from '../load/write-log.ts';
 
 /**
  * The share of the request timeout for which the leader waits. The rest is for its entry to reach the others in time.
@@ -29,7 +29,7 @@ import { keyOf } from '../load/ledger.ts';
 const STALL_PER_MILLE = 900;
 
 /** Two chains in one term, beginning with its first entry. */
-const TWO_CHAINS: Omit<Style, 'company'> = {
+const TWO_CHAINS: Omit<EquivocationStyle, 'company'> = {
   chains: 1,
   flavour: 'others',
   common: 0,
@@ -38,12 +38,12 @@ const TWO_CHAINS: Omit<Style, 'company'> = {
 };
 
 function victimOf({ genesis }: { readonly genesis: Pick<Genesis, 'configuration'> }): ClientId {
-  const record = genesis.configuration.clients.find(({ name }) => name === VICTIM);
-  if (record === undefined) throw new Error(`the cluster has no client ${VICTIM}`);
+  const record = genesis.configuration.clients.find(({ name }) => name === VICTIM_CLIENT);
+  if (record === undefined) throw new Error(`the cluster has no client ${VICTIM_CLIENT}`);
   return record.id;
 }
 
-export const BAD_BOSS: readonly MemberAttack[] = [
+export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
   {
     name: 'equivocate',
     tries: 'the leader signs two chains in one term and shows each to some of the voters',
@@ -51,8 +51,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
       'voters accept one chain per term, and quorums share an honest voter (N2, section 6). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: [equivocationIn({ ...TWO_CHAINS, company: 'drawn' }), 'echo'],
-    raft: [dictators.twoFaces],
+    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, company: 'drawn' }), 'echo'],
+    raft: [dictators.raftEquivocateAttack],
   },
   {
     name: 'equivocate-one',
@@ -61,8 +61,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
       'that voter accepts it, gets the certificates of the others, and moves to their chain (N2). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: [equivocationIn({ ...TWO_CHAINS, company: 'alone' })],
-    raft: [dictators.singleOut],
+    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, company: 'alone' })],
+    raft: [dictators.raftDeceiveOneFollowerAttack],
   },
   {
     name: 'rewrite-history',
@@ -73,7 +73,7 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     by: 'leader',
     convicts: true,
     tangaroa: ['rewrite'],
-    raft: [dictators.takeBack],
+    raft: [dictators.raftRewriteHistoryAttack],
   },
   {
     name: 'commit-early',
@@ -81,8 +81,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
       'the leader claims that entries are committed, with too few Responses, or with Responses that only accept them',
     holds: 'followers trust only certificates, which contain the signatures of a quorum (N5, N6)',
     by: 'leader',
-    tangaroa: [claiming(['premature', 'too few', 'too few'])],
-    raft: [dictators.commitEarly],
+    tangaroa: [falseCommitAttack(['premature', 'too few', 'too few'])],
+    raft: [dictators.raftCommitEarlyAttack],
   },
   {
     name: 'forge-requests',
@@ -90,8 +90,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       "every voter checks the client's signature on each request (C1, N2), and suspects a leader that orders a forged one (S1)",
     by: 'leader',
-    tangaroa: [mangling('forged request')],
-    raft: [rulers.forging(victimOf, keyOf(VICTIM, 0))],
+    tangaroa: [invalidEntryAttack('forged request')],
+    raft: [rulers.raftForgeRequestsAttack(victimOf, loadRecordKey(VICTIM_CLIENT, 0))],
   },
   {
     name: 'alter-requests',
@@ -99,8 +99,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       "a request's signature covers its commands (C1, N2). Voters suspect a leader that orders an altered request (S1)",
     by: 'leader',
-    tangaroa: [mangling('altered request')],
-    raft: [rulers.alter],
+    tangaroa: [invalidEntryAttack('altered request')],
+    raft: [rulers.raftAlterRequestsAttack],
   },
   {
     name: 'wrong-results',
@@ -108,9 +108,9 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       'a client accepts a result only if f+1 voters signed it (C3), and so does the gateway of a program that uses the etcd API (W19)',
     by: 'leader',
-    tangaroa: [misreport, misread],
+    tangaroa: [wrongResultsAttack, wrongReadsAttack],
     deceivesPrograms: true,
-    raft: [rulers.misreport],
+    raft: [rulers.raftWrongResultsAttack],
   },
   {
     name: 'false-acknowledgement',
@@ -118,8 +118,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       'a client needs the same result from f+1 voters, and sends to all nodes if they do not agree in time (C3, C4). Voters depose a leader that does not serve clients (S1)',
     by: 'leader',
-    tangaroa: [pretend],
-    raft: [rulers.pretend],
+    tangaroa: [falseAcknowledgementAttack],
+    raft: [rulers.raftFalseAcknowledgementAttack],
   },
   {
     name: 'future-timestamps',
@@ -127,7 +127,7 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       'voters accept no entry that is further ahead of their own clocks than the allowed drift (N2), and depose a leader that orders nothing (S1)',
     by: 'leader',
-    tangaroa: [mangling('timestamp from the future')],
+    tangaroa: [invalidEntryAttack('timestamp from the future')],
   },
   {
     name: 'past-timestamps',
@@ -135,7 +135,7 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       'timestamps in the log never fall (N2), and voters suspect a leader that breaks this rule (S1)',
     by: 'leader',
-    tangaroa: [mangling('timestamp of the past')],
+    tangaroa: [invalidEntryAttack('timestamp of the past')],
   },
   {
     name: 'withhold',
@@ -143,8 +143,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       'a voter that is left out gets the Responses of the others, and fetches the entries from them (N2, N4, F2)',
     by: 'leader',
-    tangaroa: [leaveFaultsOut],
-    raft: [rulers.leaveOneOut],
+    tangaroa: [ignoreMaxVotersAttack],
+    raft: [rulers.raftIgnoreFollowerAttack],
   },
   {
     name: 'censor',
@@ -152,8 +152,8 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       'every voter times the requests of its own clients, and suspects a leader that lets one wait too long (S1, S4)',
     by: 'leader',
-    tangaroa: [censoring(({ coordinator }) => victimOf(coordinator))],
-    raft: [rulers.censoring(victimOf)],
+    tangaroa: [censorAttack(({ coordinator }) => victimOf(coordinator))],
+    raft: [rulers.raftCensorAttack(victimOf)],
   },
   {
     name: 'stall',
@@ -162,23 +162,23 @@ export const BAD_BOSS: readonly MemberAttack[] = [
     holds:
       'clients show their requests to all voters, which time them and replace the slow leader (S5, C11)',
     by: 'leader',
-    tangaroa: [stalling(() => STALL_PER_MILLE)],
-    raft: [rulers.stalling(STALL_PER_MILLE)],
+    tangaroa: [stallAttack(() => STALL_PER_MILLE)],
+    raft: [rulers.raftStallAttack(STALL_PER_MILLE)],
   },
   {
     name: 'idle',
     tries: 'the leader orders nothing at all, and sends heartbeats all the time',
     holds: 'heartbeats do not reset the timers of waiting requests (S1 stalled)',
     by: 'leader',
-    tangaroa: [starving(() => 'heartbeats')],
-    raft: [rulers.stalling(0)],
+    tangaroa: [starveAttack(() => 'heartbeats')],
+    raft: [rulers.raftStallAttack(0)],
   },
   {
     name: 'quit',
     tries: 'the leader resigns as soon as it leads, every time',
     holds: 'the next candidate leads the next term at once, without a timeout (S1 resigned, E1)',
     by: 'leader',
-    tangaroa: [quitAtOnce],
-    raft: [rulers.abdicate],
+    tangaroa: [resignAtOnceAttack],
+    raft: [rulers.raftResignAttack],
   },
 ];

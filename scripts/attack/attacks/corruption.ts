@@ -3,25 +3,26 @@
  */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { Described } from '../attack.ts';
-import { PROMISES } from '../lab/attacked-node.ts';
-import type { AttackedNode, Part } from '../lab/attacked-node.ts';
-import { cutJournal, flipBit } from '../lab/bits.ts';
+import type { AttackDefinition } from '../attack.ts';
+import { DURABLE_STATE_PARTS } from '../lab/attacked-node.ts';
+import type { AttackedNode, DataDirectoryPart } from '../lab/attacked-node.ts';
+import { truncateJournal, flipBit } from '../lab/bits.ts';
 
 /** Matches the error of a node whose log has lost a durable promise (D1). */
 const LOST_PROMISE = /log is damaged.*leave this node stopped/su;
 const AS_IT_WAS = 'a start with everything as it was';
 
 /** Flips one bit and restarts the node, repeatedly, until the attack is over. */
-async function flipAll(node: AttackedNode, part: Part): Promise<void> {
+async function flipAll(node: AttackedNode, part: DataDirectoryPart): Promise<void> {
   do {
     await node.kill();
     const restore = node.keep(part);
     const kind = flipBit(node.path(part), node.inside.random);
-    if (await node.repairs(`a flipped bit in a ${kind} of the ${part}`, LOST_PROMISE)) continue;
+    if (await node.expectRepair(`a flipped bit in a ${kind} of the ${part}`, LOST_PROMISE))
+      continue;
     // The node has not run since, so restoring the copy loses no promise.
     restore();
-    await node.recovers(`a start with the ${part} as it was`);
+    await node.expectRecovery(`a start with the ${part} as it was`);
   } while (!node.inside.stop.aborted);
 }
 
@@ -30,9 +31,9 @@ async function flipAll(node: AttackedNode, part: Part): Promise<void> {
  * killed (D1).
  */
 const LOSSES: Readonly<Record<string, (node: AttackedNode) => void>> = {
-  'a log that lacks a quarter of a file': (node) => cutJournal(node.path('log'), 0.75),
-  'a log that lacks half of a file': (node) => cutJournal(node.path('log'), 0.5),
-  'a log with an empty file': (node) => cutJournal(node.path('log'), 0),
+  'a log that lacks a quarter of a file': (node) => truncateJournal(node.path('log'), 0.75),
+  'a log that lacks half of a file': (node) => truncateJournal(node.path('log'), 0.5),
+  'a log with an empty file': (node) => truncateJournal(node.path('log'), 0),
   'no log': (node) => node.replace('log', null),
   'neither log nor state': (node) => {
     node.replace('log', null);
@@ -41,12 +42,15 @@ const LOSSES: Readonly<Record<string, (node: AttackedNode) => void>> = {
 };
 
 /** Kills the node, copies some parts, and lets the node run for a while. Returns functions that put the copies back. */
-async function growOld(node: AttackedNode, ...copied: readonly (readonly Part[])[]) {
+async function takeStaleCopies(
+  node: AttackedNode,
+  ...copied: readonly (readonly DataDirectoryPart[])[]
+) {
   await node.kill();
   const restores = copied.map((parts) => node.keep(...parts));
   // The copies are now stale by at least what the other nodes wrote while this node was down.
   await node.wait(0.2);
-  await node.recovers(AS_IT_WAS);
+  await node.expectRecovery(AS_IT_WAS);
   await node.kill();
   return restores;
 }
@@ -66,13 +70,13 @@ async function twin(node: AttackedNode, meanwhile: () => Promise<void>): Promise
 }
 
 /** An honest follower crashes, misses many entries, and has to fetch them when it comes back. */
-async function missMuch(node: AttackedNode): Promise<void> {
+async function crashAndCatchUp(node: AttackedNode): Promise<void> {
   await node.kill();
   await node.wait(0.5);
-  await node.recovers('an honest follower missed much and came back');
+  await node.expectRecovery('an honest follower missed much and came back');
 }
 
-export const CORRUPTION: readonly Described[] = [
+export const CORRUPTION_ATTACKS: readonly AttackDefinition[] = [
   {
     name: 'flipped-log',
     tries: 'flips single bits in the files of a follower’s log, and restarts it after each',
@@ -100,13 +104,13 @@ export const CORRUPTION: readonly Described[] = [
     afterwards: 'honest',
     act: async (node) => {
       await node.kill();
-      const restore = node.keep(...PROMISES);
+      const restore = node.keep(...DURABLE_STATE_PARTS);
       for (const [what, lose] of Object.entries(LOSSES)) {
         lose(node);
-        await node.refuses(what, LOST_PROMISE);
+        await node.expectRefusal(what, LOST_PROMISE);
         restore();
       }
-      await node.recovers(AS_IT_WAS);
+      await node.expectRecovery(AS_IT_WAS);
     },
   },
   {
@@ -118,13 +122,13 @@ export const CORRUPTION: readonly Described[] = [
     by: 'disk',
     afterwards: 'honest',
     act: async (node) => {
-      const [oldLog, oldState] = await growOld(node, ['log'], ['state']);
+      const [oldLog, oldState] = await takeStaleCopies(node, ['log'], ['state']);
       const newLog = node.keep('log');
       oldLog?.();
-      await node.refuses('an old log beside a new mark', LOST_PROMISE);
+      await node.expectRefusal('an old log beside a new mark', LOST_PROMISE);
       newLog();
       oldState?.();
-      await node.recovers('a start with an old state');
+      await node.expectRecovery('a start with an old state');
     },
   },
   {
@@ -136,9 +140,9 @@ export const CORRUPTION: readonly Described[] = [
     by: 'disk',
     afterwards: 'byzantine',
     act: async (node) => {
-      const [restore] = await growOld(node, PROMISES);
+      const [restore] = await takeStaleCopies(node, DURABLE_STATE_PARTS);
       restore?.();
-      await node.comesBack('a start on an old copy of everything');
+      await node.restartAfterRollback('a start on an old copy of everything');
     },
   },
   {
@@ -151,8 +155,8 @@ export const CORRUPTION: readonly Described[] = [
     afterwards: 'byzantine',
     act: async (node) => {
       await node.kill();
-      for (const part of PROMISES) node.replace(part, null);
-      await node.comesBack('a start on nothing');
+      for (const part of DURABLE_STATE_PARTS) node.replace(part, null);
+      await node.restartAfterRollback('a start on nothing');
     },
   },
   {
@@ -166,16 +170,16 @@ export const CORRUPTION: readonly Described[] = [
       const { cluster } = node.inside;
       const other = cluster.nodes.find((id) => id !== node.id) as string;
       await node.kill();
-      const restore = node.keep('genesis.json', 'node.key', ...PROMISES);
+      const restore = node.keep('genesis.json', 'node.key', ...DURABLE_STATE_PARTS);
       node.replace('node.key', path.join(cluster.dataDirectory(other), 'node.key'));
-      await node.refuses('the key of another node', /is the key of node .* in its own/su);
+      await node.expectRefusal('the key of another node', /is the key of node .* in its own/su);
       restore();
       const document = JSON.parse(readFileSync(node.path('genesis.json'), 'utf8')) as object;
       const nonce = 'ab'.repeat(32);
       writeFileSync(node.path('genesis.json'), JSON.stringify({ ...document, nonce }));
-      await node.refuses('the genesis of another cluster', /belongs to another cluster/u);
+      await node.expectRefusal('the genesis of another cluster', /belongs to another cluster/u);
       restore();
-      await node.recovers(AS_IT_WAS);
+      await node.expectRecovery(AS_IT_WAS);
     },
   },
   {
@@ -208,7 +212,7 @@ export const CORRUPTION: readonly Described[] = [
       'a node uses an answer only as far as its hashes reach a proven position, and asks its peers in turn (N2, F2, E3)',
     by: 'follower',
     tangaroa: ['poison'],
-    meanwhile: missMuch,
+    meanwhile: crashAndCatchUp,
   },
   {
     name: 'poisoned-leader',
@@ -218,7 +222,7 @@ export const CORRUPTION: readonly Described[] = [
       'a node whose peer sends nothing new asks other peers, too, and any of them can serve committed entries (E3, N2, F2)',
     by: 'leader',
     tangaroa: ['poison'],
-    meanwhile: missMuch,
+    meanwhile: crashAndCatchUp,
   },
   {
     name: 'dark',
@@ -227,6 +231,6 @@ export const CORRUPTION: readonly Described[] = [
       'a node that learns of a commit fetches the entries from any peer (N2, F2), and voters suspect a leader that does not serve their clients (S1)',
     by: 'leader',
     tangaroa: ['dark'],
-    meanwhile: missMuch,
+    meanwhile: crashAndCatchUp,
   },
 ];

@@ -1,10 +1,10 @@
 /** Attacks by a follower that tries to cause endless elections, or accuses honest nodes falsely. */
-import { inflateOnly } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
-import { takeBack } from '../../../src/tools/simulator/raft/adversary/attacks/dictators.ts';
-import { abdicate } from '../../../src/tools/simulator/raft/adversary/attacks/rulers.ts';
+import { inflateTermsAttack } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
+import { raftRewriteHistoryAttack } from '../../../src/tools/simulator/raft/adversary/attacks/false-leaders.ts';
+import { raftResignAttack } from '../../../src/tools/simulator/raft/adversary/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
 
-export const DISRUPTIVE_FOLLOWER: readonly MemberAttack[] = [
+export const DISRUPTIVE_FOLLOWER_ATTACKS: readonly MemberAttack[] = [
   {
     name: 'vote-flood',
     tries: 'a member asks for votes in ever higher terms, fifty times a second',
@@ -37,7 +37,7 @@ export const DISRUPTIVE_FOLLOWER: readonly MemberAttack[] = [
       'each term has one fixed candidate (E1), only a quorum begins it (S2), and a voter votes only for a base that ranks high enough (E3)',
     by: 'follower',
     tangaroa: ['rush-in'],
-    raft: [takeBack],
+    raft: [raftRewriteHistoryAttack],
   },
   {
     name: 'resignations',
@@ -45,8 +45,8 @@ export const DISRUPTIVE_FOLLOWER: readonly MemberAttack[] = [
       "a member resigns its own and other members' terms in favour of absurdly high ones, over and over",
     holds: 'only the leader can resign its term, and a new term still needs a quorum (S1, S2)',
     by: 'follower',
-    tangaroa: [inflateOnly],
-    raft: [abdicate],
+    tangaroa: [inflateTermsAttack],
+    raft: [raftResignAttack],
   },
   {
     name: 'false-evidence',

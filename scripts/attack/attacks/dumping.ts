@@ -16,9 +16,9 @@ import { openClient } from '../../../src/network/client-transport.ts';
 import { startNode } from '../../../src/server/node.ts';
 import { createDataDirectory } from '../../../src/storage/data-directory.ts';
 import { createSealingFile, openSealer } from '../../../src/storage/sealing-files.ts';
-import type { Outside } from '../attack.ts';
-import { paced } from '../rogue/pace.ts';
-import { Tap } from '../rogue/tap.ts';
+import type { OutsiderContext } from '../attack.ts';
+import { runAtRate } from '../rogue/pace.ts';
+import { InterceptingProxy } from '../rogue/intercepting-proxy.ts';
 
 const PER_SECOND = 20;
 const OPTIONS = { timeoutMs: 20_000 } as const;
@@ -33,22 +33,22 @@ type Kind = keyof typeof MARKS;
 /** Records where values of each kind were found. */
 class Findings {
   readonly #found: Readonly<Record<Kind, Set<string>>> = { plain: new Set(), sealed: new Set() };
-  readonly #looked = new Set<string>();
+  readonly #searched = new Set<string>();
 
-  look(place: string, bytes: Uint8Array): void {
-    this.#looked.add(place);
+  search(place: string, bytes: Uint8Array): void {
+    this.#searched.add(place);
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     for (const kind of ['plain', 'sealed'] as const)
       if (buffer.includes(MARKS[kind])) this.#found[kind].add(place);
   }
 
-  lookIn(place: string, directory: string): void {
+  searchDirectory(place: string, directory: string): void {
     for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }))
-      if (entry.isFile()) this.look(place, readFileSync(path.join(entry.parentPath, entry.name)));
+      if (entry.isFile()) this.search(place, readFileSync(path.join(entry.parentPath, entry.name)));
   }
 
-  report({ did, broke }: Outside): void {
-    for (const place of this.#looked) {
+  report({ did, broke }: OutsiderContext): void {
+    for (const place of this.#searched) {
       did(`searched ${place}`);
       if (this.#found.sealed.has(place)) broke(`a sealed text can be read in ${place}`);
       // If the search finds no plaintext, it proves nothing about sealed values.
@@ -58,7 +58,11 @@ class Findings {
 }
 
 /** Returns the index of the last write. */
-async function write(client: TangaroaClient, number: number, outside: Outside): Promise<bigint> {
+async function write(
+  client: TangaroaClient,
+  number: number,
+  outside: OutsiderContext,
+): Promise<bigint> {
   const [key, value] = [`acme/${number}`, `${MARKS.sealed} ${number}`];
   await client.put(`open/${number}`, `${MARKS.plain} ${number}`);
   await client.put(key, value);
@@ -71,7 +75,7 @@ async function write(client: TangaroaClient, number: number, outside: Outside): 
   return index;
 }
 
-export async function dump(outside: Outside): Promise<void> {
+export async function searchLeakedData(outside: OutsiderContext): Promise<void> {
   const { genesis, addresses, memberKeys, clientKey, stop } = outside;
   const [stolen] = memberKeys;
   assert(stolen !== undefined, 'the member runs here');
@@ -91,10 +95,10 @@ export async function dump(outside: Outside): Promise<void> {
     { log: () => undefined },
   );
   try {
-    await using _ = await Tap.open(addresses.get(name) as string, {
+    await using _ = await InterceptingProxy.open(addresses.get(name) as string, {
       node: () => node.address,
       pass: (_passage, _direction, frame) => {
-        findings.look('frames', frame);
+        findings.search('frames', frame);
         return [frame];
       },
     });
@@ -108,14 +112,14 @@ export async function dump(outside: Outside): Promise<void> {
       check: () => undefined,
     });
     let last = 0n;
-    await paced(stop, { perSecond: PER_SECOND, atOnce: 4 }, async (number) => {
+    await runAtRate(stop, { perSecond: PER_SECOND, atOnce: 4 }, async (number) => {
       last = await write(client, number + 1, outside);
     });
     const endMs = performance.now() + CATCH_UP_MS;
     while (node.status().applied.index < last && performance.now() < endMs) await sleep(POLL_MS);
     await node.stop();
-    findings.lookIn('the data directory', data);
-    findings.lookIn('a backup', backup);
+    findings.searchDirectory('the data directory', data);
+    findings.searchDirectory('a backup', backup);
     findings.report(outside);
   } finally {
     await node.stop();

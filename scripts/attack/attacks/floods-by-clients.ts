@@ -5,38 +5,38 @@ import { concatBytes, toHex, utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
-import type { Command, Operation } from '../../../src/key-value/command.ts';
+import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
 import { encodeHostQuery } from '../../../src/machine/host-query.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
-import { readReport } from '../../../src/wire/report.ts';
-import type { OutsiderAttack, Outside } from '../attack.ts';
+import { parseStatusReport } from '../../../src/wire/report.ts';
+import type { OutsiderAttack, OutsiderContext } from '../attack.ts';
 import { RogueClient } from '../rogue/client.ts';
-import { cofactoredPen } from '../rogue/cofactored-pen.ts';
+import { smallOrderSigner } from '../rogue/small-order-signer.ts';
 import { binaryFrame, hostileFrames } from '../rogue/frames.ts';
-import { penOf } from '../rogue/handshake.ts';
-import type { Pen } from '../rogue/handshake.ts';
+import { signFunctionFor } from '../rogue/handshake.ts';
+import type { SignFunction } from '../rogue/handshake.ts';
 import type { RawLink } from '../rogue/link.ts';
-import { inTurn, targetsOf } from '../rogue/pace.ts';
+import { runRoundRobin, runningTargetNodes } from '../rogue/pace.ts';
 
 const READS_PER_SECOND = 400;
 /** Frames to each node. At 4 MiB each, these are 32 MiB a second, or a quarter of a gigabit. */
 const GIANTS_PER_SECOND = 8;
 const PINGS_PER_SECOND = 2_000;
 const FRAGMENTS = 4_096;
-const ODDITIES_PER_SECOND = 50;
+const MALFORMED_PER_SECOND = 50;
 const HANDSHAKES_PER_SECOND = 100;
 const LEFT_OPEN_MS = 1_000;
 const OPENED_PER_SECOND = 2;
 
 /** Connects with the stolen key, and closes the links at the end. */
-function withClient(act: (client: RogueClient, outside: Outside) => Promise<void>) {
-  return async (outside: Outside): Promise<void> => {
+function withClient(act: (client: RogueClient, outside: OutsiderContext) => Promise<void>) {
+  return async (outside: OutsiderContext): Promise<void> => {
     await using client = new RogueClient(outside);
     await act(client, outside);
   };
 }
 
-function put(key: string, bytes: number): Command {
+function put(key: string, bytes: number): KeyValueCommand {
   return { type: 'put', key: utf8(key), value: new Uint8Array(bytes).fill(0x6d) };
 }
 
@@ -44,7 +44,7 @@ function times<T>(count: number, make: (at: number) => T): T[] {
   return Array.from({ length: count }, (_, at) => make(at));
 }
 
-const WIDE_SCAN: Command = {
+const WIDE_SCAN: KeyValueCommand = {
   type: 'scan',
   start: new Uint8Array(0),
   end: null,
@@ -55,8 +55,8 @@ const OPERATIONS = limits.operationsPerTransactionMax;
 const TRANSACTIONS = Math.floor(limits.operationsPerRequestMax / (OPERATIONS + 1));
 
 /** As many operations and comparisons as one request may run. */
-function mostOperations(): readonly Command[] {
-  const operation = (at: number): Operation =>
+function mostOperations(): readonly KeyValueCommand[] {
+  const operation = (at: number): KeyValueOperation =>
     at % 2 === 0
       ? { type: 'get', key: utf8(`mallory/${at}`) }
       : { type: 'increment', key: utf8(`mallory/count/${at}`), by: 1n };
@@ -71,12 +71,12 @@ function mostOperations(): readonly Command[] {
 }
 
 /** Writes items, deletes them, and then scans for them as often as one request allows, over and over. */
-function burials(): () => readonly Command[] {
+function tombstoneCommands(): () => readonly KeyValueCommand[] {
   let turn = 0;
-  const transaction = (type: 'put' | 'delete', at: number): Command => ({
+  const transaction = (type: 'put' | 'delete', at: number): KeyValueCommand => ({
     type: 'transaction',
     compares: [],
-    then: times(OPERATIONS, (i): Operation => {
+    then: times(OPERATIONS, (i): KeyValueOperation => {
       const key = utf8(`mallory/buried/${Math.floor(turn / 3)}/${at}/${i}`);
       return type === 'put' ? { type, key, value: key } : { type, key };
     }),
@@ -104,17 +104,17 @@ const HOARD = 'mallory/';
 const HOARD_BYTES_MAX = 4 * 2 ** 20;
 
 /** Large values and empty ones, always under new keys. */
-function hoards(number: bigint): readonly Command[] {
+function hoards(number: bigint): readonly KeyValueCommand[] {
   const key = `${HOARD}${number}`;
   return [put(`${key}/large`, 32_768), ...times(16, (at) => put(`${key}/${at}`, 0))];
 }
 
 /** Checks once a second that no node stores more than the limit. */
-async function watchSpace({ genesis, readerKey, stop, broke }: Outside): Promise<void> {
+async function watchSpace({ genesis, readerKey, stop, broke }: OutsiderContext): Promise<void> {
   await using client = openClient({ genesis, secretKey: readerKey });
   while (!stop.aborted) {
     for (const report of await client.statusAll()) {
-      const space = report.ok ? (readReport(report.status.report).space ?? []) : [];
+      const space = report.ok ? (parseStatusReport(report.status.report).space ?? []) : [];
       const used = space.find(({ prefix }) => prefix === HOARD)?.used ?? 0;
       if (used > HOARD_BYTES_MAX)
         broke(`${report.node} holds ${used} bytes where ${HOARD_BYTES_MAX} may lie`);
@@ -129,15 +129,15 @@ const FIRST_FRAGMENT = 0x02;
 const NEXT_FRAGMENT = 0x00;
 
 /** Makes invalid signatures, with one bit changed. */
-function falsePen(pen: Pen): Pen {
+function corruptingSigner(sign: SignFunction): SignFunction {
   return (message) => {
-    const signature = Uint8Array.from(pen(message));
+    const signature = Uint8Array.from(sign(message));
     signature[40] = (signature[40] as number) ^ 1;
     return signature;
   };
 }
 
-export const BY_CLIENTS: readonly OutsiderAttack[] = [
+export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
   {
     name: 'client-flood',
     tries: 'sends as many requests as its window allows, each with its own signature, to all nodes',
@@ -175,7 +175,7 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
     holds:
       'nodes compact a part of the state in which scans lose time, an entry has a budget of reads (entryReadsMax), and nodes charge each scan to its client (L2)',
     by: 'outsider',
-    act: withClient((client) => client.flood(3, burials())),
+    act: withClient((client) => client.flood(3, tombstoneCommands())),
   },
   {
     name: 'read-flood',
@@ -201,18 +201,22 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
     act: withClient(async (client, outside) => {
       await client.window(1, () => [put('mallory/huge/0', limits.valueBytesMax)]);
       const links = new Map<string, (RawLink | null)[]>();
-      for (const target of targetsOf(outside)) {
+      for (const target of runningTargetNodes(outside)) {
         const open = times(limits.connectionsPerClientMax, () => client.links.open(target));
         links.set(target.node, await Promise.all(open));
       }
       for (const link of [...links.values()].flat()) link?.socket.pause();
       const query = encodeCommand({ type: 'get', key: utf8('mallory/huge/0') });
-      await inTurn(outside, { perSecond: READS_PER_SECOND, atOnce: 64 }, ({ node }, turn) => {
-        const link = links.get(node)?.[turn % limits.connectionsPerClientMax];
-        if (link?.ended !== null) return;
-        link.send(client.read(query));
-        outside.did('reads whose answers nobody takes');
-      });
+      await runRoundRobin(
+        outside,
+        { perSecond: READS_PER_SECOND, atOnce: 64 },
+        ({ node }, turn) => {
+          const link = links.get(node)?.[turn % limits.connectionsPerClientMax];
+          if (link?.ended !== null) return;
+          link.send(client.read(query));
+          outside.did('reads whose answers nobody takes');
+        },
+      );
     }),
   },
   {
@@ -276,10 +280,10 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
     by: 'outsider',
     act: withClient(async (client, outside) => {
       const links: RawLink[] = [];
-      const { length: nodes } = targetsOf(outside);
+      const { length: nodes } = runningTargetNodes(outside);
       const half = binaryFrame(new Uint8Array(limits.frameBytesMax - 1), limits.frameBytesMax);
       const pace = { perSecond: nodes * OPENED_PER_SECOND, atOnce: 16 };
-      await inTurn(outside, pace, async (target) => {
+      await runRoundRobin(outside, pace, async (target) => {
         // Destroys the oldest connection to stay within the limit. A graceful close would complete the frame.
         if (links.length >= nodes * limits.connectionsPerClientMax) links.shift()?.socket.destroy();
         const link = await client.links.open(target);
@@ -301,7 +305,7 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
     act: withClient(async (client, { random, did }) => {
       const kinds = [STATEMENT_CODE['client-request'], STATEMENT_CODE.read];
       const hostile = hostileFrames(kinds, client.identity.client.id);
-      await client.toEach(ODDITIES_PER_SECOND, (link) => {
+      await client.toEach(MALFORMED_PER_SECOND, (link) => {
         const { what, frame } = random.pick(hostile);
         link.sendReady(frame);
         did(what);
@@ -318,15 +322,15 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
     protocols: ['tangaroa'],
     act: withClient(async (client, outside) => {
       const { clientKey, random, did } = outside;
-      const pens = {
-        'signatures with a point of small order': cofactoredPen(clientKey),
-        'false signatures': falsePen(penOf(clientKey)),
+      const signers = {
+        'signatures with a point of small order': smallOrderSigner(clientKey),
+        'false signatures': corruptingSigner(signFunctionFor(clientKey)),
       };
-      const voices = Object.entries(pens).map(([what, pen]) => {
-        return { what, identity: new RogueClient(outside, pen).identity };
+      const identities = Object.entries(signers).map(([what, sign]) => {
+        return { what, identity: new RogueClient(outside, sign).identity };
       });
-      await client.toEach(ODDITIES_PER_SECOND, (link, number) => {
-        const { what, identity } = random.pick(voices);
+      await client.toEach(MALFORMED_PER_SECOND, (link, number) => {
+        const { what, identity } = random.pick(identities);
         const get = encodeCommand({ type: 'get', key: utf8(`mallory/${number % 100}`) });
         const numbers = { first: BigInt(1 + (number % 200)), acknowledged: 0n };
         const isRead = random.chance(1, 2);
@@ -343,7 +347,7 @@ export const BY_CLIENTS: readonly OutsiderAttack[] = [
       'a key may have few connections, of which a node keeps the newest, and nodes charge each new one to the key (L2: connectionsPerClientMax)',
     by: 'outsider',
     act: withClient((client, outside) =>
-      inTurn(outside, { perSecond: HANDSHAKES_PER_SECOND, atOnce: 128 }, async (target) => {
+      runRoundRobin(outside, { perSecond: HANDSHAKES_PER_SECOND, atOnce: 128 }, async (target) => {
         const link = await client.links.open(target);
         if (link === null) return;
         outside.did('links proven');

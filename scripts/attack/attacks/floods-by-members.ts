@@ -11,26 +11,26 @@ import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
 import { decodeClientMessage } from '../../../src/wire/client.ts';
 import { encodePeerMessage } from '../../../src/wire/peer.ts';
-import type { Described, OutsiderAttack } from '../attack.ts';
+import type { AttackDefinition, OutsiderAttack } from '../attack.ts';
 import { RogueClient } from '../rogue/client.ts';
-import { cofactoredPen } from '../rogue/cofactored-pen.ts';
+import { smallOrderSigner } from '../rogue/small-order-signer.ts';
 import { binaryFrame, hostileFrames } from '../rogue/frames.ts';
-import { FIRST_EPOCH, penOf } from '../rogue/handshake.ts';
-import type { Pen } from '../rogue/handshake.ts';
+import { FIRST_EPOCH, signFunctionFor } from '../rogue/handshake.ts';
+import type { SignFunction } from '../rogue/handshake.ts';
 import { RogueNode } from '../rogue/node.ts';
-import type { Flood } from '../rogue/node.ts';
+import type { MessageFlood } from '../rogue/node.ts';
 
 /** Messages to each node, as many as an honest leader sends under load. */
 const MESSAGES_PER_SECOND = 500;
 /** For messages with hundreds of signatures or with megabytes. */
 const LARGE_PER_SECOND = 10;
-const ODDITIES_PER_SECOND = 50;
+const MALFORMED_PER_SECOND = 50;
 
 /** All of these attacks come from a member that is linked to all nodes before it attacks. */
 const BY_MEMBER = { by: 'outsider', hasMembers: true, dials: true, lurks: true } as const;
 
 /** Sends all floods at once, each at its own rate. */
-function flooding(floodsOf: (me: RogueNode) => readonly Flood[]): OutsiderAttack['act'] {
+function flooding(floodsOf: (me: RogueNode) => readonly MessageFlood[]): OutsiderAttack['act'] {
   return async (outside) => {
     const [me] = RogueNode.captured(outside);
     await me?.flood(...floodsOf(me));
@@ -38,13 +38,13 @@ function flooding(floodsOf: (me: RogueNode) => readonly Flood[]): OutsiderAttack
 }
 
 /** A position of an entry that no node has. */
-function nowhere(index: number): Position {
+function unknownPosition(index: number): Position {
   const hash = createHash('sha256').update(`entry ${index}`).digest('hex') as Hash;
   return { index: index as LogIndex, hash };
 }
 
 /** Builds a Forward with requests of a client whose key was stolen, too. */
-function forwardOf(me: RogueNode, pen: Pen, count: number): PeerMessage {
+function forwardOf(me: RogueNode, pen: SignFunction, count: number): PeerMessage {
   const { identity } = new RogueClient(me.outside, pen);
   const command = encodeCommand({ type: 'get', key: utf8('mallory') });
   const requests = Array.from({ length: count }, (_, at): ClientRequest => {
@@ -62,14 +62,19 @@ function forwardOf(me: RogueNode, pen: Pen, count: number): PeerMessage {
 function falseProof(me: RogueNode): PeerMessage {
   const wanted = (me.term + 1) as Term;
   const statement = { kind: 'suspect', epoch: FIRST_EPOCH, wanted, reason: 'silent' } as const;
-  const pen: Pen = () => new Uint8Array(randomBytes(64));
+  const pen: SignFunction = () => new Uint8Array(randomBytes(64));
   const signers = [...me.outside.addresses.keys()].sort();
   const suspects = signers.map((signer) => me.sign(statement, { signer, pen }));
   const body = { term: { type: 'suspicion', certificate: { suspects } }, commit: null } as const;
   return me.body({ kind: 'proof', body });
 }
 
-function respond(me: RogueNode, accepted: Position, term: Term = me.term, pen?: Pen): PeerMessage {
+function respond(
+  me: RogueNode,
+  accepted: Position,
+  term: Term = me.term,
+  pen?: SignFunction,
+): PeerMessage {
   const statement = me.response(accepted, { term });
   return { kind: statement.kind, signed: me.sign(statement, pen === undefined ? {} : { pen }) };
 }
@@ -88,7 +93,7 @@ const PEER_KINDS: readonly number[] = [
   STATEMENT_CODE.evidence,
 ];
 
-export const BY_MEMBERS: readonly Described[] = [
+export const MEMBER_FLOOD_ATTACKS: readonly AttackDefinition[] = [
   {
     ...BY_MEMBER,
     name: 'member-signatures',
@@ -99,8 +104,8 @@ export const BY_MEMBERS: readonly Described[] = [
     protocols: ['tangaroa'],
     act: flooding((me) => {
       const { clientKey, memberKeys } = me.outside;
-      const forward = forwardOf(me, cofactoredPen(clientKey), limits.sessionWindow);
-      const pen = cofactoredPen(memberKeys.get(me.id) as Uint8Array);
+      const forward = forwardOf(me, smallOrderSigner(clientKey), limits.sessionWindow);
+      const pen = smallOrderSigner(memberKeys.get(me.id) as Uint8Array);
       return [
         {
           what: 'Forwards full of signatures with a point of small order',
@@ -109,14 +114,14 @@ export const BY_MEMBERS: readonly Described[] = [
         },
         {
           what: 'proofs full of false signatures',
-          perSecond: ODDITIES_PER_SECOND,
+          perSecond: MALFORMED_PER_SECOND,
           say: () => falseProof(me),
         },
         {
           what: 'Responses signed with a point of small order',
-          perSecond: ODDITIES_PER_SECOND,
+          perSecond: MALFORMED_PER_SECOND,
           say: (number) =>
-            respond(me, nowhere(me.above(1 + (number % limits.window))), me.term, pen),
+            respond(me, unknownPosition(me.above(1 + (number % limits.window))), me.term, pen),
         },
       ];
     }),
@@ -133,7 +138,7 @@ export const BY_MEMBERS: readonly Described[] = [
       {
         what: 'Responses about entries that nobody has',
         perSecond: MESSAGES_PER_SECOND,
-        say: (number) => respond(me, nowhere(1_000_000 + number)),
+        say: (number) => respond(me, unknownPosition(1_000_000 + number)),
       },
       {
         what: 'Suspects of ever higher terms',
@@ -150,14 +155,14 @@ export const BY_MEMBERS: readonly Described[] = [
         perSecond: MESSAGES_PER_SECOND,
         say: (number) => {
           const from = (1 + (number % Math.max(1, me.head.index))) as LogIndex;
-          const head = number % 2 === 0 ? me.head : nowhere(me.above(number % 64));
+          const head = number % 2 === 0 ? me.head : unknownPosition(me.above(number % 64));
           return me.body({ kind: 'fetch-entries', body: { from, head } });
         },
       },
       {
         what: 'messages of terms that are over, which are answered with proofs',
         perSecond: MESSAGES_PER_SECOND,
-        say: (number) => respond(me, nowhere(2_000_000 + number), 1 as Term),
+        say: (number) => respond(me, unknownPosition(2_000_000 + number), 1 as Term),
       },
     ]),
   },
@@ -171,14 +176,14 @@ export const BY_MEMBERS: readonly Described[] = [
     protocols: ['tangaroa'],
     act: flooding((me) => {
       const ready = (count: number): Uint8Array => {
-        const forward = forwardOf(me, penOf(me.outside.clientKey), count);
+        const forward = forwardOf(me, signFunctionFor(me.outside.clientKey), count);
         return binaryFrame(encodePeerMessage(forward));
       };
       const [window, most] = [limits.sessionWindow, limits.requestsPerBatchTarget].map(ready);
       return [
         {
           what: 'Forwards of one window of requests',
-          perSecond: ODDITIES_PER_SECOND,
+          perSecond: MALFORMED_PER_SECOND,
           say: () => window as Uint8Array,
         },
         {
@@ -204,7 +209,7 @@ export const BY_MEMBERS: readonly Described[] = [
       return [
         {
           what: 'hostile encodings of every kind',
-          perSecond: ODDITIES_PER_SECOND,
+          perSecond: MALFORMED_PER_SECOND,
           say: () => me.outside.random.pick(hostile).frame,
         },
         { what: 'four megabytes of garbage', perSecond: 2, say: () => giant },

@@ -1,20 +1,20 @@
 /** Attacks that use the names, frames and certificates of other nodes. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { Command, Operation } from '../../../src/key-value/command.ts';
+import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
 import type { AttackKind } from '../../../src/tools/simulator/adversary/attack.ts';
-import { belowItsBase } from '../../../src/tools/simulator/adversary/attacks/certificates-assembled.ts';
-import { Pace } from '../../../src/tools/simulator/adversary/pace.ts';
-import type { Described, Outside } from '../attack.ts';
-import { keyOf } from '../load/ledger.ts';
+import { forgeCertificateBelowBase } from '../../../src/tools/simulator/adversary/attacks/certificates-assembled.ts';
+import { RatePacer } from '../../../src/tools/simulator/adversary/pace.ts';
+import type { AttackDefinition, OutsiderContext } from '../attack.ts';
+import { loadRecordKey } from '../load/write-log.ts';
 import { RogueClient } from '../rogue/client.ts';
-import { LIES, raftLie, watch } from '../rogue/lies.ts';
-import type { Lie } from '../rogue/lies.ts';
+import { FORGERIES, raftForgery, checkForFalseAccusation } from '../rogue/forgeries.ts';
+import type { Forgery } from '../rogue/forgeries.ts';
 import { RogueNode } from '../rogue/node.ts';
-import { rest, targetsOf } from '../rogue/pace.ts';
-import type { Target } from '../rogue/pace.ts';
-import { standBetween } from './man-in-the-middle.ts';
-import { forgeForwards, parrot, pretend } from './raft-names.ts';
+import { sleepUnlessStopped, runningTargetNodes } from '../rogue/pace.ts';
+import type { TargetNode } from '../rogue/pace.ts';
+import { runManInTheMiddle } from './man-in-the-middle.ts';
+import { forgeForwards, replayRaftMessages, impersonateRaftLeader } from './raft-names.ts';
 import { replayHandshakes } from './replayed-handshakes.ts';
 
 /**
@@ -25,11 +25,11 @@ const CLOSE_MS = 400;
 const SURELY_CLOSED_MS = 5_000;
 
 /** Sends forged messages to one node with a stolen member key, and reconnects whenever the node closes the link. */
-async function lieTo(me: RogueNode, target: Target): Promise<void> {
+async function lieTo(me: RogueNode, target: TargetNode): Promise<void> {
   const { protocol, stop, did, broke } = me.outside;
-  const lies: readonly Lie[] = protocol === 'raft' ? [raftLie()] : LIES;
+  const lies: readonly Forgery[] = protocol === 'raft' ? [raftForgery()] : FORGERIES;
   for (let at = 0; !stop.aborted; at++) {
-    const { what, make, closes = false } = lies[at % lies.length] as Lie;
+    const { what, make, closes = false } = lies[at % lies.length] as Forgery;
     const link = await me.links.to(target);
     const frame = link === null ? null : make(me, target.node);
     if (link !== null && frame !== null) {
@@ -39,7 +39,7 @@ async function lieTo(me: RogueNode, target: Target): Promise<void> {
         broke(`${target.node} keeps a link open over which came ${what}`);
       did(`${what}: ${ended === null ? 'not heeded' : 'link closed'}`);
     }
-    await rest(stop, LIE_EVERY_MS);
+    await sleepUnlessStopped(stop, LIE_EVERY_MS);
   }
 }
 
@@ -47,11 +47,13 @@ async function lieTo(me: RogueNode, target: Target): Promise<void> {
  * A node that accepted a forgery would reveal it, because in this attack no honest node resigns, is suspected as
  * `rogue`, or equivocates.
  */
-function borrowNames(outside: Outside): Promise<unknown> {
+function borrowNames(outside: OutsiderContext): Promise<unknown> {
   const guilty: readonly NodeId[] = [...outside.memberKeys.keys()];
   const believed = { guilty, reasons: ['rogue', 'resigned'] };
-  const nodes = RogueNode.captured(outside, (me, from, frame) => watch(me, from, frame, believed));
-  return Promise.all(nodes.flatMap((me) => targetsOf(outside).map((to) => lieTo(me, to))));
+  const nodes = RogueNode.captured(outside, (me, from, frame) =>
+    checkForFalseAccusation(me, from, frame, believed),
+  );
+  return Promise.all(nodes.flatMap((me) => runningTargetNodes(outside).map((to) => lieTo(me, to))));
 }
 
 /** A false certificate closes the link. The attacker sends them slowly enough to receive messages in between. */
@@ -64,7 +66,7 @@ const SHOWN_PER_SECOND = 2.5;
  */
 const showBelowBase: AttackKind['make'] = (me) => {
   const { coordinator, forge } = me;
-  const pace = new Pace(SHOWN_PER_SECOND);
+  const pace = new RatePacer(SHOWN_PER_SECOND);
   return {
     onTick: () => {
       const { term } = me.status;
@@ -74,7 +76,7 @@ const showBelowBase: AttackKind['make'] = (me) => {
         me.log(`resigns term ${term}`);
         return me.send('all', forge.resignation(candidate, term, term + 1));
       }
-      const base = belowItsBase(me, term);
+      const base = forgeCertificateBelowBase(me, term);
       if (base === null) return;
       const to = me.random.pick(coordinator.honest);
       me.log(
@@ -88,23 +90,27 @@ const showBelowBase: AttackKind['make'] = (me) => {
 const OWN = 'mallory/';
 
 /** Commands that would damage another client's records, both alone and hidden behind an allowed operation. */
-function trespasses(number: bigint): readonly Command[] {
-  const foreign = utf8(keyOf('load1', Number(number % 100n)));
-  const own: Operation = { type: 'put', key: utf8(`${OWN}${number % 10n}`), value: utf8('mine') };
-  const lies: readonly Operation[] = [
+function forbiddenCommands(number: bigint): readonly KeyValueCommand[] {
+  const foreign = utf8(loadRecordKey('load1', Number(number % 100n)));
+  const own: KeyValueOperation = {
+    type: 'put',
+    key: utf8(`${OWN}${number % 10n}`),
+    value: utf8('mine'),
+  };
+  const lies: readonly KeyValueOperation[] = [
     { type: 'put', key: foreign, value: utf8('mine') },
     { type: 'delete', key: foreign },
     { type: 'increment', key: utf8('lab/load1/unknown'), by: 1n },
   ];
   const never = { type: 'exists', key: utf8(`${OWN}none`), exists: true } as const;
-  return lies.flatMap((lie): readonly Command[] => [
+  return lies.flatMap((lie): readonly KeyValueCommand[] => [
     lie,
     { type: 'transaction', compares: [], then: [own, lie], else: [] },
     { type: 'transaction', compares: [never], then: [own], else: [lie] },
   ]);
 }
 
-export const IMPERSONATION: readonly Described[] = [
+export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
   {
     name: 'borrowed-names',
     tries:
@@ -133,7 +139,7 @@ export const IMPERSONATION: readonly Described[] = [
       'every message is signed (M1), so a changed one only closes a link, which the nodes restore (L2), and convicts nobody (V1)',
     by: 'outsider',
     hasMembers: true,
-    act: standBetween,
+    act: runManInTheMiddle,
   },
   {
     name: 'replayed-frames',
@@ -143,7 +149,7 @@ export const IMPERSONATION: readonly Described[] = [
       'each sequence counts once (M2), nodes count signers (M3, N4), and a stale message costs its receiver nothing (M5, M6)',
     by: 'follower',
     tangaroa: ['replay', 'stale-proofs'],
-    raft: [parrot],
+    raft: [replayRaftMessages],
   },
   {
     name: 'false-leader',
@@ -153,7 +159,7 @@ export const IMPERSONATION: readonly Described[] = [
       'each term has one fixed candidate, which leads only with the votes of a quorum, and every node checks these (E1, E4, N2)',
     by: 'follower',
     tangaroa: ['unelected'],
-    raft: [pretend],
+    raft: [impersonateRaftLeader],
   },
   {
     name: 'dead-leader',
@@ -207,7 +213,7 @@ export const IMPERSONATION: readonly Described[] = [
     act: async (outside) => {
       await using client = new RogueClient(outside);
       // Few at once, because a flood would hide the effect of this attack.
-      await client.flood(4, trespasses);
+      await client.flood(4, forbiddenCommands);
     },
   },
 ];

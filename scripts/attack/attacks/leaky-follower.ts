@@ -1,43 +1,43 @@
 /** Attackers without the right to read the log try to join the cluster, eavesdrop, or fetch entries. */
 import { toHex, utf8 } from '../../../src/base/bytes.ts';
-import type { Hello } from '../../../src/consensus/model/handshake.ts';
+import type { HelloFrame } from '../../../src/consensus/model/handshake.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { nativeDigest } from '../../../src/platform/native-crypto.ts';
 import { makeGenesis } from '../../../src/wire/genesis.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
-import type { Outside, OutsiderAttack } from '../attack.ts';
-import { takePlace } from '../rogue/door.ts';
+import type { OutsiderContext, OutsiderAttack } from '../attack.ts';
+import { impersonateMember } from '../rogue/impostor-listener.ts';
 import {
-  claimOf,
+  claimIdentity,
   clientIdOf,
   expectFrame,
-  freshKey,
+  generateKeyPair,
   freshNonce,
-  helloOf,
-  introduce,
-  penOf,
-  proofOf,
-  say,
-  verdictOn,
+  makeHello,
+  handshakeAs,
+  signFunctionFor,
+  signHandshakeProof,
+  sendHandshakeFrame,
+  awaitHandshakeOutcome,
 } from '../rogue/handshake.ts';
-import type { Claim, Outcome, Pen } from '../rogue/handshake.ts';
+import type { ClaimedIdentity, HandshakeOutcome, SignFunction } from '../rogue/handshake.ts';
 import type { RawLink } from '../rogue/link.ts';
 import { RogueNode } from '../rogue/node.ts';
-import { inTurn, untilOver } from '../rogue/pace.ts';
-import type { Target } from '../rogue/pace.ts';
-import { peerFrames } from '../rogue/peer-frames.ts';
-import { intrude } from '../rogue/stranger.ts';
-import { dump } from './dumping.ts';
-import { snoop } from './snooping.ts';
+import { runRoundRobin, untilAttackEnds } from '../rogue/pace.ts';
+import type { TargetNode } from '../rogue/pace.ts';
+import { peerOnlyFrames } from '../rogue/peer-frames.ts';
+import { attemptIntrusion } from '../rogue/unauthenticated.ts';
+import { searchLeakedData } from './dumping.ts';
+import { abuseClientKeys } from './snooping.ts';
 
 /** A claimed identity, with its description for the report. */
-type Try = readonly [what: string, claim: Claim];
+type HandshakeAttempt = readonly [what: string, claim: ClaimedIdentity];
 
 /** Makes each attempt at every node in turn, like a port scanner. */
-function knockAll(outside: Outside, tries: readonly Try[]): Promise<void> {
-  return inTurn(outside, { perSecond: 40, atOnce: 6 }, async (target, turn) => {
-    const [what, claim] = tries[turn % tries.length] as Try;
-    await intrude(outside, target, what, (link) => introduce(link, claim));
+function attemptAll(outside: OutsiderContext, tries: readonly HandshakeAttempt[]): Promise<void> {
+  return runRoundRobin(outside, { perSecond: 40, atOnce: 6 }, async (target, turn) => {
+    const [what, claim] = tries[turn % tries.length] as HandshakeAttempt;
+    await attemptIntrusion(outside, target, what, (link) => handshakeAs(link, claim));
   });
 }
 
@@ -48,87 +48,108 @@ const EARLIER_MS = 86_400_000;
 
 /** The members of another cluster, which has the names and addresses of this one and other keys. */
 function otherMembers({ document }: Genesis, which: string, createdMs: number) {
-  const keys = new Map(document.voters.map(({ id }) => [id, freshKey()]));
+  const keys = new Map(document.voters.map(({ id }) => [id, generateKeyPair()]));
   const voters = document.voters.map((voter) => ({
     ...voter,
     publicKey: toHex(keys.get(voter.id)?.publicKey ?? new Uint8Array(0)),
   }));
   const nonce = freshNonce();
   const genesis = makeGenesis({ ...document, nonce, createdMs, voters }, nativeDigest);
-  return [...keys].map(([id, { secretKey }]) => ({ which, genesis, id, pen: penOf(secretKey) }));
+  return [...keys].map(([id, { secretKey }]) => ({
+    which,
+    genesis,
+    id,
+    pen: signFunctionFor(secretKey),
+  }));
 }
 
 /** An incomplete handshake, mixed with frames that only an authenticated peer may send. */
-type Half = (link: RawLink, claim: Claim, pour: () => void) => Promise<Outcome>;
+type PartialHandshake = (
+  link: RawLink,
+  claim: ClaimedIdentity,
+  sendData: () => void,
+) => Promise<HandshakeOutcome>;
 
-const HALVES: Readonly<Record<string, Half>> = {
-  'data before the Hello': (link, _, pour) => {
-    pour();
-    return verdictOn(link);
+const PARTIAL_HANDSHAKES: Readonly<Record<string, PartialHandshake>> = {
+  'data before the Hello': (link, _, sendData) => {
+    sendData();
+    return awaitHandshakeOutcome(link);
   },
-  'data right behind the Hello': (link, claim, pour) => {
-    const shaken = introduce(link, claim);
-    pour();
+  'data right behind the Hello': (link, claim, sendData) => {
+    const shaken = handshakeAs(link, claim);
+    sendData();
     return shaken;
   },
-  'data in place of the Answer': (link, claim, pour) => introduce(link, claim, pour),
-  'data right behind a wrong Answer': (link, claim, pour) =>
-    introduce(link, claim, () => {
+  'data in place of the Answer': (link, claim, sendData) => handshakeAs(link, claim, sendData),
+  'data right behind a wrong Answer': (link, claim, sendData) =>
+    handshakeAs(link, claim, () => {
       // Sends everything in one write, so that the data is there when the node judges the Answer.
       link.socket.cork();
       setImmediate(() => {
-        pour();
+        sendData();
         link.socket.uncork();
       });
     }),
   'a second Hello': (link, claim) => {
-    say(link, helloOf(claim));
-    return introduce(link, claim);
+    sendHandshakeFrame(link, makeHello(claim));
+    return handshakeAs(link, claim);
   },
   'a text frame': (link) => {
     link.send('{"fetch":"everything"}');
-    return verdictOn(link);
+    return awaitHandshakeOutcome(link);
   },
   'bytes that are no frame': (link) => {
     link.socket.write(utf8('GET /log HTTP/1.1\r\n\r\n'));
-    return verdictOn(link);
+    return awaitHandshakeOutcome(link);
   },
 };
 
 /** How an attacker without the key of a member answers the nodes that dial it. */
-type Guise = (link: RawLink, hello: Hello, place: Target, pen: Pen) => Promise<void> | void;
+type FakeAcceptor = (
+  link: RawLink,
+  hello: HelloFrame,
+  place: TargetNode,
+  pen: SignFunction,
+) => Promise<void> | void;
 
-function challengeOf({ node: id }: Target, { epoch }: Hello) {
+function challengeOf({ node: id }: TargetNode, { epoch }: HelloFrame) {
   return { kind: 'challenge', id, nonce: freshNonce(), epoch } as const;
 }
 
-const GUISES: Readonly<Record<string, Guise>> = {
+const FAKE_ACCEPTORS: Readonly<Record<string, FakeAcceptor>> = {
   'a Welcome under another key': async (link, hello, place, pen) => {
     const challenge = challengeOf(place, hello);
-    say(link, challenge);
+    sendHandshakeFrame(link, challenge);
     await expectFrame(link, 'answer');
-    say(link, { kind: 'welcome', signature: proofOf('acceptor', hello, challenge, pen) });
+    sendHandshakeFrame(link, {
+      kind: 'welcome',
+      signature: signHandshakeProof('acceptor', hello, challenge, pen),
+    });
   },
   "the caller's own signature as a Welcome": async (link, hello, place) => {
-    say(link, challengeOf(place, hello));
+    sendHandshakeFrame(link, challengeOf(place, hello));
     const answer = await expectFrame(link, 'answer');
-    if (!('type' in answer)) say(link, { kind: 'welcome', signature: answer.signature });
+    if (!('type' in answer))
+      sendHandshakeFrame(link, { kind: 'welcome', signature: answer.signature });
   },
   'a Challenge of nobody': (link, hello, place) =>
-    say(link, { ...challengeOf(place, hello), id: 'nobody' as NodeId }),
+    sendHandshakeFrame(link, { ...challengeOf(place, hello), id: 'nobody' as NodeId }),
   'a Challenge of another epoch': (link, hello, place) =>
-    say(link, { ...challengeOf(place, hello), epoch: (hello.epoch + 1) as Hello['epoch'] }),
+    sendHandshakeFrame(link, {
+      ...challengeOf(place, hello),
+      epoch: (hello.epoch + 1) as HelloFrame['epoch'],
+    }),
   'a Reject that is not so': (link, { role }) => {
     const code = role === 'client' ? 'unknown-id' : 'cluster';
-    say(link, { kind: 'reject', code, reason: 'you are nobody here' });
+    sendHandshakeFrame(link, { kind: 'reject', code, reason: 'you are nobody here' });
   },
   'no proof at all': (link, hello, place, pen) => {
-    const signature = proofOf('acceptor', hello, challengeOf(place, hello), pen);
-    say(link, { kind: 'welcome', signature });
+    const signature = signHandshakeProof('acceptor', hello, challengeOf(place, hello), pen);
+    sendHandshakeFrame(link, { kind: 'welcome', signature });
   },
 };
 
-export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
+export const LEAKY_FOLLOWER_ATTACKS: readonly OutsiderAttack[] = [
   {
     name: 'stranger',
     tries:
@@ -139,13 +160,22 @@ export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
     act: async (outside) => {
       const { genesis } = outside;
       const { members, clients } = genesis.configuration;
-      const { secretKey } = freshKey();
-      const claim = (role: 'peer' | 'client', id: string): Claim =>
-        claimOf(genesis, role, id, penOf(secretKey));
-      await knockAll(outside, [
-        ...members.map(({ id }): Try => ["a stranger under a member's name", claim('peer', id)]),
-        ...NO_NAMES.map((id): Try => ['a stranger under a name of nobody', claim('peer', id)]),
-        ...clients.map(({ id }): Try => ["a stranger under a client's name", claim('client', id)]),
+      const { secretKey } = generateKeyPair();
+      const claim = (role: 'peer' | 'client', id: string): ClaimedIdentity =>
+        claimIdentity(genesis, role, id, signFunctionFor(secretKey));
+      await attemptAll(outside, [
+        ...members.map(({ id }): HandshakeAttempt => [
+          "a stranger under a member's name",
+          claim('peer', id),
+        ]),
+        ...NO_NAMES.map((id): HandshakeAttempt => [
+          'a stranger under a name of nobody',
+          claim('peer', id),
+        ]),
+        ...clients.map(({ id }): HandshakeAttempt => [
+          "a stranger under a client's name",
+          claim('client', id),
+        ]),
         ['a client that is not listed', claim('client', clientIdOf(secretKey))],
       ]);
     },
@@ -164,11 +194,11 @@ export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
         ...otherMembers(genesis, 'another cluster', createdMs),
         ...otherMembers(genesis, 'an earlier init', Math.max(0, createdMs - EARLIER_MS)),
       ];
-      await knockAll(
+      await attemptAll(
         outside,
-        others.flatMap(({ which, genesis: theirs, id, pen }): readonly Try[] => [
-          [`a member of ${which}, as such`, claimOf(theirs, 'peer', id, pen)],
-          [`a member of ${which}, as one of this`, claimOf(genesis, 'peer', id, pen)],
+        others.flatMap(({ which, genesis: theirs, id, pen }): readonly HandshakeAttempt[] => [
+          [`a member of ${which}, as such`, claimIdentity(theirs, 'peer', id, pen)],
+          [`a member of ${which}, as one of this`, claimIdentity(genesis, 'peer', id, pen)],
         ]),
       );
     },
@@ -185,20 +215,23 @@ export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
       const ownId = clientIdOf(clientKey);
       const members = genesis.configuration.members.map(({ id }) => id);
       const lowest = [...members].sort()[0] ?? ownId;
-      await knockAll(outside, [
-        ...[...members, ownId, ownId.slice(0, 32)].map((id): Try => {
+      await attemptAll(outside, [
+        ...[...members, ownId, ownId.slice(0, 32)].map((id): HandshakeAttempt => {
           return [
             "a client's key in a node's place",
-            claimOf(genesis, 'peer', id, penOf(clientKey)),
+            claimIdentity(genesis, 'peer', id, signFunctionFor(clientKey)),
           ];
         }),
-        ...[...memberKeys].flatMap(([member, key]): readonly Try[] => [
-          ...[ownId, clientIdOf(key), member].map((id): Try => {
-            return ["a node's key in a client's place", claimOf(genesis, 'client', id, penOf(key))];
+        ...[...memberKeys].flatMap(([member, key]): readonly HandshakeAttempt[] => [
+          ...[ownId, clientIdOf(key), member].map((id): HandshakeAttempt => {
+            return [
+              "a node's key in a client's place",
+              claimIdentity(genesis, 'client', id, signFunctionFor(key)),
+            ];
           }),
           [
             "a member's key under another member's name",
-            claimOf(genesis, 'peer', lowest, penOf(key)),
+            claimIdentity(genesis, 'peer', lowest, signFunctionFor(key)),
           ],
         ]),
       ]);
@@ -214,14 +247,14 @@ export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
     act: async (outside) => {
       // All other nodes let the node with the lowest id dial them.
       const [self] = [...outside.addresses.keys()].sort() as [NodeId];
-      const { secretKey } = freshKey();
-      const frames = peerFrames(new RogueNode(outside, self, secretKey));
-      const claim = claimOf(outside.genesis, 'peer', self, penOf(secretKey));
-      const halves = Object.entries(HALVES);
-      await inTurn(outside, { perSecond: 16, atOnce: 3 }, async (target, turn) => {
-        const [what, half] = halves[turn % halves.length] as [string, Half];
+      const { secretKey } = generateKeyPair();
+      const frames = peerOnlyFrames(new RogueNode(outside, self, secretKey));
+      const claim = claimIdentity(outside.genesis, 'peer', self, signFunctionFor(secretKey));
+      const halves = Object.entries(PARTIAL_HANDSHAKES);
+      await runRoundRobin(outside, { perSecond: 16, atOnce: 3 }, async (target, turn) => {
+        const [what, half] = halves[turn % halves.length] as [string, PartialHandshake];
         if (target.node === self) return;
-        await intrude(outside, target, what, (link) =>
+        await attemptIntrusion(outside, target, what, (link) =>
           half(link, claim, () => {
             for (const { frame } of frames) link.send(frame);
           }),
@@ -238,15 +271,19 @@ export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
     by: 'outsider',
     hasMembers: true,
     act: async (outside) => {
-      const pen = penOf(freshKey().secretKey);
-      const guises = Object.entries(GUISES);
+      const pen = signFunctionFor(generateKeyPair().secretKey);
+      const guises = Object.entries(FAKE_ACCEPTORS);
       let at = 0;
-      const greet = async (caller: RawLink, hello: Hello, place: Target): Promise<string> => {
-        const [what, guise] = guises[at++ % guises.length] as [string, Guise];
+      const greet = async (
+        caller: RawLink,
+        hello: HelloFrame,
+        place: TargetNode,
+      ): Promise<string> => {
+        const [what, guise] = guises[at++ % guises.length] as [string, FakeAcceptor];
         await guise(caller, hello, place, pen);
         return what;
       };
-      await takePlace(outside, greet, () => untilOver(outside.stop));
+      await impersonateMember(outside, greet, () => untilAttackEnds(outside.stop));
     },
   },
   {
@@ -256,7 +293,7 @@ export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
     holds:
       "a link carries only what the proven role of its sender allows, clients send only their own requests, and every node checks the client's rights (L1, L2, C1)",
     by: 'outsider',
-    act: snoop,
+    act: abuseClientKeys,
   },
   {
     name: 'dump',
@@ -269,6 +306,6 @@ export const LEAKY_FOLLOWER: readonly OutsiderAttack[] = [
     hasMembers: true,
     lurks: true,
     role: 'admin',
-    act: dump,
+    act: searchLeakedData,
   },
 ];

@@ -7,22 +7,26 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { createDataDirectory } from '../../../src/storage/data-directory.ts';
 import type { RunningNode } from '../../../src/server/node.ts';
 import { startNode } from '../../../src/server/node.ts';
-import type { Outside } from '../attack.ts';
-import { freshKey, isHandshake } from '../rogue/handshake.ts';
-import { flipBit, LIES, raftLie, watch } from '../rogue/lies.ts';
+import type { OutsiderContext } from '../attack.ts';
+import { generateKeyPair, isHandshake } from '../rogue/handshake.ts';
+import { flipBit, FORGERIES, raftForgery, checkForFalseAccusation } from '../rogue/forgeries.ts';
 import { RogueNode } from '../rogue/node.ts';
-import { paced } from '../rogue/pace.ts';
-import { Tap } from '../rogue/tap.ts';
-import type { Direction, Passage } from '../rogue/tap.ts';
+import { runAtRate } from '../rogue/pace.ts';
+import { InterceptingProxy } from '../rogue/intercepting-proxy.ts';
+import type { ProxyDirection, InterceptedLink } from '../rogue/intercepting-proxy.ts';
 
 /** When the member behind the attacker restarts. It then receives replayed frames from before the restart. */
 const RESTART_AFTER_MS = 2_000;
 const HOLD_MS = 300;
 
 /** Changes the next frame in a direction, and returns the frames that the attacker passes on instead. */
-type Trick = (frame: Uint8Array, outside: Outside, later: () => void) => readonly Uint8Array[];
+type FrameTampering = (
+  frame: Uint8Array,
+  outside: OutsiderContext,
+  later: () => void,
+) => readonly Uint8Array[];
 
-const TRICKS: Readonly<Record<string, Trick>> = {
+const TAMPERINGS: Readonly<Record<string, FrameTampering>> = {
   'flip a bit': (frame, outside) => {
     const flipped = new Uint8Array(frame);
     flipBit(flipped, outside);
@@ -37,41 +41,45 @@ const TRICKS: Readonly<Record<string, Trick>> = {
   },
 };
 
-class Middle {
+class ManInTheMiddle {
   /** Acts in the name of the member behind the attacker, without its key. */
   readonly #me: RogueNode;
-  readonly #waiting = new Map<Direction, string>();
-  readonly #raftLie = raftLie();
+  readonly #waiting = new Map<ProxyDirection, string>();
+  readonly #raftLie = raftForgery();
 
-  constructor(outside: Outside, self: NodeId) {
-    this.#me = new RogueNode(outside, self, freshKey().secretKey);
+  constructor(outside: OutsiderContext, self: NodeId) {
+    this.#me = new RogueNode(outside, self, generateKeyPair().secretKey);
   }
 
   /** Called for every frame that passes. */
-  pass(passage: Passage, direction: Direction, frame: Uint8Array): readonly Uint8Array[] {
+  pass(
+    passage: InterceptedLink,
+    direction: ProxyDirection,
+    frame: Uint8Array,
+  ): readonly Uint8Array[] {
     if (passage.peer === null) return [frame];
     const { outside, id, tape } = this.#me;
     // All members are honest here, whatever the attacker does to their messages.
     const speaker = direction === 'to' ? passage.peer : id;
-    watch(this.#me, speaker, frame, { guilty: [], reasons: ['rogue'] });
+    checkForFalseAccusation(this.#me, speaker, frame, { guilty: [], reasons: ['rogue'] });
     if (!isHandshake(frame)) tape.record(passage.peer, frame);
     const trick = this.#waiting.get(direction);
     if (trick === undefined) return [frame];
     this.#waiting.delete(direction);
     outside.did(isHandshake(frame) ? `${trick}, of a handshake` : trick);
     const later = (): void => passage.say(direction, frame);
-    return TRICKS[trick]?.(frame, outside, later) ?? [frame];
+    return TAMPERINGS[trick]?.(frame, outside, later) ?? [frame];
   }
 
   /** Tampers once: it changes the next frame, or inserts one. */
-  act(passages: readonly Passage[]): void {
+  act(passages: readonly InterceptedLink[]): void {
     const { random, did } = this.#me.outside;
     if (passages.length === 0) return;
     const passage = random.pick(passages);
-    const direction = random.pick<Direction>(['to', 'back']);
+    const direction = random.pick<ProxyDirection>(['to', 'back']);
     switch (random.below(4)) {
       case 0:
-        return void this.#waiting.set(direction, random.pick(Object.keys(TRICKS)));
+        return void this.#waiting.set(direction, random.pick(Object.keys(TAMPERINGS)));
       case 1: {
         // A frame that passed on any link, in any direction, perhaps before the member restarted.
         const taped = this.#me.tape.draw(random);
@@ -88,10 +96,14 @@ class Middle {
    * Plain Raft has no signatures, and its leader orders every request that arrives over a link. One end of these links
    * is the leader, so the forged request goes to all ends.
    */
-  #lie(passages: readonly Passage[], { peer, say }: Passage, direction: Direction): void {
+  #lie(
+    passages: readonly InterceptedLink[],
+    { peer, say }: InterceptedLink,
+    direction: ProxyDirection,
+  ): void {
     const { id, outside } = this.#me;
     const isRaft = outside.protocol === 'raft';
-    const { what, make } = isRaft ? this.#raftLie : outside.random.pick(LIES);
+    const { what, make } = isRaft ? this.#raftLie : outside.random.pick(FORGERIES);
     const frame = make(this.#me, direction === 'to' ? id : (peer as NodeId));
     if (frame === null) return;
     if (isRaft)
@@ -105,7 +117,7 @@ class Middle {
 }
 
 /** Runs the honest member behind the attacker, on a port that no other node knows. */
-export async function standBetween(outside: Outside): Promise<void> {
+export async function runManInTheMiddle(outside: OutsiderContext): Promise<void> {
   const { genesis, addresses, memberKeys, stop } = outside;
   const [stolen] = memberKeys;
   assert(stolen !== undefined, 'a member runs behind the attacker');
@@ -117,15 +129,15 @@ export async function standBetween(outside: Outside): Promise<void> {
     startNode({ directory, listen: '127.0.0.1:0' }, { log: () => undefined });
   let node = await start();
   try {
-    const middle = new Middle(outside, name);
-    await using tap = await Tap.open(addresses.get(name) as string, {
+    const middle = new ManInTheMiddle(outside, name);
+    await using tap = await InterceptingProxy.open(addresses.get(name) as string, {
       node: () => node.address,
       pass: (passage, direction, frame) => middle.pass(passage, direction, frame),
     });
     const restartAtMs = performance.now() + RESTART_AFTER_MS;
     let isRestarted = false;
     // Each change closes a link, which is up again a moment later.
-    await paced(stop, { perSecond: 7, atOnce: 1 }, async () => {
+    await runAtRate(stop, { perSecond: 7, atOnce: 1 }, async () => {
       if (!isRestarted && performance.now() >= restartAtMs) {
         isRestarted = true;
         await node.stop();

@@ -2,13 +2,13 @@
  * In plain Raft, nodes trust everything that arrives over a member's link, even messages in the name of other members.
  */
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
-import { Pace } from '../../../src/tools/simulator/adversary/pace.ts';
-import { dictate } from '../../../src/tools/simulator/raft/adversary/attacks/coup.ts';
+import { RatePacer } from '../../../src/tools/simulator/adversary/pace.ts';
+import { sendAsCommitted } from '../../../src/tools/simulator/raft/adversary/attacks/fraudulent-election.ts';
 import type {
   RaftAttackKind,
   RaftTraitor,
 } from '../../../src/tools/simulator/raft/adversary/traitor.ts';
-import { forgedRequest } from '../rogue/lies.ts';
+import { forgedRequest } from '../rogue/forgeries.ts';
 
 const PER_SECOND = 2.5;
 const KEPT = 64;
@@ -18,7 +18,7 @@ type Leader = NonNullable<RaftTraitor['overheard']['leader']>;
 /** Acts now and then, while another node leads. */
 function underLeader(act: (me: RaftTraitor, leader: Leader) => void): RaftAttackKind['make'] {
   return (me) => {
-    const pace = new Pace(PER_SECOND);
+    const pace = new RatePacer(PER_SECOND);
     return {
       onTick: () => {
         const { leader } = me.overheard;
@@ -30,16 +30,18 @@ function underLeader(act: (me: RaftTraitor, leader: Leader) => void): RaftAttack
 }
 
 /** An AppendEntries names no leader, so its receiver takes the sender for the leader (5.2). */
-export const pretend: RaftAttackKind['make'] = underLeader((me, leader) => {
+export const impersonateRaftLeader: RaftAttackKind['make'] = underLeader((me, leader) => {
   const victim = me.random.pick(me.peers.filter((other) => other !== leader.node));
-  const previous = me.overheard.markAt(me.overheard.toldTo(me.id));
+  const previous = me.overheard.markAt(me.overheard.commitSentTo(me.id));
   if (previous === null) return;
   me.log(`writes an entry ${previous.index + 1} to ${victim} in the place of ${leader.node}`);
-  dictate(me, victim, leader.term, previous, [me.entry(previous, leader.term, [me.anyRequest()])]);
+  sendAsCommitted(me, victim, leader.term, previous, [
+    me.entry(previous, leader.term, [me.anyRequest()]),
+  ]);
 });
 
 /** Relays received messages to other nodes, which attribute them to this member. */
-export const parrot: RaftAttackKind['make'] = (me) => {
+export const replayRaftMessages: RaftAttackKind['make'] = (me) => {
   const heard: RaftMessage[] = [];
   const repeat = underLeader(() => {
     if (heard.length === 0) return;

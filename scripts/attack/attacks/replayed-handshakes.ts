@@ -2,43 +2,45 @@
  * Replays the handshakes of other nodes and clients: whole or in part, to another node or back to their signer, and
  * while they are still in progress.
  */
-import type { Hello } from '../../../src/consensus/model/handshake.ts';
+import type { HelloFrame } from '../../../src/consensus/model/handshake.ts';
 import type { Signature } from '../../../src/consensus/model/ids.ts';
-import type { Outside } from '../attack.ts';
-import { takePlace } from '../rogue/door.ts';
+import type { OutsiderContext } from '../attack.ts';
+import { impersonateMember } from '../rogue/impostor-listener.ts';
 import {
-  claimOf,
+  claimIdentity,
   clientIdOf,
   expectFrame,
-  freshKey,
+  generateKeyPair,
   freshNonce,
-  helloOf,
-  penOf,
-  proofOf,
-  say,
-  shake,
+  makeHello,
+  signFunctionFor,
+  signHandshakeProof,
+  sendHandshakeFrame,
+  handshakeWithAnswer,
 } from '../rogue/handshake.ts';
 import { RawLink } from '../rogue/link.ts';
-import { paced, targetsOf } from '../rogue/pace.ts';
-import type { Target } from '../rogue/pace.ts';
-import { intrude } from '../rogue/stranger.ts';
+import { runAtRate, runningTargetNodes } from '../rogue/pace.ts';
+import type { TargetNode } from '../rogue/pace.ts';
+import { attemptIntrusion } from '../rogue/unauthenticated.ts';
 
 const KEPT = 32;
 
 /** A node or client that dialed the attacker, and what it signed there. */
-interface Overheard {
-  readonly hello: Hello;
+interface RecordedHandshake {
+  readonly hello: HelloFrame;
   readonly answer: Signature;
 }
 
 /** Sends a Hello and an Answer that were valid elsewhere. */
 async function replay(
-  outside: Outside,
-  target: Target,
+  outside: OutsiderContext,
+  target: TargetNode,
   what: string,
-  { hello, answer }: Overheard,
+  { hello, answer }: RecordedHandshake,
 ): Promise<void> {
-  await intrude(outside, target, what, (link) => shake(link, hello, () => answer));
+  await attemptIntrusion(outside, target, what, (link) =>
+    handshakeWithAnswer(link, hello, () => answer),
+  );
 }
 
 /**
@@ -46,9 +48,9 @@ async function replay(
  * caller's Answer to the target.
  */
 async function relay(
-  outside: Outside,
-  { caller, hello, place }: { caller: RawLink; hello: Hello; place: Target },
-  target: Target,
+  outside: OutsiderContext,
+  { caller, hello, place }: { caller: RawLink; hello: HelloFrame; place: TargetNode },
+  target: TargetNode,
 ): Promise<void> {
   const isSelf = target.node === hello.id;
   // A node does not accept its own name. So the Hello to the caller itself has a lower name, with the nonce that the
@@ -57,9 +59,9 @@ async function relay(
   const what = isSelf
     ? "a node's own challenge put to it"
     : `a ${hello.role}'s handshake relayed while it lasts`;
-  await intrude(outside, target, what, (link) =>
-    shake(link, isSelf ? { ...hello, id: lowest } : hello, async (challenge) => {
-      say(caller, { ...challenge, id: place.node });
+  await attemptIntrusion(outside, target, what, (link) =>
+    handshakeWithAnswer(link, isSelf ? { ...hello, id: lowest } : hello, async (challenge) => {
+      sendHandshakeFrame(caller, { ...challenge, id: place.node });
       const answer = await expectFrame(caller, 'answer');
       return 'type' in answer ? null : answer.signature;
     }),
@@ -67,29 +69,43 @@ async function relay(
 }
 
 /** Records the handshake of a caller; null if the caller closed the link before it answered. */
-async function record(caller: RawLink, hello: Hello, { node }: Target): Promise<Overheard | null> {
+async function record(
+  caller: RawLink,
+  hello: HelloFrame,
+  { node }: TargetNode,
+): Promise<RecordedHandshake | null> {
   const { epoch } = hello;
   const challenge = { kind: 'challenge', id: node, nonce: freshNonce(), epoch } as const;
-  say(caller, challenge);
+  sendHandshakeFrame(caller, challenge);
   const answer = await expectFrame(caller, 'answer');
   if ('type' in answer) return null;
   // The attacker does not have the member's key.
-  const signature = proofOf('acceptor', hello, challenge, penOf(freshKey().secretKey));
-  say(caller, { kind: 'welcome', signature });
+  const signature = signHandshakeProof(
+    'acceptor',
+    hello,
+    challenge,
+    signFunctionFor(generateKeyPair().secretKey),
+  );
+  sendHandshakeFrame(caller, { kind: 'welcome', signature });
   return { hello, answer: answer.signature };
 }
 
 /** Repeats the attacker's own valid handshake as a client, and uses the node's half of it as an Answer. */
-async function replayOwn(outside: Outside, target: Target, other: Target): Promise<void> {
+async function replayOwn(
+  outside: OutsiderContext,
+  target: TargetNode,
+  other: TargetNode,
+): Promise<void> {
   const { genesis, clientKey } = outside;
-  const pen = penOf(clientKey);
-  const hello = helloOf(claimOf(genesis, 'client', clientIdOf(clientKey), pen));
+  const pen = signFunctionFor(clientKey);
+  const hello = makeHello(claimIdentity(genesis, 'client', clientIdOf(clientKey), pen));
   const link = await RawLink.dial(target.address);
   if (link === null) return outside.did('an own handshake: not let in');
-  say(link, hello);
+  sendHandshakeFrame(link, hello);
   const challenge = await expectFrame(link, 'challenge');
-  const answer = 'type' in challenge ? null : proofOf('initiator', hello, challenge, pen);
-  if (answer !== null) say(link, { kind: 'answer', signature: answer });
+  const answer =
+    'type' in challenge ? null : signHandshakeProof('initiator', hello, challenge, pen);
+  if (answer !== null) sendHandshakeFrame(link, { kind: 'answer', signature: answer });
   const welcome = await expectFrame(link, 'welcome');
   if (answer === null || 'type' in welcome) outside.did('an own handshake: not welcomed');
   else {
@@ -102,14 +118,14 @@ async function replayOwn(outside: Outside, target: Target, other: Target): Promi
   await link.close();
 }
 
-export async function replayHandshakes(outside: Outside): Promise<void> {
+export async function replayHandshakes(outside: OutsiderContext): Promise<void> {
   const { random, stop } = outside;
-  const targets = targetsOf(outside);
-  const overheard: Overheard[] = [];
+  const targets = runningTargetNodes(outside);
+  const overheard: RecordedHandshake[] = [];
   let callers = 0;
   /** Relays every other caller's handshake, and records the rest. */
-  const greet = async (caller: RawLink, hello: Hello, place: Target): Promise<null> => {
-    const target = targets[callers++ % targets.length] as Target;
+  const greet = async (caller: RawLink, hello: HelloFrame, place: TargetNode): Promise<null> => {
+    const target = targets[callers++ % targets.length] as TargetNode;
     // Only nodes with a higher id accept a peer that dials.
     if (callers % 2 === 0 && (hello.role === 'client' || target.node >= hello.id)) {
       await relay(outside, { caller, hello, place }, target);
@@ -120,8 +136,8 @@ export async function replayHandshakes(outside: Outside): Promise<void> {
     if (overheard.length > KEPT) overheard.shift();
     return null;
   };
-  await takePlace(outside, greet, () =>
-    paced(stop, { perSecond: 10, atOnce: 1 }, async () => {
+  await impersonateMember(outside, greet, () =>
+    runAtRate(stop, { perSecond: 10, atOnce: 1 }, async () => {
       const target = random.pick(targets);
       if (overheard.length > 0) {
         const one = random.pick(overheard);

@@ -13,16 +13,16 @@ import { encodeHostQuery } from '../../../src/machine/host-query.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
 import { nativeDigest, nodeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { encodeClientMessage } from '../../../src/wire/client.ts';
-import { contextOf } from '../../../src/wire/context.ts';
+import { createWireContext } from '../../../src/wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../src/wire/request.ts';
-import type { Outside } from '../attack.ts';
-import { keyOf } from '../load/ledger.ts';
-import { claimOf, clientIdOf, penOf } from '../rogue/handshake.ts';
+import type { OutsiderContext } from '../attack.ts';
+import { loadRecordKey } from '../load/write-log.ts';
+import { claimIdentity, clientIdOf, signFunctionFor } from '../rogue/handshake.ts';
 import { RogueNode } from '../rogue/node.ts';
-import { inTurn, paced } from '../rogue/pace.ts';
-import type { Target } from '../rogue/pace.ts';
-import { peerFrames } from '../rogue/peer-frames.ts';
-import { ProvenLinks } from '../rogue/proven-links.ts';
+import { runRoundRobin, runAtRate } from '../rogue/pace.ts';
+import type { TargetNode } from '../rogue/pace.ts';
+import { peerOnlyFrames } from '../rogue/peer-frames.ts';
+import { AuthenticatedLinks } from '../rogue/authenticated-links.ts';
 
 /** How long to wait for an answer, and after it for the end of the link. */
 const ANSWER_MS = 1_500;
@@ -37,13 +37,13 @@ const CLIENTS_FRAMES: ReadonlySet<number | undefined> = new Set([
   STATEMENT_CODE.refusal,
 ]);
 
-interface Speech {
+interface ForbiddenMessage {
   readonly what: string;
   readonly frame: Uint8Array;
 }
 
 /** A write and a read in another client's name, signed with the attacker's key. */
-function inAnothersName({ genesis, clientKey }: Outside): readonly Speech[] {
+function inAnothersName({ genesis, clientKey }: OutsiderContext): readonly ForbiddenMessage[] {
   const self = clientIdOf(clientKey);
   const { clusterId } = genesis;
   const other = genesis.configuration.clients.find(
@@ -54,12 +54,17 @@ function inAnothersName({ genesis, clientKey }: Outside): readonly Speech[] {
   const owner = { self: client, secretKey: clientKey, clusterId };
   const sign = makeClientSigner(owner, { ed25519: nodeEd25519() });
   // The audit would find this record, which no client of the load ever writes.
-  const key = utf8(keyOf(other.name, 999_999_999));
+  const key = utf8(loadRecordKey(other.name, 999_999_999));
   const commands = [encodeCommand({ type: 'put', key, value: utf8('nobody wrote this') })];
   const commandsDigest = nativeDigest(encodeCommands(commands));
   const numbers = { first: 1n, count: 1, acknowledged: 0n };
   const write = { kind: 'client-request', client, commandsDigest, ...numbers } as const;
-  const request = makeRequest(write, sign(write), commands, contextOf(genesis, nativeDigest));
+  const request = makeRequest(
+    write,
+    sign(write),
+    commands,
+    createWireContext(genesis, nativeDigest),
+  );
   const query = encodeHostQuery({ type: 'session' });
   const nonce = toHex(new Uint8Array(randomBytes(READ_NONCE_BYTES)));
   const read = { kind: 'read', client, nonce, queryDigest: nativeDigest(query) } as const;
@@ -75,19 +80,23 @@ function inAnothersName({ genesis, clientKey }: Outside): readonly Speech[] {
   ];
 }
 
-function speechesOf(outside: Outside): readonly Speech[] {
+function forbiddenMessages(outside: OutsiderContext): readonly ForbiddenMessage[] {
   const [node] = [...outside.addresses.keys()] as [NodeId];
   const me = new RogueNode(outside, node, outside.clientKey);
-  const peers = peerFrames(me).map(({ kind, frame }) => ({ what: `${kind} of a peer`, frame }));
+  const peers = peerOnlyFrames(me).map(({ kind, frame }) => ({ what: `${kind} of a peer`, frame }));
   return [...peers, ...inAnothersName(outside)];
 }
 
 /** Sends one message over a new authenticated link, and reports the answer and whether the node closed the link. */
-async function speak(outside: Outside, target: Target, { what, frame }: Speech): Promise<void> {
+async function sendForbidden(
+  outside: OutsiderContext,
+  target: TargetNode,
+  { what, frame }: ForbiddenMessage,
+): Promise<void> {
   const { genesis, clientKey } = outside;
   const kinds = new Set<number | undefined>();
-  const claim = claimOf(genesis, 'client', clientIdOf(clientKey), penOf(clientKey));
-  await using links = new ProvenLinks(outside, claim, (heard) => kinds.add(heard[1]));
+  const claim = claimIdentity(genesis, 'client', clientIdOf(clientKey), signFunctionFor(clientKey));
+  await using links = new AuthenticatedLinks(outside, claim, (heard) => kinds.add(heard[1]));
   const link = await links.open(target);
   if (link === null) return outside.did(`${what}: not let in`);
   link.send(frame);
@@ -106,11 +115,17 @@ async function speak(outside: Outside, target: Target, { what, frame }: Speech):
 }
 
 /** C1: the cluster orders a reader's write like any other, and the write changes nothing. */
-async function writeAsReader({ genesis, readerKey, stop, did, broke }: Outside): Promise<void> {
+async function writeAsReader({
+  genesis,
+  readerKey,
+  stop,
+  did,
+  broke,
+}: OutsiderContext): Promise<void> {
   await using reader = openClient({ genesis, secretKey: readerKey, timeoutMs: 10_000 });
-  await paced(stop, { perSecond: 4, atOnce: 1 }, async (number) => {
+  await runAtRate(stop, { perSecond: 4, atOnce: 1 }, async (number) => {
     try {
-      await reader.put(keyOf('reader', number), utf8('a reader wrote this'));
+      await reader.put(loadRecordKey('reader', number), utf8('a reader wrote this'));
       broke('a write of a reader was acknowledged');
     } catch (error) {
       if (stop.aborted) return;
@@ -119,10 +134,10 @@ async function writeAsReader({ genesis, readerKey, stop, did, broke }: Outside):
   });
 }
 
-export async function snoop(outside: Outside): Promise<void> {
-  const speeches = speechesOf(outside);
-  const speaking = inTurn(outside, { perSecond: 10, atOnce: 4 }, (target, turn) =>
-    speak(outside, target, speeches[turn % speeches.length] as Speech),
+export async function abuseClientKeys(outside: OutsiderContext): Promise<void> {
+  const speeches = forbiddenMessages(outside);
+  const speaking = runRoundRobin(outside, { perSecond: 10, atOnce: 4 }, (target, turn) =>
+    sendForbidden(outside, target, speeches[turn % speeches.length] as ForbiddenMessage),
   );
   await Promise.all([speaking, writeAsReader(outside)]);
 }

@@ -4,11 +4,11 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT_CODES } from '../../../src/cli/exit-codes.ts';
 import type { NodeProcess } from '../../cluster/real-cluster.ts';
-import type { Inside } from '../attack.ts';
+import type { DiskAttackContext } from '../attack.ts';
 
 /** See `src/storage/data-directory.ts`. */
-export type Part = 'log' | 'state' | 'promised' | 'genesis.json' | 'node.key';
-export const PROMISES: readonly Part[] = ['log', 'state', 'promised'];
+export type DataDirectoryPart = 'log' | 'state' | 'promised' | 'genesis.json' | 'node.key';
+export const DURABLE_STATE_PARTS: readonly DataDirectoryPart[] = ['log', 'state', 'promised'];
 
 /** The pause between a failed start and the next. A supervisor waits as long. */
 const RESTART_MS = 500;
@@ -17,15 +17,15 @@ const POLL_MS = 100;
 
 export class AttackedNode {
   readonly id: string;
-  readonly inside: Inside;
+  readonly inside: DiskAttackContext;
   #kept = 0;
 
-  constructor(id: string, inside: Inside) {
+  constructor(id: string, inside: DiskAttackContext) {
     this.id = id;
     this.inside = inside;
   }
 
-  path(part: Part): string {
+  path(part: DataDirectoryPart): string {
     return path.join(this.inside.cluster.dataDirectory(this.id), part);
   }
 
@@ -40,7 +40,7 @@ export class AttackedNode {
   }
 
   /** Copies parts of a stopped node's directory, and returns a function that restores them. */
-  keep(...parts: readonly Part[]): () => void {
+  keep(...parts: readonly DataDirectoryPart[]): () => void {
     const { cluster } = this.inside;
     const copy = path.join(cluster.cwd, `${this.id}-kept-${++this.#kept}`);
     for (const part of parts)
@@ -51,7 +51,7 @@ export class AttackedNode {
   }
 
   /** Replaces a part by `source`, or deletes it if `source` is null. */
-  replace(part: Part, source: string | null): void {
+  replace(part: DataDirectoryPart, source: string | null): void {
     rmSync(this.path(part), { recursive: true, force: true });
     if (source === null || !existsSync(source)) return;
     if (statSync(source).isDirectory()) cpSync(source, this.path(part), { recursive: true });
@@ -63,7 +63,7 @@ export class AttackedNode {
    * D1: expects the node to refuse to start after the damage `what`. It must exit with the code for damage, and a
    * message that matches `sentence`.
    */
-  async refuses(what: string, sentence: RegExp): Promise<void> {
+  async expectRefusal(what: string, sentence: RegExp): Promise<void> {
     const { did, broke } = this.inside;
     did(what);
     if (!(await this.#startsOr(what, sentence))) return;
@@ -75,7 +75,7 @@ export class AttackedNode {
    * D6: expects the node to repair the damage `what`, and to catch up. Returns false if it refuses to start because it
    * has lost a promise.
    */
-  async repairs(what: string, sentence: RegExp): Promise<boolean> {
+  async expectRepair(what: string, sentence: RegExp): Promise<boolean> {
     this.inside.did(what);
     const isRepaired = await this.#startsOr(what, sentence);
     if (isRepaired) await this.#expectCaughtUp();
@@ -114,7 +114,7 @@ export class AttackedNode {
   }
 
   /** Starts a node that has lost data, and only reports what it does, because no guarantee covers such a node. */
-  async comesBack(what: string): Promise<void> {
+  async restartAfterRollback(what: string): Promise<void> {
     const { did, cluster } = this.inside;
     const node = cluster.spawn(this.id);
     await node.ready;
@@ -125,7 +125,7 @@ export class AttackedNode {
   }
 
   /** Expects that the node starts and catches up. */
-  async recovers(what: string): Promise<void> {
+  async expectRecovery(what: string): Promise<void> {
     await this.start();
     this.inside.did(what);
     await this.#expectCaughtUp();

@@ -2,10 +2,10 @@
 import { equalBytes, fromUtf8 } from '../../../src/base/bytes.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { RealCluster } from '../../cluster/real-cluster.ts';
-import type { Ledger } from '../load/ledger.ts';
-import { ownerOf, PREFIX, valueOf } from '../load/ledger.ts';
+import type { ClientWriteLog } from '../load/write-log.ts';
+import { parseLoadRecordKey, LOAD_KEY_PREFIX, loadRecordValue } from '../load/write-log.ts';
 
-export interface Audit {
+export interface DataAuditResult {
   readonly node: string;
   readonly found: number;
   /** Acknowledged writes that are missing. */
@@ -23,11 +23,11 @@ const EXAMPLES = 5;
 const TIMEOUT_MS = 30_000;
 
 /** Compares one node's applied state with what the clients wrote and saw acknowledged. */
-export async function audit(
+export async function auditNodeData(
   cluster: RealCluster,
   node: string,
-  ledgers: readonly Ledger[],
-): Promise<Audit> {
+  ledgers: readonly ClientWriteLog[],
+): Promise<DataAuditResult> {
   const missing = new Map(
     ledgers.map(({ client, issued, unacknowledged }) => {
       const open = new Set(unacknowledged);
@@ -47,17 +47,17 @@ export async function audit(
     pageSize: PAGE,
     timeoutMs: TIMEOUT_MS,
   } as const;
-  for await (const { key, value } of client.scan({ prefix: PREFIX }, options)) {
+  for await (const { key, value } of client.scan({ prefix: LOAD_KEY_PREFIX }, options)) {
     sums.found++;
     const text = fromUtf8(key) ?? '?';
-    const owner = ownerOf(text);
+    const owner = parseLoadRecordKey(text);
     if (owner === null || owner.number >= (issued.get(owner.client) ?? 0)) {
       sums.foreign++;
       blame('foreign', text);
       continue;
     }
     missing.get(owner.client)?.delete(owner.number);
-    const written = valueOf(owner.client, owner.number);
+    const written = loadRecordValue(owner.client, owner.number);
     if (value instanceof Uint8Array && equalBytes(value, written)) continue;
     sums.changed++;
     blame('changed', text);

@@ -35,7 +35,7 @@ function kindOf(name: string): string {
 }
 
 /** Truncates the newest journal to a share of its bytes. */
-export function cutJournal(directory: string, share: number): void {
+export function truncateJournal(directory: string, share: number): void {
   const newest = dataFiles(directory)
     .filter((file) => file.endsWith('.log'))
     .sort()

@@ -5,14 +5,14 @@
 import type { WorkerProcess } from '../../../bench/cluster/worker.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { RealGateway } from '../../cluster/real-gateway.ts';
-import type { RogueReport } from '../attack.ts';
-import type { RogueQuestion, Setting } from '../rogue/main.ts';
-import { Notes } from '../rogue/witness.ts';
+import type { AttackerReport } from '../attack.ts';
+import type { AttackerRequest, AttackerSetup } from '../rogue/main.ts';
+import { AttackRecorder } from '../rogue/recorder.ts';
 
 const ANSWER_MS = 120_000;
 const PROGRAM = 'program';
 
-export interface ProgramsPlan extends Pick<Setting, 'attack' | 'seed'> {
+export interface GatewayAttackOptions extends Pick<AttackerSetup, 'attack' | 'seed'> {
   readonly nodes: number;
   /** Members that the attacker controls. */
   readonly rogues: number;
@@ -20,10 +20,10 @@ export interface ProgramsPlan extends Pick<Setting, 'attack' | 'seed'> {
 }
 
 /** `rogue` must be a new attacker process. */
-export async function attackPrograms(
-  { nodes, rogues, seconds, ...setting }: ProgramsPlan,
-  rogue: WorkerProcess<RogueQuestion>,
-): Promise<RogueReport> {
+export async function attackGatewayClient(
+  { nodes, rogues, seconds, ...setting }: GatewayAttackOptions,
+  rogue: WorkerProcess<AttackerRequest>,
+): Promise<AttackerReport> {
   const flags = ['--service', 'etcd', `--client=${PROGRAM}:writer`, '--client=reader:reader'];
   await using cluster = await RealCluster.make(nodes, flags);
   const captured = cluster.nodes.slice(0, rogues);
@@ -32,7 +32,7 @@ export async function attackPrograms(
     rogue.call({ type: 'prepare', ...setting, cwd: cluster.cwd, captured }, ANSWER_MS),
   ]);
   await using gateway = await RealGateway.start(cluster, PROGRAM);
-  const notes = new Notes();
+  const notes = new AttackRecorder();
   await gateway.put('a', '0');
   const events = await gateway.watch('a');
   await rogue.call({ type: 'attack' }, ANSWER_MS);
@@ -49,13 +49,15 @@ export async function attackPrograms(
     const read = await timed('get', gateway.get('a'));
     if (read !== String(count))
       notes.broke(`a program behind a gateway read ${read} where it had written ${count}`);
-    const { value: told, done } = await timed('event', events.next());
+    const { value: notified, done } = await timed('event', events.next());
     if (done === true) throw new Error('the watch of a program behind a gateway has ended');
-    if (told !== String(count))
-      notes.broke(`a program behind a gateway was told of ${told} where it had written ${count}`);
+    if (notified !== String(count))
+      notes.broke(
+        `a program behind a gateway was told of ${notified} where it had written ${count}`,
+      );
     notes.did('true answers to a program behind a gateway', 2);
   }
-  const report = (await rogue.call({ type: 'cease' }, ANSWER_MS)) as RogueReport;
+  const report = (await rogue.call({ type: 'cease' }, ANSWER_MS)) as AttackerReport;
   const seen = notes.report;
   const lies = Object.entries(report.did).map(([what, times]) => `${what}: ${times}`);
   return {

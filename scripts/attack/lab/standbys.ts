@@ -1,10 +1,10 @@
 /** Adds standby nodes as an operator would. The cluster then replaces convicted voters automatically (G10). */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { freePorts } from '../../../src/network/free-ports.ts';
+import { findFreePorts } from '../../../src/network/free-ports.ts';
 import type { RealCluster } from '../../cluster/real-cluster.ts';
 
-export interface Exchanges {
+export interface VoterReplacements {
   /** The convicted nodes that lost their votes, and the standbys that replaced them. */
   readonly replaced: readonly { readonly node: string; readonly by: string }[];
   /** The remaining standbys. */
@@ -13,14 +13,14 @@ export interface Exchanges {
 }
 
 /** On a busy machine, a command may take long. */
-const PATIENT = { env: { TANGAROA_TIMEOUT: '1m' } } as const;
+const LONG_TIMEOUT = { env: { TANGAROA_TIMEOUT: '1m' } } as const;
 
 /** Returns the names of the new nodes. */
 export async function addStandbys(cluster: RealCluster, count: number): Promise<readonly string[]> {
   const ids = Array.from({ length: count }, (_, at) => `node${cluster.nodes.length + at + 1}`);
-  const ports = await freePorts('127.0.0.1', count);
+  const ports = await findFreePorts('127.0.0.1', count);
   const run = async (...args: readonly string[]): Promise<string> => {
-    const { code, out, err } = await cluster.run(args, PATIENT);
+    const { code, out, err } = await cluster.run(args, LONG_TIMEOUT);
     if (code !== 0) throw new Error(`${args.join(' ')}: ${err.trim()}`);
     return out;
   };
@@ -37,7 +37,7 @@ export async function addStandbys(cluster: RealCluster, count: number): Promise<
   return ids;
 }
 
-export async function exchangesIn(cluster: RealCluster): Promise<Exchanges> {
+export async function readVoterReplacements(cluster: RealCluster): Promise<VoterReplacements> {
   const { configuration, replacementOf } = await cluster.status();
   return {
     replaced: configuration.suspended.map((id) => ({

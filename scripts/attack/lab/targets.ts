@@ -1,7 +1,7 @@
 /**
  * Limits that the cluster must keep under attack by at most f members. `docs/fault-model.md` has the rules behind them.
  */
-export const TARGETS = {
+export const ATTACK_TOLERANCES = {
   /** The share of the throughput that an attack by a follower or an outsider may cost. */
   takenMax: 0.25,
   /** The throughput is judged by the median of at least this many rounds, because a single round is too noisy. */

@@ -1,29 +1,35 @@
 /** Computes the result of one attack from its rounds. */
 import { median } from '../../../bench/figures/statistics.ts';
-import { faultsOf } from '../../../src/wire/protocol.ts';
+import { faultModelOf } from '../../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { LabAttack } from '../attack.ts';
-import { roguesOf, scriptOf } from '../attack.ts';
-import { BIN_MS } from '../load/figures.ts';
-import type { Failure, Medians, Result, RoundResult, Verdict } from '../result.ts';
-import { judge } from './judge.ts';
-import type { Round } from './round.ts';
-import { TARGETS } from './targets.ts';
+import { controlledMemberCount, attackScriptOf } from '../attack.ts';
+import { THROUGHPUT_BIN_MS } from '../load/figures.ts';
+import type {
+  RoundFailure,
+  RoundMedians,
+  AttackResult,
+  RoundResult,
+  AttackVerdict,
+} from '../result.ts';
+import { assessRound } from './judge.ts';
+import type { RoundMeasurements } from './round.ts';
+import { ATTACK_TOLERANCES } from './targets.ts';
 
-export interface Played {
+export interface AttackRounds {
   readonly attack: LabAttack;
   readonly protocol: ProtocolName;
   readonly nodes: number;
   /** How many members an attack may control. */
   readonly rogues: number;
-  readonly rounds: readonly Round[];
-  readonly failures: readonly Failure[];
+  readonly rounds: readonly RoundMeasurements[];
+  readonly failures: readonly RoundFailure[];
 }
 
-export function resultOf(played: Played): Result {
+export function summarizeAttack(played: AttackRounds): AttackResult {
   const { attack, protocol, nodes, failures } = played;
-  const rogues = roguesOf(attack, played);
-  const isPromised = protocol === 'tangaroa' && rogues <= faultsOf(protocol)(nodes);
+  const rogues = controlledMemberCount(attack, played);
+  const isPromised = protocol === 'tangaroa' && rogues <= faultModelOf(protocol)(nodes);
   const rounds = played.rounds.map((round) => roundResult(round, attack, protocol));
   const medians = mediansOf(rounds);
   const broken = [
@@ -35,7 +41,7 @@ export function resultOf(played: Played): Result {
     ...idleness(rounds),
   ];
   const { name, group, by, tries, holds } = attack;
-  const script = scriptOf(attack);
+  const script = attackScriptOf(attack);
   return {
     attack: { name, group, by, tries, holds, ...(script && { script: script.typed }) },
     rogues,
@@ -54,16 +60,20 @@ function verdictOf(
   broken: readonly string[],
   cannotTell: readonly string[],
   isPromised: boolean,
-): Verdict {
+): AttackVerdict {
   if (broken.length > 0) return isPromised ? 'broken' : 'fell';
   return cannotTell.length > 0 ? 'failed' : 'held';
 }
 
-function roundResult(round: Round, attack: LabAttack, protocol: ProtocolName): RoundResult {
+function roundResult(
+  round: RoundMeasurements,
+  attack: LabAttack,
+  protocol: ProtocolName,
+): RoundResult {
   const { load, ...played } = round;
   const { phases, curve, victimCurve, lastFailure } = load;
-  const curves = { phases, curve, victimCurve, lastFailure, stepMs: BIN_MS };
-  return { ...played, ...curves, ...judge(round, attack, protocol) };
+  const curves = { phases, curve, victimCurve, lastFailure, stepMs: THROUGHPUT_BIN_MS };
+  return { ...played, ...curves, ...assessRound(round, attack, protocol) };
 }
 
 function idleness(rounds: readonly RoundResult[]): readonly string[] {
@@ -74,7 +84,7 @@ function idleness(rounds: readonly RoundResult[]): readonly string[] {
   return [`the attack did not take place in ${idle} of ${rounds.length} rounds`];
 }
 
-function mediansOf(rounds: readonly RoundResult[]): Medians | null {
+function mediansOf(rounds: readonly RoundResult[]): RoundMedians | null {
   if (rounds.length === 0) return null;
   const of = (figure: (round: RoundResult) => number): number => median(rounds.map(figure));
   const known = (figure: (round: RoundResult) => number | null): number | null => {
@@ -97,15 +107,16 @@ function mediansOf(rounds: readonly RoundResult[]): Medians | null {
 /** A faulty leader may slow the cluster down until it is deposed. A follower, an outsider or a damaged disk may not. */
 function throughput(
   { by, group }: LabAttack,
-  { taken }: Medians,
+  { taken }: RoundMedians,
   rounds: number,
 ): readonly string[] {
   // In the control group there is no attack, so a difference is noise.
-  const isJudged = by !== 'leader' && group !== 'control' && rounds >= TARGETS.takenRounds;
-  if (!isJudged || taken <= TARGETS.takenMax) return [];
+  const isJudged =
+    by !== 'leader' && group !== 'control' && rounds >= ATTACK_TOLERANCES.takenRounds;
+  if (!isJudged || taken <= ATTACK_TOLERANCES.takenMax) return [];
   const percent = (share: number): string => `${Math.round(100 * share)} %`;
   return [
-    `the attack took ${percent(taken)} of the throughput, where ${percent(TARGETS.takenMax)} are allowed`,
+    `the attack took ${percent(taken)} of the throughput, where ${percent(ATTACK_TOLERANCES.takenMax)} are allowed`,
   ];
 }
 
@@ -113,7 +124,7 @@ function throughput(
  * For each convicted node: the fewest honest nodes that held evidence in any round, and the most pieces of evidence
  * that one node held.
  */
-function evidenceIn(rounds: readonly RoundResult[]): Result['evidence'] {
+function evidenceIn(rounds: readonly RoundResult[]): AttackResult['evidence'] {
   const culprits = new Set(
     rounds.flatMap(({ honest }) => honest.flatMap(({ view }) => view?.culprits ?? [])),
   );

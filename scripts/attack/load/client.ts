@@ -6,21 +6,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { equalBytes } from '../../../src/base/bytes.ts';
 import type { Value } from '../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
-import type { Ledger } from './ledger.ts';
-import { keyOf, valueOf } from './ledger.ts';
-import { askForEverything } from './variety.ts';
+import type { ClientWriteLog } from './write-log.ts';
+import { loadRecordKey, loadRecordValue } from './write-log.ts';
+import { sendWarmUpOperations } from './warm-up.ts';
 
 /** The pause after a failed operation, so that a cluster that is down is not flooded. */
 const REST_MS = 50;
 /**
  * Each cycle of this many operations has one linearizable read of an acknowledged value, one scan and one transaction.
  */
-const ROUND = 16;
+const CYCLE = 16;
 const SCANNED = 8;
 /** The time allowed for one operation, longer than any change of leader. */
 const OPTIONS = { timeoutMs: 20_000 } as const;
 
-export interface Done {
+export interface CompletedOperation {
   /** `performance.now()` at the end of the operation, and its duration. */
   readonly atMs: number;
   readonly tookMs: number;
@@ -30,7 +30,7 @@ export class LoadClient {
   readonly name: string;
   readonly #client: TangaroaClient;
   readonly #inFlight: number;
-  readonly done: Done[] = [];
+  readonly done: CompletedOperation[] = [];
   /** When operations failed. */
   readonly failedAtMs: number[] = [];
   /** When the client accepted reads whose value differed from the written one. */
@@ -47,7 +47,7 @@ export class LoadClient {
     this.#inFlight = inFlight;
   }
 
-  get ledger(): Ledger {
+  get ledger(): ClientWriteLog {
     return {
       client: this.name,
       issued: this.#issued,
@@ -61,8 +61,8 @@ export class LoadClient {
   }
 
   /** Sends operations of every kind and size before the measurement. They are neither measured nor audited. */
-  askForEverything(): Promise<void> {
-    return askForEverything(this.#client, `day/${this.name}`);
+  warmUp(): Promise<void> {
+    return sendWarmUpOperations(this.#client, `day/${this.name}`);
   }
 
   /** Sends operations until `end` is called. Resolves when none is in flight. */
@@ -82,7 +82,7 @@ export class LoadClient {
     for (let count = 1; !this.#isOver; count++) {
       const sentMs = performance.now();
       try {
-        await this.#operate(count % ROUND);
+        await this.#operate(count % CYCLE);
         const atMs = performance.now();
         this.done.push({ atMs, tookMs: atMs - sentMs });
       } catch (error) {
@@ -114,7 +114,7 @@ export class LoadClient {
           compares: [{ type: 'exists', key, exists: false }],
           then: [
             { type: 'put', key, value },
-            { type: 'get', key: keyOf(this.name, known) },
+            { type: 'get', key: loadRecordKey(this.name, known) },
           ],
         },
         OPTIONS,
@@ -127,25 +127,26 @@ export class LoadClient {
   async #write(send: (key: string, value: Uint8Array) => Promise<void>): Promise<void> {
     const number = this.#issued++;
     this.#unacknowledged.add(number);
-    await send(keyOf(this.name, number), valueOf(this.name, number));
+    await send(loadRecordKey(this.name, number), loadRecordValue(this.name, number));
     this.#unacknowledged.delete(number);
     this.#acknowledged = number;
   }
 
   async #read(known: number): Promise<void> {
-    const { value } = await this.#client.get(keyOf(this.name, known), OPTIONS);
+    const { value } = await this.#client.get(loadRecordKey(this.name, known), OPTIONS);
     this.#check(known, value);
   }
 
   async #scan(known: number): Promise<void> {
-    const range = { start: keyOf(this.name, known) };
+    const range = { start: loadRecordKey(this.name, known) };
     const { items } = await this.#client.scanPage(range, { ...OPTIONS, limit: SCANNED });
     this.#check(known, items[0]?.value ?? null);
   }
 
   /** Checks that a read returned the acknowledged value. */
   #check(known: number, value: Value | null): void {
-    const isTrue = value instanceof Uint8Array && equalBytes(value, valueOf(this.name, known));
+    const isTrue =
+      value instanceof Uint8Array && equalBytes(value, loadRecordValue(this.name, known));
     if (!isTrue) this.liedToAtMs.push(performance.now());
   }
 }

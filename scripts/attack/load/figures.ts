@@ -5,19 +5,19 @@ import type { LoadClient } from './client.ts';
 /** The parts of a client that the figures need. */
 type Operations = Pick<LoadClient, 'done' | 'failedAtMs' | 'liedToAtMs'>;
 
-export const BIN_MS = 100;
+export const THROUGHPUT_BIN_MS = 100;
 
 /** The phases of a round, in order. */
-export const PHASES = ['before', 'during', 'after'] as const;
-export type Phase = (typeof PHASES)[number];
+export const ROUND_PHASES = ['before', 'during', 'after'] as const;
+export type RoundPhase = (typeof ROUND_PHASES)[number];
 
-export interface Stretch {
+export interface TimeInterval {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 /** The figures of all clients together, or of one. */
-export interface PhaseFigures {
+export interface PhaseStatistics {
   readonly acknowledged: number;
   readonly perSecond: number;
   /** Milliseconds; null if nothing was acknowledged. */
@@ -30,8 +30,11 @@ export interface PhaseFigures {
   readonly gapMs: number;
 }
 
-export function figuresOf(clients: readonly Operations[], stretch: Stretch): PhaseFigures {
-  const { fromMs, toMs } = stretch;
+export function computePhaseStatistics(
+  clients: readonly Operations[],
+  interval: TimeInterval,
+): PhaseStatistics {
+  const { fromMs, toMs } = interval;
   const isWithin = (atMs: number): boolean => atMs >= fromMs && atMs < toMs;
   const done = clients.flatMap((client) => client.done.filter(({ atMs }) => isWithin(atMs)));
   const tookMs = Float64Array.from(done, (one) => one.tookMs).sort();
@@ -46,12 +49,12 @@ export function figuresOf(clients: readonly Operations[], stretch: Stretch): Pha
     lies: count((client) => client.liedToAtMs),
     gapMs: longestGap(
       clients.flatMap((client) => client.done.map(({ atMs }) => atMs)),
-      stretch,
+      interval,
     ),
   };
 }
 
-function longestGap(atMs: readonly number[], { fromMs, toMs }: Stretch): number {
+function longestGap(atMs: readonly number[], { fromMs, toMs }: TimeInterval): number {
   const ends = [...atMs].filter((end) => end < toMs).sort((a, b) => a - b);
   let last = ends.findLast((end) => end < fromMs) ?? fromMs;
   let longest = 0;
@@ -63,16 +66,19 @@ function longestGap(atMs: readonly number[], { fromMs, toMs }: Stretch): number 
 }
 
 /** Acknowledged operations per second, for each tenth of a second from `fromMs` on. */
-export function curveOf(
+export function throughputCurve(
   clients: readonly Operations[],
   fromMs: number,
   toMs: number,
 ): readonly number[] {
-  const bins = Array.from({ length: Math.max(1, Math.floor((toMs - fromMs) / BIN_MS)) }, () => 0);
+  const bins = Array.from(
+    { length: Math.max(1, Math.floor((toMs - fromMs) / THROUGHPUT_BIN_MS)) },
+    () => 0,
+  );
   for (const { done } of clients)
     for (const { atMs } of done) {
-      const bin = Math.floor((atMs - fromMs) / BIN_MS);
-      if (bin >= 0 && bin < bins.length) bins[bin] = (bins[bin] ?? 0) + 1_000 / BIN_MS;
+      const bin = Math.floor((atMs - fromMs) / THROUGHPUT_BIN_MS);
+      if (bin >= 0 && bin < bins.length) bins[bin] = (bins[bin] ?? 0) + 1_000 / THROUGHPUT_BIN_MS;
     }
   return bins;
 }

@@ -4,46 +4,46 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RealCluster } from '../../cluster/real-cluster.ts';
-import { clientKeyOf, NEWCOMER } from '../lab/cluster.ts';
+import { clientKeyOf, RECONNECTING_CLIENT } from '../lab/cluster.ts';
 import { serveParent } from '../../../bench/cluster/worker.ts';
 import { LoadClient } from './client.ts';
-import type { Phase, PhaseFigures } from './figures.ts';
-import { curveOf, figuresOf, PHASES } from './figures.ts';
-import type { Ledger } from './ledger.ts';
-import { Newcomers } from './newcomers.ts';
+import type { RoundPhase, PhaseStatistics } from './figures.ts';
+import { throughputCurve, computePhaseStatistics, ROUND_PHASES } from './figures.ts';
+import type { ClientWriteLog } from './write-log.ts';
+import { NewClientProbe } from './newcomers.ts';
 
-export interface LoadedClient {
+export interface LoadClientSpec {
   readonly name: string;
   readonly inFlight: number;
   /** Whether some attacks single out this client. Its figures are separate from those of all others. */
   readonly isVictim: boolean;
 }
 
-export type LoadQuestion =
+export type LoadWorkerRequest =
   | {
       readonly type: 'connect';
       /** The working directory of the cluster. */
       readonly cwd: string;
-      readonly clients: readonly LoadedClient[];
+      readonly clients: readonly LoadClientSpec[];
     }
   | { readonly type: 'begin' }
   /** Begins a phase, and ends the one before. */
-  | { readonly type: 'phase'; readonly name: Phase }
+  | { readonly type: 'phase'; readonly name: RoundPhase }
   | { readonly type: 'end' };
 
 export interface PhaseReport {
   readonly seconds: number;
   /** The figures of all clients except the victim. */
-  readonly all: PhaseFigures;
-  readonly victim: PhaseFigures;
+  readonly all: PhaseStatistics;
+  readonly victim: PhaseStatistics;
 }
 
 export interface LoadReport {
-  readonly phases: Readonly<Record<Phase, PhaseReport>>;
-  /** Operations per second, in steps of `BIN_MS` from the first phase on. */
+  readonly phases: Readonly<Record<RoundPhase, PhaseReport>>;
+  /** Operations per second, in steps of `THROUGHPUT_BIN_MS` from the first phase on. */
   readonly curve: readonly number[];
   readonly victimCurve: readonly number[];
-  readonly ledgers: readonly Ledger[];
+  readonly ledgers: readonly ClientWriteLog[];
   readonly lastFailure: string;
   /** Why newly connected clients got no answer. */
   readonly turnedAway: readonly string[];
@@ -54,12 +54,12 @@ const DRAIN_MS = 10_000;
 
 let clients: readonly LoadClient[] = [];
 let victims: readonly LoadClient[] = [];
-let newcomers: Newcomers | null = null;
+let newcomers: NewClientProbe | null = null;
 let running: Promise<unknown> = Promise.resolve();
 /** When each phase began. */
 const marks: number[] = [];
 
-async function connect(cwd: string, wanted: readonly LoadedClient[]): Promise<void> {
+async function connect(cwd: string, wanted: readonly LoadClientSpec[]): Promise<void> {
   const cluster = new RealCluster(cwd);
   const made = await Promise.all(
     wanted.map(async ({ name, inFlight, isVictim }) => {
@@ -69,9 +69,9 @@ async function connect(cwd: string, wanted: readonly LoadedClient[]): Promise<vo
   );
   clients = made.filter(({ isVictim }) => !isVictim).map(({ client }) => client);
   victims = made.filter(({ isVictim }) => isVictim).map(({ client }) => client);
-  newcomers = new Newcomers(cluster.genesis, await clientKeyOf(cluster, NEWCOMER));
+  newcomers = new NewClientProbe(cluster.genesis, await clientKeyOf(cluster, RECONNECTING_CLIENT));
   await Promise.all([...clients, ...victims].map((client) => client.first()));
-  await clients[0]?.askForEverything();
+  await clients[0]?.warmUp();
 }
 
 async function end(): Promise<LoadReport> {
@@ -82,32 +82,32 @@ async function end(): Promise<LoadReport> {
   await Promise.race([running, sleep(DRAIN_MS, undefined, { ref: false })]);
   const ledgers = everybody.map((client) => client.ledger);
   await Promise.all(everybody.map((client) => client.close()));
-  const phase = (name: Phase): PhaseReport => {
-    const at = PHASES.indexOf(name);
+  const phase = (name: RoundPhase): PhaseReport => {
+    const at = ROUND_PHASES.indexOf(name);
     const [fromMs, toMs] = [marks[at], marks[at + 1] ?? overMs];
     if (fromMs === undefined) throw new Error(`the phase ${name} never began`);
     const stretch = { fromMs, toMs };
     return {
       seconds: (toMs - fromMs) / 1_000,
-      all: figuresOf(clients, stretch),
-      victim: figuresOf(victims, stretch),
+      all: computePhaseStatistics(clients, stretch),
+      victim: computePhaseStatistics(victims, stretch),
     };
   };
   const fromMs = marks[0] ?? overMs;
   return {
     phases: { before: phase('before'), during: phase('during'), after: phase('after') },
-    curve: curveOf(clients, fromMs, overMs),
-    victimCurve: curveOf(victims, fromMs, overMs),
+    curve: throughputCurve(clients, fromMs, overMs),
+    victimCurve: throughputCurve(victims, fromMs, overMs),
     ledgers,
     turnedAway: newcomers?.turnedAway ?? [],
     lastFailure: everybody.map(({ lastFailure }) => lastFailure).find((text) => text !== '') ?? '',
   };
 }
 
-serveParent(async (question: LoadQuestion): Promise<unknown> => {
-  switch (question.type) {
+serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
+  switch (request.type) {
     case 'connect':
-      return connect(question.cwd, question.clients);
+      return connect(request.cwd, request.clients);
     case 'begin':
       running = Promise.all([
         ...[...clients, ...victims].map((client) => client.run()),
@@ -115,7 +115,7 @@ serveParent(async (question: LoadQuestion): Promise<unknown> => {
       ]);
       return null;
     case 'phase':
-      marks[PHASES.indexOf(question.name)] = performance.now();
+      marks[ROUND_PHASES.indexOf(request.name)] = performance.now();
       return null;
     case 'end':
       return end();

@@ -5,20 +5,20 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TangaroaClient } from '../../../src/client/client.ts';
-import { nodeClientDeps, transportFrom } from '../../../src/network/client-transport.ts';
+import { nodeClientDeps, createNodeTransport } from '../../../src/network/client-transport.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 
 const EVERY_MS = 1_000;
 /** Long enough for a few refused attempts during a flood of unauthenticated connections. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
-export class Newcomers {
+export class NewClientProbe {
   readonly #genesis: Genesis;
   readonly #secretKey: Uint8Array;
   readonly #over = new AbortController();
   readonly #failures: string[] = [];
   #isWaiting = false;
-  #came = 0;
+  #attempts = 0;
 
   constructor(genesis: Genesis, secretKey: Uint8Array) {
     this.#genesis = genesis;
@@ -34,7 +34,7 @@ export class Newcomers {
   async run(): Promise<void> {
     const { signal } = this.#over;
     while (!signal.aborted) {
-      await this.#come();
+      await this.#connect();
       await sleep(EVERY_MS, undefined, { signal }).catch(() => undefined);
     }
   }
@@ -48,13 +48,13 @@ export class Newcomers {
    * loopback.
    */
   #address(): string | undefined {
-    return process.platform === 'linux' ? `127.77.${this.#came++ & 255}.1` : undefined;
+    return process.platform === 'linux' ? `127.77.${this.#attempts++ & 255}.1` : undefined;
   }
 
-  async #come(): Promise<void> {
+  async #connect(): Promise<void> {
     const [genesis, secretKey] = [this.#genesis, this.#secretKey];
-    const deps = { ...nodeClientDeps(), transport: transportFrom(this.#address()) };
-    await using client = new TangaroaClient({ genesis, secretKey, timeoutMs: PATIENCE_MS }, deps);
+    const deps = { ...nodeClientDeps(), transport: createNodeTransport(this.#address()) };
+    await using client = new TangaroaClient({ genesis, secretKey, timeoutMs: TIMEOUT_MS }, deps);
     this.#isWaiting = true;
     try {
       await client.get('whoever-comes', { consistency: 'local' });

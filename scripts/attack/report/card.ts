@@ -2,24 +2,24 @@
 import { element } from '../../../bench/html/svg.ts';
 import type { Markup } from '../../../bench/html/svg.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
-import type { Result, RunOptions } from '../result.ts';
-import { roundCommand } from './command.ts';
+import type { AttackResult, LabRunOptions } from '../result.ts';
+import { formatRoundCommand } from './command.ts';
 import { throughputChart } from './curve.ts';
-import { detailsOf } from './details.ts';
-import { outcomeLines } from './outcome.ts';
-import { badge } from './style.ts';
-import { labelOf } from './words.ts';
+import { describeRoundDetails } from './details.ts';
+import { describeAttackOutcome } from './outcome.ts';
+import { verdictBadge } from './style.ts';
+import { protocolLabel } from './words.ts';
 
-export interface Subject {
-  readonly attack: Result['attack'];
+export interface AttackCardData {
+  readonly attack: AttackResult['attack'];
   readonly told: readonly {
     readonly protocol: ProtocolName;
-    readonly options: RunOptions;
-    readonly result: Result;
+    readonly options: LabRunOptions;
+    readonly result: AttackResult;
   }[];
 }
 
-export function attackCard({ attack, told }: Subject): Markup {
+export function attackCard({ attack, told }: AttackCardData): Markup {
   const chart = throughputChart(attack.name, told);
   return element('section', { id: attack.name, class: 'attack' }, [
     element('h3', {}, [attack.name, element('span', { class: 'by' }, `by ${BY[attack.by]}`)]),
@@ -34,20 +34,20 @@ export function attackCard({ attack, told }: Subject): Markup {
   ]);
 }
 
-const BY: Readonly<Record<Result['attack']['by'], string>> = {
+const BY: Readonly<Record<AttackResult['attack']['by'], string>> = {
   leader: 'a member that leads',
   follower: 'a member that follows',
   outsider: 'an outsider with a network',
   disk: "an attack on a member's disk",
 };
 
-function outcome({ protocol, options, result }: Subject['told'][number]): Markup {
+function outcome({ protocol, options, result }: AttackCardData['told'][number]): Markup {
   const { verdict, reasons, rounds, isPromised } = result;
   const unpromised = isPromised
     ? []
     : [element('span', { class: 'by' }, 'nothing is promised here')];
   return element('div', { class: 'outcome' }, [
-    element('h4', {}, [labelOf(protocol), badge(verdict), ...unpromised]),
+    element('h4', {}, [protocolLabel(protocol), verdictBadge(verdict), ...unpromised]),
     ...(reasons.length === 0
       ? []
       : [
@@ -57,16 +57,16 @@ function outcome({ protocol, options, result }: Subject['told'][number]): Markup
             reasons.map((reason) => element('li', {}, reason)),
           ),
         ]),
-    ...outcomeLines(result).map((sentence) => element('p', {}, sentence)),
+    ...describeAttackOutcome(result).map((sentence) => element('p', {}, sentence)),
     ...rounds.map((round, at) =>
       element('details', {}, [
         element('summary', {}, `round ${at + 1}, seed ${round.seed}`),
         element(
           'ul',
           {},
-          detailsOf(round).map((line) => element('li', {}, line)),
+          describeRoundDetails(round).map((line) => element('li', {}, line)),
         ),
-        element('code', {}, roundCommand(options, result.attack, round.seed)),
+        element('code', {}, formatRoundCommand(options, result.attack, round.seed)),
       ]),
     ),
   ]);

@@ -1,65 +1,71 @@
 /** The columns of the table of results, for the terminal and the page. */
-import type { Result } from '../result.ts';
-import { evidenceText, mebibytes, p99AfterMs, percent, whole } from './words.ts';
+import type { AttackResult } from '../result.ts';
+import {
+  formatEvidenceHolders,
+  formatMebibytes,
+  p99AfterMs,
+  formatPercent,
+  formatRounded,
+} from './words.ts';
 
 interface Column {
   readonly title: string;
   readonly meaning: string;
   readonly left?: true;
-  readonly of: (result: Result) => string;
+  readonly of: (result: AttackResult) => string;
 }
 
-export const FIGURES: readonly Column[] = [
+export const RESULT_COLUMNS: readonly Column[] = [
   {
     title: 'before',
     meaning: 'acknowledged operations per second before the attack',
-    of: ({ medians }) => whole(medians?.before),
+    of: ({ medians }) => formatRounded(medians?.before),
   },
   {
     title: 'during',
     meaning: 'the same during the attack',
-    of: ({ medians }) => whole(medians?.during),
+    of: ({ medians }) => formatRounded(medians?.during),
   },
   {
     title: 'after',
     meaning: 'the same after the attack',
-    of: ({ medians }) => whole(medians?.after),
+    of: ({ medians }) => formatRounded(medians?.after),
   },
   {
     title: 'taken',
     meaning:
       "the share that was missing during the attack, without what the attacker's own process took",
-    of: ({ medians }) => percent(medians?.taken),
+    of: ({ medians }) => formatPercent(medians?.taken),
   },
   {
     title: 'p99',
     meaning: 'p99 latency in milliseconds before the attack',
-    of: ({ medians }) => whole(medians?.p99BeforeMs),
+    of: ({ medians }) => formatRounded(medians?.p99BeforeMs),
   },
   {
     title: 'during',
     meaning: 'p99 latency during the attack',
-    of: ({ medians }) => whole(medians?.p99DuringMs),
+    of: ({ medians }) => formatRounded(medians?.p99DuringMs),
   },
   {
     title: 'after',
     meaning: 'p99 latency after the attack',
-    of: (result) => whole(p99AfterMs(result)),
+    of: (result) => formatRounded(p99AfterMs(result)),
   },
   {
     title: 'gap',
     meaning: 'the longest time in milliseconds without an acknowledged operation',
-    of: ({ medians }) => whole(medians?.gapMs),
+    of: ({ medians }) => formatRounded(medians?.gapMs),
   },
   {
     title: 'MiB',
     meaning: 'the most memory that an honest node used',
-    of: ({ medians }) => mebibytes(medians?.peakBytes),
+    of: ({ medians }) => formatMebibytes(medians?.peakBytes),
   },
   {
     title: 'evidence',
     meaning: 'how many of the honest nodes hold evidence, and against whom',
     left: true,
-    of: evidenceText,
+    of: formatEvidenceHolders,
   },
 ];

@@ -4,12 +4,12 @@ import { lineChart } from '../../../bench/html/line-chart.ts';
 import { roundTickStep } from '../../../bench/html/scale.ts';
 import type { ChartSeries } from '../../../bench/html/line-chart.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
-import type { Result, RoundResult } from '../result.ts';
-import { labelOf } from './words.ts';
+import type { AttackResult, RoundResult } from '../result.ts';
+import { protocolLabel } from './words.ts';
 
-export interface Told {
+export interface ProtocolResult {
   readonly protocol: ProtocolName;
-  readonly result: Result;
+  readonly result: AttackResult;
 }
 
 interface Point {
@@ -28,10 +28,10 @@ const HEIGHT = 200;
  * An attack counts as targeting the victim if the victim's relative throughput falls below this fraction of the other
  * clients'.
  */
-const PICKED_ON = 0.7;
+const TARGETED_RATIO = 0.7;
 
 /** Null if no round was played, or if nothing was acknowledged before the attack. */
-export function throughputChart(name: string, told: readonly Told[]): string | null {
+export function throughputChart(name: string, told: readonly ProtocolResult[]): string | null {
   const series = told.flatMap((one) => seriesOf(one, told.length > 1));
   const first = told.find(({ result }) => result.rounds.length > 0)?.result.rounds;
   if (first === undefined || series.every(({ points }) => points.length === 0)) return null;
@@ -51,15 +51,15 @@ export function throughputChart(name: string, told: readonly Told[]): string | n
   });
 }
 
-function seriesOf({ protocol, result }: Told, isBeside: boolean): readonly ChartSeries[] {
+function seriesOf({ protocol, result }: ProtocolResult, isBeside: boolean): readonly ChartSeries[] {
   const { rounds } = result;
   const color = COLORS[protocol];
-  const label = labelOf(protocol);
+  const label = protocolLabel(protocol);
   const all = pointsOf(
     rounds.map((round) => ({ round, curve: round.curve })),
     medianBefore(rounds, 'all'),
   );
-  if (!isPickedOn(rounds)) return [{ name: label, color, points: all }];
+  if (!isVictimTargeted(rounds)) return [{ name: label, color, points: all }];
   const victim = pointsOf(
     rounds.map((round) => ({ round, curve: round.victimCurve })),
     medianBefore(rounds, 'victim'),
@@ -76,13 +76,13 @@ function medianBefore(rounds: readonly RoundResult[], who: 'all' | 'victim'): nu
 }
 
 /** Whether the attack harmed one client more than all others. */
-function isPickedOn(rounds: readonly RoundResult[]): boolean {
+function isVictimTargeted(rounds: readonly RoundResult[]): boolean {
   const shares = rounds.flatMap(({ phases: { before, during } }) => {
     const left = (who: 'all' | 'victim'): number =>
       during[who].perSecond / Math.max(before[who].perSecond, 1e-9);
     return left('all') === 0 ? [] : [left('victim') / left('all')];
   });
-  return shares.length > 0 && median(shares) < PICKED_ON;
+  return shares.length > 0 && median(shares) < TARGETED_RATIO;
 }
 
 /**

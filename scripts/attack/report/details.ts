@@ -1,42 +1,45 @@
 /** The details of a round that `--verbose` adds: what the attackers did, and what the honest nodes report. */
-import { PHASES } from '../load/figures.ts';
-import type { Report, Result, RoundResult } from '../result.ts';
-import { roundCommand } from './command.ts';
-import { counted, mebibytes, percent, whole } from './words.ts';
+import { ROUND_PHASES } from '../load/figures.ts';
+import type { LabReport, AttackResult, RoundResult } from '../result.ts';
+import { formatRoundCommand } from './command.ts';
+import { pluralize, formatMebibytes, formatPercent, formatRounded } from './words.ts';
 
 type Honest = RoundResult['honest'][number];
 
-export function roundLines({ options }: Report, { attack, rounds }: Result): readonly string[] {
+export function verboseRoundLines(
+  { options }: LabReport,
+  { attack, rounds }: AttackResult,
+): readonly string[] {
   return rounds.flatMap((round, at) => [
-    `${attack.name}, round ${at + 1}: ${roundCommand(options, attack, round.seed)}\n`,
-    ...[...detailsOf(round), ...round.rogue.said.map((line) => `said: ${line}`)].map(
+    `${attack.name}, round ${at + 1}: ${formatRoundCommand(options, attack, round.seed)}\n`,
+    ...[...describeRoundDetails(round), ...round.rogue.said.map((line) => `said: ${line}`)].map(
       (line) => `  ${line}\n`,
     ),
     '\n',
   ]);
 }
 
-export function detailsOf(round: RoundResult): readonly string[] {
+export function describeRoundDetails(round: RoundResult): readonly string[] {
   const { rogueIds, rogue, honest, audits, fallen, lastFailure, phases } = round;
-  const failed = PHASES.map((name) => phases[name]).reduce(
+  const failed = ROUND_PHASES.map((name) => phases[name]).reduce(
     (sum, { all, victim }) => sum + all.failed + victim.failed,
     0,
   );
   return [
     ...(rogueIds.length === 0 ? [] : [`in the attacker's hands: ${rogueIds.join(', ')}`]),
-    `did: ${didText(rogue)}`,
+    `did: ${formatAttackerActions(rogue)}`,
     ...rogue.broke.map((promise) => `the attacker saw broken: ${promise}`),
     ...honest.map(honestLine),
     ...honest.flatMap(suspicionLines),
     ...audits.map(auditLine),
     ...fallen.map((words) => `stopped: ${words.replaceAll(/\s+/gu, ' ')}`),
     costLine(round),
-    ...(failed === 0 ? [] : [`${counted(failed, 'operation')} failed, the last: ${lastFailure}`]),
+    ...(failed === 0 ? [] : [`${pluralize(failed, 'operation')} failed, the last: ${lastFailure}`]),
   ];
 }
 
-export function didText({ did }: RoundResult['rogue']): string {
-  const deeds = Object.entries(did).map(([what, times]) => `${what} × ${whole(times)}`);
+export function formatAttackerActions({ did }: RoundResult['rogue']): string {
+  const deeds = Object.entries(did).map(([what, times]) => `${what} × ${formatRounded(times)}`);
   return deeds.length === 0 ? 'nothing' : deeds.join(', ');
 }
 
@@ -46,7 +49,7 @@ function honestLine({ node, view }: Honest): string {
   const evidence =
     culprits.length === 0
       ? ''
-      : `, ${counted(pieces.length, 'piece')} of evidence against ${culprits.join(', ')}`;
+      : `, ${pluralize(pieces.length, 'piece')} of evidence against ${culprits.join(', ')}`;
   return `${node}: ${role} in term ${term}, applied ${applied}, state ${stateDigest.slice(0, 12)}${evidence}`;
 }
 
@@ -61,15 +64,15 @@ function suspicionLines({ node, view }: Honest): readonly string[] {
 function auditLine(audit: RoundResult['audits'][number]): string {
   const { node, found, lost, changed, foreign, examples } = audit;
   const seen = examples.length === 0 ? '' : ` (${examples.join(', ')})`;
-  return `audit at ${node}: ${counted(found, 'record')}, ${lost} lost, ${changed} changed, ${foreign} foreign${seen}`;
+  return `audit at ${node}: ${pluralize(found, 'record')}, ${lost} lost, ${changed} changed, ${foreign} foreign${seen}`;
 }
 
 function costLine({ taken, displaced, peakBytes, cores }: RoundResult): string {
   const of = (count: number | null): string => (count === null ? 'unknown' : count.toFixed(2));
   const { all, idle, idleDuring, rogue, honest, honestDuring } = cores;
   return (
-    `taken ${percent(taken)}; the attacker's process took ${percent(displaced)} of the others' CPU (${of(rogue)} of ${all} cores); ` +
+    `taken ${formatPercent(taken)}; the attacker's process took ${formatPercent(displaced)} of the others' CPU (${of(rogue)} of ${all} cores); ` +
     `honest nodes used ${of(honest)} cores before and ${of(honestDuring)} during the attack, ` +
-    `${of(idle)} and ${of(idleDuring)} were idle; peak ${mebibytes(peakBytes)} MiB`
+    `${of(idle)} and ${of(idleDuring)} were idle; peak ${formatMebibytes(peakBytes)} MiB`
   );
 }

@@ -2,38 +2,38 @@
  * Describes in sentences what one attack did to the data, the service and the attacker, for readers who do not know the
  * table.
  */
-import type { Result } from '../result.ts';
-import { counted, whole } from './words.ts';
+import type { AttackResult } from '../result.ts';
+import { pluralize, formatRounded } from './words.ts';
 
 /**
  * Returns a sentence each on the data, the service and convictions, preceded by any violated guarantees. Returns
  * nothing if the run failed.
  */
-export function outcomeLines(result: Result): readonly string[] {
+export function describeAttackOutcome(result: AttackResult): readonly string[] {
   const { medians, verdict, reasons } = result;
   if (medians === null || verdict === 'failed') return [];
   const success = verdict === 'held' ? [] : [`The attack succeeded: ${reasons.join('; ')}.`];
   return [...success, dataLine(result), serviceLine(medians), convictionLine(result)];
 }
 
-function dataLine({ rounds }: Result): string {
+function dataLine({ rounds }: AttackResult): string {
   const audits = rounds.flatMap((round) => round.audits);
   const sum = (of: 'found' | 'lost' | 'changed' | 'foreign'): number =>
     audits.reduce((total, audit) => total + audit[of], 0);
   if (audits.length === 0) return 'No honest node answered when the lab checked the data.';
   const [lost, changed, foreign] = [sum('lost'), sum('changed'), sum('foreign')];
   if (lost + changed + foreign === 0)
-    return `No data was lost or changed: ${counted(sum('found'), 'record was', 'records were')} checked.`;
-  return `Data was damaged: ${counted(lost, 'acknowledged write')} lost, ${whole(changed)} changed, ${whole(foreign)} that no client wrote.`;
+    return `No data was lost or changed: ${pluralize(sum('found'), 'record was', 'records were')} checked.`;
+  return `Data was damaged: ${pluralize(lost, 'acknowledged write')} lost, ${formatRounded(changed)} changed, ${formatRounded(foreign)} that no client wrote.`;
 }
 
-function serviceLine({ before, during, gapMs }: NonNullable<Result['medians']>): string {
+function serviceLine({ before, during, gapMs }: NonNullable<AttackResult['medians']>): string {
   if (during === 0) return 'No write or read was answered during the attack.';
   const pause = (gapMs / 1_000).toFixed(1);
-  return `Writes and reads went on: ${whole(during)} a second during the attack, ${whole(before)} before, and no pause was longer than ${pause} s.`;
+  return `Writes and reads went on: ${formatRounded(during)} a second during the attack, ${formatRounded(before)} before, and no pause was longer than ${pause} s.`;
 }
 
-function convictionLine({ evidence, rogues, rounds }: Result): string {
+function convictionLine({ evidence, rogues, rounds }: AttackResult): string {
   // Reports of earlier versions say nothing about standbys.
   const replaced = rounds.flatMap(({ exchanges }) => exchanges?.replaced ?? []);
   if (evidence.length > 0)

@@ -4,19 +4,26 @@ import { element } from '../../../bench/html/svg.ts';
 import type { Markup } from '../../../bench/html/svg.ts';
 import { formatHostInfo } from '../../../bench/machine/machine.ts';
 import { currentAttackName } from '../attack.ts';
-import type { Report, Result } from '../result.ts';
+import type { LabReport, AttackResult } from '../result.ts';
 import { attackCard } from './card.ts';
-import type { Subject } from './card.ts';
-import { FIGURES } from './columns.ts';
-import { commandOf } from './command.ts';
-import { badge, LAB_STYLE } from './style.ts';
-import { grouped, labelOf, limitText, noiseNotes, settingText, sumText } from './words.ts';
+import type { AttackCardData } from './card.ts';
+import { RESULT_COLUMNS } from './columns.ts';
+import { formatRunCommand } from './command.ts';
+import { verdictBadge, LAB_REPORT_CSS } from './style.ts';
+import {
+  groupByAttackGroup,
+  protocolLabel,
+  describeMissingGuarantees,
+  noiseWarnings,
+  describeRunSetup,
+  formatVerdictCounts,
+} from './words.ts';
 
 const TITLE = 'Attacks on a live cluster';
 const LEAD =
   'Clients read and write all the time, while one attack after another hits real processes with synced disks and real links.';
 
-const GROUP_TEXT: Readonly<Record<Result['attack']['group'], string>> = {
+const GROUP_TEXT: Readonly<Record<AttackResult['attack']['group'], string>> = {
   script: 'Your scripts',
   control: 'No attack: how much the figures vary',
   'leaky-follower': 'Leaky follower: joining, listening, fetching',
@@ -28,12 +35,14 @@ const GROUP_TEXT: Readonly<Record<Result['attack']['group'], string>> = {
 };
 
 /** Shows one report, or two of different protocols side by side. */
-export function htmlReport(reports: readonly Report[]): string {
-  const subjects = subjectsOf(reports);
-  const cards = grouped(subjects, ({ attack }) => attack.group).flatMap(({ group, members }) => [
-    element('h2', { class: 'group' }, GROUP_TEXT[group]),
-    ...members.map(attackCard),
-  ]);
+export function htmlReport(reports: readonly LabReport[]): string {
+  const subjects = cardDataOf(reports);
+  const cards = groupByAttackGroup(subjects, ({ attack }) => attack.group).flatMap(
+    ({ group, members }) => [
+      element('h2', { class: 'group' }, GROUP_TEXT[group]),
+      ...members.map(attackCard),
+    ],
+  );
   return htmlDocument(
     TITLE,
     [
@@ -42,15 +51,18 @@ export function htmlReport(reports: readonly Report[]): string {
       ...reports.flatMap(heading),
       summary(subjects, reports),
       ...cards,
-      element('footer', {}, reports.map(({ options }) => commandOf(options)).join('; ')),
+      element('footer', {}, reports.map(({ options }) => formatRunCommand(options)).join('; ')),
     ],
-    LAB_STYLE,
+    LAB_REPORT_CSS,
   );
 }
 
 /** Each attack once, with its result in every report. */
-function subjectsOf(reports: readonly Report[]): readonly Subject[] {
-  const subjects = new Map<string, { attack: Result['attack']; told: Subject['told'][number][] }>();
+function cardDataOf(reports: readonly LabReport[]): readonly AttackCardData[] {
+  const subjects = new Map<
+    string,
+    { attack: AttackResult['attack']; told: AttackCardData['told'][number][] }
+  >();
   for (const { options, results } of reports)
     for (const result of results) {
       const { attack } = result;
@@ -62,39 +74,41 @@ function subjectsOf(reports: readonly Report[]): readonly Subject[] {
   return [...subjects.values()];
 }
 
-function heading(report: Report): readonly Markup[] {
+function heading(report: LabReport): readonly Markup[] {
   const { results, machine, loadAtEnd, notes } = report;
-  const limit = limitText(report);
+  const limit = describeMissingGuarantees(report);
   return [
     element('p', { class: 'sum' }, [
-      element('strong', {}, `${settingText(report)}: `),
-      `${sumText(results)}.`,
+      element('strong', {}, `${describeRunSetup(report)}: `),
+      `${formatVerdictCounts(results)}.`,
     ]),
     ...(limit === null ? [] : [element('p', { class: 'note' }, limit)]),
     element('p', { class: 'machine' }, formatHostInfo(machine, loadAtEnd)),
-    ...[...noiseNotes(report), ...notes].map((note) => element('p', { class: 'note' }, note)),
+    ...[...noiseWarnings(report), ...notes].map((note) => element('p', { class: 'note' }, note)),
   ];
 }
 
-function summary(subjects: readonly Subject[], reports: readonly Report[]): Markup {
-  const rows = grouped(subjects, ({ attack }) => attack.group).flatMap(({ group, members }) => [
-    [GROUP_TEXT[group]],
-    ...members.flatMap((subject) => summaryRows(subject, reports.length > 1)),
-  ]);
+function summary(subjects: readonly AttackCardData[], reports: readonly LabReport[]): Markup {
+  const rows = groupByAttackGroup(subjects, ({ attack }) => attack.group).flatMap(
+    ({ group, members }) => [
+      [GROUP_TEXT[group]],
+      ...members.flatMap((subject) => summaryRows(subject, reports.length > 1)),
+    ],
+  );
   const columns = [
     { title: 'attack', left: true },
     { title: reports.length > 1 ? 'against' : 'by', left: true },
-    ...FIGURES,
+    ...RESULT_COLUMNS,
     { title: 'verdict', left: true },
   ];
   return element('section', {}, [element('h2', {}, 'All attacks'), htmlTable({ columns, rows })]);
 }
 
-function summaryRows({ attack, told }: Subject, isBeside: boolean) {
+function summaryRows({ attack, told }: AttackCardData, isBeside: boolean) {
   return told.map(({ protocol, result }, at) => [
     at === 0 ? element('a', { href: `#${attack.name}` }, attack.name) : '',
-    isBeside ? labelOf(protocol) : attack.by,
-    ...FIGURES.map(({ of }) => of(result)),
-    badge(result.verdict),
+    isBeside ? protocolLabel(protocol) : attack.by,
+    ...RESULT_COLUMNS.map(({ of }) => of(result)),
+    verdictBadge(result.verdict),
   ]);
 }

@@ -1,13 +1,13 @@
 /** The styles of the lab's page, in addition to those that all pages share. */
 import { element } from '../../../bench/html/svg.ts';
 import type { Markup } from '../../../bench/html/svg.ts';
-import type { Verdict } from '../result.ts';
+import type { AttackVerdict } from '../result.ts';
 
-export function badge(verdict: Verdict): Markup {
+export function verdictBadge(verdict: AttackVerdict): Markup {
   return element('span', { class: `verdict ${verdict}` }, verdict);
 }
 
-export const LAB_STYLE = `main{max-width:1000px}
+export const LAB_REPORT_CSS = `main{max-width:1000px}
 a{color:inherit;text-decoration-color:var(--axis);text-underline-offset:3px}
 .sum{font-size:16px;margin:18px 0 6px}
 h2.group{margin:46px 0 0}

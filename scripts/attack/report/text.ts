@@ -1,47 +1,53 @@
 /** The results for a terminal: a table, and a sentence for everything that did not hold. */
 import { formatHostInfo } from '../../../bench/machine/machine.ts';
 import { formatTable, wrapText } from '../../../bench/text/table.ts';
-import type { Report, Result } from '../result.ts';
-import { FIGURES } from './columns.ts';
-import { againCommand, commandOf } from './command.ts';
-import { roundLines } from './details.ts';
-import { outcomeLines } from './outcome.ts';
-import { grouped, limitText, noiseNotes, settingText, sumText } from './words.ts';
+import type { LabReport, AttackResult } from '../result.ts';
+import { RESULT_COLUMNS } from './columns.ts';
+import { formatReproduceCommand, formatRunCommand } from './command.ts';
+import { verboseRoundLines } from './details.ts';
+import { describeAttackOutcome } from './outcome.ts';
+import {
+  groupByAttackGroup,
+  describeMissingGuarantees,
+  noiseWarnings,
+  describeRunSetup,
+  formatVerdictCounts,
+} from './words.ts';
 
 const WIDTH = 120;
 
 const COLUMNS = [
   { title: 'attack', left: true },
   { title: 'by', left: true },
-  ...FIGURES,
+  ...RESULT_COLUMNS,
   { title: 'verdict', left: true },
 ];
 
 const LEGEND = 'operations/s; taken: share of them missing during the attack; p99 and gap in ms';
 
-export function textReport(report: Report, isVerbose: boolean): string {
+export function textReport(report: LabReport, isVerbose: boolean): string {
   const { options, results, machine, loadAtEnd, notes } = report;
-  const limit = limitText(report);
+  const limit = describeMissingGuarantees(report);
   const [only, ...others] = results;
-  const outcome = only === undefined || others.length > 0 ? [] : outcomeLines(only);
+  const outcome = only === undefined || others.length > 0 ? [] : describeAttackOutcome(only);
   return [
-    `${settingText(report)}\n\n`,
+    `${describeRunSetup(report)}\n\n`,
     ...outcome.map((sentence) => paragraph(sentence)),
     outcome.length === 0 ? '' : '\n',
     results.length === 0 ? '' : `${resultTable(results)}\n${LEGEND}\n\n`,
     ...results.flatMap((result) => reasonLines(report, result)),
-    ...(isVerbose ? results.flatMap((result) => roundLines(report, result)) : []),
+    ...(isVerbose ? results.flatMap((result) => verboseRoundLines(report, result)) : []),
     limit === null ? '' : paragraph(limit),
-    `${sumText(results)}\n`,
-    ...[...noiseNotes(report), ...notes].map((note) => `note: ${note}\n`),
+    `${formatVerdictCounts(results)}\n`,
+    ...[...noiseWarnings(report), ...notes].map((note) => `note: ${note}\n`),
     paragraph(formatHostInfo(machine, loadAtEnd)),
-    `again: ${commandOf(options)}\n`,
+    `again: ${formatRunCommand(options)}\n`,
   ].join('');
 }
 
 /** Group names are inserted after the table is laid out, so that they do not widen a column. */
-function resultTable(results: readonly Result[]): string {
-  const groups = grouped(results, ({ attack }) => attack.group);
+function resultTable(results: readonly AttackResult[]): string {
+  const groups = groupByAttackGroup(results, ({ attack }) => attack.group);
   const rows = groups.flatMap(({ members }) => members.map(rowOf));
   const [head = '', ...lines] = formatTable({ columns: COLUMNS, rows }).split('\n');
   const woven = groups.flatMap(({ group, members }) => [
@@ -51,19 +57,19 @@ function resultTable(results: readonly Result[]): string {
   return [head, ...woven, ''].join('\n');
 }
 
-function rowOf(result: Result): readonly string[] {
+function rowOf(result: AttackResult): readonly string[] {
   const { attack, verdict } = result;
-  return [`  ${attack.name}`, attack.by, ...FIGURES.map(({ of }) => of(result)), verdict];
+  return [`  ${attack.name}`, attack.by, ...RESULT_COLUMNS.map(({ of }) => of(result)), verdict];
 }
 
 /** The sentences about everything that did not hold, and the command that reproduces it. */
-function reasonLines({ options }: Report, result: Result): readonly string[] {
+function reasonLines({ options }: LabReport, result: AttackResult): readonly string[] {
   const { attack, verdict, reasons } = result;
   if (reasons.length === 0) return [];
   return [
     `${attack.name}: ${verdict}\n`,
     ...reasons.map((reason) => paragraph(reason, '  ')),
-    `  again: ${againCommand(options, result)}\n`,
+    `  again: ${formatReproduceCommand(options, result)}\n`,
     '\n',
   ];
 }

@@ -3,18 +3,18 @@ import { randomBytes } from 'node:crypto';
 import { limits } from '../../../src/base/limits.ts';
 import { toHex } from '../../../src/base/bytes.ts';
 import { makeIdentity } from '../../../src/client/identity.ts';
-import type { Identity } from '../../../src/client/identity.ts';
-import type { Command } from '../../../src/key-value/command.ts';
+import type { ClientIdentity } from '../../../src/client/identity.ts';
+import type { KeyValueCommand } from '../../../src/key-value/command.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
 import { nativeDigest, nodeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { decodeNodeToClientMessage } from '../../../src/wire/client.ts';
-import type { Outside } from '../attack.ts';
+import type { OutsiderContext } from '../attack.ts';
 import { binaryFrame } from './frames.ts';
-import { claimOf, penOf } from './handshake.ts';
-import type { Pen } from './handshake.ts';
+import { claimIdentity, signFunctionFor } from './handshake.ts';
+import type { SignFunction } from './handshake.ts';
 import type { RawLink } from './link.ts';
-import { paced, rest } from './pace.ts';
-import { ProvenLinks } from './proven-links.ts';
+import { runAtRate, sleepUnlessStopped } from './pace.ts';
+import { AuthenticatedLinks } from './authenticated-links.ts';
 
 const ANSWERS_MS = 1_000;
 const POLL_MS = 10;
@@ -22,19 +22,22 @@ const POLL_MS = 10;
 const WINDOW_MS = 50;
 
 export class RogueClient implements AsyncDisposable {
-  readonly identity: Identity;
-  readonly links: ProvenLinks;
-  readonly #outside: Outside;
+  readonly identity: ClientIdentity;
+  readonly links: AuthenticatedLinks;
+  readonly #outside: OutsiderContext;
   #next = 1n;
 
   /** `pen` signs requests and reads. The handshake always uses the stolen key. */
-  constructor(outside: Outside, pen: Pen = penOf(outside.clientKey)) {
+  constructor(outside: OutsiderContext, pen: SignFunction = signFunctionFor(outside.clientKey)) {
     const { genesis, clientKey } = outside;
     const deps = { digest: nativeDigest, ed25519: { ...nodeEd25519(), sign: pen } };
     this.#outside = outside;
     this.identity = makeIdentity({ genesis, secretKey: clientKey }, deps);
     const { id } = this.identity.client;
-    this.links = new ProvenLinks(outside, claimOf(genesis, 'client', id, penOf(clientKey)));
+    this.links = new AuthenticatedLinks(
+      outside,
+      claimIdentity(genesis, 'client', id, signFunctionFor(clientKey)),
+    );
   }
 
   read(query: Uint8Array): Uint8Array {
@@ -43,17 +46,17 @@ export class RogueClient implements AsyncDisposable {
 
   /** Calls `act` at a rate, for a link to each node. `act` may cause the node to close the link. */
   toEach(perSecond: number, act: (link: RawLink, number: number) => void): Promise<void> {
-    return paced(this.#outside.stop, { perSecond, atOnce: 64 }, async (number) => {
+    return runAtRate(this.#outside.stop, { perSecond, atOnce: 64 }, async (number) => {
       for (const link of await this.links.all()) act(link, number);
     });
   }
 
   /** Sends one window of requests after another until the attack is over. */
-  async flood(count: number, each: (number: bigint) => readonly Command[]): Promise<void> {
+  async flood(count: number, each: (number: bigint) => readonly KeyValueCommand[]): Promise<void> {
     const { stop } = this.#outside;
     while (!stop.aborted) {
       await this.window(count, each);
-      await rest(stop, WINDOW_MS);
+      await sleepUnlessStopped(stop, WINDOW_MS);
     }
   }
 
@@ -61,7 +64,7 @@ export class RogueClient implements AsyncDisposable {
    * Sends one window of requests (C2) to all nodes at once, though one node would be enough. `each` returns the
    * commands of a request. Resolves when all requests have an answer, or when no answer has come for a while.
    */
-  async window(count: number, each: (number: bigint) => readonly Command[]): Promise<void> {
+  async window(count: number, each: (number: bigint) => readonly KeyValueCommand[]): Promise<void> {
     const { stop, did, say } = this.#outside;
     const links = await this.links.all();
     const open = new Set<bigint>();
@@ -90,7 +93,7 @@ export class RogueClient implements AsyncDisposable {
     }
     did('requests sent', frames.length * links.length);
     while (open.size > 0 && !stop.aborted && performance.now() - heardMs < ANSWERS_MS)
-      await rest(stop, POLL_MS);
+      await sleepUnlessStopped(stop, POLL_MS);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

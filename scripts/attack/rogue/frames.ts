@@ -1,6 +1,6 @@
 /** WebSocket frames made by hand (RFC 6455, 5.2), and messages that try to make a decoder allocate, recurse or loop. */
 import { randomBytes } from 'node:crypto';
-import { Writer } from '../../../src/base/writer.ts';
+import { ByteWriter } from '../../../src/base/writer.ts';
 import { limits } from '../../../src/base/limits.ts';
 import { PROTOCOL_VERSION } from '../../../src/consensus/model/handshake.ts';
 
@@ -36,7 +36,7 @@ function bigEndian(length: number): Uint8Array {
   return bytes;
 }
 
-export interface Hostile {
+export interface HostileFrame {
   readonly what: string;
   readonly frame: Uint8Array;
 }
@@ -50,12 +50,15 @@ const ONES: Uint8Array = Buffer.alloc(LARGE_BYTES, Uint8Array.of(0, 0, 0, 1));
  * Frames that begin with a valid version, kind and signer, and continue with hostile content. `kinds` are codes on the
  * wire.
  */
-export function hostileEncodings(kinds: readonly number[], signer: string): readonly Hostile[] {
+export function hostileEncodings(
+  kinds: readonly number[],
+  signer: string,
+): readonly HostileFrame[] {
   return kinds.flatMap((kind) => {
-    const begin = (): Writer =>
-      new Writer(limits.handshakeFrameBytesMax).u8(PROTOCOL_VERSION).u8(kind);
+    const begin = (): ByteWriter =>
+      new ByteWriter(limits.handshakeFrameBytesMax).u8(PROTOCOL_VERSION).u8(kind);
     /** With the signer's name, so that the decoder reads on. */
-    const named = (): Writer =>
+    const named = (): ByteWriter =>
       /^[0-9a-f]{64}$/u.test(signer) ? begin().hex(signer) : begin().text(signer);
     const longest = new Uint8Array(0xffff).fill(0x61);
     const written = {
@@ -71,7 +74,7 @@ export function hostileEncodings(kinds: readonly number[], signer: string): read
 }
 
 /** The frames of `hostileEncodings`, masked and ready for the socket. */
-export function hostileFrames(kinds: readonly number[], signer: string): readonly Hostile[] {
+export function hostileFrames(kinds: readonly number[], signer: string): readonly HostileFrame[] {
   return hostileEncodings(kinds, signer).map(({ what, frame }) => ({
     what,
     frame: binaryFrame(frame),

@@ -6,9 +6,9 @@ import { randomBytes } from 'node:crypto';
 import { toHex } from '../../../src/base/bytes.ts';
 import { NONCE_BYTES, PROTOCOL_VERSION } from '../../../src/consensus/model/handshake.ts';
 import type {
-  Challenge,
+  ChallengeFrame,
   HandshakeFrame,
-  Hello,
+  HelloFrame,
   RejectCode,
 } from '../../../src/consensus/model/handshake.ts';
 import type { HandshakeStatement, LinkRole } from '../../../src/consensus/model/statement.ts';
@@ -20,22 +20,27 @@ import type { Genesis } from '../../../src/wire/genesis.ts';
 import { decodeHandshake, encodeHandshake } from '../../../src/wire/handshake.ts';
 import type { RawLink } from './link.ts';
 
-export type Pen = (message: Uint8Array) => Signature;
+export type SignFunction = (message: Uint8Array) => Signature;
 
 /** The identity that the attacker claims, true or not, and the key that it has. */
-export interface Claim {
+export interface ClaimedIdentity {
   readonly clusterId: ClusterId;
   readonly role: LinkRole;
   readonly id: string;
   readonly epoch: Epoch;
-  readonly pen: Pen;
+  readonly pen: SignFunction;
 }
 
-export function claimOf({ clusterId }: Genesis, role: LinkRole, id: string, pen: Pen): Claim {
+export function claimIdentity(
+  { clusterId }: Genesis,
+  role: LinkRole,
+  id: string,
+  pen: SignFunction,
+): ClaimedIdentity {
   return { clusterId, role, id, epoch: FIRST_EPOCH, pen };
 }
 
-export type Outcome =
+export type HandshakeOutcome =
   | { readonly type: 'welcomed' }
   | { readonly type: 'rejected'; readonly code: RejectCode; readonly reason: string }
   /** Closed without a Reject. */
@@ -50,11 +55,14 @@ export const FIRST_EPOCH = 0 as Epoch;
 
 const ed25519 = nodeEd25519();
 
-export function penOf(secretKey: Uint8Array): Pen {
+export function signFunctionFor(secretKey: Uint8Array): SignFunction {
   return (message) => ed25519.sign(message, secretKey);
 }
 
-export function freshKey(): { readonly secretKey: Uint8Array; readonly publicKey: Uint8Array } {
+export function generateKeyPair(): {
+  readonly secretKey: Uint8Array;
+  readonly publicKey: Uint8Array;
+} {
   const secretKey = new Uint8Array(randomBytes(32));
   return { secretKey, publicKey: ed25519.publicKey(secretKey) };
 }
@@ -73,17 +81,17 @@ export function isHandshake(frame: Uint8Array): boolean {
   return frame[1] === STATEMENT_CODE.handshake;
 }
 
-export function helloOf({ clusterId, role, id, epoch }: Claim): Hello {
+export function makeHello({ clusterId, role, id, epoch }: ClaimedIdentity): HelloFrame {
   const nonce = freshNonce();
   return { kind: 'hello', version: PROTOCOL_VERSION, clusterId, role, id, nonce, epoch };
 }
 
 /** Signs one side's proof of identity. */
-export function proofOf(
+export function signHandshakeProof(
   side: HandshakeStatement['side'],
-  { clusterId, role, id, nonce, epoch }: Hello,
-  acceptor: Pick<Challenge, 'id' | 'nonce'>,
-  pen: Pen,
+  { clusterId, role, id, nonce, epoch }: HelloFrame,
+  acceptor: Pick<ChallengeFrame, 'id' | 'nonce'>,
+  pen: SignFunction,
 ): Signature {
   const statement: HandshakeStatement = {
     kind: 'handshake',
@@ -98,7 +106,7 @@ export function proofOf(
   return pen(signingBytes(clusterId, side === 'initiator' ? id : acceptor.id, statement));
 }
 
-export function say(link: RawLink, frame: HandshakeFrame): void {
+export function sendHandshakeFrame(link: RawLink, frame: HandshakeFrame): void {
   link.send(encodeHandshake(frame));
 }
 
@@ -106,7 +114,7 @@ export function say(link: RawLink, frame: HandshakeFrame): void {
 export async function expectFrame<K extends HandshakeFrame['kind']>(
   link: RawLink,
   kind: K,
-): Promise<Extract<HandshakeFrame, { kind: K }> | Exclude<Outcome, { type: 'welcomed' }>> {
+): Promise<Extract<HandshakeFrame, { kind: K }> | Exclude<HandshakeOutcome, { type: 'welcomed' }>> {
   const bytes = await link.next(ANSWER_MS);
   if (bytes === null)
     return link.ended === null ? { type: 'unanswered' } : { type: 'closed', ...link.ended };
@@ -119,37 +127,41 @@ export async function expectFrame<K extends HandshakeFrame['kind']>(
 }
 
 /** Sends a Hello, and answers the challenge with the signature from `answer`. */
-export async function shake(
+export async function handshakeWithAnswer(
   link: RawLink,
-  hello: Hello,
-  answer: (challenge: Challenge) => Promise<Signature | null> | Signature,
-): Promise<Outcome> {
-  say(link, hello);
+  hello: HelloFrame,
+  answer: (challenge: ChallengeFrame) => Promise<Signature | null> | Signature,
+): Promise<HandshakeOutcome> {
+  sendHandshakeFrame(link, hello);
   const challenge = await expectFrame(link, 'challenge');
   if ('type' in challenge) return challenge;
   const signature = await answer(challenge);
   if (signature === null) return { type: 'unanswered' };
-  say(link, { kind: 'answer', signature });
-  return verdictOn(link);
+  sendHandshakeFrame(link, { kind: 'answer', signature });
+  return awaitHandshakeOutcome(link);
 }
 
 /** Waits for the Welcome, or the reason why there is none. */
-export async function verdictOn(link: RawLink): Promise<Outcome> {
+export async function awaitHandshakeOutcome(link: RawLink): Promise<HandshakeOutcome> {
   const welcome = await expectFrame(link, 'welcome');
   return 'type' in welcome ? welcome : { type: 'welcomed' };
 }
 
 /** Runs the whole handshake for a claimed identity. Calls `meanwhile` just before it sends the Answer. */
-export function introduce(link: RawLink, claim: Claim, meanwhile?: () => void): Promise<Outcome> {
-  const hello = helloOf(claim);
-  return shake(link, hello, (challenge) => {
+export function handshakeAs(
+  link: RawLink,
+  claim: ClaimedIdentity,
+  meanwhile?: () => void,
+): Promise<HandshakeOutcome> {
+  const hello = makeHello(claim);
+  return handshakeWithAnswer(link, hello, (challenge) => {
     meanwhile?.();
-    return proofOf('initiator', hello, challenge, claim.pen);
+    return signHandshakeProof('initiator', hello, challenge, claim.pen);
   });
 }
 
 /** Returns a short label that is the same for all outcomes of one kind. */
-export function fateOf(outcome: Outcome | null): string {
+export function describeHandshakeOutcome(outcome: HandshakeOutcome | null): string {
   if (outcome === null) return 'not let in';
   switch (outcome.type) {
     case 'rejected':

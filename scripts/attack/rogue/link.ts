@@ -15,7 +15,7 @@ import { limits } from '../../../src/base/limits.ts';
 export const ATTACKERS_ADDRESS = process.platform === 'linux' ? '127.0.0.66' : '127.0.0.1';
 
 /** How a link ended: the WebSocket close code (1006 for a lost connection), and the reason that the other end gave. */
-export interface Ended {
+export interface LinkCloseStatus {
   readonly code: number;
   readonly reason: string;
 }
@@ -28,10 +28,10 @@ const CLOSE_MS = 500;
 export class RawLink {
   readonly socket: Socket;
   /** Resolves when the link has ended. */
-  readonly over: Promise<Ended>;
+  readonly over: Promise<LinkCloseStatus>;
   readonly #ws: WebSocket;
   readonly #frames: Uint8Array[] = [];
-  #ended: Ended | null = null;
+  #ended: LinkCloseStatus | null = null;
   #wake: (() => void) | null = null;
   #handler: ((frame: Uint8Array) => void) | null = null;
 
@@ -71,7 +71,7 @@ export class RawLink {
   }
 
   /** Null while the link is open. */
-  get ended(): Ended | null {
+  get ended(): LinkCloseStatus | null {
     return this.#ended;
   }
 
@@ -98,7 +98,7 @@ export class RawLink {
   }
 
   /** Waits until the link has ended; null if it does not in time. */
-  async end(timeoutMs: number): Promise<Ended | null> {
+  async end(timeoutMs: number): Promise<LinkCloseStatus | null> {
     const deadline = performance.now() + timeoutMs;
     while (this.#ended === null && performance.now() < deadline)
       await this.#event(deadline - performance.now());

@@ -7,17 +7,17 @@ import { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { readKeyFile } from '../../../src/storage/key-files.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
-import { clientKeyOf, STOLEN, STOLEN_READER } from '../lab/cluster.ts';
-import type { LabAttack, Outside, OutsiderAttack, RogueReport } from '../attack.ts';
+import { clientKeyOf, STOLEN_CLIENT, STOLEN_READER_CLIENT } from '../lab/cluster.ts';
+import type { LabAttack, OutsiderContext, OutsiderAttack, AttackerReport } from '../attack.ts';
 import { attackNamed } from '../catalogue.ts';
 import { attackOfScript } from '../script-attack.ts';
-import { isOfScript, scriptErrorOf } from '../script-file.ts';
+import { isThrownByScript, toScriptError } from '../script-file.ts';
 import type { CompiledScript, ScriptError } from '../script-file.ts';
 import { serveParent } from '../../../bench/cluster/worker.ts';
-import { Members } from './members.ts';
-import { Notes } from './witness.ts';
+import { ByzantineMembers } from './members.ts';
+import { AttackRecorder } from './recorder.ts';
 
-export interface Setting {
+export interface AttackerSetup {
   readonly attack: string;
   /** Set if the attack is a user's script, and not in the catalogue. */
   readonly script?: CompiledScript | undefined;
@@ -28,8 +28,8 @@ export interface Setting {
   readonly seed: number;
 }
 
-export type RogueQuestion =
-  | ({ readonly type: 'prepare' } & Setting)
+export type AttackerRequest =
+  | ({ readonly type: 'prepare' } & AttackerSetup)
   | { readonly type: 'attack' }
   /** Fails if the script has thrown an error, as do all later requests. */
   | { readonly type: 'check' }
@@ -44,21 +44,21 @@ interface Rogue {
   readonly cease: () => Promise<void>;
 }
 
-const notes = new Notes();
+const notes = new AttackRecorder();
 let rogue: Rogue | null = null;
 let scriptError: ScriptError | null = null;
 
-function attackIn({ attack, script }: Setting): LabAttack {
+function attackIn({ attack, script }: AttackerSetup): LabAttack {
   if (script === undefined) return attackNamed(attack);
   // A script may throw in a timer or a promise of its own, too.
   process.on('uncaughtException', (error) => {
-    if (!isOfScript(error)) throw error;
-    scriptError ??= scriptErrorOf(script, error);
+    if (!isThrownByScript(error)) throw error;
+    scriptError ??= toScriptError(script, error);
   });
   return attackOfScript(script, (error) => (scriptError ??= error));
 }
 
-async function prepare(setting: Setting): Promise<void> {
+async function prepare(setting: AttackerSetup): Promise<void> {
   const cluster = new RealCluster(setting.cwd);
   const attack = attackIn(setting);
   const captured = await Promise.all(
@@ -74,13 +74,13 @@ async function prepare(setting: Setting): Promise<void> {
       let isOn = false;
       const { seed } = setting;
       const deps = { genesis: cluster.genesis, notes, isOn: () => isOn, seed };
-      const members = new Members(captured, attack, deps);
+      const members = new ByzantineMembers(captured, attack, deps);
       await members.start();
       rogue = {
         begin: () => (isOn = true),
         cease: async () => {
           isOn = false;
-          members.tell();
+          members.reportActions();
           return Promise.resolve();
         },
       };
@@ -106,12 +106,12 @@ async function outsider(
   const { genesis } = cluster;
   let begin = (): void => undefined;
   const begun = new Promise<void>((resolve) => (begin = resolve));
-  const outside: Outside = {
+  const outside: OutsiderContext = {
     genesis,
     protocol: genesis.document.protocol,
     addresses: new Map(genesis.document.voters.map(({ id, address }) => [id, address])),
-    clientKey: await clientKeyOf(cluster, STOLEN),
-    readerKey: await clientKeyOf(cluster, STOLEN_READER),
+    clientKey: await clientKeyOf(cluster, STOLEN_CLIENT),
+    readerKey: await clientKeyOf(cluster, STOLEN_READER_CLIENT),
     memberKeys,
     random: new Random(seed),
     begun,
@@ -137,11 +137,11 @@ async function outsider(
   };
 }
 
-serveParent(async (question: RogueQuestion): Promise<unknown> => {
-  if (question.type === 'prepare') return prepare(question);
+serveParent(async (request: AttackerRequest): Promise<unknown> => {
+  if (request.type === 'prepare') return prepare(request);
   if (rogue === null) throw new Error('nothing was prepared');
   if (scriptError !== null) throw new Error(`the script failed at ${scriptError.message}`);
-  switch (question.type) {
+  switch (request.type) {
     case 'check':
       return null;
     case 'attack':
@@ -149,7 +149,7 @@ serveParent(async (question: RogueQuestion): Promise<unknown> => {
       return null;
     case 'cease': {
       await rogue.cease();
-      const report: RogueReport = notes.report;
+      const report: AttackerReport = notes.report;
       return report;
     }
   }

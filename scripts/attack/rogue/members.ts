@@ -1,6 +1,6 @@
 /** Members that the attacker controls. They run the project's own node, with attacks around its core and links. */
 import { Random } from '../../../src/base/random.ts';
-import { messageOf } from '../../../src/base/text.ts';
+import { errorText } from '../../../src/base/text.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeSigner } from '../../../src/crypto/sign.ts';
@@ -9,31 +9,34 @@ import type { Links } from '../../../src/replica/ports.ts';
 import { startNode } from '../../../src/server/node.ts';
 import type { NodeDeps } from '../../../src/server/node.ts';
 import { composeRaft, composeTangaroa } from '../../../src/server/protocols.ts';
-import type { Composition } from '../../../src/server/protocols.ts';
-import { Coordinator } from '../../../src/tools/simulator/adversary/coordination.ts';
-import { attackOf } from '../../../src/tools/simulator/adversary/catalogue.ts';
-import type { Timing } from '../../../src/tools/simulator/adversary/possessed.ts';
+import type { ReplicaFactory } from '../../../src/server/protocols.ts';
+import { TraitorCoordinator } from '../../../src/tools/simulator/adversary/coordination.ts';
+import { getAttackByName } from '../../../src/tools/simulator/adversary/catalogue.ts';
+import type { AttackScheduler } from '../../../src/tools/simulator/adversary/byzantine-host.ts';
 import { Traitor } from '../../../src/tools/simulator/adversary/traitor.ts';
-import { raftAttackOf } from '../../../src/tools/simulator/raft/adversary/catalogue.ts';
-import { Overheard } from '../../../src/tools/simulator/raft/adversary/overheard.ts';
-import { RaftTraitor, readRaft } from '../../../src/tools/simulator/raft/adversary/traitor.ts';
+import { getRaftAttackByName } from '../../../src/tools/simulator/raft/adversary/catalogue.ts';
+import { OverheardRaftTraffic } from '../../../src/tools/simulator/raft/adversary/overheard.ts';
+import {
+  RaftTraitor,
+  tryDecodeRaftMessage,
+} from '../../../src/tools/simulator/raft/adversary/traitor.ts';
 import { HaltedError } from '../../../src/storage/log-errors.ts';
 import { encodeBody } from '../../../src/wire/body.ts';
-import { contextOf } from '../../../src/wire/context.ts';
+import { createWireContext } from '../../../src/wire/context.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 import type { MemberAttack } from '../attack.ts';
-import type { Notes } from './witness.ts';
+import type { AttackRecorder } from './recorder.ts';
 
 /** A member's data directory, id and key, all of which the attacker has. */
-export interface Captured {
+export interface CompromisedMember {
   readonly directory: string;
   readonly id: NodeId;
   readonly secretKey: Uint8Array;
 }
 
-export interface MembersDeps {
+export interface ByzantineMembersDeps {
   readonly genesis: Genesis;
-  readonly notes: Notes;
+  readonly notes: AttackRecorder;
   /** Whether the members attack now. Otherwise they are honest. */
   readonly isOn: () => boolean;
   readonly seed: number;
@@ -47,18 +50,22 @@ interface Member {
 /** The delay before restarting a node that its own attack has stopped. */
 const RESTART_MS = 300;
 
-const realTime: Timing = {
+const realTime: AttackScheduler = {
   get nowMs() {
     return performance.now();
   },
   after: (delayMs, run) => void setTimeout(run, delayMs),
 };
 
-export class Members {
-  readonly #members: readonly (Member & Captured)[];
-  readonly #notes: Notes;
+export class ByzantineMembers {
+  readonly #members: readonly (Member & CompromisedMember)[];
+  readonly #notes: AttackRecorder;
 
-  constructor(captured: readonly Captured[], attack: MemberAttack, deps: MembersDeps) {
+  constructor(
+    captured: readonly CompromisedMember[],
+    attack: MemberAttack,
+    deps: ByzantineMembersDeps,
+  ) {
     this.#notes = deps.notes;
     const { protocol } = deps.genesis.document;
     const makeMember = (protocol === 'raft' ? raftMembers : tangaroaMembers)(
@@ -73,10 +80,10 @@ export class Members {
     await Promise.all(this.#members.map((member) => this.#run(member)));
   }
 
-  async #run(member: Member & Captured): Promise<void> {
+  async #run(member: Member & CompromisedMember): Promise<void> {
     const { directory, compose } = member;
     const node = await startNode({ directory }, { log: () => undefined, compose });
-    node.stopped.catch((error: unknown) => this.#fell(member, error));
+    node.stopped.catch((error: unknown) => this.#onStopped(member, error));
   }
 
   /**
@@ -84,21 +91,21 @@ export class Members {
    * such as a quorum that committed beyond what its leader proposed. A node that holds proof of a fork never starts
    * again.
    */
-  #fell(member: Member & Captured, error: unknown): void {
+  #onStopped(member: Member & CompromisedMember, error: unknown): void {
     const { id, traitor } = member;
     traitor.ended();
-    this.#notes.say(`${id} was stopped by its own attack: ${messageOf(error)}`);
+    this.#notes.say(`${id} was stopped by its own attack: ${errorText(error)}`);
     if (error instanceof HaltedError) return this.#notes.say(`${id} has halted permanently`);
     const again = (): Promise<void> =>
       this.#run(member).then(
         () => this.#notes.say(`${id} runs again`),
-        (reason) => this.#notes.say(`${id} does not start again: ${messageOf(reason)}`),
+        (reason) => this.#notes.say(`${id} does not start again: ${errorText(reason)}`),
       );
     setTimeout(() => void again(), RESTART_MS).unref();
   }
 
   /** Reports what the attacks did. */
-  tell(): void {
+  reportActions(): void {
     for (const { traitor } of this.#members)
       for (const [name, times] of traitor.exercised) this.#notes.did(name, times);
   }
@@ -108,14 +115,15 @@ export class Members {
  * Attacks of the simulator that the lab switches on and off. The first one gets the name of the lab's attack, so that
  * the lab can count it.
  */
-function armed<K extends { readonly name: string; readonly make: unknown }>(
+function switchableAttacks<K extends { readonly name: string; readonly make: unknown }>(
   name: string,
-  deeds: readonly (string | K['make'])[],
+  behaviours: readonly (string | K['make'])[],
   named: (name: string) => K,
   isOn: () => boolean,
 ) {
-  return deeds.map((deed, at) => {
-    const kind = typeof deed === 'string' ? named(deed) : { name, tries: '', make: deed };
+  return behaviours.map((behaviour, at) => {
+    const kind =
+      typeof behaviour === 'string' ? named(behaviour) : { name, tries: '', make: behaviour };
     const trigger = { type: 'switch', isOn } as const;
     return { kind: { ...kind, name: at === 0 ? name : kind.name } as K, trigger };
   });
@@ -123,24 +131,24 @@ function armed<K extends { readonly name: string; readonly make: unknown }>(
 
 /** The members share a coordinator, so each knows what the others receive, and can sign for them. */
 function tangaroaMembers(
-  captured: readonly Captured[],
+  captured: readonly CompromisedMember[],
   { name, tangaroa }: MemberAttack,
-  { genesis, notes, isOn, seed }: MembersDeps,
-): (member: Captured) => Member {
+  { genesis, notes, isOn, seed }: ByzantineMembersDeps,
+): (member: CompromisedMember) => Member {
   const random = new Random(seed);
   const { clusterId } = genesis;
   const signers = captured.map(({ id, secretKey }) => {
     const options = { self: id, secretKey, clusterId, digest: nativeDigest };
     return [id, makeSigner(options, { ed25519: nodeEd25519(), encodeBody })] as const;
   });
-  const coordinator = new Coordinator({
+  const coordinator = new TraitorCoordinator({
     genesis,
-    context: contextOf(genesis, nativeDigest),
+    context: createWireContext(genesis, nativeDigest),
     random: random.fork(),
     signers: new Map(signers),
   });
   return ({ id }) => {
-    const traitor = new Traitor(id, armed(name, tangaroa, attackOf, isOn), {
+    const traitor = new Traitor(id, switchableAttacks(name, tangaroa, getAttackByName, isOn), {
       coordinator,
       scheduler: realTime,
       random: random.fork(),
@@ -166,16 +174,16 @@ function tangaroaMembers(
 }
 
 function raftMembers(
-  captured: readonly Captured[],
+  captured: readonly CompromisedMember[],
   { name, raft = [] }: MemberAttack,
-  { genesis, notes, isOn, seed }: MembersDeps,
-): (member: Captured) => Member {
+  { genesis, notes, isOn, seed }: ByzantineMembersDeps,
+): (member: CompromisedMember) => Member {
   const random = new Random(seed);
-  const context = contextOf(genesis, nativeDigest);
-  const overheard = new Overheard(genesis.entry);
+  const context = createWireContext(genesis, nativeDigest);
+  const overheard = new OverheardRaftTraffic(genesis.entry);
   const ids = new Set(captured.map(({ id }) => id));
   return ({ id }) => {
-    const traitor = new RaftTraitor(id, armed(name, raft, raftAttackOf, isOn), {
+    const traitor = new RaftTraitor(id, switchableAttacks(name, raft, getRaftAttackByName, isOn), {
       genesis,
       context,
       overheard,
@@ -188,7 +196,7 @@ function raftMembers(
         composeRaft(data, (honest) => ({ ...honest, core: traitor.wrapCore(honest.core) })),
         {
           heard: (from, frame) => {
-            const message = readRaft(frame, context);
+            const message = tryDecodeRaftMessage(frame, context);
             if (message === null) return;
             if (!ids.has(from)) overheard.learn(from, id, message);
             traitor.overhear(from, id, message);
@@ -212,9 +220,9 @@ interface Tap {
 
 /** Lets the attacker read what its member receives, and what it sends after the attacks have changed it. */
 function tapped(
-  { naming, makeReplica }: Composition,
+  { naming, makeReplica }: ReplicaFactory,
   { enters, heard, said, wrap }: Tap,
-): Composition {
+): ReplicaFactory {
   return {
     naming,
     makeReplica: (recovered, surroundings) => {

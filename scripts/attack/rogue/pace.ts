@@ -2,30 +2,30 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { Outside } from '../attack.ts';
+import type { OutsiderContext } from '../attack.ts';
 import { ATTACKERS_ADDRESS } from './link.ts';
 
 const TICK_MS = 50;
 /** After a pause of the process, the attacker makes up for at most this time. */
 const CATCH_UP_MS = 250;
 /** Enough addresses that a limit for one address does not matter. */
-export const CROWD = 250;
+export const SOURCE_ADDRESS_COUNT = 250;
 
-export interface Pace {
+export interface AttackRate {
   readonly perSecond: number;
   /** How many actions may be under way at a time. */
   readonly atOnce: number;
 }
 
-export interface Target {
+export interface TargetNode {
   readonly node: NodeId;
   readonly address: string;
 }
 
 /** Calls `act` at a rate until the attack is over. Resolves when the last call is done. */
-export async function paced(
+export async function runAtRate(
   stop: AbortSignal,
-  { perSecond, atOnce }: Pace,
+  { perSecond, atOnce }: AttackRate,
   act: (number: number) => Promise<void> | void,
 ): Promise<void> {
   const running = new Set<Promise<void>>();
@@ -41,43 +41,45 @@ export async function paced(
       running.add(done);
     }
     owed = Math.min(owed, (CATCH_UP_MS / 1_000) * perSecond + 1);
-    await rest(stop, TICK_MS);
+    await sleepUnlessStopped(stop, TICK_MS);
   }
   await Promise.all(running);
 }
 
 /** Like `runAtRate`, but targets the nodes in round-robin order. `turn` counts the calls for each node. */
-export function inTurn(
-  outside: Outside,
-  pace: Pace,
-  act: (target: Target, turn: number) => Promise<void> | void,
+export function runRoundRobin(
+  outside: OutsiderContext,
+  pace: AttackRate,
+  act: (target: TargetNode, turn: number) => Promise<void> | void,
 ): Promise<void> {
-  const targets = targetsOf(outside);
-  return paced(outside.stop, pace, (number) =>
-    act(targets[number % targets.length] as Target, Math.floor(number / targets.length)),
+  const targets = runningTargetNodes(outside);
+  return runAtRate(outside.stop, pace, (number) =>
+    act(targets[number % targets.length] as TargetNode, Math.floor(number / targets.length)),
   );
 }
 
 /** The nodes that run. Members whose keys were stolen do not. */
-export function targetsOf({
+export function runningTargetNodes({
   addresses,
   memberKeys,
-}: Pick<Outside, 'addresses' | 'memberKeys'>): readonly Target[] {
+}: Pick<OutsiderContext, 'addresses' | 'memberKeys'>): readonly TargetNode[] {
   return [...addresses]
     .map(([node, address]) => ({ node, address }))
     .filter(({ node }) => !memberKeys.has(node));
 }
 
 /** Resolves after `ms`, or when the attack is over. */
-export async function rest(stop: AbortSignal, ms: number): Promise<void> {
+export async function sleepUnlessStopped(stop: AbortSignal, ms: number): Promise<void> {
   await sleep(ms, undefined, { signal: stop, ref: false }).catch(() => undefined);
 }
 
 /** One of many source addresses that no honest node uses. On Linux, all of 127.0.0.0/8 is loopback. */
-export function crowdAddress(number: number): string {
-  return process.platform === 'linux' ? `127.66.0.${number % CROWD}` : ATTACKERS_ADDRESS;
+export function floodSourceAddress(number: number): string {
+  return process.platform === 'linux'
+    ? `127.66.0.${number % SOURCE_ADDRESS_COUNT}`
+    : ATTACKERS_ADDRESS;
 }
 
-export function untilOver(stop: AbortSignal): Promise<void> {
-  return rest(stop, 3_600_000);
+export function untilAttackEnds(stop: AbortSignal): Promise<void> {
+  return sleepUnlessStopped(stop, 3_600_000);
 }

@@ -1,21 +1,21 @@
 /** Messages that only peers may send, signed with any key. */
-import type { LogIndex, Sequence, Term } from '../../../src/consensus/model/ids.ts';
+import type { LogIndex, AppendSequence, Term } from '../../../src/consensus/model/ids.ts';
 import { encodePeerMessage } from '../../../src/wire/peer.ts';
 import { encodeRaftMessage } from '../../../src/wire/raft.ts';
 import { FIRST_EPOCH } from './handshake.ts';
 import type { RogueNode } from './node.ts';
 
-export interface PeerFrame {
+export interface PeerOnlyFrame {
   readonly kind: string;
   readonly frame: Uint8Array;
 }
 
 /** A node that accepted one of these frames would serve the log, follow a new leader, or count a vote. */
-export function peerFrames(me: RogueNode): readonly PeerFrame[] {
+export function peerOnlyFrames(me: RogueNode): readonly PeerOnlyFrame[] {
   const { genesis, protocol } = me.outside;
   const { head } = me;
   const { entry } = genesis;
-  const [term, epoch, sequence] = [1 as Term, FIRST_EPOCH, 1 as Sequence];
+  const [term, epoch, sequence] = [1 as Term, FIRST_EPOCH, 1 as AppendSequence];
   if (protocol === 'raft') {
     const { term: previousTerm, index: committed } = entry.header;
     const last = { index: committed, term: previousTerm };

@@ -8,23 +8,23 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { toHex } from '../../base/bytes.ts';
 import type { Configuration, Member } from '../../consensus/model/configuration.ts';
-import { certify, makeRoot } from '../../network/certificates/authority.ts';
+import { issueFromRoot, createRootAuthority } from '../../network/certificates/authority.ts';
 import type { CertificateSubject } from '../../network/certificates/authority.ts';
 import {
   clientCertificateFile,
   nodeTlsFiles,
-  readParts,
-  readRoot,
-  renewNode,
+  readCertificateAndKey,
+  readRootAuthority,
+  renewNodeCertificates,
   writePem,
-  writeRoot,
+  writeRootAuthority,
 } from '../../network/certificates/files.ts';
-import { readOrder } from '../../network/certificates/requests.ts';
-import type { CertificateOrder } from '../../network/certificates/requests.ts';
-import { newKey } from '../../network/certificates/x509.ts';
-import type { Holder } from '../../network/certificates/x509.ts';
-import { clientKeyIn, withoutDot } from '../../network/tls/owner.ts';
-import { isLoopback, readAddress } from '../../network/typed-address.ts';
+import { readPendingCertificate } from '../../network/certificates/requests.ts';
+import type { PendingCertificate } from '../../network/certificates/requests.ts';
+import { generateTlsKeyPair } from '../../network/certificates/x509.ts';
+import type { CertificateAndKey } from '../../network/certificates/x509.ts';
+import { clientKeyPrefixOf, stripTrailingDot } from '../../network/tls/owner.ts';
+import { isLoopback, parseUserAddress } from '../../network/user-address.ts';
 import { CliError } from '../cli-error.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
 import type { JoinRequest } from './join-request.ts';
@@ -41,21 +41,21 @@ export async function makeCertificates(
   nodes: readonly { readonly id: string; readonly address: string }[],
   clients: readonly Pick<JoinRequest, 'name' | 'publicKey'>[],
 ): Promise<readonly string[]> {
-  let root = await readRoot(directory);
+  let root = await readRootAuthority(directory);
   if (root === null) {
-    root = await makeRoot(domain);
-    await writeRoot(directory, root);
+    root = await createRootAuthority(domain);
+    await writeRootAuthority(directory, root);
   }
   const made: string[] = [];
   for (const { id, address } of nodes) {
     const home = path.join(directory, id);
     const files = nodeTlsFiles(home);
     if (existsSync(files.issuer)) continue;
-    const hosts = [readAddress(address).host];
+    const hosts = [parseUserAddress(address).host];
     await mkdir(path.dirname(files.issuer), { recursive: true, mode: 0o700 });
     await writePem(files.ca, root.certificate);
     await writeCertified(files.issuer, { kind: 'node', name: id, hosts }, root);
-    await renewNode(home, id);
+    await renewNodeCertificates(home, id);
     made.push(id);
   }
   for (const { name, publicKey: clientKey } of clients) {
@@ -63,7 +63,7 @@ export async function makeCertificates(
     const home = path.join(directory, name);
     const isOwn = existsSync(clientKeyFile(home, name));
     const file = clientCertificateFile(isOwn ? home : directory, name);
-    if (existsSync(file) && !(await isOfOtherKey(file, clientKey))) continue;
+    if (existsSync(file) && !(await isForOtherKey(file, clientKey))) continue;
     await mkdir(path.dirname(file), { recursive: true });
     await writeCertified(file, { kind: 'client', name, hosts: [], clientKey }, root);
     made.push(name);
@@ -72,9 +72,9 @@ export async function makeCertificates(
 }
 
 /** W14: whether the certificate in `file` is obsolete, because its client has a new key. */
-async function isOfOtherKey(file: string, clientKey: string): Promise<boolean> {
-  const { certificate } = await readParts(file);
-  const named = certificate === '' ? null : clientKeyIn(new X509Certificate(certificate));
+async function isForOtherKey(file: string, clientKey: string): Promise<boolean> {
+  const { certificate } = await readCertificateAndKey(file);
+  const named = certificate === '' ? null : clientKeyPrefixOf(new X509Certificate(certificate));
   return named !== null && !clientKey.startsWith(named);
 }
 
@@ -82,10 +82,10 @@ async function isOfOtherKey(file: string, clientKey: string): Promise<boolean> {
 async function writeCertified(
   file: string,
   owner: Omit<CertificateSubject, 'publicKey'>,
-  root: Holder,
+  root: CertificateAndKey,
 ): Promise<void> {
-  const { key, publicKey } = newKey();
-  await writePem(file, await certify({ ...owner, publicKey }, root), key);
+  const { key, publicKey } = generateTlsKeyPair();
+  await writePem(file, await issueFromRoot({ ...owner, publicKey }, root), key);
 }
 
 /**
@@ -94,17 +94,17 @@ async function writeCertified(
  *
  * @throws TlsError, CliError `input` if the request does not ask for a certificate
  */
-export function orderOf(
+export function readJoinCertificateRequest(
   directory: string,
   { join: kind, name, address, publicKey, certificateRequest }: JoinRequest,
   file: string,
-): Promise<CertificateOrder> {
+): Promise<PendingCertificate> {
   if (certificateRequest === undefined)
     throw new CliError('input', `${file} asks for no certificate: an earlier version printed it`, {
       hint: 'print it again where it was made: tangaroa join',
     });
-  const hosts = kind === 'node' ? [readAddress(address).host] : [];
-  return readOrder(directory, certificateRequest, file, {
+  const hosts = kind === 'node' ? [parseUserAddress(address).host] : [];
+  return readPendingCertificate(directory, certificateRequest, file, {
     kind,
     name,
     hosts,
@@ -118,7 +118,7 @@ export function orderOf(
  *
  * @throws CliError `input`
  */
-export function refuseImpostor(
+export function refuseImpersonation(
   { kind, name, hosts, clientKey }: CertificateSubject,
   { members, clients, epoch }: Configuration,
   file: string,
@@ -131,11 +131,11 @@ export function refuseImpostor(
   const client = clients.find((each) => kind === 'client' && each.name === name);
   if (client !== undefined && toHex(client.publicKey) !== clientKey)
     throw refusal(`asks for the name ${name}, which has another key`);
-  const hostOf = ({ address }: Member): string => withoutDot(readAddress(address).host);
+  const hostOf = ({ address }: Member): string => stripTrailingDot(parseUserAddress(address).host);
   const own = members.filter(({ id }) => id === name).map(hostOf);
   // The authority of a node may also certify the subdomains of its hosts.
   const isAsked = (host: string): boolean =>
-    hosts.map(withoutDot).some((each) => host === each || host.endsWith(`.${each}`));
+    hosts.map(stripTrailingDot).some((each) => host === each || host.endsWith(`.${each}`));
   const other = members.find(
     (each) => !own.includes(hostOf(each)) && !isLoopback(hostOf(each)) && isAsked(hostOf(each)),
   );

@@ -7,15 +7,15 @@
 import { mkdirSync, realpathSync, rmSync, statSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { IN_USE } from '../../backup/foreign-files.ts';
-import { CliError, isSystemError, stoppedBy, systemError } from '../cli-error.ts';
-import type { World } from '../world.ts';
-import { shownPath } from './files.ts';
+import { IN_USE_DIRECTORY } from '../../backup/special-files.ts';
+import { CliError, isSystemError, interruptedError, wrapSystemError } from '../cli-error.ts';
+import type { CliRuntime } from '../runtime.ts';
+import { displayPath } from './files.ts';
 
 const RETRY_MS = 50;
 const RENEW_MS = 1_000;
 /** A lock is stale after several missed renewals, because a busy machine may delay some. */
-const SILENCE_MS_MAX = 5_000;
+const STALE_AFTER_MS = 5_000;
 
 /** Returns whether this call created the directory. */
 function make(directory: string): boolean {
@@ -39,10 +39,10 @@ function tryLock(lock: string): boolean {
   // The lock was just released, and another command may take it before this one does.
   if (renewedMs === undefined) return false;
   // The clock may have been set back since, so the difference may have either sign.
-  const isSilent = Math.abs(Date.now() - renewedMs) > SILENCE_MS_MAX;
+  const isStale = Math.abs(Date.now() - renewedMs) > STALE_AFTER_MS;
   // Several commands may find the same stale lock. Only one of them can create the subdirectory, which also renews the
   // lock.
-  return isSilent && make(path.join(lock, `${renewedMs}`));
+  return isStale && make(path.join(lock, `${renewedMs}`));
 }
 
 export interface DirectoryLock {
@@ -88,16 +88,16 @@ function hold(lock: string, shown: string): DirectoryLock {
  * @throws CliError `environment`, code `directory-in-use`; `stopped`
  */
 export async function lockDirectory(
-  { cwd, stop }: Pick<World, 'cwd' | 'stop'>,
+  { cwd, stop }: Pick<CliRuntime, 'cwd' | 'stop'>,
   directory: string,
   waitMs: number,
 ): Promise<DirectoryLock> {
-  const shown = shownPath(directory, cwd);
+  const shown = displayPath(directory, cwd);
   try {
-    const lock = path.join(realpathSync(directory), IN_USE);
+    const lock = path.join(realpathSync(directory), IN_USE_DIRECTORY);
     const endMs = performance.now() + waitMs;
     while (!tryLock(lock)) {
-      if (stop.aborted) throw stoppedBy(stop, 'not-applied');
+      if (stop.aborted) throw interruptedError(stop, 'not-applied');
       if (performance.now() >= endMs)
         throw new CliError('environment', `directory ${shown} is in use by another command`, {
           code: 'directory-in-use',
@@ -109,6 +109,6 @@ export async function lockDirectory(
     }
     return hold(lock, shown);
   } catch (error) {
-    throw systemError(`lock ${shown}`, error);
+    throw wrapSystemError(`lock ${shown}`, error);
   }
 }

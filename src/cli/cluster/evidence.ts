@@ -6,13 +6,13 @@ import type { EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
 import { nativeDigest, nodeEd25519 } from '../../platform/native-crypto.ts';
 import { CliError } from '../cli-error.ts';
 import { readLines } from '../input/lines.ts';
-import type { Line } from '../input/lines.ts';
-import { openSource } from '../input/source.ts';
-import type { World } from '../world.ts';
+import type { InputLine } from '../input/lines.ts';
+import { openInput } from '../input/source.ts';
+import type { CliRuntime } from '../runtime.ts';
 import type { ClusterFiles } from './files.ts';
 import { fingerprint } from './members.ts';
-import type { Session } from './session.ts';
-import { settleLags, statusIn } from './status.ts';
+import type { CliSession } from './session.ts';
+import { recheckLaggingNodes, statusFromReports } from './status.ts';
 import type { ClusterStatus } from './status.ts';
 
 const IDS_SHOWN = 8;
@@ -23,13 +23,19 @@ export interface EvidenceView extends Omit<EvidenceReport, 'nodes'> {
 }
 
 /** Queries every node for its evidence, and waits up to `--timeout`. */
-export async function askEvidence(session: Session): Promise<EvidenceView> {
+export async function fetchEvidence(session: CliSession): Promise<EvidenceView> {
   const report = await session.client.evidence(session.call);
-  return { ...report, cluster: await settleLags(session, statusIn(session, report.nodes)) };
+  return {
+    ...report,
+    cluster: await recheckLaggingNodes(session, statusFromReports(session, report.nodes)),
+  };
 }
 
 /** Warns on standard error if some nodes did not answer, because their evidence is missing. */
-export async function tellMissing({ cluster }: EvidenceView, { err }: World): Promise<void> {
+export async function warnIfNodesMissing(
+  { cluster }: EvidenceView,
+  { err }: CliRuntime,
+): Promise<void> {
   const { reports, nodes } = cluster;
   if (reports.size < nodes.length)
     await err.write(
@@ -38,7 +44,7 @@ export async function tellMissing({ cluster }: EvidenceView, { err }: World): Pr
 }
 
 /** @throws CliError `not-found` if the protocol has no evidence */
-export function demandSignatures({ signs }: EvidenceView): void {
+export function requireEvidenceSupport({ signs }: EvidenceView): void {
   const reason = 'the protocol is plain Raft: its nodes sign nothing, so there is no evidence';
   if (!signs) throw new CliError('not-found', reason, { code: 'no-evidence' });
 }
@@ -48,8 +54,8 @@ export function demandSignatures({ signs }: EvidenceView): void {
  *
  * @throws CliError `unavailable` if no node answers, `not-found` if there can be no evidence
  */
-export async function provenBy(session: Session): Promise<readonly HeldEvidence[]> {
-  const view = await askEvidence(session);
+export async function fetchProvenEvidence(session: CliSession): Promise<readonly HeldEvidence[]> {
+  const view = await fetchEvidence(session);
   const { reports, nodes } = view.cluster;
   if (reports.size === 0)
     throw new CliError('unavailable', `none of ${nodes.length} nodes answers`, {
@@ -57,8 +63,8 @@ export async function provenBy(session: Session): Promise<readonly HeldEvidence[
       hint: 'see tangaroa status',
       retryable: true,
     });
-  demandSignatures(view);
-  await tellMissing(view, session);
+  requireEvidenceSupport(view);
+  await warnIfNodesMissing(view, session);
   return view.proven;
 }
 
@@ -100,7 +106,7 @@ export function pickEvidence(
 }
 
 /** The message and exit code for each way in which evidence or a receipt can fail verification. */
-export const FAULTS = {
+export const VERIFICATION_FAILURES = {
   unreadable: { text: 'cannot be read', exit: 'input' },
   'other-cluster': { text: 'is not judged', exit: 'damaged' },
   'not-proven': { text: 'DOES NOT HOLD', exit: 'not-proven' },
@@ -111,12 +117,12 @@ export const FAULTS = {
  *
  * @throws CliError if it cannot be read, is too large, or has no line
  */
-export async function* verifyFile(
+export async function* verifyEvidenceFile(
   file: string,
   { genesis, epochs }: Pick<ClusterFiles, 'genesis' | 'epochs'>,
-  world: World,
-): AsyncGenerator<Pick<Line, 'number'> & { readonly verdict: EvidenceVerdict }> {
-  const { name, chunks } = await openSource(file, world);
+  runtime: CliRuntime,
+): AsyncGenerator<Pick<InputLine, 'number'> & { readonly verdict: EvidenceVerdict }> {
+  const { name, chunks } = await openInput(file, runtime);
   const deps = { digest: nativeDigest, ed25519: nodeEd25519() };
   const checker = new EvidenceChecker(genesis, deps, () => epochs);
   const bad = (what: string): CliError =>
@@ -132,16 +138,16 @@ export async function* verifyFile(
       throw bad(`has more than ${limits.evidenceFileBytesMax} bytes`);
     if (line.text === '') continue;
     isEmpty = false;
-    yield { number: line.number, verdict: verdictOn(line, checker) };
+    yield { number: line.number, verdict: verifyLine(line, checker) };
   }
   if (isEmpty) throw bad('holds no evidence: it is empty');
 }
 
-function verdictOn({ text, isEnded }: Line, checker: EvidenceChecker): EvidenceVerdict {
+function verifyLine({ text, isEnded }: InputLine, checker: EvidenceChecker): EvidenceVerdict {
   if (text === null) return { ok: false, fault: 'unreadable', reason: 'not UTF-8' };
   const verdict = checker.line(text);
-  const isCut = !isEnded && text.startsWith('{') && !text.endsWith('}');
-  if (verdict.ok || verdict.fault !== 'unreadable' || !isCut) return verdict;
+  const isTruncated = !isEnded && text.startsWith('{') && !text.endsWith('}');
+  if (verdict.ok || verdict.fault !== 'unreadable' || !isTruncated) return verdict;
   return {
     ...verdict,
     reason: `${verdict.reason}, and so does the file: it seems to be cut off, copy or export it again`,

@@ -2,18 +2,18 @@
 import { assert } from '../../base/assert.ts';
 import { toHex } from '../../base/bytes.ts';
 import { editConfiguration } from '../../client/admin/edit.ts';
-import { memberOf, standingOf } from '../../consensus/model/configuration.ts';
+import { memberOf, memberStatusOf } from '../../consensus/model/configuration.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
-import type { Configuration, Standing } from '../../consensus/model/configuration.ts';
+import type { Configuration, MemberStatus } from '../../consensus/model/configuration.ts';
 import { configurationIn } from '../../consensus/model/entry.ts';
 import type { Epoch, NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import { withFlags } from '../printed-commands.ts';
-import type { Session } from './session.ts';
+import { withFlagNames } from '../printed-commands.ts';
+import type { CliSession } from './session.ts';
 
 export interface MemberView {
-  readonly standing: Standing;
+  readonly standing: MemberStatus;
   /** The epoch since which the node has been listed without interruption. */
   readonly joined: Epoch;
   /** 32 bytes, hexadecimal. */
@@ -26,15 +26,18 @@ export interface MemberView {
 }
 
 /** Every configuration, the newest last. */
-export type History = readonly Configuration[];
+export type ConfigurationList = readonly Configuration[];
 
-export function historyOf(genesis: Genesis, epochs: readonly EpochProof[]): History {
+export function listConfigurations(
+  genesis: Genesis,
+  epochs: readonly EpochProof[],
+): ConfigurationList {
   return [genesis.configuration, ...epochs.map(({ entry }) => configurationIn(entry))];
 }
 
 /** All configurations that the session's client has verified. */
-export function historyIn({ client, cluster }: Session): History {
-  return historyOf(cluster.genesis, client.epochs);
+export function knownConfigurations({ client, cluster }: CliSession): ConfigurationList {
+  return listConfigurations(cluster.genesis, client.epochs);
 }
 
 const FINGERPRINT_CHARACTERS = 16;
@@ -45,7 +48,11 @@ export function fingerprint(key: PublicKey | string): string {
 }
 
 /** `id`: a member of the newest configuration. */
-export function memberView(protocol: ProtocolName, history: History, id: NodeId): MemberView {
+export function memberView(
+  protocol: ProtocolName,
+  history: ConfigurationList,
+  id: NodeId,
+): MemberView {
   const present = history.at(-1);
   const member = present === undefined ? null : memberOf(present, id);
   assert(present !== undefined && member !== null, `${id} is a member`);
@@ -55,11 +62,11 @@ export function memberView(protocol: ProtocolName, history: History, id: NodeId)
       ? ({ ok: false, reason: 'plain Raft keeps its nodes' } as const)
       : editConfiguration(present, { type: 'remove-member', id });
   return {
-    standing: standingOf(present, id),
+    standing: memberStatusOf(present, id),
     joined: (without === undefined ? 0 : without.epoch + 1) as Epoch,
     publicKey: toHex(member.publicKey),
     nextKey: member.nextKey === null ? null : toHex(member.nextKey),
     removable: removed.ok,
-    whyNotRemovable: removed.ok ? null : withFlags(removed.reason),
+    whyNotRemovable: removed.ok ? null : withFlagNames(removed.reason),
   };
 }

@@ -6,26 +6,26 @@
 import { fromHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import { hasDuty } from '../../base/role.ts';
-import { age, list } from '../../base/text.ts';
+import { formatAge, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { configurationKeyFault } from '../../crypto/key.ts';
+import { configurationKeyProblem } from '../../crypto/key.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
-import { checkGenesis, makeNonce } from '../../wire/genesis.ts';
+import { checkGenesis, makeGenesisNonce } from '../../wire/genesis.ts';
 import type { Genesis, GenesisClient, GenesisDocument } from '../../wire/genesis.ts';
-import { NEWEST_EDITION } from '../../wire/service.ts';
+import { NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
 import { CliError } from '../cli-error.ts';
-import type { Cli, Flags } from '../command.ts';
-import { openSource } from '../input/source.ts';
+import type { CliContext, CliFlags } from '../command.ts';
+import { openInput } from '../input/source.ts';
 import { changedFields } from '../output/changed-fields.ts';
 import { prefixWarnings } from '../output/configuration.ts';
-import { keyTimeOf, parseRequest, readTexts } from './join-request.ts';
+import { keyCreationTimeOf, parseJoinRequest, readJsonTexts } from './join-request.ts';
 import type { JoinRequest } from './join-request.ts';
-import { doubtsAbout, HOST_DEFAULT, parseClients, PORT_DEFAULT } from './plan.ts';
+import { addressWarnings, HOST_DEFAULT, parseClientArguments, PORT_DEFAULT } from './plan.ts';
 
 /** A party's file has a line for each of its requests, and one with a genesis document for each attempt to restore. */
 const BYTES_MAX: number = 16 * limits.genesisBytesMax;
 
-export interface Parties {
+export interface PartyFiles {
   /** The join requests without duplicates, each with the name of its file. */
   readonly requests: readonly (JoinRequest & { readonly file: string })[];
   /** The signatures that `restore` has appended, each with its file and line for messages. */
@@ -33,39 +33,45 @@ export interface Parties {
 }
 
 /** @throws CliError */
-export async function readParties(cli: Cli, files: readonly string[]): Promise<Parties> {
-  const requests = new Map<string, Parties['requests'][number]>();
-  const consents: Parties['consents'][number][] = [];
+export async function readPartyFiles(
+  cli: CliContext,
+  files: readonly string[],
+): Promise<PartyFiles> {
+  const requests = new Map<string, PartyFiles['requests'][number]>();
+  const consents: PartyFiles['consents'][number][] = [];
   const fail = (message: string): CliError =>
     new CliError('input', message, {
       code: 'bad-request',
       hint: 'have its party print it again with tangaroa join, and send it to all others',
     });
   for (const file of files) {
-    const texts = await readTexts(await openSource(file, cli), BYTES_MAX);
+    const texts = await readJsonTexts(await openInput(file, cli), BYTES_MAX);
     if (texts.length === 0) throw fail(`${file} is empty`);
     for (const [line, text] of texts) {
-      const place = `${file}, line ${line}`;
+      const location = `${file}, line ${line}`;
       if (/^\{\s*"restore"/u.test(text)) {
-        consents.push([place, text]);
+        consents.push([location, text]);
         continue;
       }
-      const request = parseRequest(text);
-      if (typeof request === 'string') throw fail(`${place} is not a request: ${request}`);
+      const request = parseJoinRequest(text);
+      if (typeof request === 'string') throw fail(`${location} is not a request: ${request}`);
       const { join, name, address, publicKey } = request;
-      if (join === 'node' && Number.isNaN(keyTimeOf(request)))
-        throw fail(`${place} is of an earlier release, whose nodes cannot run in this cluster`);
+      if (join === 'node' && Number.isNaN(keyCreationTimeOf(request)))
+        throw fail(`${location} is of an earlier release, whose nodes cannot run in this cluster`);
       const other = requests.get(`${join} ${name}`);
       if (other !== undefined && (other.publicKey !== publicKey || other.address !== address))
-        throw fail(`${other.file} and ${place} have different requests of the ${join} ${name}`);
-      if (other === undefined || keyTimeOf(request) < keyTimeOf(other))
+        throw fail(`${other.file} and ${location} have different requests of the ${join} ${name}`);
+      if (other === undefined || keyCreationTimeOf(request) < keyCreationTimeOf(other))
         requests.set(`${join} ${name}`, { ...request, file });
     }
   }
   return { requests: [...requests.values()], consents };
 }
 
-export interface Terms extends Omit<GenesisDocument, 'nonce' | 'createdMs' | 'voters' | 'clients'> {
+export interface GenesisSettings extends Omit<
+  GenesisDocument,
+  'nonce' | 'createdMs' | 'voters' | 'clients'
+> {
   /** When restoring, the clients of the old cluster. A request with the same name replaces such a client. */
   readonly known?: readonly GenesisClient[];
   /** Extra input for the nonce, which distinguishes this cluster from others with the same keys. */
@@ -73,12 +79,12 @@ export interface Terms extends Omit<GenesisDocument, 'nonce' | 'createdMs' | 'vo
 }
 
 /** @throws CliError */
-export function genesisOf(
-  flags: Flags,
-  { requests }: Parties,
-  { known = [], seed = '', ...terms }: Terms,
+export function genesisFromRequests(
+  flags: CliFlags,
+  { requests }: PartyFiles,
+  { known = [], seed = '', ...settings }: GenesisSettings,
 ): Genesis {
-  refuseOwnNodes(flags);
+  refuseNodeFlags(flags);
   const nodes = requests.filter(({ join }) => join === 'node');
   if (nodes.length === 0) throw new CliError('usage', 'no file has the request of a node');
   const voters = nodes.map(({ name, publicKey, address }) => ({
@@ -89,25 +95,27 @@ export function genesisOf(
   const keys = nodes.map(({ publicKey }) => publicKey).sort();
   const random = fromHex(nativeDigest(Buffer.from([seed, ...keys].join()))) as Uint8Array;
   // The median, so that a single party with a wrong clock does not set the time of the log.
-  const createdMs = nodes.map(keyTimeOf).sort((a, b) => a - b)[(nodes.length - 1) >> 1] as number;
+  const createdMs = nodes.map(keyCreationTimeOf).sort((a, b) => a - b)[
+    (nodes.length - 1) >> 1
+  ] as number;
   const document = {
-    ...terms,
+    ...settings,
     voters,
     clients: clientsOf(flags, requests, known),
     createdMs,
     encrypted: true,
-    nonce: makeNonce(random.subarray(0, 24)),
-    edition: NEWEST_EDITION[terms.service ?? 'key-value'],
+    nonce: makeGenesisNonce(random.subarray(0, 24)),
+    edition: NEWEST_FORMAT_VERSION[settings.service ?? 'key-value'],
   };
   const result = checkGenesis(document, nativeDigest);
-  const fault = result.ok ? configurationKeyFault(result.genesis.configuration) : result.reason;
+  const fault = result.ok ? configurationKeyProblem(result.genesis.configuration) : result.reason;
   if (!result.ok || fault !== null)
     throw new CliError('usage', `these requests and options do not make a valid cluster: ${fault}`);
   const aheadMs = createdMs - Date.now();
-  if (aheadMs > terms.parameters.clockDriftMs)
+  if (aheadMs > settings.parameters.clockDriftMs)
     throw new CliError(
       'input',
-      `most keys of the nodes are dated ${age(aheadMs)} ahead of this clock`,
+      `most keys of the nodes are dated ${formatAge(aheadMs)} ahead of this clock`,
       {
         code: 'bad-request',
         hint: 'correct the clocks that are wrong. If they were ahead, run tangaroa join again there, in a new directory',
@@ -116,7 +124,7 @@ export function genesisOf(
   return result.genesis;
 }
 
-function refuseOwnNodes({ address, nodes, host, port, tls }: Flags): void {
+function refuseNodeFlags({ address, nodes, host, port, tls }: CliFlags): void {
   const isPlaced =
     (host ?? HOST_DEFAULT) !== HOST_DEFAULT || (port ?? PORT_DEFAULT) !== PORT_DEFAULT;
   if (address !== undefined || nodes !== undefined || isPlaced)
@@ -136,11 +144,11 @@ function refuseOwnNodes({ address, nodes, host, port, tls }: Flags): void {
  * client with the same name and key.
  */
 function clientsOf(
-  flags: Flags,
-  requests: Parties['requests'],
+  flags: CliFlags,
+  requests: PartyFiles['requests'],
   known: readonly GenesisClient[],
 ): readonly GenesisClient[] {
-  const roles = parseClients(flags.client ?? []);
+  const roles = parseClientArguments(flags.client ?? []);
   const asking = requests.filter(({ join }) => join === 'client');
   const all = [
     ...asking,
@@ -163,21 +171,24 @@ function clientsOf(
 }
 
 /** Warnings that a party should read before it accepts this genesis. */
-export function warningsOf(
-  { requests }: Parties,
+export function genesisWarnings(
+  { requests }: PartyFiles,
   { document, configuration }: Genesis,
 ): readonly string[] {
   const nodes = requests.filter(({ join }) => join === 'node');
   const shared = [...new Set(nodes.map(({ file }) => file))].flatMap((file) => {
     const names = nodes.filter((each) => each.file === file).map(({ name }) => name);
     return names.length > 1
-      ? [`${file} has several nodes, ${list(names)}: one party may hold all their keys`]
+      ? [`${file} has several nodes, ${formatList(names)}: one party may hold all their keys`]
       : [];
   });
   const hasSigner = configuration.clients.some(({ role }) => hasDuty(role, 'signer'));
   const fixed = hasSigner ? [] : ['no client is a signer or admin, so nothing can ever be changed'];
-  const doubts = [...shared, ...fixed, ...doubtsAbout(document.voters)];
-  return [...doubts.map((doubt) => `warning: ${doubt}`), ...prefixWarnings(null, configuration)];
+  const warnings = [...shared, ...fixed, ...addressWarnings(document.voters)];
+  return [
+    ...warnings.map((warning) => `warning: ${warning}`),
+    ...prefixWarnings(null, configuration),
+  ];
 }
 
 /** The fields in which the genesis of another party differs, each as a phrase. */

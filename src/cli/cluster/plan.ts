@@ -6,22 +6,33 @@ import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
 import { isRole, PLAIN_ROLES, roleProblem } from '../../base/role.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
-import type { Parameters } from '../../consensus/model/configuration.ts';
+import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { formatAddress } from '../../network/address.ts';
 import type { Address } from '../../network/address.ts';
-import { AddressError, isLoopback, readAddress, readHost } from '../../network/typed-address.ts';
+import {
+  AddressError,
+  isLoopback,
+  parseUserAddress,
+  normalizeHost,
+} from '../../network/user-address.ts';
 import type { NewClusterPlan, PlannedClient, PlannedNode } from '../../storage/cluster-files.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
-import { isName } from '../../wire/configuration-check.ts';
+import { isValidName } from '../../wire/configuration-check.ts';
 import { CliError } from '../cli-error.ts';
-import type { Flags } from '../command.ts';
-import { durationFlag, LimitFlag, NODES_DEFAULT, NODES_FLAG, TRUST_DOMAIN_FLAG } from '../flags.ts';
-import { collect, integerBetween } from '../input/values.ts';
+import type { CliFlags } from '../command.ts';
+import {
+  durationFlag,
+  SpaceLimitFlag,
+  DEFAULT_NODE_COUNT,
+  NODES_FLAG,
+  TRUST_DOMAIN_FLAG,
+} from '../flags.ts';
+import { collectValues, integerParser } from '../input/values.ts';
 import { LOGS_DIRECTORY } from './files.ts';
 
-const COUNT = integerBetween(1, limits.votersMax);
+const COUNT = integerParser(1, limits.votersMax);
 const CAPACITY_MAX = 1024 * 1024 * 1024;
 export const HOST_DEFAULT = '127.0.0.1';
 
@@ -53,14 +64,14 @@ function nodeName(number: number, count: number): NodeId {
   return `node${String(number).padStart(String(count).length, '0')}` as NodeId;
 }
 
-export function nodesOn(host: string, ports: readonly number[]): readonly PlannedNode[] {
+export function planNodesOnHost(host: string, ports: readonly number[]): readonly PlannedNode[] {
   return ports.map((port, at) => ({
     id: nodeName(at + 1, ports.length),
     address: formatAddress({ host, port }),
   }));
 }
 
-export function portsFrom(first: number, count: number): readonly number[] {
+export function consecutivePorts(first: number, count: number): readonly number[] {
   if (first + count - 1 > 65_535)
     throw new CliError('usage', `${count} ports from ${first} on end above 65535`);
   return Array.from({ length: count }, (_, at) => first + at);
@@ -83,28 +94,28 @@ function read<T>(text: string, parse: (text: string) => T): T {
   }
 }
 
-export function parseHost(text: string): string {
-  return read(text, readHost);
+export function parseHostArgument(text: string): string {
+  return read(text, normalizeHost);
 }
 
-export function parsePlace(text: string): Address {
-  return read(text, readAddress);
+export function parseAddressArgument(text: string): Address {
+  return read(text, parseUserAddress);
 }
 
-export function parseAddress(text: string): string {
-  const address = parsePlace(text);
+export function normalizeNodeAddress(text: string): string {
+  const address = parseAddressArgument(text);
   if (address.port === 0)
     throw badAddress(`'${text}' is not an address: port 0 means any free one`);
   return formatAddress(address);
 }
 
 /** Normalizes a node's address, so that duplicates can be detected. */
-function placeOf({ address }: PlannedNode): string {
+function canonicalAddress({ address }: PlannedNode): string {
   return address.replace(/^localhost\.?:/u, '127.0.0.1:').replace(/\.:/u, ':');
 }
 
 /** Parses `[id=]host:port` for every node. */
-export function parseNodes(texts: readonly string[]): readonly PlannedNode[] {
+export function parseNodeArguments(texts: readonly string[]): readonly PlannedNode[] {
   if (texts.length > limits.votersMax)
     throw new CliError('usage', `${texts.length} nodes, where at most ${limits.votersMax} vote`);
   const nodes = texts.map((text, at) => {
@@ -113,12 +124,12 @@ export function parseNodes(texts: readonly string[]): readonly PlannedNode[] {
     const message = `'${id}' is not a valid name for a node: 1 to 32 characters of a-z, 0-9 and -, not ${CLIENTS_DIRECTORY} or ${LOGS_DIRECTORY}`;
     if (!isNodeId(id) || id === CLIENTS_DIRECTORY || id === LOGS_DIRECTORY)
       throw new CliError('usage', message);
-    return { id, address: parseAddress(text.slice(equals + 1)) };
+    return { id, address: normalizeNodeAddress(text.slice(equals + 1)) };
   });
   for (const [at, node] of nodes.entries())
     for (const other of nodes.slice(0, at)) {
       if (other.id === node.id) throw new CliError('usage', `two nodes named '${node.id}'`);
-      if (placeOf(other) === placeOf(node))
+      if (canonicalAddress(other) === canonicalAddress(node))
         throw badAddress(`${other.id} and ${node.id} have the same address: ${node.address}`);
     }
   return nodes;
@@ -128,19 +139,19 @@ export function parseNodes(texts: readonly string[]): readonly PlannedNode[] {
  * Warns of addresses that other machines probably cannot dial. They are not errors, because all nodes and clients may
  * run on one machine, and a loopback address may lead to a tunnel.
  */
-export function doubtsAbout(nodes: readonly PlannedNode[]): readonly string[] {
-  const hostOf = ({ address }: PlannedNode): string => readAddress(address).host;
+export function addressWarnings(nodes: readonly PlannedNode[]): readonly string[] {
+  const hostOf = ({ address }: PlannedNode): string => parseUserAddress(address).host;
   const isOnAll = nodes.every((node) => isLoopback(hostOf(node)));
   return nodes.flatMap((node) => {
     const host = hostOf(node);
-    const doubt = UNSPECIFIED.test(host)
+    const warning = UNSPECIFIED.test(host)
       ? 'means the machine that dials; name the machine here, and use start --listen to listen everywhere'
       : host.includes(':') && LINK_LOCAL.test(host)
         ? 'is link-local: it means another network on each machine'
         : isLoopback(host) && !isOnAll
           ? 'means the machine that dials, and other nodes are elsewhere; name the machine here, unless a tunnel begins there'
           : null;
-    return doubt === null ? [] : [`the address of ${node.id}, ${node.address}, ${doubt}`];
+    return warning === null ? [] : [`the address of ${node.id}, ${node.address}, ${warning}`];
   });
 }
 
@@ -160,7 +171,7 @@ function joinRoles(texts: readonly string[]): readonly string[] {
 }
 
 /** Parses `name:role` for every client. */
-export function parseClients(texts: readonly string[]): readonly PlannedClient[] {
+export function parseClientArguments(texts: readonly string[]): readonly PlannedClient[] {
   const clients = joinRoles(texts).map((text) => {
     const [name = '', ...rest] = text.split(':');
     // A role may contain colons, too.
@@ -169,7 +180,7 @@ export function parseClients(texts: readonly string[]): readonly PlannedClient[]
       throw new CliError('usage', `'${text}' is not name:role: ${roleProblem(role)}`);
     // The name is also a file name, for which key-files.ts accepts only lower-case letters.
     const rule = "1 to 32 of a-z, 0-9, '-', '_' and '.'";
-    if (!isName(name) || name !== name.toLowerCase())
+    if (!isValidName(name) || name !== name.toLowerCase())
       throw new CliError('usage', `'${name}' is not a valid name for a client: ${rule}`);
     return { name, role };
   });
@@ -179,7 +190,7 @@ export function parseClients(texts: readonly string[]): readonly PlannedClient[]
   return clients;
 }
 
-export function parameterFlags(): readonly Option[] {
+export function clusterParameterFlags(): readonly Option[] {
   const { heartbeatIntervalMs, electionTimeoutMs, requestTimeoutMs, clockDriftMs, capacityBytes } =
     DEFAULT_PARAMETERS;
   return [
@@ -191,32 +202,32 @@ export function parameterFlags(): readonly Option[] {
       '--capacity <bytes>',
       'least amount that a leader must order in half a request timeout',
     )
-      .argParser(integerBetween(1, CAPACITY_MAX))
+      .argParser(integerParser(1, CAPACITY_MAX))
       .default(capacityBytes),
   ];
 }
 
 /** The flags that describe a cluster. `known`: an existing cluster provides the values of missing flags. */
-export function planFlags(known = false): readonly Option[] {
+export function newClusterFlags(known = false): readonly Option[] {
   const flags = [
     new Option('--name <name>', "the cluster's name").default('tangaroa'),
     known ? new Option('-n, --nodes <count>', 'how many nodes').argParser(COUNT) : NODES_FLAG,
     new Option('--host <host>', 'host of all nodes that have no --address').default(HOST_DEFAULT),
     new Option('--port <port>', 'port of the first node; the others follow')
-      .argParser(integerBetween(1, 65_535))
+      .argParser(integerParser(1, 65_535))
       .default(PORT_DEFAULT),
     new Option('-a, --address <[id=]host:port>', 'where a node is reached; repeat it').argParser(
-      collect,
+      collectValues,
     ),
     new Option(
       '--client <name:role>',
       'a client: reader, admin, signer, writer:acme/ …; repeat it',
-    ).argParser(collect),
-    new LimitFlag(),
+    ).argParser(collectValues),
+    new SpaceLimitFlag(),
     new Option('--administrators <count>', 'how many administrators must sign a change')
-      .argParser(integerBetween(1, 255))
+      .argParser(integerParser(1, 255))
       .default(1),
-    ...parameterFlags(),
+    ...clusterParameterFlags(),
     new Option('--encrypted', 'encrypt all links, without certificates').conflicts('tls'),
     new Option('--tls', 'also make certificates, so that nodes only accept TLS'),
     TRUST_DOMAIN_FLAG,
@@ -225,22 +236,28 @@ export function planFlags(known = false): readonly Option[] {
 }
 
 /** The nodes that the flags describe. `known`: the nodes to use if there is no such flag. */
-export function nodesOf(
-  { address, nodes, host, port }: Flags,
+export function nodesFromFlags(
+  { address, nodes, host, port }: CliFlags,
   known: readonly PlannedNode[] | null = null,
 ): readonly PlannedNode[] {
   if (address === undefined) {
     if (known !== null && nodes === undefined && host === undefined && port === undefined)
       return known;
-    const ports = portsFrom(port ?? PORT_DEFAULT, nodes ?? known?.length ?? NODES_DEFAULT);
-    return nodesOn(parseHost(host ?? HOST_DEFAULT), ports);
+    const ports = consecutivePorts(
+      port ?? PORT_DEFAULT,
+      nodes ?? known?.length ?? DEFAULT_NODE_COUNT,
+    );
+    return planNodesOnHost(parseHostArgument(host ?? HOST_DEFAULT), ports);
   }
-  if (nodes === undefined || nodes === address.length) return parseNodes(address);
+  if (nodes === undefined || nodes === address.length) return parseNodeArguments(address);
   const message = `--nodes ${nodes}, but --address names ${address.length}: leave --nodes out`;
   throw new CliError('usage', message);
 }
 
-export function parametersOf(flags: Flags, known: Parameters = DEFAULT_PARAMETERS): Parameters {
+export function parametersFromFlags(
+  flags: CliFlags,
+  known: ProtocolParameters = DEFAULT_PARAMETERS,
+): ProtocolParameters {
   return {
     heartbeatIntervalMs: flags.heartbeat ?? known.heartbeatIntervalMs,
     electionTimeoutMs: flags.electionTimeout ?? known.electionTimeoutMs,

@@ -4,49 +4,69 @@
  * signed the same entry and state.
  */
 import path from 'node:path';
-import { beginLog, writeState } from '../../backup/found-cluster.ts';
-import { certify, consentTo, foundingEntry, isConsentTo } from '../../backup/founding.ts';
-import type { Consent } from '../../backup/founding.ts';
-import type { Origin } from '../../backup/origin.ts';
+import { createRestoredLog, writeRestoredState } from '../../backup/restored-cluster.ts';
+import {
+  certifyFoundingEntry,
+  signFoundingEntry,
+  buildFoundingEntry,
+  verifyFoundingSignatures,
+} from '../../backup/founding.ts';
+import type { FoundingSignatures } from '../../backup/founding.ts';
+import type { RestoreInput } from '../../backup/restore-input.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
-import { fieldsOf, JsonError, parseJson } from '../../base/json.ts';
-import { keptLimits } from '../../base/space-limit.ts';
-import { forShell, list, reported } from '../../base/text.ts';
+import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
+import { withoutRemovedLimits } from '../../base/space-limit.ts';
+import { shellQuote, formatList, sanitizeRemoteText } from '../../base/text.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { DAY_MS } from '../../network/tls/ending.ts';
+import { DAY_MS } from '../../network/tls/expiry.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
-import { clientsOf, copyClientSecrets, isOf } from '../../server/old-cluster.ts';
+import {
+  inheritedClients,
+  copyClientSecrets,
+  isDirectoryOfCluster,
+} from '../../server/old-cluster.ts';
 import type { RestoreSource } from '../../server/restore-source.ts';
 import { readKeyFile } from '../../storage/key-files.ts';
-import { NODE_KEY } from '../../storage/node-keys.ts';
+import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import { checkGenesis } from '../../wire/genesis.ts';
 import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
 import { CliError } from '../cli-error.ts';
-import type { Cli } from '../command.ts';
-import { TerminalLine } from '../output/progress.ts';
-import { inBytes, lines } from '../output/text.ts';
-import { withProgram } from '../printed-commands.ts';
-import { shownPath } from './files.ts';
-import { checkOwnRequests, describeCluster, hasRun, keepPublicFiles, openHome } from './home.ts';
-import type { Home } from './home.ts';
+import type { CliContext } from '../command.ts';
+import { ProgressLine } from '../output/progress.ts';
+import { inBytes, joinLines } from '../output/text.ts';
+import { withProgramName } from '../printed-commands.ts';
+import { displayPath } from './files.ts';
+import {
+  checkOwnKeysListed,
+  describeCluster,
+  hasNodeRunIn,
+  savePublicFiles,
+  openPartyDirectory,
+} from './party-directory.ts';
+import type { PartyDirectory } from './party-directory.ts';
 import { fingerprint } from './members.ts';
-import { genesisDifferences, genesisOf, readParties, warningsOf } from './parties.ts';
-import type { Parties } from './parties.ts';
-import { parametersOf } from './plan.ts';
+import {
+  genesisDifferences,
+  genesisFromRequests,
+  readPartyFiles,
+  genesisWarnings,
+} from './parties.ts';
+import type { PartyFiles } from './parties.ts';
+import { parametersFromFlags } from './plan.ts';
 
 /**
  * W16: the only time on which the parties agree is that of their requests, and the old cluster may have run after it.
  * The bound on revisions is so generous that this margin covers more than a year.
  */
-const LATER_MS: number = 30 * DAY_MS;
+const TIME_MARGIN_MS: number = 30 * DAY_MS;
 
 /**
- * A line that a party has appended to its file. The signatures cover only the `Consent`; the other fields explain why
+ * A line that a party has appended to its file. The signatures cover only the `FoundingSignatures`; the other fields explain why
  * two parties disagree.
  */
-interface Signed extends Consent {
+interface SignatureLine extends FoundingSignatures {
   /** Describes the last entry of the party's source. */
   readonly after: string;
   readonly genesis: Genesis;
@@ -54,28 +74,28 @@ interface Signed extends Consent {
 
 /** `old`: the directory of the old cluster, from which client keys are copied. */
 export async function restoreFromRequests(
-  cli: Cli,
+  cli: CliContext,
   source: RestoreSource,
   { target, old }: { readonly target: string; readonly old: string },
 ): Promise<void> {
   const { flags, err } = cli;
-  const parties = await readParties(cli, flags.request ?? []);
-  const theirs = parties.consents.map(([place, text]) => parseSigned(place, text));
-  const home = await openHome(target, shownPath(target, cli.cwd));
+  const parties = await readPartyFiles(cli, flags.request ?? []);
+  const theirs = parties.consents.map(([location, text]) => parseSigned(location, text));
+  const home = await openPartyDirectory(target, displayPath(target, cli.cwd));
   refuseWithoutNode(home);
-  await using line = new TerminalLine(err);
+  await using line = new ProgressLine(err);
   const origin = await source.origin(
     (entry, last) => void line.draw(() => `executed ${entry} of ${last} entries`),
   );
   const genesis = genesisFor(cli, parties, origin);
-  checkOwnRequests(home, genesis);
-  const start = withProgram(
-    `Start the node: tangaroa start ${forShell(home.shown)}\n`,
+  checkOwnKeysListed(home, genesis);
+  const start = withProgramName(
+    `Start the node: tangaroa start ${shellQuote(home.shown)}\n`,
     cli.program,
   );
-  if (hasRun(target)) {
+  if (hasNodeRunIn(target)) {
     // An earlier run may have completed the directory, if the other parties had already signed.
-    if (await isOf({ ...source, genesis }, target))
+    if (await isDirectoryOfCluster({ ...source, genesis }, target))
       return err.write(`${home.shown} is complete already. ${start}`);
     throw new CliError('environment', `${home.shown} belongs to another cluster`, {
       code: 'directory-exists',
@@ -83,30 +103,34 @@ export async function restoreFromRequests(
     });
   }
   const reason = { type: 'restored', from: origin.genesis.clusterId } as const;
-  const entry = foundingEntry(genesis, origin.last, genesis.document.createdMs, reason);
-  const founding = await writeState(target, { genesis, entry }, origin, {
-    laterMs: LATER_MS,
+  const entry = buildFoundingEntry(genesis, origin.last, genesis.document.createdMs, reason);
+  const founding = await writeRestoredState(target, { genesis, entry }, origin, {
+    laterMs: TIME_MARGIN_MS,
     onProgress: (bytes) => void line.draw(() => `${inBytes(bytes)} of the state`),
   });
   await line.clear();
 
-  const { name, secretKey } = await readKeyFile(path.join(target, NODE_KEY), 'node');
-  const own = { ...consentTo(founding, name as NodeId, secretKey), after: endOf(origin), genesis };
-  const equal = theirs.filter((each) => isConsentTo(founding, each));
+  const { name, secretKey } = await readKeyFile(path.join(target, NODE_KEY_FILE), 'node');
+  const own = {
+    ...signFoundingEntry(founding, name as NodeId, secretKey),
+    after: endOf(origin),
+    genesis,
+  };
+  const equal = theirs.filter((each) => verifyFoundingSignatures(founding, each));
   if (equal.every(({ signer }) => signer !== own.signer)) await cli.out.write(formatSigned(own));
   const consents = new Map([...equal, own].map((each) => [each.signer, each]));
   // A party that has repeated the command has several lines, of which the last one counts.
   const others = new Map(
     theirs.filter(({ signer }) => !consents.has(signer)).map((each) => [each.signer, each]),
   );
-  const certified = certify(founding, [...consents.values()]);
+  const certified = certifyFoundingEntry(founding, [...consents.values()]);
   const missing = quorumSize(genesis.document.voters.length) - consents.size;
   await err.write(describeCluster(home, genesis, [certified.proof], err.style).text);
   await err.write(
-    lines([
-      ...warningsOf(parties, genesis),
+    joinLines([
+      ...genesisWarnings(parties, genesis),
       ...[...others.values()].map((each) => disagreement(own, each)),
-      `${list([...consents.keys()].sort())} signed the state after ${own.after}`,
+      `${formatList([...consents.keys()].sort())} signed the state after ${own.after}`,
     ]),
   );
   if (missing > 0)
@@ -115,60 +139,61 @@ export async function restoreFromRequests(
     );
 
   await source.recovery?.retire();
-  if (await isOf(source, old)) await copyClientSecrets(old, target, genesis.document.clients);
-  await keepPublicFiles(home, genesis, []);
-  await beginLog(target, certified, origin);
+  if (await isDirectoryOfCluster(source, old))
+    await copyClientSecrets(old, target, genesis.document.clients);
+  await savePublicFiles(home, genesis, []);
+  await createRestoredLog(target, certified, origin);
   await err.write(`that is a quorum. ${start}`);
 }
 
-function refuseWithoutNode({ shown, keys }: Home): void {
+function refuseWithoutNode({ shown, keys }: PartyDirectory): void {
   if (keys.every(({ kind }) => kind !== 'node'))
     throw new CliError('environment', `there is no key of a node in ${shown}`, {
       code: 'no-key',
-      hint: `make it, and send the file to all others: tangaroa join ${forShell(shown)} --name NAME --address HOST:PORT > NAME.json`,
+      hint: `make it, and send the file to all others: tangaroa join ${shellQuote(shown)} --name NAME --address HOST:PORT > NAME.json`,
     });
 }
 
-function genesisFor({ flags }: Cli, parties: Parties, origin: Origin): Genesis {
+function genesisFor({ flags }: CliContext, parties: PartyFiles, origin: RestoreInput): Genesis {
   const { configuration, genesis, last } = origin;
   const { protocol, service, name } = genesis.document;
-  return genesisOf(flags, parties, {
+  return genesisFromRequests(flags, parties, {
     protocol,
     service,
     name: flags.name ?? name,
     sealed: configuration.sealed,
     administrators: flags.administrators ?? configuration.administrators,
-    limits: flags.limits === undefined ? configuration.limits : keptLimits(flags.limits),
-    parameters: parametersOf(flags, configuration.parameters),
-    known: clientsOf(origin, []),
+    limits: flags.limits === undefined ? configuration.limits : withoutRemovedLimits(flags.limits),
+    parameters: parametersFromFlags(flags, configuration.parameters),
+    known: inheritedClients(origin, []),
     // V1: if a party repeats the command with another source, the cluster id changes. So its two signatures do not
     // count as equivocation.
     seed: `${genesis.clusterId} ${last.hash} ${origin.machine}`,
   });
 }
 
-function endOf({ last: { header, hash }, genesis }: Origin): string {
+function endOf({ last: { header, hash }, genesis }: RestoreInput): string {
   const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
   return `entry ${header.index} (${fingerprint(hash)}) of the cluster ${fingerprint(genesis.clusterId)}, of ${time}`;
 }
 
-function disagreement(own: Signed, other: Signed): string {
+function disagreement(own: SignatureLine, other: SignatureLine): string {
   const sources =
-    own.after === other.after ? [] : [`its source ends with ${reported(other.after)}`];
+    own.after === other.after ? [] : [`its source ends with ${sanitizeRemoteText(other.after)}`];
   const found = [...sources, ...genesisDifferences(own.genesis, other.genesis)];
   const why = found.join('; ') || 'its line was changed, or its source has another file machine';
   return `warning: ${other.signer} has signed something else: ${why}`;
 }
 
-function formatSigned({ signer, response, checkpoint, after, genesis }: Signed): string {
+function formatSigned({ signer, response, checkpoint, after, genesis }: SignatureLine): string {
   const signatures = [response, checkpoint].map(toHex);
   return `${JSON.stringify({ restore: signer, signatures, after, genesis: genesis.document })}\n`;
 }
 
 /** @throws CliError */
-function parseSigned(place: string, text: string): Signed {
+function parseSigned(location: string, text: string): SignatureLine {
   try {
-    const { restore: signer, signatures, after, genesis } = fieldsOf(parseJson(text));
+    const { restore: signer, signatures, after, genesis } = toJsonFields(parseJson(text));
     const texts: readonly unknown[] = Array.isArray(signatures) ? signatures : [];
     const [response, checkpoint] = texts.map((hex) =>
       typeof hex === 'string' && hex.length === 128 ? fromHex(hex) : null,
@@ -182,7 +207,7 @@ function parseSigned(place: string, text: string): Signed {
   }
   throw new CliError(
     'input',
-    `${place} is not what tangaroa restore prints: it was changed or cut off`,
+    `${location} is not what tangaroa restore prints: it was changed or cut off`,
     {
       code: 'bad-request',
       hint: 'remove that line, and have its party send its file again',

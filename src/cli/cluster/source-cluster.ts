@@ -3,11 +3,11 @@
  * anybody can create a cluster. So commands compare that document with the one of `--cluster`.
  */
 import { existsSync } from 'node:fs';
-import { clusterName, refuseOtherCluster } from '../../backup/proven-snapshot.ts';
+import { clusterName, requireSameCluster } from '../../backup/proven-snapshot.ts';
 import type { Genesis } from '../../wire/genesis.ts';
-import type { Cli } from '../command.ts';
-import { DEFAULT_DIRECTORY } from '../flags.ts';
-import { findGenesisFile, readGenesis, shownPath } from './files.ts';
+import type { CliContext } from '../command.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
+import { findGenesisFile, loadGenesis, displayPath } from './files.ts';
 
 /**
  * Checks that `found`, the genesis of the directory `path`, is that of `--cluster`. Returns a warning if the user has
@@ -16,20 +16,20 @@ import { findGenesisFile, readGenesis, shownPath } from './files.ts';
  *
  * @throws BackupError `other-cluster`; CliError
  */
-export async function compareCluster(
-  { flags: { cluster }, cwd }: Cli,
+export async function checkSourceCluster(
+  { flags: { cluster }, cwd }: CliContext,
   path: string,
   found: Genesis,
   mayBeLost = false,
 ): Promise<readonly string[]> {
   const file = await findGenesisFile(cluster, cwd);
-  const of = shownPath(file, cwd);
-  const isNamed = cluster !== DEFAULT_DIRECTORY;
+  const of = displayPath(file, cwd);
+  const isNamed = cluster !== DEFAULT_CLUSTER_DIRECTORY;
   if (isNamed && (existsSync(file) || !mayBeLost)) {
-    refuseOtherCluster(path, found, { genesis: await readGenesis(file, of), of });
+    requireSameCluster(path, found, { genesis: await loadGenesis(file, of), of });
     return [];
   }
-  const usual = await readGenesis(file, of).catch(() => null);
+  const usual = await loadGenesis(file, of).catch(() => null);
   if (usual?.clusterId === found.clusterId) return [];
   const which = usual === null ? 'the cluster' : `another cluster than ${of}:`;
   return [

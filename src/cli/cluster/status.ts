@@ -1,36 +1,36 @@
 /** The status of all nodes of a cluster: the report of each node, and conclusions from all reports. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
-import { shown } from '../../base/text.ts';
-import { viewOf } from '../../client/status.ts';
+import { sanitize } from '../../base/text.ts';
+import { buildClusterView } from '../../client/status.ts';
 import type { NodeReport } from '../../client/status.ts';
-import { keySince, replacementOf } from '../../consensus/model/configuration.ts';
+import { epochOfCurrentKey, findReplacingStandby } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
 import {
-  committedIn,
-  healthOf,
+  confirmedCommitIndex,
+  nodeHealth,
   isRepairing,
-  lastHeardOf,
-  leadershipIn,
+  lastContactAgoMs,
+  confirmedLeadership,
 } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView, NodeHealth } from '../../monitoring/health/cluster-view.ts';
 import { compareClocks } from '../../replica/clocks.ts';
 import type { ClockDifference } from '../../replica/clocks.ts';
-import { faultsOf } from '../../wire/protocol.ts';
+import { faultModelOf } from '../../wire/protocol.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import type { Report } from '../../wire/report.ts';
-import { explainReports } from './before-tls.ts';
-import { historyIn, memberView } from './members.ts';
-import type { History, MemberView } from './members.ts';
-import type { Session } from './session.ts';
+import type { StatusReport } from '../../wire/report.ts';
+import { explainTlsInReports } from './tls-diagnosis.ts';
+import { knownConfigurations, memberView } from './members.ts';
+import type { ConfigurationList, MemberView } from './members.ts';
+import type { CliSession } from './session.ts';
 
-export interface NodeLine {
+export interface NodeStatusRow {
   readonly id: NodeId;
   readonly address: string;
   readonly member: MemberView;
   /** Null if the node did not answer. */
-  readonly report: Report | null;
+  readonly report: StatusReport | null;
   readonly reason: string | null;
   /** How many entries the node is behind the commit index. */
   readonly lag: number;
@@ -42,7 +42,7 @@ export interface NodeLine {
 export interface ClusterStatus extends ClusterView {
   readonly protocol: ProtocolName;
   /** All members. */
-  readonly nodes: readonly NodeLine[];
+  readonly nodes: readonly NodeStatusRow[];
   /** The highest commit index that f+1 nodes report. */
   readonly committed: number;
   readonly leader: NodeId | null;
@@ -53,28 +53,28 @@ export interface ClusterStatus extends ClusterView {
 }
 
 /** `tookMs`: how long it took to query all nodes. */
-export function statusOf(
+export function buildClusterStatus(
   protocol: ProtocolName,
-  history: History,
+  history: ConfigurationList,
   answers: readonly NodeReport[],
   tookMs = 0,
 ): ClusterStatus {
   const configuration = history.at(-1);
   assert(configuration !== undefined, 'every cluster has a configuration');
-  const faults = faultsOf(protocol);
-  const view = viewOf(
+  const faults = faultModelOf(protocol);
+  const view = buildClusterView(
     {
       configuration,
       faults,
-      keySince: (id) => keySince(history, id),
-      replacementOf: (id) => replacementOf(history, id),
+      keySince: (id) => epochOfCurrentKey(history, id),
+      replacementOf: (id) => findReplacingStandby(history, id),
     },
     answers,
   );
   const { members, voters, parameters } = configuration;
   const reports = [...view.reports];
-  const committed = committedIn(view);
-  const nodes = members.map(({ id, address }): NodeLine => {
+  const committed = confirmedCommitIndex(view);
+  const nodes = members.map(({ id, address }): NodeStatusRow => {
     const report = view.reports.get(id) ?? null;
     const { missing = [], message } = view.unanswered.get(id) ?? {};
     return {
@@ -82,10 +82,10 @@ export function statusOf(
       address,
       member: memberView(protocol, history, id),
       report,
-      reason: message === undefined ? null : shown(missing[0]?.reason ?? message),
+      reason: message === undefined ? null : sanitize(missing[0]?.reason ?? message),
       lag: report === null ? 0 : Math.max(0, committed - report.applied.index),
-      lastHeardAgoMs: lastHeardOf(view, id),
-      health: healthOf(view, id),
+      lastHeardAgoMs: lastContactAgoMs(view, id),
+      health: nodeHealth(view, id),
     };
   });
   const serving = reports.map(([id]) => id).filter((id) => !isRepairing(view, id));
@@ -98,7 +98,7 @@ export function statusOf(
     protocol,
     nodes,
     committed,
-    leader: leadershipIn(view).leader,
+    leader: confirmedLeadership(view).leader,
     hasQuorum: isQuorum(voters, new Set(serving), faults),
     clocks: compareClocks(new Map(clocks), { voters, allowedMs: parameters.clockDriftMs }),
   };
@@ -108,40 +108,43 @@ export function statusOf(
 const SETTLE_MS = 250;
 
 /** Queries all nodes, and waits up to `timeoutMs` for each reachable one; default: the timeout of the client. */
-export async function askStatus(session: Session, timeoutMs?: number): Promise<ClusterStatus> {
-  return settleLags(session, await look(session, timeoutMs), timeoutMs);
+export async function fetchClusterStatus(
+  session: CliSession,
+  timeoutMs?: number,
+): Promise<ClusterStatus> {
+  return recheckLaggingNodes(session, await queryNodes(session, timeoutMs), timeoutMs);
 }
 
-async function look(session: Session, timeoutMs?: number): Promise<ClusterStatus> {
+async function queryNodes(session: CliSession, timeoutMs?: number): Promise<ClusterStatus> {
   const { client, call } = session;
   const startMs = performance.now();
   const reports = await client.statusAll({ ...call, timeoutMs, waitForAll: false });
   const tookMs = performance.now() - startMs;
-  const answers = await explainReports(reports, session.cluster);
-  return statusIn(session, answers, tookMs);
+  const answers = await explainTlsInReports(reports, session.cluster);
+  return statusFromReports(session, answers, tookMs);
 }
 
-export function statusIn(
-  session: Session,
+export function statusFromReports(
+  session: CliSession,
   answers: readonly NodeReport[],
   tookMs?: number,
 ): ClusterStatus {
   const { protocol } = session.cluster.genesis.document;
-  return statusOf(protocol, historyIn(session), answers, tookMs);
+  return buildClusterStatus(protocol, knownConfigurations(session), answers, tookMs);
 }
 
 /**
  * Queries the nodes again if any seems to lag. Clients write while the nodes answer, so a node only counts as lagging
  * if it still lacks the same entries after a pause.
  */
-export async function settleLags(
-  session: Session,
+export async function recheckLaggingNodes(
+  session: CliSession,
   status: ClusterStatus,
   timeoutMs?: number,
 ): Promise<ClusterStatus> {
   if (status.nodes.every(({ lag }) => lag === 0)) return status;
   await sleep(SETTLE_MS, undefined, { signal: session.call.signal });
-  const later = await look(session, timeoutMs);
+  const later = await queryNodes(session, timeoutMs);
   const hasCaughtUp = (id: NodeId): boolean =>
     (later.reports.get(id)?.applied.index ?? 0) >= status.committed;
   const nodes = status.nodes.map((line) => (hasCaughtUp(line.id) ? { ...line, lag: 0 } : line));
@@ -149,7 +152,7 @@ export async function settleLags(
 }
 
 /** Whether every node has applied the same index, and no node reports a higher one. */
-export function isEven({ nodes, committed }: ClusterStatus): boolean {
+export function areNodesInSync({ nodes, committed }: ClusterStatus): boolean {
   return nodes.every(
     ({ report }) =>
       report?.applied.index === committed &&

@@ -4,17 +4,17 @@
  */
 import path from 'node:path';
 import type { ClientTls } from '../../network/client-transport.ts';
-import { clientFiles } from '../../network/certificates/answers.ts';
+import { findClientTlsFiles } from '../../network/certificates/answers.ts';
 import { readCredentials, TlsError } from '../../network/tls/credentials.ts';
 import type { TlsFiles } from '../../network/tls/credentials.ts';
 import { CliError } from '../cli-error.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
-import type { Cli, Flags } from '../command.ts';
+import type { CliContext, CliFlags } from '../command.ts';
 import { KEY_SUFFIX } from '../../storage/key-files.ts';
 import type { ClusterFiles } from './files.ts';
 
 /** Without flags, the node uses the certificates in its data directory. @throws CliError */
-export function nodeTls({ flags, cwd }: Cli): NodeTlsOptions {
+export function nodeTlsFromFlags({ flags, cwd }: CliContext): NodeTlsOptions {
   const files = tlsFiles(flags, cwd);
   if (files?.own === null)
     throw new CliError('usage', '--tls-ca needs --tls-cert, the certificate of this node');
@@ -22,7 +22,10 @@ export function nodeTls({ flags, cwd }: Cli): NodeTlsOptions {
 }
 
 /** The files that the flags name; undefined without these flags. @throws CliError if one of them is missing */
-function tlsFiles({ tlsCa, tlsCert, tlsKey }: Partial<Flags>, cwd: string): TlsFiles | undefined {
+function tlsFiles(
+  { tlsCa, tlsCert, tlsKey }: Partial<CliFlags>,
+  cwd: string,
+): TlsFiles | undefined {
   if (tlsKey !== undefined && tlsCert === undefined)
     throw new CliError('usage', '--tls-key needs --tls-cert, the certificate of that key');
   if (tlsCa === undefined && tlsCert === undefined) return undefined;
@@ -32,14 +35,18 @@ function tlsFiles({ tlsCa, tlsCert, tlsKey }: Partial<Flags>, cwd: string): TlsF
 }
 
 /** The certificates for a client; undefined if links do not use TLS. @throws TlsError */
-export async function clientTls(
+export async function loadClientTls(
   name: string,
-  flags: Partial<Flags> & { readonly keyFile: string },
+  flags: Partial<CliFlags> & { readonly keyFile: string },
   { directory }: ClusterFiles,
   cwd: string,
 ): Promise<ClientTls | undefined> {
   if (flags.plain === true) return undefined;
-  const found = await clientFiles(directory, name, flags.keyFile.replace(KEY_SUFFIX, '.pem'));
+  const found = await findClientTlsFiles(
+    directory,
+    name,
+    flags.keyFile.replace(KEY_SUFFIX, '.pem'),
+  );
   const tlsCa = flags.tlsCa ?? found.ca ?? undefined;
   if (tlsCa === undefined && flags.tlsCert === undefined) return undefined;
   const tlsCert = flags.tlsCert ?? found.own ?? undefined;

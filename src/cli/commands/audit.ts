@@ -7,18 +7,18 @@ import { auditNode } from '../../backup/audit-node.ts';
 import type { NodeAudit } from '../../backup/audit-node.ts';
 import type { Backup } from '../../backup/backup-directory.ts';
 import { clusterName } from '../../backup/proven-snapshot.ts';
-import { UNSIGNED_MACHINE } from '../../backup/foreign-files.ts';
-import { list, reported } from '../../base/text.ts';
-import { nameMeanwhile } from '../../platform/make-directory.ts';
-import { hosted } from '../../server/hosted-machine.ts';
-import { ownMachine } from '../../storage/data-directory.ts';
-import { shownPath } from '../cluster/files.ts';
-import { compareCluster } from '../cluster/source-cluster.ts';
-import type { Cli, CliCommand } from '../command.ts';
+import { UNSIGNED_MACHINE_WARNING } from '../../backup/special-files.ts';
+import { formatList, sanitizeRemoteText } from '../../base/text.ts';
+import { temporaryName } from '../../platform/make-directory.ts';
+import { createHostedMachine } from '../../server/hosted-machine.ts';
+import { customMachineName } from '../../storage/data-directory.ts';
+import { displayPath } from '../cluster/files.ts';
+import { checkSourceCluster } from '../cluster/source-cluster.ts';
+import type { CliContext, CliCommand } from '../command.ts';
 import { CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
-import type { Json } from '../output/encode.ts';
-import { TerminalLine } from '../output/progress.ts';
-import { counted, grouped, inBytes, lines, print } from '../output/text.ts';
+import type { JsonObject } from '../output/encode.ts';
+import { ProgressLine } from '../output/progress.ts';
+import { pluralize, grouped, inBytes, joinLines, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 Checks every signature in a backup, or in the log of a stopped node. For a node, it also executes
@@ -32,26 +32,28 @@ Examples:
 `;
 
 /** The result of an audit, as JSON fields and as lines of text. */
-type Described = readonly [Json, readonly string[]];
+type AuditOutput = readonly [JsonObject, readonly string[]];
 
-function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Backup): Described {
+function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Backup): AuditOutput {
   const { header, bytes, parts } = manifest;
   const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
   const epoch = checkpoints[0]?.statement.epoch ?? 0;
   const signers = checkpoints.map(({ signer }) => signer);
   const { voters } = epochs.configurationOf(epoch as never);
   const fields = { index: `${header.index}`, time, bytes, parts: parts.length, signers };
-  const held = `holds: the state after entry ${header.index}, of ${time}, ${inBytes(bytes)} in ${counted(parts.length, 'part')}`;
-  const signed = `signed by ${list(signers)}, ${signers.length} of ${voters.length} voters of epoch ${epoch}`;
-  const own = ownMachine(genesis.document.service, machine);
+  const held = `holds: the state after entry ${header.index}, of ${time}, ${inBytes(bytes)} in ${pluralize(parts.length, 'part')}`;
+  const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters.length} voters of epoch ${epoch}`;
+  const own = customMachineName(genesis.document.service, machine);
   const made =
-    own === undefined ? [] : [`made by the machine "${reported(own)}". ${UNSIGNED_MACHINE}`];
+    own === undefined
+      ? []
+      : [`made by the machine "${sanitizeRemoteText(own)}". ${UNSIGNED_MACHINE_WARNING}`];
   return [fields, [held, signed, ...made]];
 }
 
-function describeNode(done: NodeAudit): Described {
+function describeNode(done: NodeAudit): AuditOutput {
   const { node, from, to, certified, requests, certificates, epoch, snapshot, state } = done;
-  const checked = `${counted(requests, 'request')} of clients and ${counted(certificates, 'certificate')}`;
+  const checked = `${pluralize(requests, 'request')} of clients and ${pluralize(certificates, 'certificate')}`;
   const signers = (snapshot?.checkpoints ?? []).map(({ signer }) => signer);
   const fields = {
     node,
@@ -69,15 +71,15 @@ function describeNode(done: NodeAudit): Described {
       ? `holds: the log of ${node}, which has no entries above ${to}`
       : `holds: entries ${from} to ${to} of ${node}, with ${checked}`;
   const signed =
-    snapshot && `the state after entry ${snapshot.index} is signed by ${list(signers)}`;
+    snapshot && `the state after entry ${snapshot.index} is signed by ${formatList(signers)}`;
   const reach = `certified up to entry ${certified}, in epoch ${epoch}`;
-  return [fields, [held, reach, ...(signed === null ? [] : [signed]), aboutState(state)]];
+  return [fields, [held, reach, ...(signed === null ? [] : [signed]), describeState(state)]];
 }
 
-function aboutState(state: NodeAudit['state']): string {
+function describeState(state: NodeAudit['state']): string {
   if (state === null) return 'the node has no state to compare: its next start makes it';
   if (typeof state === 'string')
-    return `the node's own state was not compared, because only a program with the machine "${reported(state)}" can execute the log. ${UNSIGNED_MACHINE}`;
+    return `the node's own state was not compared, because only a program with the machine "${sanitizeRemoteText(state)}" can execute the log. ${UNSIGNED_MACHINE_WARNING}`;
   return `the node's own state, after entry ${state}, is what the log makes`;
 }
 
@@ -85,8 +87,8 @@ function aboutState(state: NodeAudit['state']): string {
  * Chooses a directory for temporary copies. It is next to the data directory if possible, because LevelDB tables can
  * then be hard-linked instead of copied.
  */
-function workshopFor(directory: string): string {
-  const name = `${path.basename(directory)}.${nameMeanwhile('copies')}`;
+function scratchDirectoryFor(directory: string): string {
+  const name = `${path.basename(directory)}.${temporaryName('copies')}`;
   try {
     accessSync(path.dirname(directory), constants.W_OK);
     return path.join(path.dirname(directory), name);
@@ -95,26 +97,27 @@ function workshopFor(directory: string): string {
   }
 }
 
-async function audit(cli: Cli, directory: string): Promise<void> {
+async function audit(cli: CliContext, directory: string): Promise<void> {
   const target = path.resolve(cli.cwd, directory);
-  const shown = shownPath(target, cli.cwd);
-  await using line = new TerminalLine(cli.err);
+  const shown = displayPath(target, cli.cwd);
+  await using line = new ProgressLine(cli.err);
   const isNode = existsSync(path.join(target, 'log'));
   const audited = isNode
     ? await auditNode(target, {
-        workshop: workshopFor(target),
-        machineOf: (genesis) => hosted(undefined, genesis.document, { log: () => undefined }),
+        scratch: scratchDirectoryFor(target),
+        machineOf: (genesis) =>
+          createHostedMachine(undefined, genesis.document, { log: () => undefined }),
         onProgress: (did, index, last) =>
           void line.draw(() => `${did} ${grouped(index)} of ${grouped(last)} entries`),
       })
     : await auditBackup(target);
   await line.clear();
   const { genesis } = audited;
-  const warnings = await compareCluster(cli, target, genesis);
+  const warnings = await checkSourceCluster(cli, target, genesis);
   const [fields, texts] = 'node' in audited ? describeNode(audited) : describeBackup(audited);
   const cluster = { clusterId: genesis.clusterId, clusterCompared: warnings.length === 0 };
-  const text = lines([...texts, `of the cluster ${clusterName(genesis)}`]);
-  await print(cli, { directory: shown, ...fields, ...cluster }, text, warnings);
+  const text = joinLines([...texts, `of the cluster ${clusterName(genesis)}`]);
+  await printResult(cli, { directory: shown, ...fields, ...cluster }, text, warnings);
 }
 
 export function addCommands(program: CliCommand): void {

@@ -1,19 +1,19 @@
 /** `tangaroa backup`. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { refuseSpecialFiles } from '../../backup/foreign-files.ts';
+import { refuseSpecialFiles } from '../../backup/special-files.ts';
 import { takeBackup } from '../../backup/take-backup.ts';
-import type { TakeOptions } from '../../backup/take-backup.ts';
-import { CliError, isSystemError, systemError } from '../cli-error.ts';
-import { shownPath } from '../cluster/files.ts';
+import type { TakeBackupOptions } from '../../backup/take-backup.ts';
+import { CliError, isSystemError, wrapSystemError } from '../cli-error.ts';
+import { displayPath } from '../cluster/files.ts';
 import { lockDirectory } from '../cluster/directory-lock.ts';
-import { inSession } from '../cluster/session.ts';
-import type { Session } from '../cluster/session.ts';
+import { clientCommand } from '../cluster/session.ts';
+import type { CliSession } from '../cluster/session.ts';
 import { clientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
-import { TerminalLine } from '../output/progress.ts';
-import { sealingOf, sealingTexts } from '../output/sealing.ts';
-import { inBytes, print } from '../output/text.ts';
+import { ProgressLine } from '../output/progress.ts';
+import { readSealingStatus, sealingNotes } from '../output/sealing.ts';
+import { inBytes, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 A backup shows the state at one moment, and contains signatures of the nodes that prove it. The
@@ -27,25 +27,25 @@ Examples:
   $ tangaroa export --backup kv-backup --prefix fruit/ | tangaroa import -     # a few keys
 `;
 
-async function backup(session: Session, directory: string): Promise<void> {
+async function backup(session: CliSession, directory: string): Promise<void> {
   // Nodes often run on the same machine, and clients wait for them, so this command takes the lowest priority.
-  session.goLast();
+  session.lowerPriority();
   const { client, cluster, call, cwd, flags } = session;
   const target = path.resolve(cwd, directory);
-  const shown = shownPath(target, cwd);
+  const shown = displayPath(target, cwd);
   // Does not create parent directories, because the disk for backups may not be mounted.
   await mkdir(target, { mode: 0o700 }).catch((error: unknown) => {
     if (isSystemError(error, 'EEXIST')) return;
-    const failed = systemError(`make ${shown}`, error);
+    const failed = wrapSystemError(`make ${shown}`, error);
     if (!(failed instanceof CliError) || !isSystemError(error, 'ENOENT')) throw failed;
-    const parent = shownPath(path.dirname(target), cwd);
-    throw failed.extended({ hint: `mount the disk of ${parent}, or make that directory` });
+    const parent = displayPath(path.dirname(target), cwd);
+    throw failed.withDetails({ hint: `mount the disk of ${parent}, or make that directory` });
   });
   await refuseSpecialFiles(target);
   const { check, release } = await lockDirectory(session, target, flags.timeout);
   session.onExit(release);
-  await using line = new TerminalLine(session.err);
-  const onProgress: TakeOptions['onProgress'] = ({ bytes, total }) =>
+  await using line = new ProgressLine(session.err);
+  const onProgress: TakeBackupOptions['onProgress'] = ({ bytes, total }) =>
     void line.draw(() =>
       total === null
         ? `the nodes read their states: ${inBytes(bytes)} so far`
@@ -65,8 +65,8 @@ async function backup(session: Session, directory: string): Promise<void> {
     const time = new Date(timestamp).toISOString().replace(/\.\d+/u, '');
     const fields = { directory: shown, index: `${index}`, time, bytes, newBytes };
     const text = `the state after entry ${index}, of ${time}: ${inBytes(bytes)}, of which ${inBytes(newBytes)} are new\n`;
-    const sealing = sealingOf(cluster, client.known);
-    await print(session, fields, text, sealingTexts(sealing));
+    const sealing = readSealingStatus(cluster, client.known);
+    await printResult(session, fields, text, sealingNotes(sealing));
   } finally {
     release();
   }
@@ -80,5 +80,5 @@ export function addCommands(program: CliCommand): void {
     .argument('<dir>', 'a new directory, or that of an earlier backup')
     .flags(...clientFlags())
     .addHelpText('after', EXAMPLES)
-    .run(inSession('backup', backup, true));
+    .run(clientCommand('backup', backup, true));
 }

@@ -4,24 +4,32 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { toHex } from '../../base/bytes.ts';
 import { readKeyFile } from '../../storage/key-files.ts';
-import { readAddress } from '../../network/typed-address.ts';
-import { acceptAnswer } from '../../network/certificates/answers.ts';
-import { nodeTlsFiles, renewNode } from '../../network/certificates/files.ts';
-import { answerOrder, readOrder, requestCertificate } from '../../network/certificates/requests.ts';
+import { parseUserAddress } from '../../network/user-address.ts';
+import { installCertificate } from '../../network/certificates/answers.ts';
+import { nodeTlsFiles, renewNodeCertificates } from '../../network/certificates/files.ts';
+import {
+  issuePendingCertificate,
+  readPendingCertificate,
+  requestCertificate,
+} from '../../network/certificates/requests.ts';
 import { decodeText } from '../../platform/text-file.ts';
 import { pemBlocks } from '../../network/tls/pem.ts';
-import { NODE_KEY } from '../../storage/node-keys.ts';
-import { CliError, tried } from '../cli-error.ts';
-import { makeCertificates, orderOf, refuseImpostor } from '../cluster/certificates.ts';
-import { findCluster, shownPath } from '../cluster/files.ts';
-import { readRequest } from '../cluster/join-request.ts';
-import { historyOf } from '../cluster/members.ts';
-import { parseHost, trustDomainOf } from '../cluster/plan.ts';
+import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
+import { CliError, withErrorContext } from '../cli-error.ts';
+import {
+  makeCertificates,
+  readJoinCertificateRequest,
+  refuseImpersonation,
+} from '../cluster/certificates.ts';
+import { findCluster, displayPath } from '../cluster/files.ts';
+import { readJoinRequest } from '../cluster/join-request.ts';
+import { listConfigurations } from '../cluster/members.ts';
+import { parseHostArgument, trustDomainOf } from '../cluster/plan.ts';
 import { CLUSTER_FLAG, JSON_FLAG, TRUST_DOMAIN_FLAG } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { collect } from '../input/values.ts';
-import { nodeError } from '../known-error.ts';
-import { lines, print } from '../output/text.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { collectValues } from '../input/values.ts';
+import { toNodeCommandError } from '../known-error.ts';
+import { joinLines, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 A cluster made with init --tls already has its certificates. A node or client that joins later
@@ -38,7 +46,7 @@ To replace the certificates of a node that has already run:
   $ tangaroa cert accept /var/lib/tangaroa node5.answer             # on its machine
 `;
 
-async function create(cli: Cli): Promise<void> {
+async function create(cli: CliContext): Promise<void> {
   const { directory, configuration, genesis } = await findCluster(cli.flags.cluster, cli.cwd);
   const { members } = configuration;
   const clients = configuration.clients.map((each) => ({
@@ -47,7 +55,7 @@ async function create(cli: Cli): Promise<void> {
   }));
   const domain = cli.flags.trustDomain ?? trustDomainOf(genesis.document.name);
   const made = await makeCertificates(directory, domain, members, clients);
-  const shown = shownPath(directory, cli.cwd);
+  const shown = displayPath(directory, cli.cwd);
   const notes =
     made.length === 0
       ? [`all nodes and clients in ${shown} have certificates`]
@@ -55,7 +63,7 @@ async function create(cli: Cli): Promise<void> {
           `made certificates in ${shown}: copy <node>/tls into each node's data directory, and`,
           'clients/<name>.pem and ca.pem to those who have the keys of clients. Keep ca.key offline.',
         ];
-  await print(cli, { directory: shown, made }, lines(made), notes);
+  await printResult(cli, { directory: shown, made }, joinLines(made), notes);
 }
 
 /** In this command, `--host` may be repeated. */
@@ -63,24 +71,24 @@ interface RequestFlags {
   readonly host?: readonly string[];
 }
 
-async function request(cli: Cli<RequestFlags>, directory: string): Promise<void> {
+async function request(cli: CliContext<RequestFlags>, directory: string): Promise<void> {
   const { host } = cli.flags;
   const home = path.resolve(cli.cwd, directory);
-  const { name } = await readKeyFile(path.join(home, NODE_KEY), 'node');
-  const hosts = host?.map(parseHost) ?? (await hostsOf(name, directory, cli.cwd));
+  const { name } = await readKeyFile(path.join(home, NODE_KEY_FILE), 'node');
+  const hosts = host?.map(parseHostArgument) ?? (await hostsOf(name, directory, cli.cwd));
   await cli.out.write(await requestCertificate(nodeTlsFiles(home).issuer, name, hosts));
 }
 
 async function hostsOf(name: string, directory: string, cwd: string): Promise<readonly string[]> {
   const { configuration } = await findCluster(directory, cwd);
   const address = memberOf(configuration, name)?.address;
-  if (address !== undefined) return [readAddress(address).host];
+  if (address !== undefined) return [parseUserAddress(address).host];
   throw new CliError('usage', `${name} is not listed yet, so its address is not known`, {
     hint: 'give the name or the address by which others reach it with --host',
   });
 }
 
-async function issue(cli: Cli, file: string): Promise<void> {
+async function issue(cli: CliContext, file: string): Promise<void> {
   const { directory, genesis, epochs, configuration } = await findCluster(
     cli.flags.cluster,
     cli.cwd,
@@ -89,30 +97,30 @@ async function issue(cli: Cli, file: string): Promise<void> {
   const decoded = decodeText(bytes);
   const order =
     decoded.ok && decoded.text.trimStart().startsWith('{')
-      ? await orderOf(
+      ? await readJoinCertificateRequest(
           directory,
-          await readRequest(file, null, cli, historyOf(genesis, epochs)),
+          await readJoinRequest(file, null, cli, listConfigurations(genesis, epochs)),
           file,
         )
-      : await readOrder(directory, pemBlocks(bytes)[0]?.pem ?? '', file);
+      : await readPendingCertificate(directory, pemBlocks(bytes)[0]?.pem ?? '', file);
   const { name, hosts } = order.candidate;
-  refuseImpostor(order.candidate, configuration, file);
-  await cli.out.write(await answerOrder(order));
+  refuseImpersonation(order.candidate, configuration, file);
+  await cli.out.write(await issuePendingCertificate(order));
   const where = hosts.length === 0 ? '' : ` at ${hosts.join(', ')}`;
   await cli.err.write(`certified ${name}${where}\n`);
 }
 
-async function accept(cli: Cli, directory: string, file: string): Promise<void> {
+async function accept(cli: CliContext, directory: string, file: string): Promise<void> {
   const home = path.resolve(cli.cwd, directory);
-  const { name } = await readKeyFile(path.join(home, NODE_KEY), 'node');
+  const { name } = await readKeyFile(path.join(home, NODE_KEY_FILE), 'node');
   const { ca, issuer } = nodeTlsFiles(home);
   const answer = await readFile(path.resolve(cli.cwd, file));
-  const ignored = await acceptAnswer(answer, file, { ca, own: issuer });
+  const ignored = await installCertificate(answer, file, { ca, own: issuer });
   for (const authority of ignored)
     await cli.err.write(
       `warning: ${file} also has the authority ${authority}, which stays untrusted because your root does not vouch for it\n`,
     );
-  await renewNode(home, name);
+  await renewNodeCertificates(home, name);
   await cli.err.write(`${name} has its certificates in ${path.join(directory, 'tls')}\n`);
 }
 
@@ -127,7 +135,7 @@ export function addCommands(program: CliCommand): void {
     .command('create')
     .description('Makes the missing certificates of a cluster, and a root if there is none.')
     .flags(CLUSTER_FLAG, TRUST_DOMAIN_FLAG, JSON_FLAG)
-    .run((cli: Cli) => tried('make certificates', create(cli)));
+    .run((cli: CliContext) => withErrorContext('make certificates', create(cli)));
 
   cert
     .command('request')
@@ -136,11 +144,11 @@ export function addCommands(program: CliCommand): void {
     .option(
       '--host <host>',
       'host name or address of the node (default: its listed address); repeat it',
-      collect,
+      collectValues,
     )
-    .run((cli: Cli<RequestFlags>, directory: string) =>
+    .run((cli: CliContext<RequestFlags>, directory: string) =>
       request(cli, directory).catch((error: unknown) => {
-        throw nodeError(error, 'make a request');
+        throw toNodeCommandError(error, 'make a request');
       }),
     );
 
@@ -149,16 +157,16 @@ export function addCommands(program: CliCommand): void {
     .description("Answers a request for a certificate, with the root's key: ca.key of the cluster.")
     .argument('<file>', 'what tangaroa join or cert request printed')
     .flags(CLUSTER_FLAG)
-    .run((cli: Cli, file: string) => tried(`answer ${file}`, issue(cli, file)));
+    .run((cli: CliContext, file: string) => withErrorContext(`answer ${file}`, issue(cli, file)));
 
   cert
     .command('accept')
     .description('Puts the answer to a request into the data directory. No restart is needed.')
     .argument('<dir>', 'the data directory of the node')
     .argument('<file>', 'what cert issue printed')
-    .run((cli: Cli, directory: string, file: string) =>
+    .run((cli: CliContext, directory: string, file: string) =>
       accept(cli, directory, file).catch((error: unknown) => {
-        throw nodeError(error, `accept ${file}`);
+        throw toNodeCommandError(error, `accept ${file}`);
       }),
     );
 }

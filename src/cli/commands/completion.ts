@@ -3,7 +3,7 @@
  */
 import { Argument } from 'commander';
 import type { Command, Option } from 'commander';
-import type { Cli, CliCommand } from '../command.ts';
+import type { CliContext, CliCommand } from '../command.ts';
 
 const EXAMPLES = `
 Examples:
@@ -174,7 +174,7 @@ export function addCommands(program: CliCommand): void {
     .description('Prints a script that lets a shell complete commands, flags and their values.')
     .addArgument(new Argument('<shell>', 'the shell').choices(Object.keys(SHELLS)))
     .addHelpText('after', EXAMPLES)
-    .run(({ out }: Cli, shell: keyof typeof SHELLS) =>
+    .run(({ out }: CliContext, shell: keyof typeof SHELLS) =>
       out.write(SHELLS[shell](entriesOf(program))),
     );
 }

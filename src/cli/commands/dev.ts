@@ -1,25 +1,25 @@
 /** `tangaroa dev`: runs a whole cluster on this machine, with a process for each node. */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { forShell } from '../../base/text.ts';
+import { shellQuote } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { stateDifferences } from '../../monitoring/health/cluster-view.ts';
-import { faultsOf } from '../../wire/protocol.ts';
-import { CliError, stoppedBy } from '../cli-error.ts';
-import { findCluster, LOGS_DIRECTORY, shownPath } from '../cluster/files.ts';
+import { describeStateDifferences } from '../../monitoring/health/cluster-view.ts';
+import { faultModelOf } from '../../wire/protocol.ts';
+import { CliError, interruptedError } from '../cli-error.ts';
+import { findCluster, LOGS_DIRECTORY, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
-import { firstWriter } from '../cluster/make.ts';
+import { findExampleWriter } from '../cluster/make.ts';
 import { PORT_DEFAULT } from '../cluster/plan.ts';
 import { withClient } from '../cluster/session.ts';
-import type { Session } from '../cluster/session.ts';
-import { askStatus, isEven } from '../cluster/status.ts';
+import type { CliSession } from '../cluster/session.ts';
+import { fetchClusterStatus, areNodesInSync } from '../cluster/status.ts';
 import type { ClusterStatus } from '../cluster/status.ts';
-import { devCluster, isTaken } from '../dev/cluster.ts';
+import { findOrCreateDevCluster, isAddressInUse } from '../dev/cluster.ts';
 import type { DevCluster } from '../dev/cluster.ts';
-import { Supervisor } from '../dev/supervisor.ts';
-import type { LocalNode } from '../dev/supervisor.ts';
+import { NodeSupervisor } from '../dev/supervisor.ts';
+import type { SupervisedNode } from '../dev/supervisor.ts';
 import {
-  DEFAULT_DIRECTORY,
+  DEFAULT_CLUSTER_DIRECTORY,
   JSON_FLAG,
   LOG_LEVEL_FLAG,
   NODES_FLAG,
@@ -27,20 +27,20 @@ import {
   protocolFlag,
   serviceFlag,
 } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { openSource } from '../input/source.ts';
-import type { Source } from '../input/source.ts';
-import { integerBetween } from '../input/values.ts';
-import { grouped, lines, print } from '../output/text.ts';
-import { protocolNotes, statusJson, statusSentences, statusTable } from '../output/status.ts';
-import { formatTable, right } from '../output/table.ts';
-import { sentence } from '../report-error.ts';
-import { aborted } from '../stop.ts';
-import { extend } from '../world.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { openInput } from '../input/source.ts';
+import type { InputSource } from '../input/source.ts';
+import { integerParser } from '../input/values.ts';
+import { grouped, joinLines, printResult } from '../output/text.ts';
+import { faultToleranceWarnings, statusJson, statusNotes, statusTable } from '../output/status.ts';
+import { formatTable, rightColumn } from '../output/table.ts';
+import { messageWithHint } from '../report-error.ts';
+import { waitForAbort } from '../stop.ts';
+import { extendRuntime } from '../runtime.ts';
 import { importSource } from './import.ts';
 
 const POLL_MS = 100;
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** `dev` uses another key than the user's commands, so that they and its import do not wait for each other. */
 const DEV_CLIENT = 'admin';
 
@@ -57,30 +57,30 @@ Examples:
   $ tangaroa dev --import records.jsonl --once
 `;
 
-interface Running extends Cli, DevCluster {
+interface DevContext extends CliContext, DevCluster {
   /** The cluster's directory as the user would type it. */
   readonly shown: string;
-  readonly supervisor: Supervisor;
+  readonly supervisor: NodeSupervisor;
 }
 
 /** Polls the nodes until a condition holds. `what` begins the error message. */
 async function waitFor(
-  { flags, stop, supervisor }: Running,
-  session: Session,
+  { flags, stop, supervisor }: DevContext,
+  session: CliSession,
   what: string,
   isWanted: (cluster: ClusterStatus) => boolean,
 ): Promise<ClusterStatus> {
   const deadlineMs = performance.now() + flags.timeout;
   for (;;) {
-    const cluster = await askStatus(session);
-    if (stop.aborted) throw stoppedBy(stop);
+    const cluster = await fetchClusterStatus(session);
+    if (stop.aborted) throw interruptedError(stop);
     if (isWanted(cluster)) return cluster;
     const exit = supervisor.hasLostNode ? 'node-died' : 'unavailable';
     if (exit === 'node-died' || performance.now() > deadlineMs) {
-      const states = cluster.nodes.map(({ id, report: said }) =>
-        said === null
+      const states = cluster.nodes.map(({ id, report: reported }) =>
+        reported === null
           ? `${id} does not answer`
-          : `${id} applied ${said.applied.index} of ${cluster.committed}`,
+          : `${id} applied ${reported.applied.index} of ${cluster.committed}`,
       );
       const hint = 'the logs of the nodes say why';
       throw new CliError(exit, `${what}: ${states.join(', ')}`, { code: 'not-even', hint });
@@ -89,7 +89,7 @@ async function waitFor(
   }
 }
 
-async function greet({ err, cluster, nodes, isNew, shown }: Running, leader: string) {
+async function printStarted({ err, cluster, nodes, isNew, shown }: DevContext, leader: string) {
   const { protocol } = cluster.genesis.document;
   const [first, last] = [nodes[0]?.address, nodes.at(-1)?.address];
   const who =
@@ -98,16 +98,24 @@ async function greet({ err, cluster, nodes, isNew, shown }: Running, leader: str
       : `${nodes.length} nodes run at ${first} … ${last}`;
   const data = `${isNew ? 'new' : 'the'} data in ${shown}`;
   const text = `${who} on ${data}; ${leader} leads. Logs: ${path.join(shown, LOGS_DIRECTORY)}`;
-  await err.write(lines([text, ...protocolNotes(protocol, nodes.length)]));
+  await err.write(joinLines([text, ...faultToleranceWarnings(protocol, nodes.length)]));
 }
 
-async function suggest({ err, program, flags, shown, ports, cluster }: Running): Promise<void> {
-  const place = flags.dir === DEFAULT_DIRECTORY ? '' : ` --cluster ${forShell(shown)}`;
+async function printSuggestions({
+  err,
+  program,
+  flags,
+  shown,
+  ports,
+  cluster,
+}: DevContext): Promise<void> {
+  const clusterFlag =
+    flags.dir === DEFAULT_CLUSTER_DIRECTORY ? '' : ` --cluster ${shellQuote(shown)}`;
   const { clients } = cluster.genesis.document;
   // Commands use the client `writer` by default, so they need no `--key` if it exists.
   const isUsual = clients.some(({ name, role }) => name === 'writer' && role === 'writer');
-  const writer = isUsual ? null : firstWriter(cluster.directory, clients);
-  const at = writer === null ? place : `${place} --key ${writer.name}`;
+  const writer = isUsual ? null : findExampleWriter(cluster.directory, clients);
+  const at = writer === null ? clusterFlag : `${clusterFlag} --key ${writer.name}`;
   const own = (command: string): string => `${program} ${command}${at}`;
   const ofEtcd = (command: string): string =>
     `etcdctl --endpoints=${ports.etcd.map((port) => `127.0.0.1:${port}`).join()} ${command}`;
@@ -120,7 +128,7 @@ async function suggest({ err, program, flags, shown, ports, cluster }: Running):
   // Lists the other dashboards, too, in case the user kills the first node.
   const more = others.length === 0 ? '' : ` (other nodes: ${others.join(', ')})`;
   await err.write(
-    lines([
+    joinLines([
       `Dashboard: http://127.0.0.1:${first}/${more}`,
       'Try, in another terminal:',
       ...[...commands, own('status')].map((command) => `  ${err.style('bold', command)}`),
@@ -130,35 +138,44 @@ async function suggest({ err, program, flags, shown, ports, cluster }: Running):
 }
 
 /** Imports records, waits until all nodes have applied the same index, and compares their states. */
-async function importAll(running: Running, session: Session, source: Source): Promise<void> {
+async function importAll(
+  running: DevContext,
+  session: CliSession,
+  source: InputSource,
+): Promise<void> {
   const summary = await importSource(running, session.client, source);
-  const view = await waitFor(running, session, 'the nodes did not come to the same index', isEven);
+  const view = await waitFor(
+    running,
+    session,
+    'the nodes did not come to the same index',
+    areNodesInSync,
+  );
   const { records, elapsedMs, recordsPerSecond } = summary;
   const { style } = running.out;
-  const columns = [right('records'), right('seconds'), right('records/s')];
+  const columns = [rightColumn('records'), rightColumn('seconds'), rightColumn('records/s')];
   const row = [grouped(records), (elapsedMs / 1_000).toFixed(1), grouped(recordsPerSecond)];
   const text = `${formatTable(columns, [row], style)}\n${statusTable(view, style)}`;
-  await print(running, { ...summary, ...statusJson(view) }, text);
-  if (stateDifferences(view).length === 0) return;
-  await running.err.write(lines(statusSentences(view)));
+  await printResult(running, { ...summary, ...statusJson(view) }, text);
+  if (describeStateDifferences(view).length === 0) return;
+  await running.err.write(joinLines(statusNotes(view)));
   throw new CliError('diverged');
 }
 
-async function run(running: Running, source: Source | null): Promise<void> {
+async function run(running: DevContext, source: InputSource | null): Promise<void> {
   const { cluster, supervisor } = running;
   await supervisor.start();
   const isListed = cluster.genesis.document.clients.some(({ name }) => name === DEV_CLIENT);
   const key = isListed ? { key: DEV_CLIENT } : {};
   const flags = { ...running.flags, ...key, cluster: cluster.genesisFile };
   const use = source === null ? 'local' : 'ordered';
-  await withClient(extend(running, { flags }), use, async (session) => {
+  await withClient(extendRuntime(running, { flags }), use, async (session) => {
     const isLed = ({ hasQuorum, leader }: ClusterStatus): boolean => hasQuorum && leader !== null;
     const { leader } = await waitFor(running, session, 'the nodes found no leader', isLed);
-    await greet(running, leader ?? '');
+    await printStarted(running, leader ?? '');
     if (source !== null) await importAll(running, session, source);
   });
   if (flags.once === true) return;
-  await suggest(running);
+  await printSuggestions(running);
   await supervisor.ended();
 }
 
@@ -166,26 +183,26 @@ async function run(running: Running, source: Source | null): Promise<void> {
  * Describes whether the running voters still form a quorum. It probes their ports, because the user may have restarted
  * some by hand.
  */
-async function leftText({ genesis, configuration }: ClusterFiles): Promise<string> {
+async function describeSurvivors({ genesis, configuration }: ClusterFiles): Promise<string> {
   const { voters, members } = configuration;
-  const quorum = quorumSize(voters.length, faultsOf(genesis.document.protocol));
+  const quorum = quorumSize(voters.length, faultModelOf(genesis.document.protocol));
   const voting = members.filter(({ id }) => voters.includes(id));
-  const listening = await Promise.all(voting.map(isTaken));
+  const listening = await Promise.all(voting.map(isAddressInUse));
   const left = listening.filter(Boolean).length;
   return left >= quorum
     ? 'the others go on'
     : `${left} of ${voters.length} nodes are left here, and writes need ${quorum}`;
 }
 
-async function dev(cli: Cli): Promise<void> {
+async function dev(cli: CliContext): Promise<void> {
   const { flags, cwd, err, program, stop } = cli;
   if (flags.once === true && flags.import === undefined)
     throw new CliError('usage', '--once needs --import FILE: it ends when the import is done');
-  const source = flags.import === undefined ? null : await openSource(flags.import, cli);
-  const made = await devCluster(cli);
+  const source = flags.import === undefined ? null : await openInput(flags.import, cli);
+  const made = await findOrCreateDevCluster(cli);
   const { cluster, nodes, ports } = made;
-  const shown = shownPath(cluster.directory, cwd);
-  const started = nodes.map(({ id }, at): LocalNode => {
+  const shown = displayPath(cluster.directory, cwd);
+  const started = nodes.map(({ id }, at): SupervisedNode => {
     const etcd = ports.etcd[at];
     const more = etcd === undefined ? [] : ['--etcd', `${etcd}`];
     return {
@@ -194,22 +211,27 @@ async function dev(cli: Cli): Promise<void> {
       flags: ['--admin', `${ports.admin[at]}`, ...more],
     };
   });
-  const onDeath = async ({ directory, flags: own }: LocalNode, error: CliError): Promise<void> => {
+  const onDeath = async (
+    { directory, flags: own }: SupervisedNode,
+    error: CliError,
+  ): Promise<void> => {
     // The configuration may have changed since the start.
-    const left = await leftText(await findCluster(cluster.directory, cwd).catch(() => cluster));
-    const command = [program, 'start', forShell(directory), ...own].join(' ');
+    const left = await describeSurvivors(
+      await findCluster(cluster.directory, cwd).catch(() => cluster),
+    );
+    const command = [program, 'start', shellQuote(directory), ...own].join(' ');
     // A node with damaged files would fail again, and its error message already says what to do.
     const next =
       error.exit === 'damaged' ? '' : `; start it again in a terminal of its own: ${command}`;
-    await err.write(`${sentence(error)}; ${left}${next}\n`);
+    await err.write(`${messageWithHint(error)}; ${left}${next}\n`);
   };
   const logDirectory = path.join(shown, LOGS_DIRECTORY);
   const { logLevel } = flags;
-  const supervisor = new Supervisor({ nodes: started, logDirectory, logLevel, onDeath }, cli);
+  const supervisor = new NodeSupervisor({ nodes: started, logDirectory, logLevel, onDeath }, cli);
   cli.onExit(() => supervisor.killAll());
   try {
-    const stopped = aborted(stop).then(() => Promise.reject(stoppedBy(stop)));
-    const running = extend(cli, { ...made, shown, supervisor });
+    const stopped = waitForAbort(stop).then(() => Promise.reject(interruptedError(stop)));
+    const running = extendRuntime(cli, { ...made, shown, supervisor });
     await Promise.race([run(running, source), stopped]);
     if (supervisor.hasLostNode) throw new CliError('node-died');
   } catch (error) {
@@ -231,18 +253,18 @@ export function addCommands(program: CliCommand): void {
     .option(
       '-p, --port <port>',
       `port of the first node, 0 for free ones (default: ${PORT_DEFAULT})`,
-      integerBetween(0, 65_535),
+      integerParser(0, 65_535),
     )
-    .option('-d, --dir <dir>', 'where the data is', DEFAULT_DIRECTORY)
+    .option('-d, --dir <dir>', 'where the data is', DEFAULT_CLUSTER_DIRECTORY)
     .flags(protocolFlag(), serviceFlag())
     .option('--tls', 'make certificates for a new cluster, which then only accepts TLS')
     .option('--import <file>', 'import these records, as import does, and compare the states')
     .option('--once', 'end when the import is done')
     .flags(
       LOG_LEVEL_FLAG,
-      durationFlag('--timeout', 'how long to wait for the nodes', PATIENCE_MS),
+      durationFlag('--timeout', 'how long to wait for the nodes', TIMEOUT_MS),
       JSON_FLAG,
     )
     .addHelpText('after', EXAMPLES)
-    .run((cli: Cli) => cli.serve(() => dev(cli)));
+    .run((cli: CliContext) => cli.serve(() => dev(cli)));
 }

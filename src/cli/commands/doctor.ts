@@ -2,23 +2,29 @@
 import path from 'node:path';
 import { parseAddress } from '../../network/address.ts';
 import { CliError } from '../cli-error.ts';
-import { shownPath } from '../cluster/files.ts';
-import { parsePlace } from '../cluster/plan.ts';
-import { nodeTls } from '../cluster/tls.ts';
-import { checkCertificate, checkFiles, checkVote, isRunning, readNode } from '../doctor/files.ts';
-import type { CheckedNode } from '../doctor/files.ts';
-import { warning } from '../doctor/finding.ts';
-import type { Finding } from '../doctor/finding.ts';
-import { checkDisk, checkOpenFiles, unwritable } from '../doctor/machine.ts';
+import { displayPath } from '../cluster/files.ts';
+import { parseAddressArgument } from '../cluster/plan.ts';
+import { nodeTlsFromFlags } from '../cluster/tls.ts';
+import {
+  checkCertificate,
+  checkNodeFiles,
+  checkSuspension,
+  isNodeRunning,
+  readExaminedNode,
+} from '../doctor/files.ts';
+import type { ExaminedNode } from '../doctor/files.ts';
+import { warningFinding } from '../doctor/finding.ts';
+import type { DoctorFinding } from '../doctor/finding.ts';
+import { checkDisk, checkOpenFiles, unwritableDiskFinding } from '../doctor/machine.ts';
 import { checkPeers } from '../doctor/peers.ts';
 import { checkPorts } from '../doctor/ports.ts';
-import { checkSealing } from '../doctor/sealing.ts';
+import { checkSealingKeys } from '../doctor/sealing.ts';
 import { JSON_FLAG, START_FLAGS } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { nodeError } from '../known-error.ts';
-import { lines, print } from '../output/text.ts';
-import type { Style } from '../output/style.ts';
-import { withProgram } from '../printed-commands.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { toNodeCommandError } from '../known-error.ts';
+import { joinLines, printResult } from '../output/text.ts';
+import type { TextStyler } from '../output/style.ts';
+import { withProgramName } from '../printed-commands.ts';
 
 const EXAMPLES = `
 Accepts the same flags as start. Changes nothing, and takes some seconds if peers are running.
@@ -32,24 +38,24 @@ Examples:
 const COLORS = { ok: 'green', warning: 'yellow', fault: 'red' } as const;
 const VERDICT_WIDTH = 'warning'.length;
 
-async function examine(node: CheckedNode, cli: Cli): Promise<Finding[]> {
+async function examine(node: ExaminedNode, cli: CliContext): Promise<DoctorFinding[]> {
   const { directory, self, known } = node;
   const { heartbeatIntervalMs } = known.configuration.parameters;
-  const options = nodeTls(cli);
-  let disk: Finding;
+  const options = nodeTlsFromFlags(cli);
+  let disk: DoctorFinding;
   try {
     disk = await checkDisk(directory, heartbeatIntervalMs);
   } catch (error) {
-    return [unwritable(directory, error), checkOpenFiles()];
+    return [unwritableDiskFinding(directory, error), checkOpenFiles()];
   }
-  const runs = await isRunning(directory);
-  const [files, ...logTime] = await checkFiles(node);
+  const runs = await isNodeRunning(directory);
+  const [files, ...logTime] = await checkNodeFiles(node);
   const { finding: certificate, tls, refusal, client } = await checkCertificate(node, options);
   const found = [
     files,
     ...logTime,
-    ...checkVote(node),
-    ...checkSealing(node),
+    ...checkSuspension(node),
+    ...checkSealingKeys(node),
     disk,
     checkOpenFiles(),
     certificate,
@@ -57,37 +63,41 @@ async function examine(node: CheckedNode, cli: Cli): Promise<Finding[]> {
   ];
   if (client !== null && client.verdict !== 'ok') found.push(client);
   if (cli.flags.etcd !== undefined && refusal !== null)
-    found.push(warning('etcd client', refusal, 'make one there'));
+    found.push(warningFinding('etcd client', refusal, 'make one there'));
   if (files.verdict === 'fault')
     return [
       ...found,
-      warning('peers', 'not asked', 'a node with this fault stops before it dials them'),
+      warningFinding('peers', 'not asked', 'a node with this fault stops before it dials them'),
     ];
   if (certificate.verdict === 'fault')
-    return [...found, warning('peers', 'not asked', 'they would refuse this certificate')];
+    return [...found, warningFinding('peers', 'not asked', 'they would refuse this certificate')];
   const { listen } = cli.flags;
   const listed = listen === undefined ? parseAddress(known.addressOf(self) ?? '') : null;
-  const peers = await checkPeers(node, listed ?? parsePlace(listen ?? ''), tls, runs);
+  const peers = await checkPeers(node, listed ?? parseAddressArgument(listen ?? ''), tls, runs);
   return [...found, ...peers.filter(({ check }) => check !== logTime[0]?.check)];
 }
 
-function lineOf({ check, verdict, text, advice }: Finding, width: number, style: Style): string {
+function formatFinding(
+  { check, verdict, text, advice }: DoctorFinding,
+  width: number,
+  style: TextStyler,
+): string {
   const what = advice === null ? text : `${text}; ${advice}`;
   return `${style(COLORS[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${check.padEnd(width)}  ${what}`;
 }
 
-async function doctor(cli: Cli, directory: string): Promise<void> {
-  const shown = shownPath(directory, cli.cwd);
+async function doctor(cli: CliContext, directory: string): Promise<void> {
+  const shown = displayPath(directory, cli.cwd);
   try {
-    const node = await readNode(path.resolve(cli.cwd, directory));
+    const node = await readExaminedNode(path.resolve(cli.cwd, directory));
     const findings = await examine(node, cli);
     const width = Math.max(...findings.map(({ check }) => check.length));
-    const text = lines(findings.map((finding) => lineOf(finding, width, cli.out.style)));
+    const text = joinLines(findings.map((finding) => formatFinding(finding, width, cli.out.style)));
     const fields = { directory: shown, node: node.self, checks: findings };
-    await print(cli, fields, withProgram(text, cli.program));
+    await printResult(cli, fields, withProgramName(text, cli.program));
     if (findings.some(({ verdict }) => verdict === 'fault')) throw new CliError('environment');
   } catch (error) {
-    throw nodeError(error, `examine ${shown}`);
+    throw toNodeCommandError(error, `examine ${shown}`);
   }
 }
 

@@ -1,31 +1,36 @@
 /** `tangaroa evidence list|show|export|verify|watch`. */
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
-import { contradictionSentence } from '../../monitoring/health/evidence.ts';
+import { describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { CliError } from '../cli-error.ts';
 import {
-  FAULTS,
-  askEvidence,
-  demandSignatures,
+  VERIFICATION_FAILURES,
+  fetchEvidence,
+  requireEvidenceSupport,
   pickEvidence,
-  provenBy,
-  tellMissing,
-  verifyFile,
+  fetchProvenEvidence,
+  warnIfNodesMissing,
+  verifyEvidenceFile,
 } from '../cluster/evidence.ts';
-import { findCluster, writeNew } from '../cluster/files.ts';
+import { findCluster, writeNewFile } from '../cluster/files.ts';
 import { fingerprint } from '../cluster/members.ts';
-import { inSession, withClient } from '../cluster/session.ts';
-import type { Session } from '../cluster/session.ts';
-import type { ExitName } from '../exit-codes.ts';
+import { clientCommand, withClient } from '../cluster/session.ts';
+import type { CliSession } from '../cluster/session.ts';
+import type { ExitCodeName } from '../exit-codes.ts';
 import { CLUSTER_FLAG, JSON_FLAG, STATUS_FLAGS, durationFlag } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
+import type { CliContext, CliCommand } from '../command.ts';
 import { explainEvidence } from '../output/evidence-explain.ts';
-import { evidenceJson, evidenceTables, listJson, subjectJson } from '../output/evidence.ts';
-import { EvidenceWatch } from '../output/evidence-watch.ts';
+import {
+  evidenceJson,
+  evidenceTables,
+  evidenceListJson,
+  evidenceSummaryJson,
+} from '../output/evidence.ts';
+import { EvidenceWatchFormatter } from '../output/evidence-watch.ts';
 import { toJson } from '../output/encode.ts';
-import { counted, labelled, lines, print } from '../output/text.ts';
-import type { Style } from '../output/style.ts';
-import { repeat } from '../stop.ts';
+import { pluralize, formatFields, joinLines, printResult } from '../output/text.ts';
+import type { TextStyler } from '../output/style.ts';
+import { repeatUntilAborted } from '../stop.ts';
 
 const WATCH_MS = 1_000;
 /** If the user names the wrong file, every line is unreadable. So only the first few such lines are shown. */
@@ -89,10 +94,10 @@ Examples:
   $ tangaroa evidence watch --json | while read -r line; do page-somebody "$line"; done
 `;
 
-async function list(session: Session): Promise<void> {
-  const view = await askEvidence(session);
-  await print(session, listJson(view), evidenceTables(view, session.out.style));
-  await tellMissing(view, session);
+async function list(session: CliSession): Promise<void> {
+  const view = await fetchEvidence(session);
+  await printResult(session, evidenceListJson(view), evidenceTables(view, session.out.style));
+  await warnIfNodesMissing(view, session);
   if (view.cluster.reports.size === 0) throw new CliError('unavailable');
 }
 
@@ -108,81 +113,86 @@ function summary(evidence: HeldEvidence): string {
     'second hash': hashes[1],
     ...(heldBy.length === 0 ? {} : { 'held by': heldBy.join(', ') }),
   };
-  return `${contradictionSentence(evidence)}\n\n${labelled(fields)}`;
+  return `${describeEquivocation(evidence)}\n\n${formatFields(fields)}`;
 }
 
 /** Reads and verifies all evidence in a file. A single invalid line is an error. */
-async function provenIn(cli: Cli, file: string): Promise<HeldEvidence[]> {
+async function readEvidenceFile(cli: CliContext, file: string): Promise<HeldEvidence[]> {
   const cluster = await findCluster(cli.flags.cluster, cli.cwd);
   const all: HeldEvidence[] = [];
-  for await (const { number, verdict } of verifyFile(file, cluster, cli)) {
+  for await (const { number, verdict } of verifyEvidenceFile(file, cluster, cli)) {
     if (!verdict.ok)
-      throw new CliError(FAULTS[verdict.fault].exit, `${file}:${number}: ${verdict.reason}`, {
-        code: verdict.fault,
-        hint: 'nothing is shown that was not verified',
-      });
+      throw new CliError(
+        VERIFICATION_FAILURES[verdict.fault].exit,
+        `${file}:${number}: ${verdict.reason}`,
+        {
+          code: verdict.fault,
+          hint: 'nothing is shown that was not verified',
+        },
+      );
     all.push({ ...verdict.evidence, heldBy: [] });
   }
   return all;
 }
 
-async function show(cli: Cli, id: string | undefined): Promise<void> {
+async function show(cli: CliContext, id: string | undefined): Promise<void> {
   const showOne = (all: readonly HeldEvidence[], where: string): Promise<void> => {
     const evidence = pickEvidence(all, id, where);
     const { style } = cli.out;
     const text = cli.flags.explain === true ? explainEvidence(evidence, style) : summary(evidence);
-    return print(cli, evidenceJson(evidence), text);
+    return printResult(cli, evidenceJson(evidence), text);
   };
   const { file } = cli.flags;
-  if (file !== undefined) return showOne(await provenIn(cli, file), file);
+  if (file !== undefined) return showOne(await readEvidenceFile(cli, file), file);
   await withClient(cli, 'local', async (session) =>
-    showOne(await provenBy(session), 'the cluster'),
+    showOne(await fetchProvenEvidence(session), 'the cluster'),
   );
 }
 
-async function exportEvidence(session: Session, ids: readonly string[]): Promise<void> {
+async function exportEvidence(session: CliSession, ids: readonly string[]): Promise<void> {
   const { flags, out, err } = session;
   const { output } = flags;
-  const proven = await provenBy(session);
+  const proven = await fetchProvenEvidence(session);
   const picked = new Set(ids.map((id) => pickEvidence(proven, id, 'the cluster')));
   const chosen = ids.length === 0 ? proven : [...picked];
-  const text = lines(chosen.map(({ line }) => line));
+  const text = joinLines(chosen.map(({ line }) => line));
   // An empty file does not verify, so none is written if there is no evidence.
   const file = chosen.length === 0 ? undefined : output;
   if (output === undefined) await out.write(text);
-  if (file !== undefined) await writeNew(session, file, text);
+  if (file !== undefined) await writeNewFile(session, file, text);
   if (flags.json === true && output !== undefined)
     return out.write(`${toJson({ file: file ?? null, pieces: chosen.length })}\n`);
   const where = file === undefined ? '' : ` to ${file}`;
   await err.write(
     chosen.length === 0
       ? 'there is no evidence: nothing was written\n'
-      : `exported ${counted(chosen.length, 'piece')} of evidence${where}\n`,
+      : `exported ${pluralize(chosen.length, 'piece')} of evidence${where}\n`,
   );
 }
 
-function verdictText(verdict: EvidenceVerdict, style: Style): string {
-  if (!verdict.ok) return `${style('red', FAULTS[verdict.fault].text)}: ${verdict.reason}`;
+function verdictText(verdict: EvidenceVerdict, style: TextStyler): string {
+  if (!verdict.ok)
+    return `${style('red', VERIFICATION_FAILURES[verdict.fault].text)}: ${verdict.reason}`;
   const { evidence } = verdict;
-  return `${style('green', 'holds')}: ${fingerprint(evidence.id)} ${contradictionSentence(evidence)}`;
+  return `${style('green', 'holds')}: ${fingerprint(evidence.id)} ${describeEquivocation(evidence)}`;
 }
 
-async function verify(cli: Cli, file: string): Promise<void> {
+async function verify(cli: CliContext, file: string): Promise<void> {
   const { out, err, flags } = cli;
   const cluster = await findCluster(flags.cluster, cli.cwd);
-  let exit: ExitName = 'ok';
+  let exit: ExitCodeName = 'ok';
   let [all, holding, unreadable] = [0, 0, 0];
-  for await (const { number, verdict } of verifyFile(file, cluster, cli)) {
+  for await (const { number, verdict } of verifyEvidenceFile(file, cluster, cli)) {
     all++;
     if (verdict.ok) holding++;
-    else if (exit === 'ok') ({ exit } = FAULTS[verdict.fault]);
+    else if (exit === 'ok') ({ exit } = VERIFICATION_FAILURES[verdict.fault]);
     const isReadable = verdict.ok || verdict.fault !== 'unreadable';
     if (!isReadable) unreadable++;
     const isShown = isReadable || unreadable <= UNREADABLE_SHOWN;
     const text = isShown ? `line ${number}  ${verdictText(verdict, out.style)}\n` : '';
     const { ok, ...fault } = verdict;
-    const fields = verdict.ok ? subjectJson(verdict.evidence) : fault;
-    await print(cli, { line: number, ok, ...fields }, text);
+    const fields = verdict.ok ? evidenceSummaryJson(verdict.evidence) : fault;
+    await printResult(cli, { line: number, ok, ...fields }, text);
   }
   if (flags.json !== true) {
     const more = unreadable - UNREADABLE_SHOWN;
@@ -196,14 +206,14 @@ async function verify(cli: Cli, file: string): Promise<void> {
   if (exit !== 'ok') throw new CliError(exit);
 }
 
-function watch(session: Session): Promise<void> {
+function watch(session: CliSession): Promise<void> {
   const { stop, flags } = session;
-  const news = new EvidenceWatch();
-  return repeat(stop, flags.every, async () => {
-    const view = await askEvidence(session);
+  const watcher = new EvidenceWatchFormatter();
+  return repeatUntilAborted(stop, flags.every, async () => {
+    const view = await fetchEvidence(session);
     stop.throwIfAborted();
-    demandSignatures(view);
-    const { out, err } = news.tell(view, flags.json === true);
+    requireEvidenceSupport(view);
+    const { out, err } = watcher.formatUpdates(view, flags.json === true);
     if (err !== '') await session.err.write(err);
     if (out !== '') await session.out.write(out);
   });
@@ -225,7 +235,7 @@ export function addCommands(program: CliCommand): void {
     .description('Asks every node. Lists proven evidence first, and claims without proof below it.')
     .flags(...STATUS_FLAGS)
     .addHelpText('after', LIST)
-    .run(inSession('local', list));
+    .run(clientCommand('local', list));
 
   evidence
     .command('show')
@@ -255,7 +265,7 @@ export function addCommands(program: CliCommand): void {
     .option('-o, --output <file>', 'write a file, which must not exist')
     .flags(...STATUS_FLAGS)
     .addHelpText('after', EXPORT)
-    .run(inSession('local', exportEvidence));
+    .run(clientCommand('local', exportEvidence));
 
   evidence
     .command('watch')
@@ -263,5 +273,5 @@ export function addCommands(program: CliCommand): void {
     .description('Asks repeatedly, and prints each piece of evidence once.')
     .flags(durationFlag('--every', 'how often to ask', WATCH_MS), ...STATUS_FLAGS)
     .addHelpText('after', WATCH)
-    .run(inSession('local', watch));
+    .run(clientCommand('local', watch));
 }

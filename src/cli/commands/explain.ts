@@ -2,10 +2,10 @@
 import { getSystemErrorMap } from 'node:util';
 import { BACKUP_ERRORS } from '../../backup/backup-error.ts';
 import { CLIENT_ERRORS } from '../../client/errors.ts';
-import { REJECTIONS } from '../../consensus/model/handshake.ts';
-import { REFUSALS } from '../../consensus/model/message.ts';
+import { REJECT_REASONS } from '../../consensus/model/handshake.ts';
+import { REFUSAL_REASONS } from '../../consensus/model/message.ts';
 import { RESULT_ERRORS } from '../../machine/error-result.ts';
-import { CAUSES } from '../../monitoring/health/cause.ts';
+import { DIAGNOSIS_CODES } from '../../monitoring/health/diagnosis.ts';
 import { LISTEN_ERRORS } from '../../network/address.ts';
 import { TLS_ERRORS } from '../../network/tls/credentials.ts';
 import { HOST_FAILURES } from '../../replica/failure.ts';
@@ -13,17 +13,17 @@ import { DISK_ERRORS } from '../../storage/disk-error.ts';
 import { KEY_FILE_ERRORS } from '../../storage/key-files.ts';
 import { LOG_ERRORS } from '../../storage/log-errors.ts';
 import { CliError, COMMAND_ERRORS } from '../cli-error.ts';
-import { EXIT_CODES, EXIT_MEANINGS } from '../exit-codes.ts';
-import type { ExitName } from '../exit-codes.ts';
+import { EXIT_CODES, EXIT_CODE_MEANINGS } from '../exit-codes.ts';
+import type { ExitCodeName } from '../exit-codes.ts';
 import { LOG_CODES } from '../log-codes.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { wrap } from '../output/text.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { wrapText } from '../output/text.ts';
 
 /** The codes and their meanings, by the part of the program that uses them. */
 const SOURCES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'exit codes of tangaroa': Object.fromEntries(
-    Object.entries(EXIT_MEANINGS).map(([name, text]) => [
-      `${EXIT_CODES[name as ExitName]} ${name}`,
+    Object.entries(EXIT_CODE_MEANINGS).map(([name, text]) => [
+      `${EXIT_CODES[name as ExitCodeName]} ${name}`,
       text,
     ]),
   ),
@@ -40,19 +40,19 @@ const SOURCES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'what a node logs': LOG_CODES,
   'errors of the replicated machine, the same on all nodes': RESULT_ERRORS,
-  'why a single node refuses a request; the cluster may still accept it': REFUSALS,
-  'why a node closes a connection (L1)': REJECTIONS,
-  'causes that `tangaroa why` names': CAUSES,
+  'why a single node refuses a request; the cluster may still accept it': REFUSAL_REASONS,
+  'why a node closes a connection (L1)': REJECT_REASONS,
+  'causes that `tangaroa why` names': DIAGNOSIS_CODES,
 };
 
-function explain(cli: Cli, code: string | undefined): Promise<void> {
+function explain(cli: CliContext, code: string | undefined): Promise<void> {
   const isAsked = (name: string): boolean =>
     code === undefined || name === code || name.split(' ').includes(code);
   const sections = Object.entries(SOURCES).flatMap(([source, meanings]) => {
     const found = Object.entries(meanings).filter(([name]) => isAsked(name));
     return found.length === 0 ? [] : [[`${source}:\n`, ...found.map(rowOf)].join('')];
   });
-  sections.push(...systemError(code));
+  sections.push(...explainSystemCode(code));
   if (sections.length === 0)
     throw new CliError('not-found', `no error has the code '${code}'`, {
       hint: 'tangaroa explain lists all; in the log of a node, the text beside a code says what happened',
@@ -64,7 +64,7 @@ function explain(cli: Cli, code: string | undefined): Promise<void> {
  * Explains an error code of the operating system, in upper or lower case. Messages end with `(EACCES)`, and JSON errors
  * have `eacces`.
  */
-function systemError(code: string | undefined): readonly string[] {
+function explainSystemCode(code: string | undefined): readonly string[] {
   const known = [...getSystemErrorMap().values()].filter(([name]) => name === code?.toUpperCase());
   return known.map((row) => `errors of the operating system:\n${rowOf(row)}`);
 }
@@ -74,7 +74,7 @@ const INDENT = 25;
 const WIDTH = 99;
 
 function rowOf([name, meaning]: readonly [string, string]): string {
-  return wrap(meaning, WIDTH, `  ${name}`.padEnd(INDENT));
+  return wrapText(meaning, WIDTH, `  ${name}`.padEnd(INDENT));
 }
 
 const EXAMPLES = `

@@ -3,17 +3,17 @@ import type { TangaroaClient } from '../../client/client.ts';
 import { CliError } from '../cli-error.ts';
 import { withClient } from '../cluster/session.ts';
 import { clientFlags } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { runPipeline } from '../input/pipeline.ts';
-import type { PipelineResult } from '../input/pipeline.ts';
-import { RECORD_HELP } from '../input/record.ts';
-import { openSource } from '../input/source.ts';
-import type { Source } from '../input/source.ts';
-import { integerBetween } from '../input/values.ts';
-import { knownError } from '../known-error.ts';
-import { counted, grouped, perSecond, print, seconds } from '../output/text.ts';
-import { Progress } from '../output/progress.ts';
-import type { World } from '../world.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { importRecords } from '../input/pipeline.ts';
+import type { ImportResult } from '../input/pipeline.ts';
+import { RECORD_FORMAT_HELP } from '../input/record.ts';
+import { openInput } from '../input/source.ts';
+import type { InputSource } from '../input/source.ts';
+import { integerParser } from '../input/values.ts';
+import { toKnownError } from '../known-error.ts';
+import { pluralize, grouped, perSecondRate, printResult, formatSeconds } from '../output/text.ts';
+import { RecordProgressBar } from '../output/progress.ts';
+import type { CliRuntime } from '../runtime.ts';
 
 const PIPELINE = {
   inFlightMax: 2_048,
@@ -22,9 +22,9 @@ const PIPELINE = {
 /** The timeout for each record. An import should survive a change of leader on a busy machine. */
 const IMPORT_TIMEOUT_MS = 60_000;
 
-const LINE_NUMBER = integerBetween(1, Number.MAX_SAFE_INTEGER);
+const LINE_NUMBER = integerParser(1, Number.MAX_SAFE_INTEGER);
 
-const EXAMPLES = `${RECORD_HELP}
+const EXAMPLES = `${RECORD_FORMAT_HELP}
 If the import stops early, everything before the named line is committed, and --from-line
 continues there. Importing a line twice does no harm.
 
@@ -35,16 +35,16 @@ Examples:
 `;
 
 /** Adds a hint to the error that stopped an import: which lines were imported, and where to continue. */
-function withResume({ failure, mayBeIn }: PipelineResult): unknown {
-  const known = knownError(failure?.error);
+function withResume({ failure, mayBeIn }: ImportResult): unknown {
+  const known = toKnownError(failure?.error);
   if (failure === null || !(known instanceof CliError)) return known;
   const { line } = failure;
   if (line > 1) {
     const what = line === 2 ? 'line 1 is' : `lines 1 to ${line - 1} are`;
-    return known.extended({ hint: `${what} in; go on with --from-line ${line}` });
+    return known.withDetails({ hint: `${what} in; go on with --from-line ${line}` });
   }
-  const doubt = 'some records may have been imported; importing them again does no harm';
-  return known.extended({ hint: mayBeIn ? doubt : 'nothing was imported' });
+  const uncertain = 'some records may have been imported; importing them again does no harm';
+  return known.withDetails({ hint: mayBeIn ? uncertain : 'nothing was imported' });
 }
 
 /**
@@ -53,15 +53,15 @@ function withResume({ failure, mayBeIn }: PipelineResult): unknown {
  * @throws CliError the reason why the import stopped, with the line from which to continue
  */
 export async function importSource(
-  world: World,
+  runtime: CliRuntime,
   client: TangaroaClient,
-  source: Source,
+  source: InputSource,
   fromLine = 1,
 ): Promise<Readonly<Record<'records' | 'bytes' | 'elapsedMs' | 'recordsPerSecond', number>>> {
   const startedMs = performance.now();
-  const { err, stop } = world;
-  await using progress = new Progress(err);
-  const result = await runPipeline(
+  const { err, stop } = runtime;
+  await using progress = new RecordProgressBar(err);
+  const result = await importRecords(
     { fromLine, ...PIPELINE },
     {
       source,
@@ -75,19 +75,19 @@ export async function importSource(
   const { records, bytes, lines } = result;
   if (fromLine > lines + 1)
     await err.write(
-      `warning: ${source.name} has ${counted(lines, 'line')}: --from-line ${fromLine} skips the whole file\n`,
+      `warning: ${source.name} has ${pluralize(lines, 'line')}: --from-line ${fromLine} skips the whole file\n`,
     );
   const elapsedMs = Math.round(performance.now() - startedMs);
-  return { records, bytes, elapsedMs, recordsPerSecond: perSecond(records, elapsedMs) };
+  return { records, bytes, elapsedMs, recordsPerSecond: perSecondRate(records, elapsedMs) };
 }
 
-async function runImport(cli: Cli, file: string): Promise<void> {
-  const source = await openSource(file, cli);
+async function runImport(cli: CliContext, file: string): Promise<void> {
+  const source = await openInput(file, cli);
   await withClient(cli, 'ordered', async ({ client }) => {
     const summary = await importSource(cli, client, source, cli.flags.fromLine);
     const { records, elapsedMs, recordsPerSecond } = summary;
-    const speed = `${seconds(elapsedMs)}: ${grouped(recordsPerSecond)} records/s`;
-    await print(cli, summary, '', [`imported ${counted(records, 'record')} in ${speed}`]);
+    const speed = `${formatSeconds(elapsedMs)}: ${grouped(recordsPerSecond)} records/s`;
+    await printResult(cli, summary, '', [`imported ${pluralize(records, 'record')} in ${speed}`]);
   });
 }
 

@@ -1,35 +1,40 @@
 /** `tangaroa init`. */
 import path from 'node:path';
-import { keptLimits } from '../../base/space-limit.ts';
-import { forShell } from '../../base/text.ts';
+import { withoutRemovedLimits } from '../../base/space-limit.ts';
+import { shellQuote } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { faultsOf } from '../../wire/protocol.ts';
+import { faultModelOf } from '../../wire/protocol.ts';
 import { CliError } from '../cli-error.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
-import { GENESIS_FILE, readGenesis, shownPath } from '../cluster/files.ts';
+import { GENESIS_FILE, loadGenesis, displayPath } from '../cluster/files.ts';
 import {
-  checkOwnRequests,
+  checkOwnKeysListed,
   describeCluster,
-  keepPublicFiles,
-  openHome,
+  savePublicFiles,
+  openPartyDirectory,
   unlistedKeys,
-} from '../cluster/home.ts';
-import { KNOWS_ALL_KEYS, makeCluster, startSteps } from '../cluster/make.ts';
-import { genesisDifferences, genesisOf, readParties, warningsOf } from '../cluster/parties.ts';
-import type { Terms } from '../cluster/parties.ts';
+} from '../cluster/party-directory.ts';
+import { ALL_KEYS_HERE_WARNING, createClusterFiles, startInstructions } from '../cluster/make.ts';
+import {
+  genesisDifferences,
+  genesisFromRequests,
+  readPartyFiles,
+  genesisWarnings,
+} from '../cluster/parties.ts';
+import type { GenesisSettings } from '../cluster/parties.ts';
 import {
   defaultClients,
-  doubtsAbout,
-  nodesOf,
-  parametersOf,
-  parseClients,
-  planFlags,
+  addressWarnings,
+  nodesFromFlags,
+  parametersFromFlags,
+  parseClientArguments,
+  newClusterFlags,
   trustDomainOf,
 } from '../cluster/plan.ts';
-import { DEFAULT_DIRECTORY, JSON_FLAG, protocolFlag, serviceFlag } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { print } from '../output/text.ts';
-import { protocolNotes } from '../output/status.ts';
+import { DEFAULT_CLUSTER_DIRECTORY, JSON_FLAG, protocolFlag, serviceFlag } from '../flags.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { printResult } from '../output/text.ts';
+import { faultToleranceWarnings } from '../output/status.ts';
 
 const EXAMPLES = `
 Writes these files:
@@ -59,7 +64,11 @@ Examples:
   $ tangaroa init registry --service etcd                    # for etcd clients
 `;
 
-async function init(cli: Cli, directory: string, files: readonly string[] = []): Promise<void> {
+async function init(
+  cli: CliContext,
+  directory: string,
+  files: readonly string[] = [],
+): Promise<void> {
   const { flags, cwd } = cli;
   const { protocol = 'tangaroa', name = '', administrators = 1, service, tls } = flags;
   if (protocol === 'raft' && administrators > 1)
@@ -70,50 +79,52 @@ async function init(cli: Cli, directory: string, files: readonly string[] = []):
   if (flags.trustDomain !== undefined && tls !== true)
     throw new CliError('usage', '--trust-domain names the domain of certificates: add --tls');
   const trustDomain = tls === true ? (flags.trustDomain ?? trustDomainOf(name)) : undefined;
-  const limits = keptLimits(flags.limits ?? []);
-  const terms = {
+  const limits = withoutRemovedLimits(flags.limits ?? []);
+  const settings = {
     protocol,
     service,
     name,
     administrators,
     limits,
-    parameters: parametersOf(flags),
+    parameters: parametersFromFlags(flags),
   };
-  if (files.length > 0) return initFromRequests(cli, directory, files, terms);
+  if (files.length > 0) return initFromRequests(cli, directory, files, settings);
   if (flags.compare !== undefined)
     throw new CliError('usage', '--compare needs the files with the requests');
-  const voters = nodesOf(flags);
-  const clients = flags.client ? parseClients(flags.client) : defaultClients(administrators);
-  const plan = { ...terms, voters, clients, trustDomain, encrypted: flags.encrypted === true };
+  const voters = nodesFromFlags(flags);
+  const clients = flags.client
+    ? parseClientArguments(flags.client)
+    : defaultClients(administrators);
+  const plan = { ...settings, voters, clients, trustDomain, encrypted: flags.encrypted === true };
   const target = path.resolve(cwd, directory);
-  const shown = shownPath(target, cwd);
-  const { clusterId, document } = await makeCluster(cli, target, plan);
-  for (const doubt of doubtsAbout(voters))
-    await cli.err.write(`warning: ${doubt}. To correct it, remove ${shown} and run init again\n`);
+  const shown = displayPath(target, cwd);
+  const { clusterId, document } = await createClusterFiles(cli, target, plan);
+  for (const warning of addressWarnings(voters))
+    await cli.err.write(`warning: ${warning}. To correct it, remove ${shown} and run init again\n`);
   const { voters: nodes, clients: listed } = document;
   const fields = { directory: shown, clusterId, protocol, voters: nodes, clients: listed };
-  const quorum = quorumSize(voters.length, faultsOf(protocol));
-  await print(cli, fields, `${clusterId}\n`, [
+  const quorum = quorumSize(voters.length, faultModelOf(protocol));
+  await printResult(cli, fields, `${clusterId}\n`, [
     `made a cluster of ${voters.length} nodes in ${shown}: ${quorum} of them are a quorum`,
-    ...protocolNotes(protocol, voters.length),
-    KNOWS_ALL_KEYS,
-    ...startSteps(target, cwd, document),
+    ...faultToleranceWarnings(protocol, voters.length),
+    ALL_KEYS_HERE_WARNING,
+    ...startInstructions(target, cwd, document),
   ]);
 }
 
 async function initFromRequests(
-  cli: Cli,
+  cli: CliContext,
   directory: string,
   files: readonly string[],
-  terms: Terms,
+  settings: GenesisSettings,
 ): Promise<void> {
   const { flags, cwd } = cli;
-  const parties = await readParties(cli, files);
-  const genesis = genesisOf(flags, parties, terms);
-  const home = await openHome(path.resolve(cwd, directory), shownPath(directory, cwd));
-  checkOwnRequests(home, genesis);
+  const parties = await readPartyFiles(cli, files);
+  const genesis = genesisFromRequests(flags, parties, settings);
+  const home = await openPartyDirectory(path.resolve(cwd, directory), displayPath(directory, cwd));
+  checkOwnKeysListed(home, genesis);
   if (flags.compare !== undefined) {
-    const other = await readGenesis(path.resolve(cwd, flags.compare), flags.compare);
+    const other = await loadGenesis(path.resolve(cwd, flags.compare), flags.compare);
     const found = genesisDifferences(genesis, other).join('; ') || 'it was not made from requests';
     if (other.clusterId !== genesis.clusterId)
       throw new CliError('input', `${flags.compare} is of another cluster: ${found}`, {
@@ -125,7 +136,7 @@ async function initFromRequests(
   // An existing genesis is replaced only if the new cluster lists a key of this directory, as when a party repeats
   // `init`.
   const isForeign = unlistedKeys(home, genesis.configuration).length === home.keys.length;
-  const former = await readGenesis(path.join(home.directory, GENESIS_FILE), '').catch(
+  const former = await loadGenesis(path.join(home.directory, GENESIS_FILE), '').catch(
     () => genesis,
   );
   if (isForeign && former.clusterId !== genesis.clusterId)
@@ -137,14 +148,14 @@ async function initFromRequests(
         hint: 'name the directory in which tangaroa join has made your keys',
       },
     );
-  await keepPublicFiles(home, genesis, []);
+  await savePublicFiles(home, genesis, []);
   const { fields, text } = describeCluster(home, genesis, [], cli.out.style);
-  await print(cli, { directory: home.shown, ...fields }, text, [
-    ...warningsOf(parties, genesis),
-    ...protocolNotes(terms.protocol, genesis.document.voters.length),
+  await printResult(cli, { directory: home.shown, ...fields }, text, [
+    ...genesisWarnings(parties, genesis),
+    ...faultToleranceWarnings(settings.protocol, genesis.document.voters.length),
     'compare the fingerprint with every other party. If one differs, add --compare with its genesis.json to see why',
     hasNode
-      ? `once all have the same: tangaroa start ${forShell(home.shown)}`
+      ? `once all have the same: tangaroa start ${shellQuote(home.shown)}`
       : `there is no key of a node in ${home.shown}, so it serves only clients`,
   ]);
 }
@@ -156,13 +167,13 @@ export function addCommands(program: CliCommand): void {
     .description(
       'Makes the genesis document, node keys and client keys of a new cluster, and prints its id. Overwrites nothing. With requests, it makes only the genesis document.',
     )
-    .argument('[dir]', 'a directory that does not exist or is empty', DEFAULT_DIRECTORY)
+    .argument('[dir]', 'a directory that does not exist or is empty', DEFAULT_CLUSTER_DIRECTORY)
     .argument('[request...]', 'the file of each party, from tangaroa join; then dir has your keys')
     .option('--compare <file>', "with requests: say how another party's genesis.json differs")
     .flags(
       protocolFlag().default('tangaroa'),
       serviceFlag().default('key-value'),
-      ...planFlags(),
+      ...newClusterFlags(),
       JSON_FLAG,
     )
     .addHelpText('after', EXAMPLES)

@@ -2,36 +2,44 @@
 import { Option } from 'commander';
 import path from 'node:path';
 import { clusterName } from '../../backup/proven-snapshot.ts';
-import { forShell } from '../../base/text.ts';
+import { shellQuote } from '../../base/text.ts';
 import { configurationIn } from '../../consensus/model/entry.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
-import { readAddress } from '../../network/typed-address.ts';
+import { parseUserAddress } from '../../network/user-address.ts';
 import { clientCertificateFile, nodeTlsFiles } from '../../network/certificates/files.ts';
 import { requestCertificate } from '../../network/certificates/requests.ts';
 import { certifyEtcdClient } from '../../network/certificates/self-signed.ts';
 import { fetchPublicFiles } from '../../network/public-files.ts';
-import { dialFault } from '../../network/web-socket.ts';
-import { NODE_KEY } from '../../storage/node-keys.ts';
+import { describeDialError } from '../../network/web-socket.ts';
+import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import type { KeyFile } from '../../wire/key-file.ts';
-import { CliError, stoppedBy } from '../cli-error.ts';
+import { CliError, interruptedError } from '../cli-error.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
-import { shownPath } from '../cluster/files.ts';
+import { displayPath } from '../cluster/files.ts';
 import {
   describeCluster,
-  hasRun,
-  keepPublicFiles,
-  openHome,
+  hasNodeRunIn,
+  savePublicFiles,
+  openPartyDirectory,
   unlistedKeys,
-} from '../cluster/home.ts';
-import { keyIn, keyTimeLine, makeRequest } from '../cluster/join-request.ts';
+} from '../cluster/party-directory.ts';
+import {
+  readOrCreateKey,
+  formatKeyCreationTime,
+  signJoinRequest,
+} from '../cluster/join-request.ts';
 import { fingerprint } from '../cluster/members.ts';
-import { parseAddress, parseClients, parsePlace } from '../cluster/plan.ts';
-import { DEFAULT_DIRECTORY } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
+import {
+  normalizeNodeAddress,
+  parseClientArguments,
+  parseAddressArgument,
+} from '../cluster/plan.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
+import type { CliContext, CliCommand } from '../command.ts';
 import { toJson } from '../output/encode.ts';
-import { lines } from '../output/text.ts';
-import { withProgram } from '../printed-commands.ts';
-import type { World } from '../world.ts';
+import { joinLines } from '../output/text.ts';
+import { withProgramName } from '../printed-commands.ts';
+import type { CliRuntime } from '../runtime.ts';
 
 /** In this command, `--address` and `--client` take a single value. */
 interface JoinFlags {
@@ -57,16 +65,16 @@ Examples:
 
 const FETCH_MS = 60_000;
 
-async function joinNode(cli: Cli<JoinFlags>, directory: string): Promise<void> {
+async function joinNode(cli: CliContext<JoinFlags>, directory: string): Promise<void> {
   const { flags, cwd } = cli;
   const target = path.resolve(cwd, directory);
-  const shown = shownPath(target, cwd);
+  const shown = displayPath(target, cwd);
   if (flags.address === undefined)
     throw new CliError('usage', 'a node needs --address host:port, where the others reach it', {
       hint: 'a client needs --client NAME',
     });
-  const address = parseAddress(flags.address);
-  if (hasRun(target))
+  const address = normalizeNodeAddress(flags.address);
+  if (hasNodeRunIn(target))
     throw new CliError('environment', `a node has already run in ${shown}`, {
       code: 'directory-exists',
       hint: 'name a new directory: a key that has signed messages must stay with its log',
@@ -74,48 +82,63 @@ async function joinNode(cli: Cli<JoinFlags>, directory: string): Promise<void> {
   const name = flags.name ?? path.basename(target).toLowerCase();
   const message = `'${name}' is not a valid name for a node: 1 to 32 of a-z, 0-9 and -`;
   if (!isNodeId(name)) throw new CliError('usage', message, { hint: 'give one with --name' });
-  const key = await keyIn(path.join(target, NODE_KEY), 'node', name);
+  const key = await readOrCreateKey(path.join(target, NODE_KEY_FILE), 'node', name);
   const { issuer } = nodeTlsFiles(target);
-  const wish = await requestCertificate(issuer, name, [readAddress(address).host]);
-  await tell(cli, key, address, (await keyTimeLine(path.join(target, NODE_KEY))) + wish, [
-    '  tangaroa member add FILE',
-    'or, if it takes the place of another node or of one that lost its disk:',
-    '  tangaroa member replace NODE FILE',
-    `do what that command says for ${shown}, and run here:`,
-    `  tangaroa start ${forShell(shown)}`,
+  const certificateRequest = await requestCertificate(issuer, name, [
+    parseUserAddress(address).host,
   ]);
+  await printRequest(
+    cli,
+    key,
+    address,
+    (await formatKeyCreationTime(path.join(target, NODE_KEY_FILE))) + certificateRequest,
+    [
+      '  tangaroa member add FILE',
+      'or, if it takes the place of another node or of one that lost its disk:',
+      '  tangaroa member replace NODE FILE',
+      `do what that command says for ${shown}, and run here:`,
+      `  tangaroa start ${shellQuote(shown)}`,
+    ],
+  );
 }
 
-async function joinClient(world: World, directory: string, client: string): Promise<void> {
-  const [{ name } = { name: '' }] = parseClients([client]);
-  const target = path.resolve(world.cwd, directory);
-  const key = await keyIn(clientKeyFile(target, name), 'client', name);
-  const wish = await requestCertificate(clientCertificateFile(target, name), name, []);
+async function joinClient(runtime: CliRuntime, directory: string, client: string): Promise<void> {
+  const [{ name } = { name: '' }] = parseClientArguments([client]);
+  const target = path.resolve(runtime.cwd, directory);
+  const key = await readOrCreateKey(clientKeyFile(target, name), 'client', name);
+  const certificateRequest = await requestCertificate(
+    clientCertificateFile(target, name),
+    name,
+    [],
+  );
   await certifyEtcdClient(target, name, key.secretKey);
-  await tell(world, key, '', wish, [
+  await printRequest(runtime, key, '', certificateRequest, [
     '  tangaroa client add FILE',
     'or, if the cluster lists this client with another key:',
     `  tangaroa client replace ${name} FILE`,
     'or, if it lists this key, and only the certificate is missing:',
     '  tangaroa cert issue FILE',
-    `do what that command says for ${shownPath(target, world.cwd)}`,
+    `do what that command says for ${displayPath(target, runtime.cwd)}`,
   ]);
 }
 
 /** G5: fetches the public files of a cluster. `from`: `host:port/fingerprint`. */
-async function joinFrom(world: World, directory: string, from: string): Promise<void> {
+async function joinFrom(runtime: CliRuntime, directory: string, from: string): Promise<void> {
   const [, address, wanted] = /^(.+)\/([0-9a-f]{64})$/u.exec(from.trim().toLowerCase()) ?? [];
   if (address === undefined || wanted === undefined)
     throw new CliError('usage', '--from is not host:port/fingerprint, with 64 hexadecimal digits', {
       hint: 'a member gets it from tangaroa change show',
     });
-  const place = parsePlace(address);
-  const home = await openHome(path.resolve(world.cwd, directory), shownPath(directory, world.cwd));
-  const signal = AbortSignal.any([world.stop, AbortSignal.timeout(FETCH_MS)]);
+  const target = parseAddressArgument(address);
+  const home = await openPartyDirectory(
+    path.resolve(runtime.cwd, directory),
+    displayPath(directory, runtime.cwd),
+  );
+  const signal = AbortSignal.any([runtime.stop, AbortSignal.timeout(FETCH_MS)]);
   const hint = 'try the address of another node, of release 0.4.0 or later';
-  const files = await fetchPublicFiles(place, wanted, signal).catch((error: Error) => {
-    if (world.stop.aborted) throw stoppedBy(world.stop);
-    const reason = signal.aborted ? 'no answer in time' : dialFault(error);
+  const files = await fetchPublicFiles(target, wanted, signal).catch((error: Error) => {
+    if (runtime.stop.aborted) throw interruptedError(runtime.stop);
+    const reason = signal.aborted ? 'no answer in time' : describeDialError(error);
     throw new CliError('unavailable', `cannot fetch from ${address}: ${reason}`, {
       hint,
       cause: error,
@@ -123,8 +146,8 @@ async function joinFrom(world: World, directory: string, from: string): Promise<
   });
   if (typeof files === 'string') throw new CliError('refused', `${address} ${files}`, { hint });
   const { genesis, epochs } = files;
-  const former = await keepPublicFiles(home, genesis, epochs);
-  await world.out.write(describeCluster(home, genesis, epochs, world.out.style).text);
+  const former = await savePublicFiles(home, genesis, epochs);
+  await runtime.out.write(describeCluster(home, genesis, epochs, runtime.out.style).text);
   const unlisted = unlistedKeys(home, configurationIn((epochs.at(-1) ?? genesis).entry));
   const notes = [
     ...(former === null ? [] : [`these files replace those of the cluster ${clusterName(former)}`]),
@@ -133,31 +156,31 @@ async function joinFrom(world: World, directory: string, from: string): Promise<
         `warning: they do not list the key of the ${kind} ${name} in ${home.shown}. Once it is added, run this again with the new fingerprint`,
     ),
   ];
-  await world.err.write(lines(notes));
+  await runtime.err.write(joinLines(notes));
 }
 
-function join(cli: Cli<JoinFlags>, directory: string): Promise<void> {
+function join(cli: CliContext<JoinFlags>, directory: string): Promise<void> {
   const { client, from } = cli.flags;
   if (from !== undefined) return joinFrom(cli, directory, from);
   return client === undefined ? joinNode(cli, directory) : joinClient(cli, directory, client);
 }
 
-async function tell(
-  { out, err, program }: World,
+async function printRequest(
+  { out, err, program }: CliRuntime,
   { kind, name, secretKey }: KeyFile,
   address: string,
   certificateRequest: string,
   next: readonly string[],
 ): Promise<void> {
-  const request = makeRequest({ join: kind, name, address, certificateRequest }, secretKey);
+  const request = signJoinRequest({ join: kind, name, address, certificateRequest }, secretKey);
   await out.write(`${toJson(request)}\n`);
-  const text = lines([
+  const text = joinLines([
     `the key of ${name} is ${fingerprint(request.publicKey)}…`,
     'to found or restore a cluster, send the line on standard output to all other parties',
     'to join one that runs, give the line to an administrator, who runs, with it in a file:',
     ...next,
   ]);
-  await err.write(withProgram(text, program));
+  await err.write(withProgramName(text, program));
 }
 
 export function addCommands(program: CliCommand): void {
@@ -168,7 +191,7 @@ export function addCommands(program: CliCommand): void {
     .argument(
       '[dir]',
       'the data directory of the node; of a client, its cluster',
-      DEFAULT_DIRECTORY,
+      DEFAULT_CLUSTER_DIRECTORY,
     )
     .option('-a, --address <host:port>', 'where the others reach the node')
     .option('--name <name>', "the node's name (default: the directory's)")

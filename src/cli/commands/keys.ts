@@ -4,18 +4,18 @@ import path from 'node:path';
 import { Option } from 'commander';
 import { equalBytes, toHex } from '../../base/bytes.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
-import { keyFault } from '../../crypto/key.ts';
+import { publicKeyProblem } from '../../crypto/key.ts';
 import { KeyFileError, readKeyFile, writeKeyFile } from '../../storage/key-files.ts';
-import { nativeDigest, pairOf } from '../../platform/native-crypto.ts';
+import { nativeDigest, deriveKeyPair } from '../../platform/native-crypto.ts';
 import { deriveClientId } from '../../wire/configuration.ts';
 import type { KeyFile } from '../../wire/key-file.ts';
 import { CliError } from '../cli-error.ts';
-import { findCluster, shownPath } from '../cluster/files.ts';
+import { findCluster, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 import { JSON_FLAG } from '../flags.ts';
-import type { Cli, CliCommand, Flags } from '../command.ts';
-import { knownError } from '../known-error.ts';
-import { labelled, print } from '../output/text.ts';
+import type { CliContext, CliCommand, CliFlags } from '../command.ts';
+import { toKnownError } from '../known-error.ts';
+import { formatFields, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 Examples:
@@ -27,15 +27,15 @@ Examples:
 type Fields = Readonly<Record<string, string | true>>;
 
 function fieldsOf({ kind, name, secretKey }: KeyFile): Fields {
-  const { publicKey } = pairOf(secretKey);
+  const { publicKey } = deriveKeyPair(secretKey);
   const shown = { kind, name, publicKey: toHex(publicKey) };
   if (kind === 'node') return shown;
   // This is the id that the client has if the genesis lists it (C1).
   return { ...shown, clientId: deriveClientId(publicKey, 0 as Epoch, nativeDigest) };
 }
 
-function printKey(cli: Cli<Partial<Flags>>, fields: Fields): Promise<void> {
-  return print(cli, fields, labelled(fields));
+function printKey(cli: CliContext<Partial<CliFlags>>, fields: Fields): Promise<void> {
+  return printResult(cli, fields, formatFields(fields));
 }
 
 async function readAnyKey(file: string): Promise<KeyFile> {
@@ -51,7 +51,7 @@ async function readAnyKey(file: string): Promise<KeyFile> {
 /** Describes the node or client that has this key in the newest stored configuration. */
 function listedAs(key: KeyFile, { configuration }: ClusterFiles): string {
   const { members, clients, epoch } = configuration;
-  const own = pairOf(key.secretKey).publicKey;
+  const own = deriveKeyPair(key.secretKey).publicKey;
   const isOwn = ({ publicKey }: { readonly publicKey: Uint8Array }): boolean =>
     equalBytes(publicKey, own);
   const member = members.find(isOwn);
@@ -67,7 +67,7 @@ function listedAs(key: KeyFile, { configuration }: ClusterFiles): string {
   });
 }
 
-async function generate(cli: Cli, file: string): Promise<void> {
+async function generate(cli: CliContext, file: string): Promise<void> {
   const name = cli.flags.name ?? path.basename(file, path.extname(file)).toLowerCase();
   const key: KeyFile = { kind: cli.flags.kind, name, secretKey: randomBytes(32) };
   try {
@@ -75,19 +75,19 @@ async function generate(cli: Cli, file: string): Promise<void> {
   } catch (error) {
     if (error instanceof RangeError)
       throw new CliError('usage', `${error.message}: give one with --name`, { cause: error });
-    throw knownError(error, `write ${file}`);
+    throw toKnownError(error, `write ${file}`);
   }
-  await printKey(cli, { file: shownPath(file, cli.cwd), ...fieldsOf(key) });
+  await printKey(cli, { file: displayPath(file, cli.cwd), ...fieldsOf(key) });
 }
 
-async function show(cli: Cli, file: string): Promise<void> {
+async function show(cli: CliContext, file: string): Promise<void> {
   const key = await readAnyKey(path.resolve(cli.cwd, file));
   await printKey(cli, { file, ...fieldsOf(key) });
 }
 
-async function check(cli: Cli<Partial<Flags>>, file: string): Promise<void> {
+async function check(cli: CliContext<Partial<CliFlags>>, file: string): Promise<void> {
   const key = await readAnyKey(path.resolve(cli.cwd, file));
-  const fault = keyFault(pairOf(key.secretKey).publicKey);
+  const fault = publicKeyProblem(deriveKeyPair(key.secretKey).publicKey);
   if (fault !== null)
     throw new CliError('damaged', `${file}: the public key ${fault}`, { code: 'bad-key' });
   const { cluster } = cli.flags;

@@ -1,6 +1,6 @@
 /** `tangaroa leader transfer`. */
-import { change } from '../cluster/changes.ts';
-import { changeFlags } from '../flags.ts';
+import { changeCommand } from '../cluster/changes.ts';
+import { configChangeFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 
 const EXAMPLES = `
@@ -18,6 +18,8 @@ export function addCommands(program: CliCommand): void {
     .command('transfer')
     .description('Lets another node lead.')
     .argument('[node]', 'which voter (default: the next one)')
-    .flags(...changeFlags())
-    .run(change((_, id: string | undefined) => ({ edit: { type: 'lead', id: id ?? null } })));
+    .flags(...configChangeFlags())
+    .run(
+      changeCommand((_, id: string | undefined) => ({ edit: { type: 'lead', id: id ?? null } })),
+    );
 }

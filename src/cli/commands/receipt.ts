@@ -1,24 +1,24 @@
 /** `tangaroa receipt verify`. */
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
-import { list } from '../../base/text.ts';
+import { formatList } from '../../base/text.ts';
 import type { Expiry, OperationAnswer } from '../../client/api.ts';
 import { verifyReceipt } from '../../client/receipt-proof.ts';
 import type { ReceiptContent } from '../../client/receipt-proof.ts';
-import { jsonField, jsonValue, showRevision } from '../../client/readable.ts';
-import type { Operation } from '../../key-value/command.ts';
+import { bytesAsJsonField, valueAsJsonField, formatRevision } from '../../client/readable.ts';
+import type { KeyValueOperation } from '../../key-value/command.ts';
 import { nativeDigest, nodeEd25519 } from '../../platform/native-crypto.ts';
 import { openSealer } from '../../storage/sealing-files.ts';
 import { CliError } from '../cli-error.ts';
-import { FAULTS } from '../cluster/evidence.ts';
+import { VERIFICATION_FAILURES } from '../cluster/evidence.ts';
 import { findCluster } from '../cluster/files.ts';
-import type { Cli, CliCommand } from '../command.ts';
+import type { CliContext, CliCommand } from '../command.ts';
 import { CLUSTER_FLAG, JSON_FLAG, KEY_AS_FLAG } from '../flags.ts';
-import { openSource, readText } from '../input/source.ts';
-import { keyArgument, parseDuration, parseInt64 } from '../input/values.ts';
-import { itemJson, showBytes, showValue } from '../output/encode.ts';
-import type { Json, Notation } from '../output/encode.ts';
-import { counted, lines, print } from '../output/text.ts';
+import { openInput, readInputText } from '../input/source.ts';
+import { parseKeyArgument, parseDuration, parseInt64 } from '../input/values.ts';
+import { itemJson, displayBytes, displayValue } from '../output/encode.ts';
+import type { JsonObject, ByteEncoding } from '../output/encode.ts';
+import { pluralize, joinLines, printResult } from '../output/text.ts';
 
 /** A file in UTF-16 has two bytes for each character. */
 const FILE_BYTES_MAX: number = 2 * limits.receiptCharactersMax + 2;
@@ -39,27 +39,27 @@ Examples:
 
 /** Describes a single operation, which may be part of a transaction. */
 function describeOperation(
-  command: Operation,
+  command: KeyValueOperation,
   answer: OperationAnswer,
-  keyAs: Notation,
-): readonly [Json, string] {
-  const key = showBytes(command.key, keyAs);
-  const fields = { type: command.type, ...jsonField('key', command.key) };
+  keyAs: ByteEncoding,
+): readonly [JsonObject, string] {
+  const key = displayBytes(command.key, keyAs);
+  const fields = { type: command.type, ...bytesAsJsonField('key', command.key) };
   if (answer.type === 'delete') {
     const { existed } = answer;
     return [{ ...fields, existed }, `delete ${key}, which ${existed ? 'existed' : 'was absent'}`];
   }
-  const revision = showRevision(answer.revision);
+  const revision = formatRevision(answer.revision);
   if (answer.type === 'get' && answer.value === null)
     return [{ ...fields, exists: false }, `get ${key}, which was absent`];
   const by = command.type === 'increment' ? { by: String(command.by) } : {};
   const value = command.type === 'put' ? command.value : 'value' in answer ? answer.value : null;
-  const shown = value === null ? '' : ` = ${showValue(value, 'text')}`;
+  const shown = value === null ? '' : ` = ${displayValue(value, 'text')}`;
   const { ttlMs, expiresAtMs } = (command.type === 'put' ? command : answer) as Expiry;
   const json = {
     ...fields,
     ...by,
-    ...(value === null ? {} : jsonValue(value)),
+    ...(value === null ? {} : valueAsJsonField(value)),
     ttlMs,
     expiresAtMs,
     revision,
@@ -79,19 +79,19 @@ function describeExpiry({ ttlMs, expiresAtMs }: Expiry): string {
  */
 function describeContent(
   { command, answer }: ReceiptContent,
-  keyAs: Notation,
-): readonly [Json, string, readonly string[]] {
+  keyAs: ByteEncoding,
+): readonly [JsonObject, string, readonly string[]] {
   if (command.type === 'scan' && 'items' in answer) {
     const { items, next } = answer;
     const [start, end] = [command.start, command.end ?? new Uint8Array()];
-    const range = { ...jsonField('start', start), ...jsonField('end', end) };
-    const rest = next === null ? {} : jsonField('next', next);
+    const range = { ...bytesAsJsonField('start', start), ...bytesAsJsonField('end', end) };
+    const rest = next === null ? {} : bytesAsJsonField('next', next);
     const rows = items.map(
-      ({ key, value }) => `${showBytes(key, keyAs)}\t${showValue(value, 'text')}`,
+      ({ key, value }) => `${displayBytes(key, keyAs)}\t${displayValue(value, 'text')}`,
     );
-    const from = start.length === 0 ? '' : ` from ${showBytes(start, keyAs)}`;
-    const to = end.length === 0 ? '' : ` to ${showBytes(end, keyAs)}`;
-    const text = `scan${from}${to}: ${counted(items.length, 'item')}${next === null ? '' : ', and more follow'}`;
+    const from = start.length === 0 ? '' : ` from ${displayBytes(start, keyAs)}`;
+    const to = end.length === 0 ? '' : ` to ${displayBytes(end, keyAs)}`;
+    const text = `scan${from}${to}: ${pluralize(items.length, 'item')}${next === null ? '' : ', and more follow'}`;
     return [{ type: 'scan', ...range, items: items.map(itemJson), ...rest }, text, rows];
   }
   if (command.type === 'transaction' && 'succeeded' in answer) {
@@ -107,21 +107,25 @@ function describeContent(
     const [asked, result] = [command.body, answer.result];
     const json = {
       type: command.type,
-      ...jsonField('command', asked),
-      ...jsonField('result', result),
+      ...bytesAsJsonField('command', asked),
+      ...bytesAsJsonField('result', result),
     };
-    return [json, `${command.type} ${showBytes(asked, 'text')}: ${showBytes(result, 'text')}`, []];
+    return [
+      json,
+      `${command.type} ${displayBytes(asked, 'text')}: ${displayBytes(result, 'text')}`,
+      [],
+    ];
   }
   const single = { type: command.type, ...answer } as OperationAnswer;
-  return [...describeOperation(command as Operation, single, keyAs), []];
+  return [...describeOperation(command as KeyValueOperation, single, keyAs), []];
 }
 
-async function verify(cli: Cli, file: string): Promise<void> {
+async function verify(cli: CliContext, file: string): Promise<void> {
   const { of, keyAs, minIndex, maxAge: maxAgeMs } = cli.flags;
-  const key = of === undefined ? undefined : keyArgument(of, keyAs);
+  const key = of === undefined ? undefined : parseKeyArgument(of, keyAs);
   const { directory, genesis, epochs } = await findCluster(cli.flags.cluster, cli.cwd);
-  const source = await openSource(file, cli);
-  const text = await readText(source, FILE_BYTES_MAX);
+  const source = await openInput(file, cli);
+  const text = await readInputText(source, FILE_BYTES_MAX);
   const deps = {
     digest: nativeDigest,
     ed25519: nodeEd25519(),
@@ -130,21 +134,23 @@ async function verify(cli: Cli, file: string): Promise<void> {
   };
   const verdict = verifyReceipt(text, genesis, deps, epochs, { key, minIndex, maxAgeMs });
   if (!verdict.ok) {
-    const { exit, text: said } = FAULTS[verdict.fault];
-    throw new CliError(exit, `${source.name} ${said}: ${verdict.reason}`, { code: verdict.fault });
+    const { exit, text: verdictText } = VERIFICATION_FAILURES[verdict.fault];
+    throw new CliError(exit, `${source.name} ${verdictText}: ${verdict.reason}`, {
+      code: verdict.fault,
+    });
   }
   const { client, index, timeMs, epoch, signers, replaced, voters } = verdict.receipt;
   const [content, did, parts] = describeContent(verdict.receipt, keyAs);
   const time = new Date(timeMs).toISOString();
   const fields = { client, ...content, index, time, epoch, signers, replaced, voters };
   const holds = `${cli.out.style('green', 'holds')}: ${client} ${did}, in entry ${index} at ${time}`;
-  const signed = `signed by ${list(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
-  const doubt = `warning: the keys with which ${list(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers can have made this receipt later. To be sure, ask for a new one: tangaroa get KEY --receipt FILE`;
-  await print(
+  const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
+  const warning = `warning: the keys with which ${formatList(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers can have made this receipt later. To be sure, ask for a new one: tangaroa get KEY --receipt FILE`;
+  await printResult(
     cli,
     fields,
-    lines([`${holds}; ${signed}`, ...parts]),
-    replaced.length === 0 ? [] : [doubt],
+    joinLines([`${holds}; ${signed}`, ...parts]),
+    replaced.length === 0 ? [] : [warning],
   );
 }
 

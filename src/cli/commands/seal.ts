@@ -3,33 +3,37 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { utf8 } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
-import { prefixDoubt } from '../../base/prefix.ts';
-import { isPrefix, PREFIX_FORM } from '../../base/space-limit.ts';
-import { forShell } from '../../base/text.ts';
+import { prefixWarning } from '../../base/prefix.ts';
+import { isValidPrefix, PREFIX_SYNTAX } from '../../base/space-limit.ts';
+import { shellQuote } from '../../base/text.ts';
 import { TangaroaError } from '../../client/errors.ts';
 import { NO_ANSWER_YET } from '../../client/connection/link.ts';
-import { jsonField } from '../../client/readable.ts';
-import { COPY_ADVICE } from '../../client/sealing/seal-error.ts';
-import type { Obstacle, SealSummary, SealValuesOptions } from '../../server/seal-values.ts';
+import { bytesAsJsonField } from '../../client/readable.ts';
+import { SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
+import type {
+  SealFailureReason,
+  SealSummary,
+  SealValuesOptions,
+} from '../../server/seal-values.ts';
 import {
   createSealingFile,
   openSealer,
   readSealingFiles,
   type SealingFile,
 } from '../../storage/sealing-files.ts';
-import { oldestFirst } from '../../wire/sealing-file.ts';
+import { sortSealingKeys } from '../../wire/sealing-file.ts';
 import { CliError } from '../cli-error.ts';
-import { findCluster, shownPath } from '../cluster/files.ts';
+import { findCluster, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 import { withClient } from '../cluster/session.ts';
-import type { Session } from '../cluster/session.ts';
-import type { Cli, CliCommand } from '../command.ts';
+import type { CliSession } from '../cluster/session.ts';
+import type { CliContext, CliCommand } from '../command.ts';
 import { clientFlags, CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
-import { knownError } from '../known-error.ts';
-import { toPaste } from '../printed-commands.ts';
-import { showBytes } from '../output/encode.ts';
-import { Progress } from '../output/progress.ts';
-import { counted, grouped, print } from '../output/text.ts';
+import { toKnownError } from '../known-error.ts';
+import { expandCommands } from '../printed-commands.ts';
+import { displayBytes } from '../output/encode.ts';
+import { RecordProgressBar } from '../output/progress.ts';
+import { pluralize, grouped, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 Nodes store sealed values, but only programs on machines with the sealing key can read them. All
@@ -41,15 +45,15 @@ Examples:
   $ tangaroa seal rotate acme/      a new sealing key, which is used in an hour
 `;
 
-const KEPT =
+const OLD_COPIES_NOTE =
   'backups, the history of keys and the logs of nodes keep the earlier copies for a while';
 
 /** The timeout for each page of values. */
 const TIMEOUT_MS = 60_000;
 /** The timeout of `seal new`. It is short, because the cluster may not be running. */
-const ASK_MS = 3_000;
+const QUERY_TIMEOUT_MS = 3_000;
 /** A rotated key takes effect after this delay, so that its owner can first copy the file to the other machines. */
-const COPY_MS = 3_600_000;
+const ACTIVATION_DELAY_MS = 3_600_000;
 
 interface SealFlags {
   readonly cluster: string;
@@ -59,37 +63,38 @@ interface SealFlags {
   readonly lost?: boolean;
 }
 
-type SealCli = Cli<SealFlags>;
+type SealCli = CliContext<SealFlags>;
 
 function prefixOf({ flags }: SealCli, given: string | undefined): string {
   if ((given === undefined) === (flags.all !== true))
     throw new CliError('usage', 'name a prefix of keys, or --all for all keys: one of them');
   const prefix = given ?? '';
   // The configuration accepts only prefixes of this form (Q4).
-  if (!isPrefix(prefix)) throw new CliError('usage', `${prefix} is no prefix: ${PREFIX_FORM}`);
+  if (!isValidPrefix(prefix))
+    throw new CliError('usage', `${prefix} is no prefix: ${PREFIX_SYNTAX}`);
   return prefix;
 }
 
-function named(prefix: string): string {
+function describePrefix(prefix: string): string {
   return prefix === '' ? 'of all keys' : `below ${prefix}`;
 }
 
-function typed(prefix: string): string {
-  return prefix === '' ? '--all' : forShell(prefix);
+function prefixArgument(prefix: string): string {
+  return prefix === '' ? '--all' : shellQuote(prefix);
 }
 
 function refuse(error: unknown): never {
-  throw knownError(error, 'write the file of sealing keys');
+  throw toKnownError(error, 'write the file of sealing keys');
 }
 
-interface Present {
+interface LocalSealingKeys {
   readonly cluster: ClusterFiles;
   readonly files: readonly SealingFile[];
   /** The files for exactly this prefix. */
   readonly known: readonly SealingFile[];
 }
 
-async function presentOf(cli: SealCli, prefix: string): Promise<Present> {
+async function readLocalKeys(cli: SealCli, prefix: string): Promise<LocalSealingKeys> {
   const cluster = await findCluster(cli.flags.cluster, cli.cwd);
   try {
     const files = readSealingFiles(cluster.directory);
@@ -106,30 +111,34 @@ async function printMade(
   known: readonly SealingFile[],
   notes: readonly string[],
 ): Promise<void> {
-  const shown = shownPath(file.path, cli.cwd);
-  const times = new Map(oldestFirst([...known, file]).map(({ id, fromMs }) => [id, fromMs]));
+  const shown = displayPath(file.path, cli.cwd);
+  const times = new Map(sortSealingKeys([...known, file]).map(({ id, fromMs }) => [id, fromMs]));
   const keys = [...times].map(([id, fromMs]) => ({ id, from: new Date(fromMs).toISOString() }));
-  await print(cli, { file: shown, prefix: file.prefix, keys }, `${shown}\n`, notes);
+  await printResult(cli, { file: shown, prefix: file.prefix, keys }, `${shown}\n`, notes);
 }
 
 function inUtc(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 }
 
-function optionsOf({ cluster, call }: Session, prefix: string): SealValuesOptions {
+function optionsOf({ cluster, call }: CliSession, prefix: string): SealValuesOptions {
   const { service = 'key-value' } = cluster.genesis.document;
   return { prefix, service, call };
 }
 
 function noKey(cli: SealCli, prefix: string): CliError {
-  const first = toPaste(`tangaroa seal new ${typed(prefix)}`, cli);
-  return new CliError('environment', `there is no sealing key for values ${named(prefix)} here`, {
-    code: 'key-missing',
-    hint: `${COPY_ADVICE}; or make the first key: ${first}`,
-  });
+  const first = expandCommands(`tangaroa seal new ${prefixArgument(prefix)}`, cli);
+  return new CliError(
+    'environment',
+    `there is no sealing key for values ${describePrefix(prefix)} here`,
+    {
+      code: 'key-missing',
+      hint: `${SEALING_KEY_ADVICE}; or make the first key: ${first}`,
+    },
+  );
 }
 
-interface InCluster {
+interface ClusterSealing {
   /** The prefixes that the newest configuration seals. */
   readonly sealed: readonly string[];
   /** The ids of the sealing keys that the first page of values under the prefix uses. */
@@ -137,20 +146,22 @@ interface InCluster {
 }
 
 /** Returns null if the cluster cannot be queried: it is not running yet, or this directory has no client key. */
-async function askCluster(cli: Cli, prefix: string): Promise<InCluster | null> {
-  const ask = async (session: Session): Promise<InCluster | null> => {
+async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSealing | null> {
+  const ask = async (session: CliSession): Promise<ClusterSealing | null> => {
     const { client, call } = session;
     while (client.missing.length === client.nodes.length) {
       if (client.missing.every(({ reason }) => reason !== NO_ANSWER_YET)) return null;
       await sleep(50, undefined, { signal: call.signal });
     }
     const { sealed } = await client.configuration(call);
-    const { keyIdsBelow } = await import('../../server/seal-values.ts');
-    const keyIds = await keyIdsBelow(optionsOf(session, prefix), client).catch((error: unknown) => {
-      // This client may lack the right to read there.
-      if (error instanceof TangaroaError && error.code !== 'aborted') return [];
-      throw error;
-    });
+    const { sampleSealingKeyIds } = await import('../../server/seal-values.ts');
+    const keyIds = await sampleSealingKeyIds(optionsOf(session, prefix), client).catch(
+      (error: unknown) => {
+        // This client may lack the right to read there.
+        if (error instanceof TangaroaError && error.code !== 'aborted') return [];
+        throw error;
+      },
+    );
     return { sealed, keyIds };
   };
   return withClient(cli, 'local', ask, true).catch((error: unknown) => {
@@ -159,57 +170,61 @@ async function askCluster(cli: Cli, prefix: string): Promise<InCluster | null> {
   });
 }
 
-async function create(cli: Cli & SealCli, given: string | undefined): Promise<void> {
+async function create(cli: CliContext & SealCli, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
-  const { cluster, files, known } = await presentOf(cli, prefix);
+  const { cluster, files, known } = await readLocalKeys(cli, prefix);
   const [present] = known;
   if (present !== undefined)
     throw new CliError(
       'environment',
-      `${shownPath(present.path, cli.cwd)} has the sealing key for values ${named(prefix)} already`,
+      `${displayPath(present.path, cli.cwd)} has the sealing key for values ${describePrefix(prefix)} already`,
       {
         code: 'key-exists',
-        hint: toPaste(`for a newer one: tangaroa seal rotate ${typed(prefix)}`, cli),
+        hint: expandCommands(
+          `for a newer one: tangaroa seal rotate ${prefixArgument(prefix)}`,
+          cli,
+        ),
       },
     );
-  const asked = await askCluster(cli, prefix);
+  const asked = await querySealing(cli, prefix);
   if ((asked ?? cluster.configuration).sealed.includes(prefix) && cli.flags.lost !== true)
     throw new CliError(
       'environment',
-      `the cluster seals values ${named(prefix)} already, and their sealing key is not here`,
+      `the cluster seals values ${describePrefix(prefix)} already, and their sealing key is not here`,
       {
         code: 'key-missing',
-        hint: toPaste(
-          `${COPY_ADVICE}. If the key is lost, or was never made: tangaroa seal new ${typed(prefix)} --lost`,
+        hint: expandCommands(
+          `${SEALING_KEY_ADVICE}. If the key is lost, or was never made: tangaroa seal new ${prefixArgument(prefix)} --lost`,
           cli,
         ),
       },
     );
   const foreign = (asked?.keyIds ?? []).filter(
-    (id) => !oldestFirst(files).some((key) => key.id === id),
+    (id) => !sortSealingKeys(files).some((key) => key.id === id),
   );
-  const doubt = prefix === '' ? null : prefixDoubt(prefix);
+  const warning = prefix === '' ? null : prefixWarning(prefix);
   const file = await createSealingFile(cluster.directory, prefix).catch(refuse);
   await printMade(cli, file, known, [
-    `values ${named(prefix)} are sealed from now on. Copy this file to the same folder of your other`,
+    `values ${describePrefix(prefix)} are sealed from now on. Copy this file to the same folder of your other`,
     'machines, and keep a copy offline: without it, the values are lost',
-    `to seal those that are there already: tangaroa seal values ${typed(prefix)}`,
+    `to seal those that are there already: tangaroa seal values ${prefixArgument(prefix)}`,
     ...foreign.map(
-      (id) => `warning: values there have another sealing key, ${id}. To read them, ${COPY_ADVICE}`,
+      (id) =>
+        `warning: values there have another sealing key, ${id}. To read them, ${SEALING_KEY_ADVICE}`,
     ),
     ...(asked === null
       ? ['note: the cluster could not be asked whether the prefix has a key elsewhere']
       : []),
-    ...(doubt === null ? [] : [`note: ${doubt}`]),
+    ...(warning === null ? [] : [`note: ${warning}`]),
   ]);
 }
 
 async function rotate(cli: SealCli, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
-  const { cluster, known } = await presentOf(cli, prefix);
+  const { cluster, known } = await readLocalKeys(cli, prefix);
   if (known.length === 0) throw noKey(cli, prefix);
   const { now = false } = cli.flags;
-  const fromMs = Date.now() + (now ? 0 : COPY_MS);
+  const fromMs = Date.now() + (now ? 0 : ACTIVATION_DELAY_MS);
   const file = await createSealingFile(cluster.directory, prefix, fromMs).catch(refuse);
   await printMade(cli, file, known, [
     now
@@ -219,7 +234,7 @@ async function rotate(cli: SealCli, given: string | undefined): Promise<void> {
   ]);
 }
 
-const OBSTACLES: Readonly<Record<Obstacle, string>> = {
+const OBSTACLES: Readonly<Record<SealFailureReason, string>> = {
   changed: 'a program without the newest sealing key keeps writing it',
   counters: 'a counter cannot be sealed: move it to another prefix, or store it as text',
   tooLarge: `with its seal, it would exceed ${grouped(limits.valueBytesMax)} bytes`,
@@ -228,61 +243,63 @@ const OBSTACLES: Readonly<Record<Obstacle, string>> = {
 };
 
 /** The latest time at which a rotated key for values under the prefix takes effect; null if all are in effect. */
-function waitingUntil(files: readonly SealingFile[], prefix: string): number | null {
+function pendingActivationMs(files: readonly SealingFile[], prefix: string): number | null {
   const prefixes = [...new Set(files.map((file) => file.prefix))];
   const [enclosing] = prefixes
     .filter((each) => prefix.startsWith(each))
     .sort((a, b) => b.length - a.length);
   const times = prefixes
     .filter((each) => each === enclosing || each.startsWith(prefix))
-    .map((each) => oldestFirst(files.filter((file) => file.prefix === each)).at(-1)?.fromMs ?? 0);
+    .map(
+      (each) => sortSealingKeys(files.filter((file) => file.prefix === each)).at(-1)?.fromMs ?? 0,
+    );
   const latestMs = Math.max(...times);
   return latestMs > Date.now() ? latestMs : null;
 }
 
 /** An error states how many values were already sealed, because machines without the key can no longer read them. */
 async function sealAll(
-  cli: Cli & SealCli,
+  cli: CliContext & SealCli,
   directory: string,
   prefix: string,
 ): Promise<SealSummary> {
   const sealer = openSealer(directory);
   if (!sealer.covers(utf8(prefix))) throw noKey(cli, prefix);
-  await using progress = new Progress(cli.err);
+  await using progress = new RecordProgressBar(cli.err);
   let sealed = 0;
   const onProgress = (summary: SealSummary): Promise<void> => {
     ({ sealed } = summary);
     return progress.update(summary.found);
   };
-  const run = async (session: Session): Promise<SealSummary> => {
+  const run = async (session: CliSession): Promise<SealSummary> => {
     // Loaded on demand, because other commands do not need it.
     const { sealValues } = await import('../../server/seal-values.ts');
     return sealValues(optionsOf(session, prefix), { client: session.client, sealer, onProgress });
   };
   return await withClient(cli, 'ordered', run, true).catch((error: unknown) => {
     if (!(error instanceof CliError) || sealed === 0) throw error;
-    const message = `sealed ${counted(sealed, 'value')}, and the rest may be plain. The next step failed: ${error.message}`;
-    throw error.extended({ message, hint: error.hint ?? 'run this again to go on' });
+    const message = `sealed ${pluralize(sealed, 'value')}, and the rest may be plain. The next step failed: ${error.message}`;
+    throw error.withDetails({ message, hint: error.hint ?? 'run this again to go on' });
   });
 }
 
-async function values(cli: Cli & SealCli, given: string | undefined): Promise<void> {
+async function values(cli: CliContext & SealCli, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
-  const { cluster, files } = await presentOf(cli, prefix);
-  const waitsMs = waitingUntil(files, prefix);
+  const { cluster, files } = await readLocalKeys(cli, prefix);
+  const waitsMs = pendingActivationMs(files, prefix);
   const summary = await sealAll(cli, cluster.directory, prefix);
   const { found, sealed, left, reason } = summary;
-  const keys = summary.named.map(({ key, why }) => ({ ...jsonField('key', key), why }));
-  const text = `sealed ${grouped(sealed)} of ${counted(found, 'value')}\n`;
-  await print(cli, { ...summary, named: keys }, text, [
-    ...summary.named.map(({ key, why }) => `left ${showBytes(key, 'text')}: ${OBSTACLES[why]}`),
+  const keys = summary.named.map(({ key, why }) => ({ ...bytesAsJsonField('key', key), why }));
+  const text = `sealed ${grouped(sealed)} of ${pluralize(found, 'value')}\n`;
+  await printResult(cli, { ...summary, named: keys }, text, [
+    ...summary.named.map(({ key, why }) => `left ${displayBytes(key, 'text')}: ${OBSTACLES[why]}`),
     ...(left > keys.length ? [`and ${grouped(left - keys.length)} more`] : []),
     ...(reason === null ? [] : [reason]),
-    ...(sealed > 0 ? [KEPT] : []),
+    ...(sealed > 0 ? [OLD_COPIES_NOTE] : []),
   ]);
   const detail = { code: 'values-left' };
   if (left > 0) {
-    const message = `${counted(left, 'value')} ${left === 1 ? 'is' : 'are'} not sealed with the newest key`;
+    const message = `${pluralize(left, 'value')} ${left === 1 ? 'is' : 'are'} not sealed with the newest key`;
     throw new CliError('refused', message, {
       ...detail,
       hint: 'remove the causes, and run this again',
@@ -309,7 +326,7 @@ export function addCommands(program: CliCommand): void {
     .description('Makes the sealing key for a prefix. Values are sealed from then on.')
     .argument('[prefix]', 'the keys whose values are sealed, such as acme/')
     .option('--lost', 'the cluster seals the prefix already, but its key is lost or was never made')
-    .flags(all, ...clientFlags(ASK_MS))
+    .flags(all, ...clientFlags(QUERY_TIMEOUT_MS))
     .addHelpText('after', EXAMPLES)
     .run(create);
 

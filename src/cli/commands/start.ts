@@ -1,16 +1,16 @@
 /** `tangaroa start`. */
 import { Option } from 'commander';
 import { errorCodes } from '../../platform/error-code.ts';
-import { collectSeldom } from '../../platform/heap.ts';
+import { reduceGcFrequency } from '../../platform/heap.ts';
 import { CliError } from '../cli-error.ts';
-import { shownPath } from '../cluster/files.ts';
-import { nodeTls } from '../cluster/tls.ts';
-import type { ChildMessage } from '../dev/supervisor.ts';
+import { displayPath } from '../cluster/files.ts';
+import { nodeTlsFromFlags } from '../cluster/tls.ts';
+import type { SupervisedNodeMessage } from '../dev/supervisor.ts';
 import { START_FLAGS } from '../flags.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { nodeError } from '../known-error.ts';
-import { aborted } from '../stop.ts';
-import { serviceManager } from '../systemd.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { toNodeCommandError } from '../known-error.ts';
+import { waitForAbort } from '../stop.ts';
+import { createSystemdNotifier } from '../systemd.ts';
 
 const REMOVED = { exit: 'damaged', code: 'removed', hint: undefined } as const;
 
@@ -25,20 +25,20 @@ Examples:
   $ tangaroa start /var/lib/tangaroa --listen 0.0.0.0:7101 2>> node.log
 `;
 
-async function start(cli: Cli, directory: string): Promise<void> {
+async function start(cli: CliContext, directory: string): Promise<void> {
   const { flags, env, cwd } = cli;
   const isSupervised = flags.supervised === true;
   const gone = new AbortController();
   if (isSupervised) process.once('disconnect', () => gone.abort());
   if (isSupervised && !process.connected) gone.abort();
-  const tell = (message: ChildMessage): void => {
+  const notifyParent = (message: SupervisedNodeMessage): void => {
     // If the parent has ended, no message can be sent to it.
     if (isSupervised && process.connected)
       process.send?.(message, undefined, undefined, () => undefined);
   };
   const stop = AbortSignal.any([cli.stop, gone.signal]);
-  const shown = shownPath(directory, cwd);
-  collectSeldom();
+  const shown = displayPath(directory, cwd);
+  reduceGcFrequency();
   try {
     // Loaded on demand, because this is most of the program, and other commands start in half the time without it.
     const [{ makeLog }, { startNode }] = await Promise.all([
@@ -48,26 +48,26 @@ async function start(cli: Cli, directory: string): Promise<void> {
     const { admin, etcd, logLevel: level } = flags;
     const listen = flags.listen === undefined ? {} : { listen: flags.listen };
     const log = makeLog({ level });
-    const options = { directory: shown, ...listen, admin, etcd, tls: nodeTls(cli) };
+    const options = { directory: shown, ...listen, admin, etcd, tls: nodeTlsFromFlags(cli) };
     const node = await startNode(options, { log, stop });
-    tell('ready');
+    notifyParent('ready');
     // A supervised node does not notify systemd, because its parent is the service.
-    const manager = serviceManager(isSupervised ? {} : env, log);
+    const manager = createSystemdNotifier(isSupervised ? {} : env, log);
     manager.ready();
-    await Promise.race([aborted(stop), node.stopped]);
+    await Promise.race([waitForAbort(stop), node.stopped]);
     manager.stopping();
     await node.stop();
     const { removed } = node;
     // The node has logged the removal. The exit code must not look like a failure, or a service manager would restart
     // the node.
-    if (removed !== null) tell({ ...REMOVED, message: removed });
+    if (removed !== null) notifyParent({ ...REMOVED, message: removed });
   } catch (error) {
     // The node was stopped while it waited for its peers (D6).
     if (errorCodes(error).includes('ABORT_ERR')) return;
-    const known = nodeError(error, `start the node in ${shown}`);
+    const known = toNodeCommandError(error, `start the node in ${shown}`);
     if (!(known instanceof CliError)) throw known;
     const { exit, code, message, hint } = known;
-    tell({ exit, code, message, hint });
+    notifyParent({ exit, code, message, hint });
     throw known;
   } finally {
     // The open channel would keep this process alive.
@@ -86,5 +86,5 @@ export function addCommands(program: CliCommand): void {
       new Option('--supervised', 'stop when the parent process goes away').hideHelp(),
     )
     .addHelpText('after', EXAMPLES)
-    .run((cli: Cli, directory: string) => cli.serve(() => start(cli, directory)));
+    .run((cli: CliContext, directory: string) => cli.serve(() => start(cli, directory)));
 }

@@ -1,17 +1,17 @@
 /** `tangaroa watch`. */
 import { toHex } from '../../base/bytes.ts';
 import type { Item } from '../../client/api.ts';
-import { jsonField } from '../../client/readable.ts';
+import { bytesAsJsonField } from '../../client/readable.ts';
 import { CliError } from '../cli-error.ts';
 import { withClient } from '../cluster/session.ts';
-import type { Session } from '../cluster/session.ts';
-import type { Cli, CliCommand } from '../command.ts';
-import { KEY_AS_FLAG, VALUE_FLAGS, clientFlags, notationOf } from '../flags.ts';
-import { argumentBytes, keyArgument } from '../input/values.ts';
-import { itemJson, provenance, showBytes, showValue } from '../output/encode.ts';
-import type { Json } from '../output/encode.ts';
-import { unopenedNotes } from '../output/sealing.ts';
-import { print } from '../output/text.ts';
+import type { CliSession } from '../cluster/session.ts';
+import type { CliContext, CliCommand } from '../command.ts';
+import { KEY_AS_FLAG, VALUE_ENCODING_FLAGS, clientFlags, valueEncodingOf } from '../flags.ts';
+import { parseBytesArgument, parseKeyArgument } from '../input/values.ts';
+import { itemJson, provenanceJson, displayBytes, displayValue } from '../output/encode.ts';
+import type { JsonObject } from '../output/encode.ts';
+import { missingSealingKeyNotes } from '../output/sealing.ts';
+import { printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 Prints the value now and after each change, one a line, with control characters escaped. A missing
@@ -24,36 +24,39 @@ Examples:
   $ tangaroa watch --prefix seat/ --json
 `;
 
-function absentJson(key: Uint8Array): Json {
-  return { ...jsonField('key', key), exists: false };
+function absentJson(key: Uint8Array): JsonObject {
+  return { ...bytesAsJsonField('key', key), exists: false };
 }
 
-async function watchKey(session: Session, key: Uint8Array): Promise<void> {
+async function watchKey(session: CliSession, key: Uint8Array): Promise<void> {
   const { client, call, flags } = session;
   for await (const answer of client.watch(key, call)) {
     const { value } = answer;
     if (value === null) {
-      const note = `there is no key ${showBytes(key, flags.keyAs)}`;
-      await print(session, { ...absentJson(key), ...provenance(answer) }, '\n', [note]);
+      const note = `there is no key ${displayBytes(key, flags.keyAs)}`;
+      await printResult(session, { ...absentJson(key), ...provenanceJson(answer) }, '\n', [note]);
     } else {
-      const fields = { ...itemJson({ ...answer, key, value }), ...provenance(answer) };
-      const text = `${showValue(value, notationOf(flags))}\n`;
-      await print(session, fields, text, unopenedNotes([{ value }]));
+      const fields = { ...itemJson({ ...answer, key, value }), ...provenanceJson(answer) };
+      const text = `${displayValue(value, valueEncodingOf(flags))}\n`;
+      await printResult(session, fields, text, missingSealingKeyNotes([{ value }]));
     }
   }
 }
 
-async function watchPrefix(session: Session, prefix: Uint8Array): Promise<void> {
+async function watchPrefix(session: CliSession, prefix: Uint8Array): Promise<void> {
   const { client, call, flags, out, err } = session;
   let printed = new Map<string, { readonly item: Item; readonly text: string }>();
   for await (const page of client.watch({ prefix }, call)) {
     const before = printed;
-    const withText = (item: Item) => ({ item, text: showValue(item.value, notationOf(flags)) });
+    const withText = (item: Item) => ({
+      item,
+      text: displayValue(item.value, valueEncodingOf(flags)),
+    });
     printed = new Map(page.items.map((item) => [toHex(item.key), withText(item)]));
     for (const [name, { item }] of before) {
       if (printed.has(name)) continue;
-      const line = `${showBytes(item.key, flags.keyAs)}${out.isTerminal ? ' (deleted)' : ''}\n`;
-      await print(session, { ...absentJson(item.key), ...provenance(page) }, line);
+      const line = `${displayBytes(item.key, flags.keyAs)}${out.isTerminal ? ' (deleted)' : ''}\n`;
+      await printResult(session, { ...absentJson(item.key), ...provenanceJson(page) }, line);
     }
     // A sealed value changes without a new revision when its sealing key arrives.
     const changed = [...printed].flatMap(([name, now]) => {
@@ -61,21 +64,22 @@ async function watchPrefix(session: Session, prefix: Uint8Array): Promise<void> 
       return old?.item.revision === now.item.revision && old.text === now.text ? [] : [now];
     });
     for (const { item, text } of changed) {
-      const line = `${showBytes(item.key, flags.keyAs)}\t${text}\n`;
-      await print(session, { ...itemJson(item), ...provenance(page) }, line);
+      const line = `${displayBytes(item.key, flags.keyAs)}\t${text}\n`;
+      await printResult(session, { ...itemJson(item), ...provenanceJson(page) }, line);
     }
-    for (const note of unopenedNotes(changed.map(({ item }) => item))) await err.write(`${note}\n`);
+    for (const note of missingSealingKeyNotes(changed.map(({ item }) => item)))
+      await err.write(`${note}\n`);
   }
 }
 
-async function watch(cli: Cli, keyText: string | undefined): Promise<void> {
+async function watch(cli: CliContext, keyText: string | undefined): Promise<void> {
   const { prefix, keyAs } = cli.flags;
   if ((keyText === undefined) === (prefix === undefined))
     throw new CliError('usage', 'name either a key, or a prefix with --prefix');
   const [follow, target] =
     keyText === undefined
-      ? [watchPrefix, argumentBytes('--prefix', prefix ?? '', keyAs)]
-      : [watchKey, keyArgument(keyText, keyAs)];
+      ? [watchPrefix, parseBytesArgument('--prefix', prefix ?? '', keyAs)]
+      : [watchKey, parseKeyArgument(keyText, keyAs)];
   await withClient(cli, 'ordered', (session) =>
     follow(session, target).catch((error: unknown) => {
       // A signal is the normal end of this command.
@@ -93,7 +97,7 @@ export function addCommands(program: CliCommand): void {
     )
     .argument('[key]')
     .option('--prefix <prefix>', 'watch all keys that begin with this')
-    .flags(...clientFlags(), KEY_AS_FLAG, ...VALUE_FLAGS)
+    .flags(...clientFlags(), KEY_AS_FLAG, ...VALUE_ENCODING_FLAGS)
     .addHelpText('after', EXAMPLES)
     .run(watch);
 }

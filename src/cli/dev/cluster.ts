@@ -1,21 +1,26 @@
 /** The cluster of `dev`. The first run creates it, and later runs find it again. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { forShell } from '../../base/text.ts';
+import { shellQuote } from '../../base/text.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import { parseAddress } from '../../network/address.ts';
-import { ROOT } from '../../network/certificates/files.ts';
-import { freePorts, isFree } from '../../network/free-ports.ts';
-import { REMOVED } from '../../storage/data-directory.ts';
-import { NODE_KEY } from '../../storage/node-keys.ts';
+import { ROOT_CERTIFICATE_FILE } from '../../network/certificates/files.ts';
+import { findFreePorts, isPortFree } from '../../network/free-ports.ts';
+import { REMOVAL_REASON_FILE } from '../../storage/data-directory.ts';
+import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import { CliError } from '../cli-error.ts';
-import { GENESIS_FILE, findCluster, shownPath } from '../cluster/files.ts';
+import { GENESIS_FILE, findCluster, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
-import { makeCluster } from '../cluster/make.ts';
-import { PORT_DEFAULT, defaultClients, nodesOn, portsFrom } from '../cluster/plan.ts';
-import type { Cli, Flags } from '../command.ts';
-import { DEFAULT_DIRECTORY, ETCD_PORT, NODES_DEFAULT } from '../flags.ts';
+import { createClusterFiles } from '../cluster/make.ts';
+import {
+  PORT_DEFAULT,
+  defaultClients,
+  planNodesOnHost,
+  consecutivePorts,
+} from '../cluster/plan.ts';
+import type { CliContext, CliFlags } from '../command.ts';
+import { DEFAULT_CLUSTER_DIRECTORY, ETCD_PORT, DEFAULT_NODE_COUNT } from '../flags.ts';
 
 const HOST = '127.0.0.1';
 
@@ -39,7 +44,7 @@ function nodesHere({ directory, genesis, configuration }: ClusterFiles): readonl
     existsSync(path.join(directory, ...names));
   return configuration.members.filter(({ id }) => {
     const isFirst = genesis.configuration.voters.includes(id);
-    return (isFirst || isThere(id, NODE_KEY)) && !isThere(id, REMOVED);
+    return (isFirst || isThere(id, NODE_KEY_FILE)) && !isThere(id, REMOVAL_REASON_FILE);
   });
 }
 
@@ -47,7 +52,7 @@ function nodesHere({ directory, genesis, configuration }: ClusterFiles): readonl
 function refuseOtherFlags(
   { genesis, directory }: ClusterFiles,
   nodes: readonly Member[],
-  flags: Flags,
+  flags: CliFlags,
   shown: string,
 ): void {
   const { protocol, service = 'key-value' } = genesis.document;
@@ -62,19 +67,21 @@ function refuseOtherFlags(
     refuse(`--service ${flags.service}`, `serves ${service}`);
   if (flags.nodes !== undefined && flags.nodes !== nodes.length)
     refuse(`--nodes ${flags.nodes}`, `has ${nodes.length}`);
-  if (flags.tls === true && !existsSync(path.join(directory, ROOT)))
+  if (flags.tls === true && !existsSync(path.join(directory, ROOT_CERTIFICATE_FILE)))
     refuse('--tls', 'has no certificates');
   if (flags.port !== undefined && flags.port !== 0 && !address.endsWith(`:${flags.port}`))
     refuse(`--port ${flags.port}`, `begins at ${address}`);
 }
 
 /** Rebuilds the user's `dev` command for a hint, with this directory and `--port 0`. */
-function devIn(dir: string, flags: Flags): string {
+function formatDevCommand(dir: string, flags: CliFlags): string {
   const { nodes, protocol, service, tls, once } = flags;
   const given = Object.entries({ nodes, protocol, service, tls, import: flags.import, once })
     .filter(([, value]) => value !== undefined)
-    .map(([flag, value]) => (value === true ? ` --${flag}` : ` --${flag} ${forShell(`${value}`)}`));
-  const place = dir === DEFAULT_DIRECTORY ? '' : ` --dir ${forShell(dir)}`;
+    .map(([flag, value]) =>
+      value === true ? ` --${flag}` : ` --${flag} ${shellQuote(`${value}`)}`,
+    );
+  const place = dir === DEFAULT_CLUSTER_DIRECTORY ? '' : ` --dir ${shellQuote(dir)}`;
   return `tangaroa dev${given.join('')}${place} --port 0`;
 }
 
@@ -83,31 +90,34 @@ function devIn(dir: string, flags: Flags): string {
  *
  * @throws CliError `environment` if a port is taken or the directory cannot be written
  */
-export async function devCluster(cli: Cli): Promise<DevCluster> {
+export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluster> {
   const { flags, cwd } = cli;
   const directory = path.resolve(cwd, flags.dir);
   const isNew = !existsSync(path.join(directory, GENESIS_FILE));
   if (isNew) {
-    const { nodes: count = NODES_DEFAULT, port = PORT_DEFAULT, protocol = 'tangaroa' } = flags;
-    const ports = port === 0 ? await freePorts(HOST, count) : portsFrom(port, count);
-    const voters = nodesOn(HOST, ports);
-    await refuseTakenPorts(voters, `stop it, or use other ports: ${devIn(flags.dir, flags)}`);
+    const { nodes: count = DEFAULT_NODE_COUNT, port = PORT_DEFAULT, protocol = 'tangaroa' } = flags;
+    const ports = port === 0 ? await findFreePorts(HOST, count) : consecutivePorts(port, count);
+    const voters = planNodesOnHost(HOST, ports);
+    await refuseTakenPorts(
+      voters,
+      `stop it, or use other ports: ${formatDevCommand(flags.dir, flags)}`,
+    );
     const [clients, parameters] = [defaultClients(), DEFAULT_PARAMETERS];
     const trustDomain = flags.tls === true ? 'dev' : undefined;
     const { service } = flags;
     const plan = { protocol, service, name: 'dev', voters, clients, parameters, trustDomain };
-    await makeCluster(cli, directory, plan);
+    await createClusterFiles(cli, directory, plan);
   }
   const cluster = await findCluster(directory, cwd);
   const nodes = nodesHere(cluster);
-  refuseOtherFlags(cluster, nodes, flags, shownPath(directory, cwd));
-  const another = devIn('data/other', flags);
+  refuseOtherFlags(cluster, nodes, flags, displayPath(directory, cwd));
+  const another = formatDevCommand('data/other', flags);
   if (!isNew)
     await refuseTakenPorts(
       nodes,
       `stop it (is this cluster running already?), or run another: ${another}`,
     );
-  const ports = await localPorts(nodes, cluster.genesis.document.service === 'etcd');
+  const ports = await chooseDevPorts(nodes, cluster.genesis.document.service === 'etcd');
   return { cluster, nodes, isNew, ports };
 }
 
@@ -118,16 +128,16 @@ const ADMIN_OFFSET = 1_000;
  * Chooses the admin and etcd ports. If one default port of a kind is in use, all ports of that kind are chosen from the
  * free ones.
  */
-export async function localPorts(
+export async function chooseDevPorts(
   nodes: readonly { readonly address: string }[],
   isEtcd: boolean,
 ): Promise<DevCluster['ports']> {
   const admin = nodes.map(({ address }) => (parseAddress(address)?.port ?? 0) + ADMIN_OFFSET);
   const etcd = isEtcd ? nodes.map((_, at) => ETCD_PORT + at) : [];
-  const others = await freePorts(HOST, admin.length + etcd.length);
+  const others = await findFreePorts(HOST, admin.length + etcd.length);
   const choose = async (usual: readonly number[]): Promise<readonly number[]> => {
     for (const port of usual)
-      if (port > 65_535 || !(await isFree(HOST, port))) return others.splice(0, usual.length);
+      if (port > 65_535 || !(await isPortFree(HOST, port))) return others.splice(0, usual.length);
     return usual;
   };
   return { admin: await choose(admin), etcd: await choose(etcd) };
@@ -143,14 +153,14 @@ async function refuseTakenPorts(
   hint: string,
 ): Promise<void> {
   for (const node of nodes) {
-    if (!(await isTaken(node))) continue;
+    if (!(await isAddressInUse(node))) continue;
     const message = `${node.address} is taken by another process`;
     throw new CliError('environment', message, { code: 'address-in-use', hint });
   }
 }
 
 /** Whether any process listens on a node's address, including the node itself. */
-export async function isTaken({ address }: { readonly address: string }): Promise<boolean> {
+export async function isAddressInUse({ address }: { readonly address: string }): Promise<boolean> {
   const place = parseAddress(address);
-  return place !== null && !(await isFree(place.host, place.port));
+  return place !== null && !(await isPortFree(place.host, place.port));
 }

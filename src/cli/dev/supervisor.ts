@@ -6,8 +6,8 @@ import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
 import path from 'node:path';
-import { CliError, systemError } from '../cli-error.ts';
-import type { World } from '../world.ts';
+import { CliError, wrapSystemError } from '../cli-error.ts';
+import type { CliRuntime } from '../runtime.ts';
 
 /** A node that has not stopped after this time is killed. */
 const STOP_MS = 10_000;
@@ -15,9 +15,9 @@ const STOP_MS = 10_000;
 /**
  * What a supervised node sends its parent over the IPC channel: `ready` once it listens, or the reason why it exits.
  */
-export type ChildMessage = 'ready' | Pick<CliError, 'exit' | 'code' | 'message' | 'hint'>;
+export type SupervisedNodeMessage = 'ready' | Pick<CliError, 'exit' | 'code' | 'message' | 'hint'>;
 
-export interface LocalNode {
+export interface SupervisedNode {
   readonly id: string;
   /** An absolute path, or one relative to the current directory. */
   readonly directory: string;
@@ -25,32 +25,32 @@ export interface LocalNode {
   readonly flags: readonly string[];
 }
 
-export interface SupervisorOptions {
-  readonly nodes: readonly LocalNode[];
+export interface NodeSupervisorOptions {
+  readonly nodes: readonly SupervisedNode[];
   readonly logDirectory: string;
   readonly logLevel: string;
-  readonly onDeath: (node: LocalNode, error: CliError) => Promise<void>;
+  readonly onDeath: (node: SupervisedNode, error: CliError) => Promise<void>;
 }
 
 /** The environment of a node, without `dev`'s own TANGAROA_* variables. */
-function childEnvironment(env: World['env']): NodeJS.ProcessEnv {
+function childEnvironment(env: CliRuntime['env']): NodeJS.ProcessEnv {
   const kept = Object.entries(env).filter(
     ([name]) => !name.startsWith('TANGAROA_') || name === 'TANGAROA_DEBUG',
   );
   return Object.fromEntries(kept);
 }
 
-export class Supervisor {
-  readonly #options: SupervisorOptions;
-  readonly #world: World;
+export class NodeSupervisor {
+  readonly #options: NodeSupervisorOptions;
+  readonly #runtime: CliRuntime;
   readonly #children = new Set<ChildProcess>();
   #isStopping = false;
   /** Whether a node has exited unexpectedly. */
   hasLostNode = false;
 
-  constructor(options: SupervisorOptions, world: World) {
+  constructor(options: NodeSupervisorOptions, runtime: CliRuntime) {
     this.#options = options;
-    this.#world = world;
+    this.#runtime = runtime;
   }
 
   get running(): number {
@@ -66,18 +66,18 @@ export class Supervisor {
     const { nodes, logDirectory } = this.#options;
     const listening: Promise<void>[] = [];
     try {
-      mkdirSync(path.resolve(this.#world.cwd, logDirectory), { recursive: true });
+      mkdirSync(path.resolve(this.#runtime.cwd, logDirectory), { recursive: true });
       for (const node of nodes) listening.push(this.#spawn(node));
     } catch (error) {
-      throw systemError(`start the nodes`, error);
+      throw wrapSystemError(`start the nodes`, error);
     }
     await Promise.all(listening);
   }
 
   /** Resolves when the node listens, and rejects if it ends before. */
-  #spawn(node: LocalNode): Promise<void> {
+  #spawn(node: SupervisedNode): Promise<void> {
     const { id, directory } = node;
-    const { entry, env, cwd } = this.#world;
+    const { entry, env, cwd } = this.#runtime;
     const { logDirectory, logLevel } = this.#options;
     const flags = ['--supervised', '--log-level', logLevel, ...node.flags];
     const logFile = path.join(logDirectory, `${id}.log`);
@@ -102,7 +102,7 @@ export class Supervisor {
         this.hasLostNode ||= error.code !== 'removed';
         void this.#options.onDeath(node, error);
       };
-      child.on('message', (message: ChildMessage) => {
+      child.on('message', (message: SupervisedNodeMessage) => {
         if (message === 'ready') {
           isListening = true;
           resolve();

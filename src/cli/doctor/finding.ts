@@ -1,5 +1,5 @@
 /** The result of one check of `doctor`, and what to do about it. */
-export interface Finding {
+export interface DoctorFinding {
   readonly check: string;
   readonly verdict: 'ok' | 'warning' | 'fault';
   readonly text: string;
@@ -7,16 +7,16 @@ export interface Finding {
   readonly advice: string | null;
 }
 
-export function ok(check: string, text: string): Finding {
+export function okFinding(check: string, text: string): DoctorFinding {
   return { check, verdict: 'ok', text, advice: null };
 }
 
 /** A warning means that the node works but may work badly, or that the check could not run. */
-export function warning(check: string, text: string, advice: string): Finding {
+export function warningFinding(check: string, text: string, advice: string): DoctorFinding {
   return { check, verdict: 'warning', text, advice };
 }
 
 /** A fault means that the node would not start, or would not take part in the cluster. */
-export function fault(check: string, text: string, advice: string): Finding {
+export function faultFinding(check: string, text: string, advice: string): DoctorFinding {
   return { check, verdict: 'fault', text, advice };
 }

@@ -2,24 +2,24 @@
 import { open, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
-import { removeLeft } from '../../platform/make-directory.ts';
-import { diskError } from '../../storage/disk-error.ts';
-import { fault, ok, warning } from './finding.ts';
-import type { Finding } from './finding.ts';
+import { removeStaleTemporaries } from '../../platform/make-directory.ts';
+import { toDiskError } from '../../storage/disk-error.ts';
+import { faultFinding, okFinding, warningFinding } from './finding.ts';
+import type { DoctorFinding } from './finding.ts';
 
 const SYNCS = 25;
 const SYNC_BYTES = 4_096;
 /** Above this sync latency, the disk limits the speed of the node. */
 const SYNC_MS_GOOD = 10;
-const ROOM_BYTES_MIN = 1_073_741_824;
+const FREE_BYTES_MIN = 1_073_741_824;
 /** Two databases have up to 1,000 open tables each; the rest is for connections. */
 const FILES_MIN = 4_096;
 
 /** Reports that the data directory cannot be written. Then `doctor` cannot copy the node's files to check them. */
-export function unwritable(directory: string, error: unknown): Finding {
-  return fault(
+export function unwritableDiskFinding(directory: string, error: unknown): DoctorFinding {
+  return faultFinding(
     'disk',
-    diskError(directory, error).message,
+    toDiskError(directory, error).message,
     'the node does not start, and prints this message',
   );
 }
@@ -28,23 +28,23 @@ export function unwritable(directory: string, error: unknown): Finding {
  * Checks the sync latency and the free space. `heartbeatMs`: if a sync takes longer than this, the node delays every
  * entry.
  */
-export async function checkDisk(directory: string, heartbeatMs: number): Promise<Finding> {
+export async function checkDisk(directory: string, heartbeatMs: number): Promise<DoctorFinding> {
   const [medianMs, worstMs] = await timeSyncs(path.join(directory, `doctor.${process.pid}.tmp`));
   const { bavail, bsize } = await statfs(directory);
-  const room = bavail * bsize;
+  const freeBytes = bavail * bsize;
   const shownMs = (ms: number): string => `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
-  const gibibytes = (room / 1_073_741_824).toFixed(1);
+  const gibibytes = (freeBytes / 1_073_741_824).toFixed(1);
   const text = `a synced write takes ${shownMs(medianMs)}, at worst ${shownMs(worstMs)}; ${gibibytes} GiB are free`;
-  if (room < ROOM_BYTES_MIN)
-    return fault('disk', text, 'free some space: a node stops when its disk is full');
+  if (freeBytes < FREE_BYTES_MIN)
+    return faultFinding('disk', text, 'free some space: a node stops when its disk is full');
   if (medianMs >= heartbeatMs)
-    return fault('disk', text, `use another disk: heartbeats come every ${heartbeatMs} ms`);
+    return faultFinding('disk', text, `use another disk: heartbeats come every ${heartbeatMs} ms`);
   const advice = 'every write waits for that: use a faster disk, or one without other work';
-  return medianMs > SYNC_MS_GOOD ? warning('disk', text, advice) : ok('disk', text);
+  return medianMs > SYNC_MS_GOOD ? warningFinding('disk', text, advice) : okFinding('disk', text);
 }
 
 async function timeSyncs(file: string): Promise<readonly [median: number, worst: number]> {
-  await removeLeft(file);
+  await removeStaleTemporaries(file);
   try {
     await using handle = await open(file, 'wx', 0o600);
     const times: number[] = [];
@@ -66,12 +66,12 @@ interface Report {
 }
 
 /** Node.js raises the soft limit to the hard limit at startup, so this sees the limit that a node would have. */
-export function checkOpenFiles(): Finding {
+export function checkOpenFiles(): DoctorFinding {
   const { userLimits } = process.report.getReport() as Report;
   const soft = userLimits?.open_files?.soft;
-  if (soft === undefined) return ok('open files', 'this system has no such limit');
+  if (soft === undefined) return okFinding('open files', 'this system has no such limit');
   const text = soft === 'unlimited' ? 'no limit' : `${soft} are allowed`;
-  if (soft === 'unlimited' || soft >= FILES_MIN) return ok('open files', text);
+  if (soft === 'unlimited' || soft >= FILES_MIN) return okFinding('open files', text);
   const advice = 'raise the limit: LimitNOFILE=65536 for systemd, or ulimit -n 65536';
-  return warning('open files', `${text}, and ${FILES_MIN} may be needed`, advice);
+  return warningFinding('open files', `${text}, and ${FILES_MIN} may be needed`, advice);
 }

@@ -6,33 +6,33 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { REDIAL } from '../../base/redial.ts';
+import { REDIAL_BACKOFF } from '../../base/redial.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { reject } from '../../crypto/handshake.ts';
+import { createRejectFrame } from '../../crypto/handshake.ts';
 import { formatAddress, ListenError, parseAddress } from '../../network/address.ts';
 import type { Address } from '../../network/address.ts';
-import { makeHandshakes } from '../../network/handshakes.ts';
-import type { Handshakes } from '../../network/handshakes.ts';
-import { probe } from '../../network/probe.ts';
-import type { Probe } from '../../network/probe.ts';
+import { createHandshakeFactory } from '../../network/handshakes.ts';
+import type { HandshakeFactory } from '../../network/handshakes.ts';
+import { probeNode } from '../../network/probe.ts';
+import type { NodeProbeResult } from '../../network/probe.ts';
 import { LinkServer } from '../../network/server.ts';
-import type { NodeTls } from '../../network/tls/door.ts';
-import { tlsToPeer } from '../../network/tls/door.ts';
-import { isDistrust } from '../../network/trial.ts';
-import { ownerOf } from '../../network/tls/owner.ts';
-import { freshBytes, nodeEd25519 } from '../../platform/native-crypto.ts';
-import { compareClocks, describeDifference } from '../../replica/clocks.ts';
+import type { NodeTls } from '../../network/tls/demultiplexer.ts';
+import { peerDialOptions } from '../../network/tls/demultiplexer.ts';
+import { isTrustFailure } from '../../network/certificate-preflight.ts';
+import { findClaimedOwner } from '../../network/tls/owner.ts';
+import { secureRandomBytes, nodeEd25519 } from '../../platform/native-crypto.ts';
+import { compareClocks, describeClockSkew } from '../../replica/clocks.ts';
 import type { ClockReading } from '../../replica/clocks.ts';
-import { MARK } from '../../storage/data-directory.ts';
+import { WRITE_COUNTER_FILE } from '../../storage/data-directory.ts';
 import { checkLogTime } from './files.ts';
-import type { CheckedNode } from './files.ts';
-import { fault, ok, warning } from './finding.ts';
-import type { Finding } from './finding.ts';
-import { portTaken } from './ports.ts';
+import type { ExaminedNode } from './files.ts';
+import { faultFinding, okFinding, warningFinding } from './finding.ts';
+import type { DoctorFinding } from './finding.ts';
+import { portInUseFinding } from './ports.ts';
 
 /** A member of the cluster, and the result of dialing it. */
-interface Dialed extends Probe {
+interface ProbedPeer extends NodeProbeResult {
   readonly id: NodeId;
   readonly address: string;
   /**
@@ -42,29 +42,32 @@ interface Dialed extends Probe {
   readonly isWelcome: boolean;
 }
 
-const LOOKING = reject('stopping', 'tangaroa doctor is checking this node, which does not run yet');
+const DOCTOR_REJECTION = createRejectFrame(
+  'stopping',
+  'tangaroa doctor is checking this node, which does not run yet',
+);
 
 /**
- * Checks all peers. `listen`: the address on which the node listens, or will listen. `runs`: whether it is running now.
+ * Checks all peers. `listen`: the address on which the node listens, or will listen. `isRunning`: whether it is running now.
  */
 export async function checkPeers(
-  node: CheckedNode,
+  node: ExaminedNode,
   listen: Address,
   tls: NodeTls | null,
-  runs: boolean,
-): Promise<readonly Finding[]> {
+  isRunning: boolean,
+): Promise<readonly DoctorFinding[]> {
   const { self, genesis, known, keys } = node;
   const ed25519 = nodeEd25519();
-  const { accept, context, initiate } = makeHandshakes(
+  const { accept, context, initiate } = createHandshakeFactory(
     { self, clusterId: genesis.clusterId, epochs: known.copy() },
     {
       sign: (message) => ed25519.sign(message, keys.present.secretKey),
       ed25519,
-      randomBytes: freshBytes,
+      randomBytes: secureRandomBytes,
     },
   );
   /** Peers that dialed this node and authenticated. */
-  const heard = new Set<NodeId>();
+  const inbound = new Set<NodeId>();
   const server = new LinkServer({
     accept,
     context,
@@ -72,18 +75,18 @@ export async function checkPeers(
     isEncrypted: () => known.configuration.encrypted,
     log: () => undefined,
     nowMs: () => performance.now(),
-    ownerOf: (claim) => ownerOf(known, claim),
+    ownerOf: (claim) => findClaimedOwner(known, claim),
     isPeerMissing: () => true,
-    whyNot: (role, id) => {
-      if (role === 'peer') heard.add(id as NodeId);
-      return LOOKING;
+    refusalFor: (role, id) => {
+      if (role === 'peer') inbound.add(id as NodeId);
+      return DOCTOR_REJECTION;
     },
     authenticated: () => undefined,
   });
   try {
     const closed = await server.listen(listen).then(
       () => null,
-      (error: unknown) => judgeListening(error, runs),
+      (error: unknown) => judgeListening(error, isRunning),
     );
     const { members, parameters, encrypted } = known.configuration;
     const dialed = await Promise.all(
@@ -91,15 +94,17 @@ export async function checkPeers(
     );
     const peers = dialed.filter(({ id }) => id !== self);
     // A peer first waits for an election timeout, and then for its next attempt.
-    const waitMs = parameters.electionTimeoutMs + 4 * REDIAL.maxMs;
+    const waitMs = parameters.electionTimeoutMs + 4 * REDIAL_BACKOFF.maxMs;
     const endMs = performance.now() + waitMs;
-    const isMissing = (): boolean => peers.some((peer) => peer.isWelcome && !heard.has(peer.id));
+    const isMissing = (): boolean => peers.some((peer) => peer.isWelcome && !inbound.has(peer.id));
     while (closed === null && isMissing() && performance.now() < endMs) await sleep(50);
     const own = dialed.find(({ id }) => id === self);
     return [
-      closed ?? judgeAddress(formatAddress(listen), own, heard.size > 0),
-      ...peers.map((peer) => judgePeer(peer, closed === null ? heard : null, otherCluster(node))),
-      judgeGenesis(peers, otherCluster(node)),
+      closed ?? judgeAddress(formatAddress(listen), own, inbound.size > 0),
+      ...peers.map((peer) =>
+        judgePeer(peer, closed === null ? inbound : null, otherClusterAdvice(node)),
+      ),
+      judgeGenesis(peers, otherClusterAdvice(node)),
       judgeClock(node, peers),
       ...dialed.flatMap(({ id, logTimeMs }) => checkLogTime(node, id, logTimeMs)).slice(0, 1),
     ];
@@ -110,32 +115,36 @@ export async function checkPeers(
 
 async function dial(
   { id, address }: Member,
-  handshakes: Pick<Handshakes, 'initiate'>,
+  handshakes: Pick<HandshakeFactory, 'initiate'>,
   tls: NodeTls | null,
   isEncrypted: boolean,
-): Promise<Dialed> {
-  const place = parseAddress(address) ?? { host: '', port: 0 };
-  const node = { kind: 'node', name: id, host: place.host } as const;
-  const found = await probe(id, place, handshakes, tlsToPeer(node, tls, isEncrypted));
+): Promise<ProbedPeer> {
+  const target = parseAddress(address) ?? { host: '', port: 0 };
+  const node = { kind: 'node', name: id, host: target.host } as const;
+  const found = await probeNode(id, target, handshakes, peerDialOptions(node, tls, isEncrypted));
   const isWelcome = found.answer === 'challenge' || found.answer === 'direction';
   return { id, address, isWelcome, ...found };
 }
 
 /** The finding for a failure to listen on the node's address. */
-function judgeListening(error: unknown, runs: boolean): Finding {
+function judgeListening(error: unknown, isRunning: boolean): DoctorFinding {
   if (!(error instanceof ListenError)) throw error;
   return error.code === 'address-in-use'
-    ? portTaken('address', error.address, runs)
-    : fault('address', error.message, 'name another one with --listen');
+    ? portInUseFinding('address', error.address, isRunning)
+    : faultFinding('address', error.message, 'name another one with --listen');
 }
 
-function judgeAddress(listens: string, own: Dialed | undefined, isReached: boolean): Finding {
+function judgeAddress(
+  listens: string,
+  own: ProbedPeer | undefined,
+  isReached: boolean,
+): DoctorFinding {
   if (own === undefined)
-    return warning('address', 'this node is not listed yet', 'add it: tangaroa member add');
+    return warningFinding('address', 'this node is not listed yet', 'add it: tangaroa member add');
   // A node answers `direction` if it is dialed under its own name.
   if (own.answer === 'direction' || isReached)
-    return ok('address', `${own.address} leads to this node, which listens on ${listens}`);
-  return warning(
+    return okFinding('address', `${own.address} leads to this node, which listens on ${listens}`);
+  return warningFinding(
     'address',
     `${own.address} does not lead here from this machine (${own.reason})`,
     'others dial it: see whether its name, its port and the firewall are right',
@@ -144,26 +153,26 @@ function judgeAddress(listens: string, own: Dialed | undefined, isReached: boole
 
 /** `inbound`: the peers that have dialed this node; null if this check could not listen. */
 function judgePeer(
-  { id, address, answer, reason, isWelcome }: Dialed,
-  heard: ReadonlySet<NodeId> | null,
+  { id, address, answer, reason, isWelcome }: ProbedPeer,
+  inbound: ReadonlySet<NodeId> | null,
   other: string,
-): Finding {
+): DoctorFinding {
   const check = `peer ${id}`;
   const where = `${id} at ${address}`;
-  if (isDistrust({ answer, reason }))
-    return fault(check, `${where} gets no link to this node: ${reason}`, TRUST);
+  if (isTrustFailure({ answer, reason }))
+    return faultFinding(check, `${where} gets no link to this node: ${reason}`, TRUST);
   if (answer === null) {
     const closed = reason.startsWith('its certificate')
       ? CERTIFICATE
       : 'start it, or open its port';
-    return warning(check, `${where} does not answer: ${reason}`, closed);
+    return warningFinding(check, `${where} does not answer: ${reason}`, closed);
   }
   const advice = answer === 'cluster' ? other : (ADVICE[answer] ?? LOGS);
-  if (!isWelcome) return fault(check, `${where} refuses: ${reason}`, advice);
-  if (heard === null) return ok(check, `${where} answers`);
-  if (heard.has(id)) return ok(check, `${where} answers, and reaches this node`);
+  if (!isWelcome) return faultFinding(check, `${where} refuses: ${reason}`, advice);
+  if (inbound === null) return okFinding(check, `${where} answers`);
+  if (inbound.has(id)) return okFinding(check, `${where} answers, and reaches this node`);
   const text = `${where} answers, and does not reach this node`;
-  return warning(check, text, `open the port of this node for ${id}`);
+  return warningFinding(check, text, `open the port of this node for ${id}`);
 }
 
 const LOGS = 'its log says more';
@@ -176,33 +185,33 @@ const LATER = 'start the others, and try again';
  * The advice if a peer belongs to another cluster. A node that has run cannot just get another genesis, because its log
  * is bound to its cluster.
  */
-function otherCluster({ directory }: CheckedNode): string {
-  const hasRun = existsSync(join(directory, MARK));
+function otherClusterAdvice({ directory }: ExaminedNode): string {
+  const hasRun = existsSync(join(directory, WRITE_COUNTER_FILE));
   const right = hasRun ? 'start the directory that was made for it' : 'copy its genesis.json';
   return `if this node belongs to that cluster, ${right}; otherwise correct the address`;
 }
 
-const ADVICE: Readonly<Partial<Record<NonNullable<Probe['answer']>, string>>> = {
+const ADVICE: Readonly<Partial<Record<NonNullable<NodeProbeResult['answer']>, string>>> = {
   'unknown-id': 'see tangaroa member list',
   version: 'get certificates if it wants TLS (docs/tls.md), or else upgrade the older of the two',
   'too-many-connections': 'wait a little',
 };
 
-function judgeGenesis(peers: readonly Dialed[], other: string): Finding {
+function judgeGenesis(peers: readonly ProbedPeer[], other: string): DoctorFinding {
   const others = peers.filter(({ answer }) => answer === 'cluster');
   // A node compares the genesis first. So a peer that gives another reason for its refusal has the same genesis.
   const same = peers.filter(
     ({ answer, isWelcome }) => isWelcome || answer === 'unknown-id' || answer === 'certificate',
   );
-  const idsOf = (nodes: readonly Dialed[]): string => nodes.map(({ id }) => id).join(', ');
-  if (others.length > 0) return fault('genesis', `not the one of ${idsOf(others)}`, other);
-  if (peers.length === 0) return ok('genesis', 'there are no other nodes');
+  const idsOf = (nodes: readonly ProbedPeer[]): string => nodes.map(({ id }) => id).join(', ');
+  if (others.length > 0) return faultFinding('genesis', `not the one of ${idsOf(others)}`, other);
+  if (peers.length === 0) return okFinding('genesis', 'there are no other nodes');
   return same.length > 0
-    ? ok('genesis', `the same on ${idsOf(same)}`)
-    : warning('genesis', 'not compared, since no peer answers', LATER);
+    ? okFinding('genesis', `the same on ${idsOf(same)}`)
+    : warningFinding('genesis', 'not compared, since no peer answers', LATER);
 }
 
-function judgeClock({ self, known }: CheckedNode, peers: readonly Dialed[]): Finding {
+function judgeClock({ self, known }: ExaminedNode, peers: readonly ProbedPeer[]): DoctorFinding {
   const { voters, parameters } = known.configuration;
   const readings = peers.flatMap(({ id, clock }) => (clock === null ? [] : [[id, clock] as const]));
   const clocks = new Map<NodeId, ClockReading>([[self, { leastMs: 0, mostMs: 0 }], ...readings]);
@@ -211,8 +220,12 @@ function judgeClock({ self, known }: CheckedNode, peers: readonly Dialed[]): Fin
   const first = own ?? differences[0];
   const advice = 'correct the clock that is wrong, with NTP for example';
   if (first !== undefined)
-    return (own === undefined ? warning : fault)('clock', describeDifference(first), advice);
+    return (own === undefined ? warningFinding : faultFinding)(
+      'clock',
+      describeClockSkew(first),
+      advice,
+    );
   return readings.length > 0 || peers.length === 0
-    ? ok('clock', "in step with the peers' clocks")
-    : warning('clock', 'not compared, since no peer reports its time', LATER);
+    ? okFinding('clock', "in step with the peers' clocks")
+    : warningFinding('clock', 'not compared, since no peer reports its time', LATER);
 }

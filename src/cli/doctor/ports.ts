@@ -1,39 +1,41 @@
 /** Checks that the ports of `--admin` and `--etcd` are free. */
-import { list } from '../../base/text.ts';
-import { checkEtcdApi } from '../../server/etcd/api.ts';
-import { formatAddress, listenError, ListenError } from '../../network/address.ts';
+import { formatList } from '../../base/text.ts';
+import { checkEtcdListeners } from '../../server/etcd/api.ts';
+import { formatAddress, toListenError, ListenError } from '../../network/address.ts';
 import type { Address } from '../../network/address.ts';
-import { isFree } from '../../network/free-ports.ts';
+import { isPortFree } from '../../network/free-ports.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
-import { readListen } from '../../network/typed-address.ts';
+import { parseListenAddress } from '../../network/user-address.ts';
 import { DiskError } from '../../storage/disk-error.ts';
-import type { Flags } from '../command.ts';
-import type { CheckedNode } from './files.ts';
-import { fault, ok, warning } from './finding.ts';
-import type { Finding } from './finding.ts';
+import type { CliFlags } from '../command.ts';
+import type { ExaminedNode } from './files.ts';
+import { faultFinding, okFinding, warningFinding } from './finding.ts';
+import type { DoctorFinding } from './finding.ts';
 
 export async function checkPorts(
-  node: CheckedNode,
-  { admin, etcd }: Partial<Flags>,
+  node: ExaminedNode,
+  { admin, etcd }: Partial<CliFlags>,
   tls: NodeTlsOptions,
   runs: boolean,
-): Promise<readonly Finding[]> {
-  const found: Finding[] = [];
+): Promise<readonly DoctorFinding[]> {
+  const found: DoctorFinding[] = [];
   if (admin !== undefined)
-    found.push(await checkPort('admin port', runs, () => [readListen(admin, 'the admin port')]));
+    found.push(
+      await checkPort('admin port', runs, () => [parseListenAddress(admin, 'the admin port')]),
+    );
   if (etcd !== undefined)
     found.push(
-      await checkPort('etcd port', runs, () => checkEtcdApi(etcd, node, node.directory, tls)),
+      await checkPort('etcd port', runs, () => checkEtcdListeners(etcd, node, node.directory, tls)),
     );
   return found;
 }
 
 /** `runs`: whether the node is running, and may itself use the port. */
-export function portTaken(check: string, where: string, runs: boolean): Finding {
+export function portInUseFinding(check: string, where: string, runs: boolean): DoctorFinding {
   const text = `${where} is taken by another process`;
   return runs
-    ? warning(check, `${text}, or by this node`, 'stop that process, unless it is this node')
-    : fault(
+    ? warningFinding(check, `${text}, or by this node`, 'stop that process, unless it is this node')
+    : faultFinding(
         check,
         text,
         'stop that process, or use another port: the node does not start, and prints this message',
@@ -44,19 +46,22 @@ async function checkPort(
   check: string,
   runs: boolean,
   read: () => readonly Address[],
-): Promise<Finding> {
+): Promise<DoctorFinding> {
   try {
-    const places = read();
-    for (const { host, port } of places) {
+    const addresses = read();
+    for (const { host, port } of addresses) {
       const where = formatAddress({ host, port });
-      const isOurs = await isFree(host, port).catch((error: unknown) => {
-        throw listenError(where, error as Error);
+      const isOurs = await isPortFree(host, port).catch((error: unknown) => {
+        throw toListenError(where, error as Error);
       });
-      if (!isOurs) return portTaken(check, where, runs);
+      if (!isOurs) return portInUseFinding(check, where, runs);
     }
-    return ok(check, `${list(places.map(formatAddress))} ${places.length > 1 ? 'are' : 'is'} free`);
+    return okFinding(
+      check,
+      `${formatList(addresses.map(formatAddress))} ${addresses.length > 1 ? 'are' : 'is'} free`,
+    );
   } catch (error) {
     if (!(error instanceof ListenError || error instanceof DiskError)) throw error;
-    return fault(check, error.message, 'the node does not start, and prints this message');
+    return faultFinding(check, error.message, 'the node does not start, and prints this message');
   }
 }

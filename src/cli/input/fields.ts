@@ -1,31 +1,31 @@
 /** Strict reading of JSON objects that people write: fields must be known, of the right type, and within limits. */
 import { JsonError, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
-import { quoted } from '../../base/text.ts';
+import { quoteValue } from '../../base/text.ts';
 import type { Expiry, Value } from '../../client/api.ts';
-import { whyNotMilliseconds } from '../../key-value/command-problem.ts';
+import { expiryUnitProblem } from '../../key-value/command-problem.ts';
 import { EXPIRY_MS_MAX } from '../../key-value/value.ts';
-import type { Notation } from '../output/encode.ts';
+import type { ByteEncoding } from '../output/encode.ts';
 import { parseBytes, parseInt64 } from './values.ts';
 
 /** An invalid field. The message has no subject, because the caller prefixes the position in the input. */
-export class FieldError extends Error {
-  override readonly name = 'FieldError';
+export class JsonFieldError extends Error {
+  override readonly name = 'JsonFieldError';
 }
 
-const NOTATIONS: readonly (readonly [string, Notation])[] = [
+const NOTATIONS: readonly (readonly [string, ByteEncoding])[] = [
   ['', 'text'],
   ['Hex', 'hex'],
   ['Base64', 'base64'],
 ];
 
-export class Fields {
+export class JsonFieldReader {
   readonly #fields: Map<string, unknown>;
 
   /** @throws FieldError if `value` is not an object */
   constructor(value: unknown) {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw new FieldError('is not a JSON object');
+      throw new JsonFieldError('is not a JSON object');
     this.#fields = new Map(Object.entries(value));
   }
 
@@ -34,7 +34,7 @@ export class Fields {
     const value = this.#fields.get(name);
     this.#fields.delete(name);
     if (value === undefined) return null;
-    if (!fits(value)) throw new FieldError(`field "${name}" is not ${kind}`);
+    if (!fits(value)) throw new JsonFieldError(`field "${name}" is not ${kind}`);
     return value;
   }
 
@@ -66,7 +66,7 @@ export class Fields {
     try {
       return value === null ? null : parseInt64(String(value));
     } catch (error) {
-      throw new FieldError(`field "${name}" is not a 64-bit number`, { cause: error });
+      throw new JsonFieldError(`field "${name}" is not a 64-bit number`, { cause: error });
     }
   }
 
@@ -77,11 +77,11 @@ export class Fields {
       const field = `${name}${suffix}`;
       const text = this.text(field);
       if (text === null) continue;
-      if (found !== null) throw new FieldError(`gives the ${name} twice`);
+      if (found !== null) throw new JsonFieldError(`gives the ${name} twice`);
       const bytes = parseBytes(text, notation);
-      if (typeof bytes === 'string') throw new FieldError(`field "${field}" ${bytes}`);
+      if (typeof bytes === 'string') throw new JsonFieldError(`field "${field}" ${bytes}`);
       if (bytes.length > bytesMax)
-        throw new FieldError(
+        throw new JsonFieldError(
           `field "${field}" has ${bytes.length} bytes where at most ${bytesMax} are allowed`,
         );
       found = bytes;
@@ -91,8 +91,8 @@ export class Fields {
 
   key(): Uint8Array {
     const key = this.bytes('key', limits.keyBytesMax);
-    if (key === null) throw new FieldError('has no "key"');
-    if (key.length === 0) throw new FieldError('has an empty "key"');
+    if (key === null) throw new JsonFieldError('has no "key"');
+    if (key.length === 0) throw new JsonFieldError('has an empty "key"');
     return key;
   }
 
@@ -109,9 +109,9 @@ export class Fields {
     const ttlMs = this.#milliseconds('ttlMs', 1);
     const expiresAtMs = this.#milliseconds('expiresAtMs', 0);
     if (ttlMs !== undefined && expiresAtMs !== undefined)
-      throw new FieldError('has both "ttlMs" and "expiresAtMs"');
-    const problem = expiresAtMs === undefined ? null : whyNotMilliseconds(expiresAtMs);
-    if (problem !== null) throw new FieldError(`has a wrong time: ${problem}`);
+      throw new JsonFieldError('has both "ttlMs" and "expiresAtMs"');
+    const problem = expiresAtMs === undefined ? null : expiryUnitProblem(expiresAtMs);
+    if (problem !== null) throw new JsonFieldError(`has a wrong time: ${problem}`);
     return { ...(ttlMs && { ttlMs }), ...(expiresAtMs !== undefined && { expiresAtMs }) };
   }
 
@@ -119,7 +119,7 @@ export class Fields {
   value(): Value | null {
     const bytes = this.bytes('value', limits.valueBytesMax);
     const counter = this.int64('counter');
-    if (bytes !== null && counter !== null) throw new FieldError('gives the value twice');
+    if (bytes !== null && counter !== null) throw new JsonFieldError('gives the value twice');
     return bytes ?? counter;
   }
 
@@ -128,32 +128,32 @@ export class Fields {
     if (value !== null) return value;
     // All other fields have been read, so a remaining field is probably a misspelt name of the value.
     const [other] = this.#fields.keys();
-    const unknown = other === undefined ? '' : `, but an unknown field ${quoted(other)}`;
-    throw new FieldError(`has no "value"${unknown}`);
+    const unknown = other === undefined ? '' : `, but an unknown field ${quoteValue(other)}`;
+    throw new JsonFieldError(`has no "value"${unknown}`);
   }
 
   /** Checks that no field remains, because a misspelt one must not be ignored. */
   end(): void {
     for (const name of this.#fields.keys())
-      throw new FieldError(`has an unknown field ${quoted(name)}`);
+      throw new JsonFieldError(`has an unknown field ${quoteValue(name)}`);
   }
 }
 
 /** Reads the fields of an object. @throws FieldError also if `read` has not read all of them */
-export function readFields<T>(value: unknown, read: (fields: Fields) => T): T {
-  const fields = new Fields(value);
+export function readJsonFields<T>(value: unknown, read: (fields: JsonFieldReader) => T): T {
+  const fields = new JsonFieldReader(value);
   const result = read(fields);
   fields.end();
   return result;
 }
 
 /** Reads the JSON object in a text. Returns the result of `read`, or what is wrong with the text. */
-export function parseObject<T>(text: string, read: (fields: Fields) => T): T | string {
+export function parseJsonObject<T>(text: string, read: (fields: JsonFieldReader) => T): T | string {
   try {
-    return readFields(parseJson(text), read);
+    return readJsonFields(parseJson(text), read);
   } catch (error) {
     if (error instanceof JsonError) return `is ${error.message}`;
-    if (error instanceof FieldError) return error.message;
+    if (error instanceof JsonFieldError) return error.message;
     throw error;
   }
 }

@@ -1,8 +1,8 @@
 /** Reads numbered lines from a stream of bytes, with a limit on their length. */
-import { EncodingError, decodeLine, inUtf8 } from '../../platform/text-file.ts';
+import { EncodingError, decodeLine, transcodeToUtf8 } from '../../platform/text-file.ts';
 import { CliError } from '../cli-error.ts';
 
-export interface Line {
+export interface InputLine {
   readonly number: number;
   /** The line without surrounding white space, so that a blank line is empty; null if it is not UTF-8. */
   readonly text: string | null;
@@ -12,7 +12,7 @@ export interface Line {
   readonly endOffset: number;
 }
 
-export interface LineOptions {
+export interface ReadLinesOptions {
   /** The name of the input in messages. */
   readonly name: string;
   readonly bytesMax: number;
@@ -38,8 +38,8 @@ function lineEnd(chunk: Uint8Array, start: number): number {
  */
 export async function* readLines(
   chunks: AsyncIterable<Uint8Array>,
-  { name, bytesMax, advice }: LineOptions,
-): AsyncGenerator<Line> {
+  { name, bytesMax, advice }: ReadLinesOptions,
+): AsyncGenerator<InputLine> {
   /** The pieces of the current line. They are concatenated only once, at its end. */
   let pieces: Uint8Array[] = [];
   let pending = 0;
@@ -53,7 +53,7 @@ export async function* readLines(
       throw new CliError('input', message, { code: 'line-too-long', hint: advice });
     if (piece.length > 0) pieces.push(piece);
   };
-  const take = (isEnded: boolean): Line => {
+  const take = (isEnded: boolean): InputLine => {
     const text = decodeLine(
       pieces.length === 1 ? (pieces[0] as Uint8Array) : Buffer.concat(pieces),
     );
@@ -62,7 +62,7 @@ export async function* readLines(
     return { number: number++, text: text?.trim() ?? null, isEnded, endOffset: offset };
   };
   try {
-    for await (const chunk of inUtf8(chunks)) {
+    for await (const chunk of transcodeToUtf8(chunks)) {
       const chunkOffset = offset;
       let start = 0;
       for (let end = lineEnd(chunk, 0); end >= 0; end = lineEnd(chunk, start)) {

@@ -3,24 +3,24 @@
  * acknowledged. Records with the same key are never in flight together, so the last one in the file wins.
  */
 import { TangaroaError } from '../../client/errors.ts';
-import { CliError, stoppedBy } from '../cli-error.ts';
+import { CliError, interruptedError } from '../cli-error.ts';
 import { readLines } from './lines.ts';
-import type { Line } from './lines.ts';
-import { RECORD_LINE_BYTES_MAX, parseRecord } from './record.ts';
-import type { KeyValue } from './record.ts';
-import type { Source } from './source.ts';
+import type { InputLine } from './lines.ts';
+import { RECORD_LINE_BYTES_MAX, parseRecordLine } from './record.ts';
+import type { KeyValueRecord } from './record.ts';
+import type { InputSource } from './source.ts';
 
-export interface PipelineOptions {
+export interface ImportOptions {
   readonly fromLine: number;
   /** The limits on records and bytes in flight. A record above the byte limit is sent alone. */
   readonly inFlightMax: number;
   readonly inFlightBytesMax: number;
 }
 
-export interface PipelineDeps {
-  readonly source: Source;
+export interface ImportDeps {
+  readonly source: InputSource;
   /** Resolves when the cluster has acknowledged the record. */
-  readonly put: (record: KeyValue) => Promise<unknown>;
+  readonly put: (record: KeyValueRecord) => Promise<unknown>;
   readonly stop: AbortSignal;
   /**
    * Called after every line with the number of acknowledged records, and with the part of the input that was read, if
@@ -29,7 +29,7 @@ export interface PipelineDeps {
   readonly onProgress: (records: number, share: number | null) => Promise<void>;
 }
 
-export interface PipelineResult {
+export interface ImportResult {
   readonly records: number;
   readonly bytes: number;
   /** How many lines of the source were read. */
@@ -40,19 +40,19 @@ export interface PipelineResult {
   readonly mayBeIn: boolean;
 }
 
-class Window implements PipelineResult {
-  readonly #put: PipelineDeps['put'];
-  readonly #options: PipelineOptions;
+class Window implements ImportResult {
+  readonly #put: ImportDeps['put'];
+  readonly #options: ImportOptions;
   /** The writes in flight, by key. */
   readonly #inFlight = new Map<string, Promise<void>>();
   #bytesInFlight = 0;
   records = 0;
   bytes = 0;
   lines = 0;
-  failure: PipelineResult['failure'] = null;
+  failure: ImportResult['failure'] = null;
   mayBeIn = false;
 
-  constructor(options: PipelineOptions, put: PipelineDeps['put']) {
+  constructor(options: ImportOptions, put: ImportDeps['put']) {
     this.#options = options;
     this.#put = put;
   }
@@ -63,7 +63,7 @@ class Window implements PipelineResult {
   }
 
   /** Resolves when the record is in flight. */
-  async add(record: KeyValue, line: number): Promise<void> {
+  async add(record: KeyValueRecord, line: number): Promise<void> {
     const { key, value } = record;
     const name = Buffer.from(key).toString('latin1');
     const size = key.length + (typeof value === 'bigint' ? 8 : value.length);
@@ -78,7 +78,7 @@ class Window implements PipelineResult {
     this.#inFlight.set(name, written);
   }
 
-  async #write(record: KeyValue, line: number, size: number): Promise<void> {
+  async #write(record: KeyValueRecord, line: number, size: number): Promise<void> {
     try {
       await this.#put(record);
       this.mayBeIn = true;
@@ -102,18 +102,19 @@ class Window implements PipelineResult {
 }
 
 /** Blank lines are skipped; anything else that is not a record is an error. */
-async function addLine(window: Window, { number, text }: Line, file: string): Promise<void> {
+async function addLine(window: Window, { number, text }: InputLine, file: string): Promise<void> {
   if (text === '') return;
-  const record = text === null ? 'is not UTF-8: save the file in that encoding' : parseRecord(text);
+  const record =
+    text === null ? 'is not UTF-8: save the file in that encoding' : parseRecordLine(text);
   if (typeof record !== 'string') return window.add(record, number);
   const what = record.startsWith('field ') ? record : `the line ${record}`;
   window.fail(number, new CliError('input', `${file}:${number}: ${what}`, { code: 'bad-line' }));
 }
 
-export async function runPipeline(
-  options: PipelineOptions,
-  { source, put, stop, onProgress }: PipelineDeps,
-): Promise<PipelineResult> {
+export async function importRecords(
+  options: ImportOptions,
+  { source, put, stop, onProgress }: ImportDeps,
+): Promise<ImportResult> {
   const { name, chunks, size } = source;
   const window = new Window(options, put);
   const advice = 'split the record; values have at most 1 MiB';
@@ -122,7 +123,7 @@ export async function runPipeline(
     for await (const line of readLines(chunks, { name, bytesMax: RECORD_LINE_BYTES_MAX, advice })) {
       const { number, text, isEnded, endOffset } = line;
       next = number;
-      if (stop.aborted) window.fail(next, stoppedBy(stop));
+      if (stop.aborted) window.fail(next, interruptedError(stop));
       if (window.failure !== null) break;
       if (number >= options.fromLine) await addLine(window, line, name);
       next = number + 1;
@@ -132,7 +133,7 @@ export async function runPipeline(
     }
   } catch (error) {
     // The input itself failed, or a line is too long. Records in flight are still awaited.
-    window.fail(next, stop.aborted ? stoppedBy(stop) : error);
+    window.fail(next, stop.aborted ? interruptedError(stop) : error);
   }
   await window.drain();
   return window;

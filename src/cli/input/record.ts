@@ -1,12 +1,12 @@
 /** The records of `import` and `export`: one JSON object a line, `{"key":…,"value":…}`. */
 import { limits } from '../../base/limits.ts';
 import type { Expiry, Item } from '../../client/api.ts';
-import { jsonField, jsonValue } from '../../client/readable.ts';
-import { parseObject } from './fields.ts';
+import { bytesAsJsonField, valueAsJsonField } from '../../client/readable.ts';
+import { parseJsonObject } from './fields.ts';
 
-export type KeyValue = Pick<Item, 'key' | 'value'> & Expiry;
+export type KeyValueRecord = Pick<Item, 'key' | 'value'> & Expiry;
 
-export const RECORD_HELP = `
+export const RECORD_FORMAT_HELP = `
 A record is one JSON object a line: {"key":…,"value":…}. Bytes that are no text are keyHex,
 keyBase64, valueHex, valueBase64; a 64-bit counter is {"key":…,"counter":"42"}. A value that
 expires also has "expiresAtMs", in milliseconds since 1970; to import one, "ttlMs" does as well.
@@ -17,18 +17,18 @@ export const RECORD_LINE_BYTES_MAX: number =
   6 * (limits.valueBytesMax + limits.keyBytesMax) + 1_024;
 
 /** Returns an error message if the line is invalid. */
-export function parseRecord(line: string): KeyValue | string {
+export function parseRecordLine(line: string): KeyValueRecord | string {
   if (line === '{')
     return 'begins a record of several lines: write each record on one line, as jq -c . does';
   if (line.startsWith('['))
     return "begins an array: write each record on one line, as jq -c '.[]' does";
-  return parseObject(line, (fields) => ({
+  return parseJsonObject(line, (fields) => ({
     key: fields.key(),
     ...fields.expiry(),
     value: fields.valueOrFail(),
   }));
 }
 
-export function formatRecord({ key, value, expiresAtMs }: KeyValue): string {
-  return `${JSON.stringify({ ...jsonField('key', key), ...jsonValue(value), expiresAtMs })}\n`;
+export function formatRecordLine({ key, value, expiresAtMs }: KeyValueRecord): string {
+  return `${JSON.stringify({ ...bytesAsJsonField('key', key), ...valueAsJsonField(value), expiresAtMs })}\n`;
 }

@@ -3,10 +3,10 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { decodeText } from '../../platform/text-file.ts';
-import { CliError, stoppedBy, systemError } from '../cli-error.ts';
-import type { World } from '../world.ts';
+import { CliError, interruptedError, wrapSystemError } from '../cli-error.ts';
+import type { CliRuntime } from '../runtime.ts';
 
-export interface Source {
+export interface InputSource {
   /** The name of the input in messages. */
   readonly name: string;
   readonly chunks: AsyncIterable<Uint8Array>;
@@ -17,14 +17,14 @@ export interface Source {
 const CHUNK_BYTES = 256 * 1024;
 
 /** @throws CliError `environment` if the file cannot be read */
-export async function openSource(name: string, world: World): Promise<Source> {
+export async function openInput(name: string, runtime: CliRuntime): Promise<InputSource> {
   if (name === '-')
     return {
       name: 'standard input',
-      chunks: read('standard input', world.stdin, world),
+      chunks: read('standard input', runtime.stdin, runtime),
       size: null,
     };
-  const file = path.resolve(world.cwd, name);
+  const file = path.resolve(runtime.cwd, name);
   try {
     const found = await stat(file);
     const message = `cannot read ${name}: it is a directory`;
@@ -32,9 +32,9 @@ export async function openSource(name: string, world: World): Promise<Source> {
     const stream: AsyncIterable<Uint8Array> = createReadStream(file, {
       highWaterMark: CHUNK_BYTES,
     });
-    return { name, chunks: read(name, stream, world), size: found.isFile() ? found.size : null };
+    return { name, chunks: read(name, stream, runtime), size: found.isFile() ? found.size : null };
   } catch (error) {
-    throw systemError(`read ${name}`, error);
+    throw wrapSystemError(`read ${name}`, error);
   }
 }
 
@@ -44,17 +44,17 @@ export async function openSource(name: string, world: World): Promise<Source> {
 async function* read(
   name: string,
   chunks: AsyncIterable<Uint8Array>,
-  { stop }: World,
+  { stop }: CliRuntime,
 ): AsyncGenerator<Uint8Array> {
   try {
     yield* chunks;
   } catch (error) {
-    throw stop.aborted ? stoppedBy(stop) : systemError(`read ${name}`, error);
+    throw stop.aborted ? interruptedError(stop) : wrapSystemError(`read ${name}`, error);
   }
 }
 
 /** @throws CliError `input` if the input has more than `bytesMax` */
-export async function readAll(source: Source, bytesMax: number): Promise<Uint8Array> {
+export async function readInputBytes(source: InputSource, bytesMax: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of source.chunks) {
@@ -71,8 +71,8 @@ export async function readAll(source: Source, bytesMax: number): Promise<Uint8Ar
  *
  * @throws CliError `input` if it is too large, or in another encoding
  */
-export async function readText(source: Source, bytesMax: number): Promise<string> {
-  const decoded = decodeText(await readAll(source, bytesMax));
+export async function readInputText(source: InputSource, bytesMax: number): Promise<string> {
+  const decoded = decodeText(await readInputBytes(source, bytesMax));
   if (decoded.ok) return decoded.text;
   throw new CliError('input', `${source.name} is ${decoded.reason}`, { code: 'bad-encoding' });
 }

@@ -1,39 +1,39 @@
 /** Reads transactions in the format that the help of `tangaroa txn` shows. */
 import type { Compare, Operation, Relation, Revision, Transaction } from '../../client/api.ts';
 import { limits } from '../../base/limits.ts';
-import type { Fields } from './fields.ts';
-import { FieldError, parseObject, readFields } from './fields.ts';
+import type { JsonFieldReader } from './fields.ts';
+import { JsonFieldError, parseJsonObject, readJsonFields } from './fields.ts';
 
 const RELATIONS: readonly Relation[] = ['equal', 'not-equal', 'less', 'greater'];
 const OPERATIONS: readonly Operation['type'][] = ['put', 'get', 'delete', 'increment'];
 const REVISION = /^(\d{1,15})\.(\d{1,10})$/u;
 
-/** Parses a revision such as `17.2`, as `showRevision` prints it. A key that does not exist has the revision `0.0`. */
+/** Parses a revision such as `17.2`, as `formatRevision` prints it. A key that does not exist has the revision `0.0`. */
 function parseRevision(text: string): Revision {
   const match = REVISION.exec(text);
   const order = BigInt(match?.[2] ?? 0);
   if (match === null || order > 0xffff_ffffn)
-    throw new FieldError('field "revision" is not a revision such as "17.2"');
+    throw new JsonFieldError('field "revision" is not a revision such as "17.2"');
   return (BigInt(match[1] ?? 0) << 32n) | order;
 }
 
-function compareOf(fields: Fields): Compare {
+function compareOf(fields: JsonFieldReader): Compare {
   const key = fields.key();
   const exists = fields.flag('exists');
   const revision = fields.text('revision');
   const value = fields.value();
   const given = [exists, revision, value].filter((part) => part !== null).length;
   if (given !== 1)
-    throw new FieldError('needs exactly one of "value", "counter", "revision", "exists"');
+    throw new JsonFieldError('needs exactly one of "value", "counter", "revision", "exists"');
   if (exists !== null) return { type: 'exists', key, exists };
   const relation = fields.word('relation', RELATIONS) ?? 'equal';
   if (value !== null) return { type: 'value', key, relation, value };
   return { type: 'revision', key, relation, revision: parseRevision(revision ?? '') };
 }
 
-function operationOf(fields: Fields): Operation {
+function operationOf(fields: JsonFieldReader): Operation {
   const type = fields.word('type', OPERATIONS);
-  if (type === null) throw new FieldError(`has no "type": one of ${OPERATIONS.join(', ')}`);
+  if (type === null) throw new JsonFieldError(`has no "type": one of ${OPERATIONS.join(', ')}`);
   const key = fields.key();
   switch (type) {
     case 'put':
@@ -46,24 +46,28 @@ function operationOf(fields: Fields): Operation {
 }
 
 /** Reads each item of a list. An error names the item. */
-function each<T>(fields: Fields, name: string, read: (item: Fields) => T): readonly T[] {
+function each<T>(
+  fields: JsonFieldReader,
+  name: string,
+  read: (item: JsonFieldReader) => T,
+): readonly T[] {
   const list = fields.list(name);
   if (list.length > limits.operationsPerTransactionMax)
-    throw new FieldError(
+    throw new JsonFieldError(
       `"${name}" has ${list.length} items where at most ${limits.operationsPerTransactionMax} are allowed`,
     );
   return list.map((value, at) => {
     try {
-      return readFields(value, read);
+      return readJsonFields(value, read);
     } catch (error) {
-      if (!(error instanceof FieldError)) throw error;
-      throw new FieldError(`"${name}"[${at}] ${error.message}`, { cause: error });
+      if (!(error instanceof JsonFieldError)) throw error;
+      throw new JsonFieldError(`"${name}"[${at}] ${error.message}`, { cause: error });
     }
   });
 }
 
 export function parseTransaction(text: string): Transaction | string {
-  return parseObject(text, (fields) => ({
+  return parseJsonObject(text, (fields) => ({
     compares: each(fields, 'if', compareOf),
     then: each(fields, 'then', operationOf),
     else: each(fields, 'else', operationOf),

@@ -4,12 +4,12 @@
  * differs.
  */
 import { toHex } from '../../base/bytes.ts';
-import { fieldsOf } from '../../base/json.ts';
-import { shown } from '../../base/text.ts';
+import { toJsonFields } from '../../base/json.ts';
+import { sanitize } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import type { Style } from './style.ts';
-import { left, tableOf } from './table.ts';
-import type { ColumnOf } from './table.ts';
+import type { TextStyler } from './style.ts';
+import { leftColumn, formatItemTable } from './table.ts';
+import type { ItemColumn } from './table.ts';
 
 export interface ChangedField {
   /** For example `clients.ben.publicKey`. */
@@ -47,7 +47,7 @@ function fieldsIn(value: unknown, path: readonly string[]): readonly Field[] {
     return field(items.map(textOf).join(' '));
   return items.flatMap((item) => {
     // The id of a client follows from its other fields (C1). The id of a node is its name.
-    const { id, prefix = id, name = prefix, ...others } = fieldsOf(item);
+    const { id, prefix = id, name = prefix, ...others } = toJsonFields(item);
     return fieldsIn(others, [...path, textOf(name)]);
   });
 }
@@ -55,15 +55,15 @@ function fieldsIn(value: unknown, path: readonly string[]): readonly Field[] {
 /** A text is quoted unless it is a plain word, so that no two values look alike. */
 function textOf(value: unknown): string {
   if (typeof value === 'string' && /^\w[\w.:,/-]*$/u.test(value)) return value;
-  return shown(JSON.stringify(value), Infinity);
+  return sanitize(JSON.stringify(value), Infinity);
 }
 
-const COLUMNS: readonly ColumnOf<ChangedField>[] = [
-  [left('field'), ({ field }) => field],
-  [left('now'), ({ before }) => before ?? '-'],
-  [left('after the change'), ({ after }) => after ?? '-'],
+const COLUMNS: readonly ItemColumn<ChangedField>[] = [
+  [leftColumn('field'), ({ field }) => field],
+  [leftColumn('now'), ({ before }) => before ?? '-'],
+  [leftColumn('after the change'), ({ after }) => after ?? '-'],
 ];
 
-export function changedFieldsTable(fields: readonly ChangedField[], style: Style): string {
-  return tableOf(COLUMNS, fields, style);
+export function changedFieldsTable(fields: readonly ChangedField[], style: TextStyler): string {
+  return formatItemTable(COLUMNS, fields, style);
 }

@@ -1,13 +1,13 @@
 /** Formats keys, values and results as text and as JSON. */
 import { fromUtf8, toHex } from '../../base/bytes.ts';
 import type { Item, Provenance, Value } from '../../client/api.ts';
-import { jsonField, jsonValue, showRevision } from '../../client/readable.ts';
+import { bytesAsJsonField, valueAsJsonField, formatRevision } from '../../client/readable.ts';
 
-export type Json = Readonly<Record<string, unknown>>;
-export type Notation = 'text' | 'hex' | 'base64';
+export type JsonObject = Readonly<Record<string, unknown>>;
+export type ByteEncoding = 'text' | 'hex' | 'base64';
 
 /** Formats bytes in an encoding. As text, control characters and invalid UTF-8 are escaped (`\u0000`, `\xff`). */
-export function showBytes(bytes: Uint8Array, notation: Notation): string {
+export function displayBytes(bytes: Uint8Array, notation: ByteEncoding): string {
   if (notation === 'hex') return toHex(bytes);
   if (notation === 'base64') return Buffer.from(bytes).toString('base64');
   const text = fromUtf8(bytes);
@@ -21,17 +21,17 @@ export function showBytes(bytes: Uint8Array, notation: Notation): string {
 }
 
 /** A key and its value, as `get`, `scan` and receipts print them. */
-export function itemJson({ key, value, revision, expiresAtMs }: Item): Json {
-  const fields = { expiresAtMs, revision: showRevision(revision) };
-  return { ...jsonField('key', key), ...jsonValue(value), ...fields };
+export function itemJson({ key, value, revision, expiresAtMs }: Item): JsonObject {
+  const fields = { expiresAtMs, revision: formatRevision(revision) };
+  return { ...bytesAsJsonField('key', key), ...valueAsJsonField(value), ...fields };
 }
 
-export function showValue(value: Value, notation: Notation): string {
-  return typeof value === 'bigint' ? value.toString() : showBytes(value, notation);
+export function displayValue(value: Value, notation: ByteEncoding): string {
+  return typeof value === 'bigint' ? value.toString() : displayBytes(value, notation);
 }
 
 /** The log index of an answer, and whether f+1 nodes signed it (C3). */
-export function provenance({ index, verified, node }: Provenance): Json {
+export function provenanceJson({ index, verified, node }: Provenance): JsonObject {
   return { index, verified, ...(node === null ? {} : { node }) };
 }
 

@@ -6,23 +6,25 @@ import { toHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import { hashHeader } from '../../consensus/model/header.ts';
-import type { Header } from '../../consensus/model/header.ts';
+import type { EntryHeader } from '../../consensus/model/header.ts';
 import { namedPositions } from '../../consensus/model/evidence.ts';
 import type { EvidenceKind } from '../../consensus/model/evidence.ts';
-import type { Testimony } from '../../consensus/model/testimony.ts';
+import type { ConflictingStatement } from '../../consensus/model/testimony.ts';
 import type { Position } from '../../consensus/model/position.ts';
-import { KIND_NAMES, contradictionSentence } from '../../monitoring/health/evidence.ts';
+import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
 import { fingerprint } from '../cluster/members.ts';
-import { counted, grouped, lines, wrap } from './text.ts';
-import type { Style } from './style.ts';
-import { formatTable, left, right } from './table.ts';
+import { pluralize, grouped, joinLines, wrapText } from './text.ts';
+import type { TextStyler } from './style.ts';
+import { formatTable, leftColumn, rightColumn } from './table.ts';
 
 /**
  * For each kind of evidence, the rules that keep honest nodes from signing both statements. docs/protocol.md defines
  * the rules.
  */
-export const RULES: Readonly<Record<EvidenceKind, Readonly<Record<string, string>>>> = {
+export const RULES_BY_EVIDENCE_KIND: Readonly<
+  Record<EvidenceKind, Readonly<Record<string, string>>>
+> = {
   'append-entries': {
     N2: 'An AppendEntries of the leader says: this is the log up to here. A leader has one log in a term, and sends the same to everybody; voters accept one chain of entries in a term and no other.',
     E6: 'A crash is no excuse: a leader that restarts gives its term up and proposes nothing more in it.',
@@ -59,7 +61,7 @@ function hashText(hash: string): string {
 }
 
 /** Shows two statements side by side. Fields may differ; `≠` marks those that must not. */
-function sideBySide(evidence: ProvenEvidence, style: Style): string {
+function sideBySide(evidence: ProvenEvidence, style: TextStyler): string {
   const { body, hashes, kind, culprit, epoch, term, index } = evidence;
   const row = (label: string, first: string, second: string, isForbidden = false): string => {
     const mark = isForbidden ? '≠' : first === second || label === '' ? ' ' : '~';
@@ -67,7 +69,7 @@ function sideBySide(evidence: ProvenEvidence, style: Style): string {
     return isForbidden ? style('red', text) : text;
   };
   const both = (label: string, text: string): string => row(label, text, text);
-  const said = [body.first, body.second].map(
+  const statements = [body.first, body.second].map(
     ({ signed }) => signed.statement as unknown as Readonly<Record<string, Position | number>>,
   );
   const cellOf = (value: Position | number | undefined): string => {
@@ -75,7 +77,7 @@ function sideBySide(evidence: ProvenEvidence, style: Style): string {
     return value.index === 0 ? 'none' : `${grouped(value.index)}  ${hashText(value.hash)}`;
   };
   const fields = FIELDS[kind].map((name) => {
-    const values = said.map((statement) => statement[name]);
+    const values = statements.map((statement) => statement[name]);
     const cells = values.map(cellOf) as [string, string];
     const isAtIndex = values.every((value) => typeof value === 'object' && value.index === index);
     return row(name, ...cells, isAtIndex && cells[0] !== cells[1]);
@@ -83,9 +85,9 @@ function sideBySide(evidence: ProvenEvidence, style: Style): string {
   const [first, second] = [body.first, body.second].map(
     ({ signed }) => `${hashText(toHex(signed.signature))} valid`,
   ) as [string, string];
-  return lines([
+  return joinLines([
     style('bold', row('', 'first statement', 'second statement')),
-    both('statement', KIND_NAMES[kind]),
+    both('statement', EVIDENCE_KIND_NAMES[kind]),
     both('signed by', culprit),
     both('epoch, term', `${epoch}, ${grouped(term)}`),
     ...fields,
@@ -94,13 +96,19 @@ function sideBySide(evidence: ProvenEvidence, style: Style): string {
   ]);
 }
 
-const CHAIN = [right('index'), left('kind'), left('leader’s clock'), left('hash'), left('parent')];
+const CHAIN = [
+  rightColumn('index'),
+  leftColumn('kind'),
+  leftColumn('leader’s clock'),
+  leftColumn('hash'),
+  leftColumn('parent'),
+];
 
 /**
  * Formats a chain of headers as a table. `top`: the hash of the last header. The hash of each other header is the
  * `parent` of the next.
  */
-function chainTable(headers: readonly Header[], top: string, style: Style): string {
+function chainTable(headers: readonly EntryHeader[], top: string, style: TextStyler): string {
   const rows = headers.map(({ index, kind, timestamp, parent }, at) => {
     // A faulty leader may sign any number as its clock, even one that is not a valid date.
     const clock = timestamp < YEAR_10000 ? new Date(timestamp).toISOString() : `${timestamp} ms`;
@@ -116,7 +124,7 @@ function chainTable(headers: readonly Header[], top: string, style: Style): stri
 }
 
 /** The name of the statement's first field that holds this position, in the order in which evidence is verified. */
-function fieldOf(testimony: Testimony, index: number, hash: string): string {
+function fieldOf(testimony: ConflictingStatement, index: number, hash: string): string {
   const names =
     testimony.signed.statement.kind === 'append-entries'
       ? ['head', 'previous']
@@ -133,9 +141,9 @@ function fieldOf(testimony: Testimony, index: number, hash: string): string {
  */
 function linkText(
   which: string,
-  testimony: Testimony,
+  testimony: ConflictingStatement,
   { index, hash }: Position,
-  style: Style,
+  style: TextStyler,
 ): string {
   const { headers } = testimony;
   const last = headers.at(-1);
@@ -144,20 +152,22 @@ function linkText(
     return `The ${which} names index ${at} itself, as ${fieldOf(testimony, index, hash)}.\n`;
   const top = hashHeader(last, nativeDigest);
   const field = fieldOf(testimony, last.index, top);
-  const text = `The ${which} signed its ${field} at ${grouped(last.index)}. An entry’s hash covers the hash of the entry before it, so ${counted(headers.length, 'header')} from ${at} on show which entry the signature stands for at ${at}:`;
-  return `${wrap(text, WIDTH)}${chainTable(headers, top, style)}`;
+  const text = `The ${which} signed its ${field} at ${grouped(last.index)}. An entry’s hash covers the hash of the entry before it, so ${pluralize(headers.length, 'header')} from ${at} on show which entry the signature stands for at ${at}:`;
+  return `${wrapText(text, WIDTH)}${chainTable(headers, top, style)}`;
 }
 
-export function explainEvidence(evidence: HeldEvidence, style: Style): string {
+export function explainEvidence(evidence: HeldEvidence, style: TextStyler): string {
   const { body, kind, index, hashes, heldBy } = evidence;
-  const rules = Object.entries(RULES[kind]).map(([rule, text]) => wrap(text, WIDTH, `  ${rule}  `));
+  const rules = Object.entries(RULES_BY_EVIDENCE_KIND[kind]).map(([rule, text]) =>
+    wrapText(text, WIDTH, `  ${rule}  `),
+  );
   return [
-    `${wrap(`${contradictionSentence(evidence)}.`, WIDTH)}id ${evidence.id}\n`,
-    `${sideBySide(evidence, style)}${wrap('≠ is the contradiction. ~ differs, which alone would be allowed.', WIDTH)}`,
+    `${wrapText(`${describeEquivocation(evidence)}.`, WIDTH)}id ${evidence.id}\n`,
+    `${sideBySide(evidence, style)}${wrapText('≠ is the contradiction. ~ differs, which alone would be allowed.', WIDTH)}`,
     linkText('first statement', body.first, { index, hash: hashes[0] }, style),
     linkText('second statement', body.second, { index, hash: hashes[1] }, style),
     `${style('bold', 'Why no honest node signs both (docs/protocol.md)')}\n${rules.join('')}`,
-    `${style('bold', 'What it means')}\n${wrap(MEANING, WIDTH)}${wrap(ADVICE, WIDTH)}`,
+    `${style('bold', 'What it means')}\n${wrapText(MEANING, WIDTH)}${wrapText(ADVICE, WIDTH)}`,
     ...(heldBy.length === 0
       ? []
       : [`Held by ${heldBy.join(', ')}, according to their own reports.\n`]),

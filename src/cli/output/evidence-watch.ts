@@ -1,43 +1,49 @@
 /** The output of `evidence watch`, which prints only what has changed since the previous poll. */
 import { limits } from '../../base/limits.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
-import { contradictionSentence } from '../../monitoring/health/evidence.ts';
+import { describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { fingerprint } from '../cluster/members.ts';
 import type { EvidenceView } from '../cluster/evidence.ts';
 import { toJson } from './encode.ts';
-import { heldJson } from './evidence.ts';
-import { lines } from './text.ts';
+import { heldEvidenceJson } from './evidence.ts';
+import { joinLines } from './text.ts';
 
 /**
  * Remembers what was already printed. Memory is bounded, because a faulty node can equivocate and make false claims
  * without end. For each culprit, this prints no more evidence than honest nodes store. For each node, it prints only
  * the first false claim.
  */
-export class EvidenceWatch {
-  readonly #told = new Map<string, Set<string>>();
+export class EvidenceWatchFormatter {
+  readonly #printed = new Map<string, Set<string>>();
   readonly #refuted = new Set<string>();
   #answering: number | null = null;
 
-  tell(view: EvidenceView, isJson: boolean): { readonly out: string; readonly err: string } {
-    const fresh = view.proven.filter((evidence) => this.#isNews(evidence, view));
+  formatUpdates(
+    view: EvidenceView,
+    isJson: boolean,
+  ): { readonly out: string; readonly err: string } {
+    const fresh = view.proven.filter((evidence) => this.#isNew(evidence, view));
     const out = fresh.map((evidence) =>
       isJson
-        ? toJson(heldJson(evidence))
-        : `${fingerprint(evidence.id)}  ${contradictionSentence(evidence)} (held by ${evidence.heldBy.join(', ')})`,
+        ? toJson(heldEvidenceJson(evidence))
+        : `${fingerprint(evidence.id)}  ${describeEquivocation(evidence)} (held by ${evidence.heldBy.join(', ')})`,
     );
-    return { out: lines(out), err: lines([...this.#reach(view), ...this.#lies(view)]) };
+    return {
+      out: joinLines(out),
+      err: joinLines([...this.#reachability(view), ...this.#falseClaims(view)]),
+    };
   }
 
-  #isNews({ culprit, id }: HeldEvidence, { cluster }: EvidenceView): boolean {
-    const told = this.#told.get(culprit) ?? new Set<string>();
-    this.#told.set(culprit, told);
-    const toldMax = cluster.nodes.length * limits.evidencePerCulpritMax;
-    if (told.has(id) || told.size >= toldMax) return false;
-    told.add(id);
+  #isNew({ culprit, id }: HeldEvidence, { cluster }: EvidenceView): boolean {
+    const printed = this.#printed.get(culprit) ?? new Set<string>();
+    this.#printed.set(culprit, printed);
+    const printedMax = cluster.nodes.length * limits.evidencePerCulpritMax;
+    if (printed.has(id) || printed.size >= printedMax) return false;
+    printed.add(id);
     return true;
   }
 
-  #lies({ unproven }: EvidenceView): readonly string[] {
+  #falseClaims({ unproven }: EvidenceView): readonly string[] {
     return unproven.flatMap(({ node, id, reason }) => {
       if (this.#refuted.has(node)) return [];
       this.#refuted.add(node);
@@ -46,7 +52,7 @@ export class EvidenceWatch {
     });
   }
 
-  #reach({ cluster: { reports, nodes } }: EvidenceView): readonly string[] {
+  #reachability({ cluster: { reports, nodes } }: EvidenceView): readonly string[] {
     const answering = reports.size;
     const before = this.#answering ?? nodes.length;
     this.#answering = answering;

@@ -3,46 +3,46 @@ import { toHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { UnprovenEvidence } from '../../client/admin/evidence-fetch.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
-import type { Testimony } from '../../consensus/model/testimony.ts';
-import { divergedIn, outliersIn } from '../../monitoring/health/cluster-view.ts';
-import { KIND_NAMES } from '../../monitoring/health/evidence.ts';
+import type { ConflictingStatement } from '../../consensus/model/testimony.ts';
+import { findDivergedNodes, findStateOutliers } from '../../monitoring/health/cluster-view.ts';
+import { EVIDENCE_KIND_NAMES } from '../../monitoring/health/evidence.ts';
 import { fingerprint } from '../cluster/members.ts';
 import type { EvidenceView } from '../cluster/evidence.ts';
-import type { Json } from './encode.ts';
-import { RULES } from './evidence-explain.ts';
+import type { JsonObject } from './encode.ts';
+import { RULES_BY_EVIDENCE_KIND } from './evidence-explain.ts';
 import { grouped } from './text.ts';
-import type { Style } from './style.ts';
-import { suspicionsIn } from './suspicions.ts';
-import type { Suspicion } from './suspicions.ts';
-import { left, right, tableOf } from './table.ts';
-import type { ColumnOf } from './table.ts';
+import type { TextStyler } from './style.ts';
+import { collectSuspicions } from './suspicions.ts';
+import type { UnprovenSuspicion } from './suspicions.ts';
+import { leftColumn, rightColumn, formatItemTable } from './table.ts';
+import type { ItemColumn } from './table.ts';
 
-const PROOF: readonly ColumnOf<HeldEvidence>[] = [
-  [left('id'), ({ id }) => fingerprint(id)],
-  [left('culprit'), ({ culprit }) => culprit],
-  [right('epoch'), ({ epoch }) => String(epoch)],
-  [right('term'), ({ term }) => String(term)],
-  [right('index'), ({ index }) => grouped(index)],
-  [left('signed twice'), ({ kind }) => KIND_NAMES[kind]],
-  [left('held by'), ({ heldBy }) => heldBy.join(', ')],
+const PROOF: readonly ItemColumn<HeldEvidence>[] = [
+  [leftColumn('id'), ({ id }) => fingerprint(id)],
+  [leftColumn('culprit'), ({ culprit }) => culprit],
+  [rightColumn('epoch'), ({ epoch }) => String(epoch)],
+  [rightColumn('term'), ({ term }) => String(term)],
+  [rightColumn('index'), ({ index }) => grouped(index)],
+  [leftColumn('signed twice'), ({ kind }) => EVIDENCE_KIND_NAMES[kind]],
+  [leftColumn('held by'), ({ heldBy }) => heldBy.join(', ')],
 ];
-const SUSPICION: readonly ColumnOf<Suspicion>[] = [
-  [left('about'), ({ about }) => about],
-  [left('what is said'), ({ text }) => text],
-  [left('by'), ({ by }) => (by.length === 0 ? 'this command' : by.join(', '))],
+const SUSPICION: readonly ItemColumn<UnprovenSuspicion>[] = [
+  [leftColumn('about'), ({ about }) => about],
+  [leftColumn('what is said'), ({ text }) => text],
+  [leftColumn('by'), ({ by }) => (by.length === 0 ? 'this command' : by.join(', '))],
 ];
-const UNPROVEN: readonly ColumnOf<UnprovenEvidence>[] = [
-  [left('named by'), ({ node }) => node],
-  [left('id'), ({ id }) => (id === null ? '-' : fingerprint(id))],
-  [left('why it proves nothing'), ({ reason }) => reason],
+const UNPROVEN: readonly ItemColumn<UnprovenEvidence>[] = [
+  [leftColumn('named by'), ({ node }) => node],
+  [leftColumn('id'), ({ id }) => (id === null ? '-' : fingerprint(id))],
+  [leftColumn('why it proves nothing'), ({ reason }) => reason],
 ];
 
 export function evidenceTables(
   { signs, proven, unproven, cluster }: EvidenceView,
-  style: Style,
+  style: TextStyler,
 ): string {
-  const suspicions = suspicionsIn(cluster);
-  const diverged = [...divergedIn(cluster), ...outliersIn(cluster)];
+  const suspicions = collectSuspicions(cluster);
+  const diverged = [...findDivergedNodes(cluster), ...findStateOutliers(cluster)];
   const sections: readonly (readonly [title: string, text: string] | false)[] = [
     !signs && [
       'PROOF: none, ever',
@@ -51,16 +51,16 @@ export function evidenceTables(
     signs && proven.length === 0 && ['PROOF: none', 'No node that answers holds evidence.\n'],
     proven.length > 0 && [
       'PROOF: two signed statements each that no honest node makes; verified here',
-      tableOf(PROOF, proven, style),
+      formatItemTable(PROOF, proven, style),
     ],
     unproven.length > 0 && [
       'NOT PROVEN: named as evidence by a node that could not prove it',
-      tableOf(UNPROVEN, unproven, style),
+      formatItemTable(UNPROVEN, unproven, style),
     ],
     suspicions.length === 0 && ['SUSPICION: none', 'No node is called slow or silent.\n'],
     suspicions.length > 0 && [
       'SUSPICION: unverified claims, never proof; a slow network looks the same',
-      tableOf(SUSPICION, suspicions, style),
+      formatItemTable(SUSPICION, suspicions, style),
     ],
     diverged.length > 0 && [
       'DIVERGENCE: different states at the same index; a bug or bit rot perhaps, never proof',
@@ -71,42 +71,53 @@ export function evidenceTables(
   return shown.map(([title, text]) => `${style('bold', title)}\n${text}`).join('\n');
 }
 
-export function listJson({ signs, proven, unproven, cluster }: EvidenceView): Json {
+export function evidenceListJson({ signs, proven, unproven, cluster }: EvidenceView): JsonObject {
   return {
     signs,
-    evidence: proven.map(heldJson),
+    evidence: proven.map(heldEvidenceJson),
     unproven: unproven.map(({ node, id, reason }) => ({ node, id, reason })),
-    suspicions: suspicionsIn(cluster).map(({ about, by, detail }) => ({ ...detail, about, by })),
-    diverged: divergedIn(cluster),
-    outliers: outliersIn(cluster),
+    suspicions: collectSuspicions(cluster).map(({ about, by, detail }) => ({
+      ...detail,
+      about,
+      by,
+    })),
+    diverged: findDivergedNodes(cluster),
+    outliers: findStateOutliers(cluster),
     nodes: cluster.nodes.length,
     answering: cluster.reports.size,
   };
 }
 
-export function subjectJson({ id, culprit, epoch, term, kind, index }: ProvenEvidence): Json {
+export function evidenceSummaryJson({
+  id,
+  culprit,
+  epoch,
+  term,
+  kind,
+  index,
+}: ProvenEvidence): JsonObject {
   return { id, culprit, epoch, term, kind, index };
 }
 
-export function heldJson(evidence: HeldEvidence): Json {
+export function heldEvidenceJson(evidence: HeldEvidence): JsonObject {
   const { hashes, heldBy } = evidence;
-  return { ...subjectJson(evidence), hashes, heldBy };
+  return { ...evidenceSummaryJson(evidence), hashes, heldBy };
 }
 
 /** The content of a piece of evidence, with the rules that it breaks. */
-export function evidenceJson(evidence: HeldEvidence): Json {
+export function evidenceJson(evidence: HeldEvidence): JsonObject {
   const { body, kind, hashes, heldBy } = evidence;
   return {
-    ...subjectJson(evidence),
+    ...evidenceSummaryJson(evidence),
     hashes,
     ...(heldBy.length === 0 ? {} : { heldBy }),
-    rules: Object.keys(RULES[kind]),
+    rules: Object.keys(RULES_BY_EVIDENCE_KIND[kind]),
     statements: [testimonyJson(body.first), testimonyJson(body.second)],
   };
 }
 
-function testimonyJson({ signed, headers }: Testimony): Json {
+function testimonyJson({ signed, headers }: ConflictingStatement): JsonObject {
   const { statement, signature, signer } = signed;
-  const { kind: _kind, epoch: _epoch, term: _term, ...said } = statement;
-  return { signer, ...said, signature: toHex(signature), headers };
+  const { kind: _kind, epoch: _epoch, term: _term, ...fields } = statement;
+  return { signer, ...fields, signature: toHex(signature), headers };
 }

@@ -1,62 +1,68 @@
 /** Formats the output of `member list` and `client list`. */
-import { list } from '../../base/text.ts';
+import { formatList } from '../../base/text.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
-import { whyNotSuspended } from '../../consensus/model/exchange.ts';
-import { evidenceAgainst, faultsIn } from '../../monitoring/health/cluster-view.ts';
+import { whyCannotSuspend } from '../../consensus/model/voter-replacement.ts';
+import { evidenceAgainst, describeNodeFaults } from '../../monitoring/health/cluster-view.ts';
 import { fingerprint } from '../cluster/members.ts';
-import type { ClusterStatus, NodeLine } from '../cluster/status.ts';
-import { healthText, heardText, joinedText, keyText, removableText } from './status.ts';
-import type { Style } from './style.ts';
-import { left, right, tableOf } from './table.ts';
-import type { ColumnOf } from './table.ts';
+import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
+import {
+  formatHealth,
+  formatLastContact,
+  formatJoinedEpoch,
+  formatMemberKey,
+  formatRemovable,
+} from './status.ts';
+import type { TextStyler } from './style.ts';
+import { leftColumn, rightColumn, formatItemTable } from './table.ts';
+import type { ItemColumn } from './table.ts';
 import { age, grouped } from './text.ts';
 
-const MEMBERS: readonly ColumnOf<NodeLine & Pick<ClusterStatus, 'leader'>>[] = [
-  [left('node'), ({ id }) => id],
-  [left('address', 2), ({ address }) => address],
+const MEMBERS: readonly ItemColumn<NodeStatusRow & Pick<ClusterStatus, 'leader'>>[] = [
+  [leftColumn('node'), ({ id }) => id],
+  [leftColumn('address', 2), ({ address }) => address],
   [
-    left('role'),
+    leftColumn('role'),
     ({ id, leader, member }, style) => (id === leader ? style('bold', 'leader') : member.standing),
   ],
-  [right('joined', 1), joinedText],
-  [left('key', 3), keyText],
-  [right('lag', 4), ({ report, lag }) => (report === null ? '-' : grouped(lag))],
-  [right('last heard', 0), heardText],
-  [left('health'), healthText],
-  [left('removable', 5), removableText],
+  [rightColumn('joined', 1), formatJoinedEpoch],
+  [leftColumn('key', 3), formatMemberKey],
+  [rightColumn('lag', 4), ({ report, lag }) => (report === null ? '-' : grouped(lag))],
+  [rightColumn('last heard', 0), formatLastContact],
+  [leftColumn('health'), formatHealth],
+  [leftColumn('removable', 5), formatRemovable],
 ];
 
 export function membersTable(
   { nodes, leader }: ClusterStatus,
-  style: Style,
+  style: TextStyler,
   widthMax: number,
 ): string {
   const lines = nodes.map((line) => ({ ...line, leader }));
-  return tableOf(MEMBERS, lines, style, widthMax);
+  return formatItemTable(MEMBERS, lines, style, widthMax);
 }
 
 /**
  * The notes below the table of members: faulty nodes, nodes that cannot be removed (each reason once), and standbys
  * that can replace a voter.
  */
-export function memberSentences(cluster: ClusterStatus): readonly string[] {
+export function memberNotes(cluster: ClusterStatus): readonly string[] {
   const { nodes, configuration } = cluster;
   const { deadAfterMs, voters, suspended } = configuration;
   const reasons = new Set(nodes.flatMap(({ member }) => member.whyNotRemovable ?? []));
   const kept = [...reasons].map((reason) => {
     const ids = nodes.filter(({ member }) => member.whyNotRemovable === reason).map(({ id }) => id);
-    return `${list(ids)} cannot be removed: ${reason}`;
+    return `${formatList(ids)} cannot be removed: ${reason}`;
   });
   const standbys = nodes
     .filter(({ member, health }) => member.standing === 'standby' && health.state === 'up')
     .map(({ id }) => id);
   const whose = [
     ...(deadAfterMs === null ? [] : [`is silent for ${age(deadAfterMs)}`]),
-    ...(whyNotSuspended(configuration) === null ? ['is convicted'] : []),
+    ...(whyCannotSuspend(configuration) === null ? ['is convicted'] : []),
   ];
   const isReady = whose.length > 0 && standbys.length > 0;
   const ready = isReady
-    ? [`${list(standbys)} may take the place of a voter that ${whose.join(', or ')}`]
+    ? [`${formatList(standbys)} may take the place of a voter that ${whose.join(', or ')}`]
     : [];
   const ids = nodes.map(({ id }) => id);
   const convicted = ids
@@ -66,16 +72,16 @@ export function memberSentences(cluster: ClusterStatus): readonly string[] {
         ? `${id} still votes. Find out why it is convicted, then give it another key: tangaroa member rotate-key ${id}`
         : `${id} replaces nobody, because it is convicted. To end that, remove it, and let it join again: tangaroa member remove ${id}`,
     );
-  return [...faultsIn(cluster, ids), ...convicted, ...kept, ...ready];
+  return [...describeNodeFaults(cluster, ids), ...convicted, ...kept, ...ready];
 }
 
-const CLIENTS: readonly ColumnOf<ClientRecord>[] = [
-  [left('client'), ({ name }) => name],
-  [left('role'), ({ role }) => role],
-  [right('joined'), ({ listed }) => String(listed)],
-  [left('key'), ({ publicKey }) => fingerprint(publicKey)],
+const CLIENTS: readonly ItemColumn<ClientRecord>[] = [
+  [leftColumn('client'), ({ name }) => name],
+  [leftColumn('role'), ({ role }) => role],
+  [rightColumn('joined'), ({ listed }) => String(listed)],
+  [leftColumn('key'), ({ publicKey }) => fingerprint(publicKey)],
 ];
 
-export function clientsTable({ clients }: Configuration, style: Style): string {
-  return tableOf(CLIENTS, clients, style);
+export function clientsTable({ clients }: Configuration, style: TextStyler): string {
+  return formatItemTable(CLIENTS, clients, style);
 }

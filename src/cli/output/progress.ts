@@ -1,18 +1,18 @@
 /** Shows progress on a terminal, in a line that is redrawn at most ten times a second. Other outputs get nothing. */
 import { concatBytes, utf8 } from '../../base/bytes.ts';
-import type { Sink } from '../world.ts';
+import type { OutputSink } from '../runtime.ts';
 import { CLEAR_LINE } from './terminal.ts';
-import { grouped, perSecond, seconds } from './text.ts';
+import { grouped, perSecondRate, formatSeconds } from './text.ts';
 
 const REDRAW_MS = 100;
 const BAR_WIDTH = 24;
 
-export class TerminalLine implements AsyncDisposable {
-  readonly #sink: Sink;
+export class ProgressLine implements AsyncDisposable {
+  readonly #sink: OutputSink;
   readonly nowMs: () => number;
   #drawnMs = -Infinity;
 
-  constructor(sink: Sink, nowMs: () => number = () => performance.now()) {
+  constructor(sink: OutputSink, nowMs: () => number = () => performance.now()) {
     this.#sink = sink;
     this.nowMs = nowMs;
   }
@@ -40,14 +40,14 @@ export class TerminalLine implements AsyncDisposable {
 }
 
 /** Shows how many records were imported or exported. */
-export class Progress extends TerminalLine {
+export class RecordProgressBar extends ProgressLine {
   readonly #startedMs = this.nowMs();
 
   /** `share`: the part of the input that was read, from 0 to 1; null if the size of the input is unknown (a pipe). */
   update(records: number, share: number | null = null): Promise<void> {
     return this.draw(() => {
       const elapsedMs = this.nowMs() - this.#startedMs;
-      const speed = `${grouped(perSecond(records, elapsedMs))}/s  ${seconds(elapsedMs)}`;
+      const speed = `${grouped(perSecondRate(records, elapsedMs))}/s  ${formatSeconds(elapsedMs)}`;
       const text = `${grouped(records)} records  ${speed}`;
       if (share === null) return text;
       // The file may grow during the import.

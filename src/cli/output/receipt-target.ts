@@ -5,8 +5,8 @@ import path from 'node:path';
 import { Option } from 'commander';
 import type { Provenance } from '../../client/api.ts';
 import { replaceFile } from '../../platform/replace-file.ts';
-import { CliError, isSystemError, systemError } from '../cli-error.ts';
-import type { Cli, Flags } from '../command.ts';
+import { CliError, isSystemError, wrapSystemError } from '../cli-error.ts';
+import type { CliContext, CliFlags } from '../command.ts';
 
 export function receiptFlag(): Option {
   return new Option('--receipt <file>', 'also write a proof of it, which anybody can verify');
@@ -33,7 +33,9 @@ type WriteReceipt = (answer: Provenance) => Promise<void>;
  *
  * @throws CliError if the file cannot be written
  */
-export async function receiptTarget(cli: Cli<Partial<Flags>>): Promise<WriteReceipt | null> {
+export async function prepareReceiptWriter(
+  cli: CliContext<Partial<CliFlags>>,
+): Promise<WriteReceipt | null> {
   const { receipt: name } = cli.flags;
   if (name === undefined) return null;
   if (name === '-')
@@ -47,7 +49,7 @@ export async function receiptTarget(cli: Cli<Partial<Flags>>): Promise<WriteRece
     // The new file is first written beside the old one.
     await access(path.dirname(file), (await isReplaceable(file)) ? W_OK | X_OK : X_OK);
   } catch (error) {
-    throw systemError(`write ${name}`, error);
+    throw wrapSystemError(`write ${name}`, error);
   }
   // A regular file is replaced atomically, so that a web server never serves half a receipt. Other targets are written
   // in place, as by a shell's `>`.
@@ -58,9 +60,9 @@ export async function receiptTarget(cli: Cli<Partial<Flags>>): Promise<WriteRece
       await (replace ? replaceFile(file, line) : writeFile(file, line));
     } catch (error) {
       await cli.err.write(line);
-      const known = systemError(`write ${name}`, error);
+      const known = wrapSystemError(`write ${name}`, error);
       const hint = 'the line above is the receipt: keep it, since it cannot be obtained again';
-      throw known instanceof CliError ? known.extended({ hint }) : known;
+      throw known instanceof CliError ? known.withDetails({ hint }) : known;
     }
   };
 }

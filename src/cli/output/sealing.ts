@@ -1,12 +1,12 @@
 /** Reports which key prefixes have sealed values, and which sealing keys are in the cluster's directory. */
 import { parseSealed } from '../../base/sealed-value.ts';
-import { forShell, list } from '../../base/text.ts';
+import { shellQuote, formatList } from '../../base/text.ts';
 import type { Item } from '../../client/api.ts';
-import { missingKey } from '../../client/sealing/seal-error.ts';
+import { describeMissingKey } from '../../client/sealing/seal-error.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
 import { readSealingFiles } from '../../storage/sealing-files.ts';
-import { oldestFirst, sealingKeyAt } from '../../wire/sealing-file.ts';
+import { sortSealingKeys, sealingKeyAt } from '../../wire/sealing-file.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 
 export interface SealedPrefix {
@@ -17,22 +17,22 @@ export interface SealedPrefix {
   readonly isRequired: boolean;
 }
 
-interface Sealing {
+interface SealingStatus {
   readonly prefixes: readonly SealedPrefix[];
   /** Why the local sealing keys cannot be read; null if they can. */
   readonly problem: string | null;
 }
 
 /** `sealed`: the prefixes in the newest configuration. */
-export function sealingOf(
+export function readSealingStatus(
   { directory }: Pick<ClusterFiles, 'directory'>,
   { sealed }: Pick<Configuration, 'sealed'>,
-): Sealing {
+): SealingStatus {
   const required = (prefix: string): SealedPrefix => ({ prefix, key: null, isRequired: true });
   try {
     const all = readSealingFiles(directory);
     const files = [...new Set(all.map(({ prefix }) => prefix))].map((prefix): SealedPrefix => {
-      const keys = oldestFirst(all.filter((file) => file.prefix === prefix));
+      const keys = sortSealingKeys(all.filter((file) => file.prefix === prefix));
       const key = sealingKeyAt(keys, Date.now())?.id ?? null;
       return { prefix, key, isRequired: sealed.some((each) => prefix.startsWith(each)) };
     });
@@ -49,20 +49,20 @@ function named({ prefix }: SealedPrefix): string {
   return prefix === '' ? 'all keys' : prefix;
 }
 
-export function sealingTexts({ prefixes, problem }: Sealing): readonly string[] {
+export function sealingNotes({ prefixes, problem }: SealingStatus): readonly string[] {
   const here = prefixes.filter(({ key }) => key !== null);
   const missing = prefixes.filter(({ key }) => key === null);
   const open = here.filter(({ isRequired }) => !isRequired);
   const keys = here.map((each) => `${named(each)} (key ${each.key})`);
   return [
     ...(here.length > 0
-      ? [`values are sealed: ${list(keys)}; keep a copy of the keys offline`]
+      ? [`values are sealed: ${formatList(keys)}; keep a copy of the keys offline`]
       : []),
     ...(missing.length > 0
-      ? [`values are sealed, and the sealing key is not here: ${list(missing.map(named))}`]
+      ? [`values are sealed, and the sealing key is not here: ${formatList(missing.map(named))}`]
       : []),
     ...open.map(({ prefix }) => {
-      const flag = prefix === '' ? '--seal-all yes' : `--sealed ${forShell(prefix)}`;
+      const flag = prefix === '' ? '--seal-all yes' : `--sealed ${shellQuote(prefix)}`;
       const below = prefix === '' ? '' : ` below ${prefix}`;
       return `nodes accept plain values${below}, too: tangaroa change set ${flag}`;
     }),
@@ -71,9 +71,9 @@ export function sealingTexts({ prefixes, problem }: Sealing): readonly string[] 
 }
 
 /** A note for each missing sealing key that left one of these values sealed. */
-export function unopenedNotes(items: readonly Pick<Item, 'value'>[]): readonly string[] {
+export function missingSealingKeyNotes(items: readonly Pick<Item, 'value'>[]): readonly string[] {
   const ids = items.flatMap(({ value }) =>
     typeof value === 'bigint' ? [] : (parseSealed(value)?.keyId ?? []),
   );
-  return [...new Set(ids)].map((id) => `note: values are ${missingKey(id)}`);
+  return [...new Set(ids)].map((id) => `note: values are ${describeMissingKey(id)}`);
 }

@@ -1,18 +1,18 @@
 /** Terminal colours. They are used only on a terminal, and not with NO_COLOR (no-color.org) or TERM=dumb. */
 import { stripVTControlCharacters, styleText } from 'node:util';
 
-export type Style = (format: 'green' | 'red' | 'yellow' | 'bold', text: string) => string;
+export type TextStyler = (format: 'green' | 'red' | 'yellow' | 'bold', text: string) => string;
 
-export const plain: Style = (_format, text) => text;
+export const plainStyle: TextStyler = (_format, text) => text;
 
-const coloured: Style = (format, text) => styleText(format, text, { validateStream: false });
+const coloured: TextStyler = (format, text) => styleText(format, text, { validateStream: false });
 
-export function styleFor(
+export function chooseTextStyler(
   isTerminal: boolean,
   env: Readonly<Record<string, string | undefined>>,
-): Style {
+): TextStyler {
   const isRefused = (env['NO_COLOR'] ?? '') !== '' || env['TERM'] === 'dumb';
-  return isTerminal && !isRefused ? coloured : plain;
+  return isTerminal && !isRefused ? coloured : plainStyle;
 }
 
 /** The length of a text on the screen, without its colour codes. */

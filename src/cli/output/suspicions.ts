@@ -1,16 +1,16 @@
 /** Collects unproven claims that nodes make about each other. A claim may be mistaken or deliberately false. */
-import { hears, isSaid } from '../../monitoring/health/cluster-view.ts';
-import type { ClusterStatus, NodeLine } from '../cluster/status.ts';
-import type { Json } from './encode.ts';
+import { hasLiveLink, isConfirmed } from '../../monitoring/health/cluster-view.ts';
+import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
+import type { JsonObject } from './encode.ts';
 import { age, grouped } from './text.ts';
 
-export interface Suspicion {
+export interface UnprovenSuspicion {
   readonly about: string;
   /** The nodes that report it; empty if this command itself found it. */
   readonly by: readonly string[];
   readonly text: string;
   /** Additional fields for the JSON output. */
-  readonly detail: Json;
+  readonly detail: JsonObject;
 }
 
 /** S1: describes each reason for which a voter asks for a new term. */
@@ -22,9 +22,9 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ['joined', 'f+1 other voters ask for it'],
 ]);
 
-export function suspicionsIn({ nodes }: ClusterStatus): readonly Suspicion[] {
+export function collectSuspicions({ nodes }: ClusterStatus): readonly UnprovenSuspicion[] {
   return [
-    ...wishesIn(nodes),
+    ...termRequestsIn(nodes),
     ...nodes.flatMap((line) => silence(line, nodes)),
     ...nodes.flatMap(lagging),
     ...nodes.flatMap(unreachable),
@@ -32,13 +32,13 @@ export function suspicionsIn({ nodes }: ClusterStatus): readonly Suspicion[] {
 }
 
 /** S1: the highest term that each voter asks for, and the nodes that report this. */
-function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
-  const told = lines.flatMap(({ id, report }) =>
+function termRequestsIn(lines: readonly NodeStatusRow[]): readonly UnprovenSuspicion[] {
+  const reported = lines.flatMap(({ id, report }) =>
     (report?.core.suspicions ?? []).map((suspicion) => ({ ...suspicion, teller: id })),
   );
-  const voters = [...new Set(told.map(({ voter }) => voter))].sort();
+  const voters = [...new Set(reported.map(({ voter }) => voter))].sort();
   return voters.map((about) => {
-    const own = told.filter(({ voter }) => voter === about);
+    const own = reported.filter(({ voter }) => voter === about);
     const wanted = Math.max(...own.map((each) => each.wanted));
     const newest = own.filter((each) => each.wanted === wanted);
     const reason = newest[0]?.reason ?? '';
@@ -52,49 +52,52 @@ function wishesIn(lines: readonly NodeLine[]): readonly Suspicion[] {
 }
 
 /** Like `termRequestsIn`, but only the requests that the voter itself or f+1 nodes report. */
-export function confirmedWishes(cluster: ClusterStatus): readonly Suspicion[] {
-  const confirmed = cluster.nodes.map((line): NodeLine => {
+export function confirmedTermRequests(cluster: ClusterStatus): readonly UnprovenSuspicion[] {
+  const confirmed = cluster.nodes.map((line): NodeStatusRow => {
     const { id, report } = line;
     if (report === null) return line;
     const suspicions = report.core.suspicions.filter(
       ({ voter, wanted }) =>
         voter === id ||
-        isSaid(cluster, voter, ({ core }) =>
+        isConfirmed(cluster, voter, ({ core }) =>
           core.suspicions.some((other) => other.voter === voter && other.wanted >= wanted),
         ),
     );
     return { ...line, report: { ...report, core: { ...report.core, suspicions } } };
   });
-  return wishesIn(confirmed);
+  return termRequestsIn(confirmed);
 }
 
 /** Reports a node if other nodes have no link to it, or receive nothing from it. */
-function silence({ id }: NodeLine, lines: readonly NodeLine[]): readonly Suspicion[] {
-  const deaf = lines.flatMap(({ id: by, report }) => {
+function silence(
+  { id }: NodeStatusRow,
+  lines: readonly NodeStatusRow[],
+): readonly UnprovenSuspicion[] {
+  const reporters = lines.flatMap(({ id: by, report }) => {
     const link = report?.links.find(({ peer }) => peer === id);
-    const isDeaf = report !== null && link !== undefined && !hears(report, id);
-    return isDeaf ? [{ by, lastHeardAgoMs: link.lastHeardAgoMs ?? Infinity }] : [];
+    const isSilent = report !== null && link !== undefined && !hasLiveLink(report, id);
+    return isSilent ? [{ by, lastHeardAgoMs: link.lastHeardAgoMs ?? Infinity }] : [];
   });
-  if (deaf.length === 0) return [];
-  const agoMs = Math.min(...deaf.map(({ lastHeardAgoMs }) => lastHeardAgoMs));
+  if (reporters.length === 0) return [];
+  const agoMs = Math.min(...reporters.map(({ lastHeardAgoMs }) => lastHeardAgoMs));
   const isNever = agoMs === Infinity;
   const when = isNever ? 'no message since they started' : `last message ${age(agoMs)} ago`;
   const detail = { type: 'silent', lastHeardAgoMs: isNever ? null : agoMs };
-  return [{ about: id, by: deaf.map(({ by }) => by), text: `is silent: ${when}`, detail }];
+  return [{ about: id, by: reporters.map(({ by }) => by), text: `is silent: ${when}`, detail }];
 }
 
-export function lagText(entries: number): string {
+export function describeLag(entries: number): string {
   return `lags ${grouped(entries)} log ${entries === 1 ? 'entry' : 'entries'} behind`;
 }
 
 /** Reports a node that has not applied all entries that f+1 nodes report as committed. */
-function lagging({ id, lag }: NodeLine): readonly Suspicion[] {
+function lagging({ id, lag }: NodeStatusRow): readonly UnprovenSuspicion[] {
   if (lag === 0) return [];
   const detail = { type: 'lags', entries: lag };
-  return [{ about: id, by: [id], text: lagText(lag), detail }];
+  return [{ about: id, by: [id], text: describeLag(lag), detail }];
 }
 
-function unreachable({ id, reason }: NodeLine): readonly Suspicion[] {
+function unreachable({ id, reason }: NodeStatusRow): readonly UnprovenSuspicion[] {
   if (reason === null) return [];
   const text = `cannot be reached: ${reason}`;
   return [{ about: id, by: [], text, detail: { type: 'unreachable', reason } }];

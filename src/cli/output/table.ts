@@ -1,33 +1,33 @@
 /** Formats text tables with a header row. Each column is as wide as its widest cell. */
-import { lines } from './text.ts';
+import { joinLines } from './text.ts';
 import { visibleLength } from './style.ts';
-import type { Style } from './style.ts';
+import type { TextStyler } from './style.ts';
 
-export interface Column {
+export interface TableColumn {
   readonly title: string;
   readonly align: 'left' | 'right';
   /** If the table is too wide, the columns with the lowest numbers are dropped first. Infinity means never. */
   readonly leftOut: number;
 }
 
-export function left(title: string, leftOut: number = Infinity): Column {
+export function leftColumn(title: string, leftOut: number = Infinity): TableColumn {
   return { title, align: 'left', leftOut };
 }
 
-export function right(title: string, leftOut: number = Infinity): Column {
+export function rightColumn(title: string, leftOut: number = Infinity): TableColumn {
   return { title, align: 'right', leftOut };
 }
 
 /** A column, and the function that returns its text for an item. */
-export type ColumnOf<T> = readonly [Column, (thing: T, style: Style) => string];
+export type ItemColumn<T> = readonly [TableColumn, (item: T, style: TextStyler) => string];
 
-export function tableOf<T>(
-  columns: readonly ColumnOf<T>[],
-  things: readonly T[],
-  style: Style,
+export function formatItemTable<T>(
+  columns: readonly ItemColumn<T>[],
+  items: readonly T[],
+  style: TextStyler,
   widthMax?: number,
 ): string {
-  const rows = things.map((thing) => columns.map(([, cellOf]) => cellOf(thing, style)));
+  const rows = items.map((item) => columns.map(([, cellOf]) => cellOf(item, style)));
   const shown = columns.map(([column]) => column);
   return formatTable(shown, rows, style, widthMax);
 }
@@ -36,9 +36,9 @@ const GAP = '  ';
 
 /** Returns the table's lines, each with a newline and without trailing spaces. */
 export function formatTable(
-  columns: readonly Column[],
+  columns: readonly TableColumn[],
   rows: readonly (readonly string[])[],
-  style: Style,
+  style: TextStyler,
   widthMax: number = Infinity,
 ): string {
   let shown = columns.map((column, at) => {
@@ -62,5 +62,5 @@ export function formatTable(
       .join(GAP)
       .trimEnd(),
   );
-  return lines([style('bold', texts[0] ?? ''), ...texts.slice(1)]);
+  return joinLines([style('bold', texts[0] ?? ''), ...texts.slice(1)]);
 }

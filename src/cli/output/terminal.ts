@@ -3,8 +3,8 @@
  * control the terminal. Only byte arrays pass unchanged.
  */
 import { utf8 } from '../../base/bytes.ts';
-import { withoutControls } from '../../base/text.ts';
-import type { Sink } from '../world.ts';
+import { escapeControls } from '../../base/text.ts';
+import type { OutputSink } from '../runtime.ts';
 
 export const CLEAR_LINE: Uint8Array = utf8('\r\u001b[2K');
 export const CLEAR_SCREEN: Uint8Array = utf8('\u001b[H\u001b[2J');
@@ -13,12 +13,12 @@ export const CLEAR_SCREEN: Uint8Array = utf8('\u001b[H\u001b[2J');
 // oxlint-disable-next-line no-control-regex
 const COLOUR = /(\u001b\[(?:1|22|3[1239])m)/u;
 
-export function escaping(sink: Sink): Sink {
+export function withControlEscaping(sink: OutputSink): OutputSink {
   const { isTerminal, style } = sink;
   const safe = (text: string): string =>
     text
       .split(COLOUR)
-      .map((part, at) => (isTerminal && at % 2 === 1 ? part : withoutControls(part)))
+      .map((part, at) => (isTerminal && at % 2 === 1 ? part : escapeControls(part)))
       .join('');
   return {
     isTerminal,
@@ -31,7 +31,7 @@ export function escaping(sink: Sink): Sink {
 }
 
 /** Writes stored data: escaped on a terminal, and unchanged to a file or pipe. */
-export function writeData(sink: Sink, data: string | Uint8Array): Promise<void> {
+export function writeStoredData(sink: OutputSink, data: string | Uint8Array): Promise<void> {
   const bytes = Buffer.from(data);
   return sink.write(sink.isTerminal ? bytes.toString() : bytes);
 }

@@ -1,56 +1,60 @@
 /** Formats lines, numbers and times, and prints the result of a command. */
-import { grouped } from '../../base/text.ts';
-import type { Cli, Flags } from '../command.ts';
-import { toPaste } from '../printed-commands.ts';
+import { groupDigits } from '../../base/text.ts';
+import type { CliContext, CliFlags } from '../command.ts';
+import { expandCommands } from '../printed-commands.ts';
 import { toJson } from './encode.ts';
-import type { Json } from './encode.ts';
+import type { JsonObject } from './encode.ts';
 
-export { age, grouped, inBytes } from '../../base/text.ts';
+export {
+  formatAge as age,
+  groupDigits as grouped,
+  formatBytes as inBytes,
+} from '../../base/text.ts';
 
 /** Ends every line with a newline, including the last. */
-export function lines(texts: readonly string[]): string {
+export function joinLines(texts: readonly string[]): string {
   return texts.map((text) => `${text}\n`).join('');
 }
 
 /** Wraps a text to `width` characters, with a label before the first line. */
-export function wrap(text: string, width: number, label = ''): string {
+export function wrapText(text: string, width: number, label = ''): string {
   const pieces = text.match(new RegExp(`.{1,${width - label.length}}(?: |$)`, 'gu')) ?? [];
   const indent = ' '.repeat(label.length);
-  return lines(pieces.map((piece, at) => (at === 0 ? label : indent) + piece.trimEnd()));
+  return joinLines(pieces.map((piece, at) => (at === 0 ? label : indent) + piece.trimEnd()));
 }
 
 /** Writes each field as `name:  value` on its own line, with aligned values. */
-export function labelled(fields: Json): string {
+export function formatFields(fields: JsonObject): string {
   const width = Math.max(...Object.keys(fields).map((name) => name.length)) + 2;
   const entries = Object.entries(fields);
-  return lines(entries.map(([name, value]) => `${`${name}:`.padEnd(width)} ${String(value)}`));
+  return joinLines(entries.map(([name, value]) => `${`${name}:`.padEnd(width)} ${String(value)}`));
 }
 
 /**
  * Prints a command's answer on standard output: with `--json` as one object on a line, otherwise as a text. `notes` are
  * for people, and go to standard error.
  */
-export async function print(
-  cli: Cli<Partial<Flags>>,
-  fields: Json,
+export async function printResult(
+  cli: CliContext<Partial<CliFlags>>,
+  fields: JsonObject,
   text: string,
   notes: readonly string[] = [],
 ): Promise<void> {
   if (cli.flags.json === true) return cli.out.write(`${toJson(fields)}\n`);
   await cli.out.write(text);
-  if (notes.length > 0) await cli.err.write(toPaste(lines(notes), cli));
+  if (notes.length > 0) await cli.err.write(expandCommands(joinLines(notes), cli));
 }
 
 /** Converts 12_345 ms to `12.3 s`. */
-export function seconds(ms: number): string {
+export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }
 
-export function perSecond(count: number, ms: number): number {
+export function perSecondRate(count: number, ms: number): number {
   return ms <= 0 ? 0 : Math.round((count * 1000) / ms);
 }
 
 /** Formats a count with its noun: `1 record`, `2 records`. */
-export function counted(count: number, noun: string): string {
-  return `${grouped(count)} ${noun}${count === 1 ? '' : 's'}`;
+export function pluralize(count: number, noun: string): string {
+  return `${groupDigits(count)} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -1,15 +1,15 @@
 /** The calls of a client that change the configuration. */
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { checkArguments, forCaller } from '../errors.ts';
+import { checkArguments, withCallerStack } from '../errors.ts';
 import type { CallOptions } from '../ports.ts';
-import type { Changes, ChangeOptions, ChangeStep, SubmitOptions } from './changes.ts';
+import type { Reconfigurer, ChangeOptions, ChangeStep, SubmitOptions } from './changes.ts';
 import type { Edit } from './edit.ts';
 import type { ChangeTexts, SignedChange } from './signed-change.ts';
 
-export class Administration {
-  readonly #changes: Changes;
+export class AdminClient {
+  readonly #changes: Reconfigurer;
 
-  protected constructor(changes: Changes) {
+  protected constructor(changes: Reconfigurer) {
     this.#changes = changes;
   }
 
@@ -35,7 +35,7 @@ export class Administration {
    */
   async nextKey(node: string, options?: CallOptions): Promise<string> {
     checkArguments('nextKey', arguments);
-    return await forCaller(this.#changes.nextKey(node as NodeId, options), 'nextKey');
+    return await withCallerStack(this.#changes.nextKey(node as NodeId, options), 'nextKey');
   }
 
   /**
@@ -58,7 +58,7 @@ export class Administration {
    */
   async prepareChange(edit: Edit, options?: ChangeOptions): Promise<SignedChange> {
     checkArguments('prepareChange', arguments);
-    return await forCaller(this.#changes.prepare(edit, options), 'prepareChange');
+    return await withCallerStack(this.#changes.prepare(edit, options), 'prepareChange');
   }
 
   /**
@@ -69,7 +69,7 @@ export class Administration {
    */
   async readChange(texts: ChangeTexts, options?: CallOptions): Promise<SignedChange> {
     checkArguments('readChange', arguments);
-    return await forCaller(this.#changes.read(texts, options), 'readChange');
+    return await withCallerStack(this.#changes.read(texts, options), 'readChange');
   }
 
   /**
@@ -80,7 +80,7 @@ export class Administration {
    */
   async signChange(texts: ChangeTexts, options?: CallOptions): Promise<SignedChange> {
     checkArguments('signChange', arguments);
-    return await forCaller(this.#changes.sign(texts, options), 'signChange');
+    return await withCallerStack(this.#changes.sign(texts, options), 'signChange');
   }
 
   /**

@@ -23,7 +23,7 @@ function ownerIn(
  * configurations, the newest last. `wasNext` includes the next keys of cancelled changes: a member still has such a
  * key, but a node that was about to join has erased it.
  */
-export function whyErased(
+export function explainErasedKey(
   key: PublicKey,
   history: readonly Configuration[],
   wasNext = true,
@@ -40,7 +40,7 @@ export function whyErased(
 }
 
 /** Names the node or client that a change would list with an erased key; null if there is none. */
-export function erasedKeyIn(
+export function findErasedKey(
   { members, clients }: Configuration,
   history: readonly Configuration[],
   wasNext: boolean,
@@ -50,7 +50,7 @@ export function erasedKeyIn(
     ...clients.map(({ name, publicKey }) => [name, publicKey] as const),
   ];
   for (const [name, key] of listed) {
-    const reason = whyErased(key, history, wasNext);
+    const reason = explainErasedKey(key, history, wasNext);
     if (reason !== null) return `${name} cannot be listed: ${reason}`;
   }
   return null;

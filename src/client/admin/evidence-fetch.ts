@@ -1,20 +1,20 @@
 /** V1: fetches and verifies the evidence that nodes list in their reports, for one call of `EvidenceReader`. */
 import { limits } from '../../base/limits.ts';
-import { shown } from '../../base/text.ts';
+import { sanitize } from '../../base/text.ts';
 import type { EvidenceId } from '../../consensus/model/evidence.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { decodeEvidenceAnswer, encodeEvidenceQuery } from '../../wire/evidence.ts';
 import { TangaroaError } from '../errors.ts';
 import type { EvidenceChecker, ProvenEvidence } from './evidence-proof.ts';
 import type { CallOptions } from '../ports.ts';
-import type { Reads } from '../reads/local-reads.ts';
+import type { LocalReads } from '../reads/local-reads.ts';
 
 /**
  * How many pieces of evidence the client requests at once: a quarter of the reads that a node accepts from a client.
  */
-const ASKED_MAX: number = limits.readsPerClientMax / 4;
+const IN_FLIGHT_MAX: number = limits.readsPerClientMax / 4;
 /** After this many late answers the client stops asking a node. */
-const LATE_MAX: number = ASKED_MAX;
+const LATE_MAX: number = IN_FLIGHT_MAX;
 
 /** Evidence that a node listed and could not prove. It casts doubt on that node only. */
 export interface UnprovenEvidence {
@@ -25,7 +25,7 @@ export interface UnprovenEvidence {
 }
 
 /** A node that lists evidence, and how well it has answered during this call. */
-export interface Holder {
+export interface EvidenceHolder {
   readonly node: NodeId;
   /** Valid pieces that it has served. */
   served: number;
@@ -36,30 +36,30 @@ export interface Holder {
 
 interface Piece {
   readonly id: EvidenceId;
-  readonly holders: readonly Holder[];
+  readonly holders: readonly EvidenceHolder[];
   /** The nodes that did not answer the request for this piece, and why. They may be slow and honest. */
-  readonly silent: Map<Holder, string>;
+  readonly silent: Map<EvidenceHolder, string>;
 }
 
-export interface FetchDeps {
+export interface EvidenceFetcherDeps {
   readonly checker: EvidenceChecker;
-  readonly reads: Reads;
+  readonly reads: LocalReads;
   /** `EvidenceFetcher` adds its results to these two collections. */
   readonly proven: Map<EvidenceId, ProvenEvidence>;
   readonly unproven: UnprovenEvidence[];
 }
 
-export class EvidenceFetch {
+export class EvidenceFetcher {
   readonly #options: CallOptions;
-  readonly #deps: FetchDeps;
+  readonly #deps: EvidenceFetcherDeps;
 
-  constructor(options: CallOptions, deps: FetchDeps) {
+  constructor(options: CallOptions, deps: EvidenceFetcherDeps) {
     this.#options = options;
     this.#deps = deps;
   }
 
   /** Fetches all evidence. At the end, it retries each missing piece once at the nodes that timed out. */
-  async run(named: ReadonlyMap<EvidenceId, readonly Holder[]>): Promise<void> {
+  async run(named: ReadonlyMap<EvidenceId, readonly EvidenceHolder[]>): Promise<void> {
     const { proven, unproven } = this.#deps;
     const isOpen = ({ id }: Piece): boolean => !proven.has(id);
     const pieces = [...named].map(([id, holders]): Piece => ({ id, holders, silent: new Map() }));
@@ -80,7 +80,7 @@ export class EvidenceFetch {
     const work = async (): Promise<void> => {
       for (const piece of next) await this.#fetch(piece);
     };
-    await Promise.all(Array.from({ length: ASKED_MAX }, work));
+    await Promise.all(Array.from({ length: IN_FLIGHT_MAX }, work));
   }
 
   /** Asks one holder after another for a valid copy. Holders that were late most often come last. */
@@ -97,7 +97,7 @@ export class EvidenceFetch {
   }
 
   /** @returns why no answer came, or null if one did, valid or not */
-  async #fetchFrom(id: EvidenceId, holder: Holder): Promise<string | null> {
+  async #fetchFrom(id: EvidenceId, holder: EvidenceHolder): Promise<string | null> {
     const servedBefore = holder.served;
     try {
       const query = encodeEvidenceQuery(id);
@@ -110,7 +110,7 @@ export class EvidenceFetch {
       if (!(error instanceof TangaroaError) || error.code === 'aborted' || error.code === 'closed')
         throw error;
       // The error may quote text from the node, so it is escaped.
-      const reason = `it did not serve it: ${shown(error.message)}`;
+      const reason = `it did not serve it: ${sanitize(error.message)}`;
       if (!error.retryable) return this.#refute(id, holder, reason);
       // A node that has served other pieces in the meantime is slow. One that has served none may never answer.
       if (holder.served === servedBefore || ++holder.late >= LATE_MAX)
@@ -119,7 +119,7 @@ export class EvidenceFetch {
     }
   }
 
-  #refute(id: EvidenceId, holder: Holder, reason: string): null {
+  #refute(id: EvidenceId, holder: EvidenceHolder, reason: string): null {
     holder.givenUp = 'it could not prove other evidence';
     this.#deps.unproven.push({ node: holder.node, id, reason });
     return null;

@@ -2,14 +2,14 @@
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { EvidenceId, EvidenceSubject } from '../../consensus/model/evidence.ts';
-import type { EvidenceBody, Testimony } from '../../consensus/model/testimony.ts';
-import { evidenceId, hashSaid, subjectOf } from '../../consensus/model/evidence.ts';
-import type { ClusterId, Digest, Epoch, Hash } from '../../consensus/model/ids.ts';
-import { Epochs, verifyEpochs } from '../../crypto/epochs.ts';
+import type { EvidenceBody, ConflictingStatement } from '../../consensus/model/testimony.ts';
+import { evidenceId, claimedHashAt, evidenceSubjectOf } from '../../consensus/model/evidence.ts';
+import type { ClusterId, HashFunction, Epoch, Hash } from '../../consensus/model/ids.ts';
+import { EpochHistory, verifyEpochs } from '../../crypto/epochs.ts';
 import { checkEvidence } from '../../crypto/evidence.ts';
 import { Keyring } from '../../crypto/keyring.ts';
-import { Signatures } from '../../crypto/signatures.ts';
-import type { Fault } from '../../crypto/verdict.ts';
+import { SignatureChecker } from '../../crypto/signatures.ts';
+import type { VerificationFailure } from '../../crypto/verdict.ts';
 import { formatEvidenceLine, parseEvidenceLine } from '../../wire/evidence-file.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import { checkArguments } from '../errors.ts';
@@ -33,21 +33,22 @@ export interface ProvenEvidence extends EvidenceSubject {
  * Why a verification failed. `unreadable`: the text is not evidence or a receipt. `other-cluster`: it belongs to
  * another cluster than the genesis, so it was not checked. `not-proven`: it is invalid.
  */
-export interface Unproven {
+export interface ProofFailure {
   readonly ok: false;
   readonly fault: 'unreadable' | 'other-cluster' | 'not-proven';
   readonly reason: string;
 }
 
-export type EvidenceVerdict = { readonly ok: true; readonly evidence: ProvenEvidence } | Unproven;
+export type EvidenceVerdict =
+  { readonly ok: true; readonly evidence: ProvenEvidence } | ProofFailure;
 
 export type EvidenceDeps = TrustDeps;
 
 /** Verifies evidence of one cluster. It remembers verified signatures. */
 export class EvidenceChecker {
   readonly #genesis: Genesis;
-  readonly #digest: Digest;
-  readonly #signatures: Signatures;
+  readonly #digest: HashFunction;
+  readonly #signatures: SignatureChecker;
 
   /** `epochs`: proofs of later configurations, whose voters have other keys. Each is verified when it is first needed. */
   constructor(
@@ -61,13 +62,13 @@ export class EvidenceChecker {
     this.#genesis = genesis;
     this.#digest = digest;
     const keyring = new Keyring({ configuration, genesis: entry });
-    const known = new Epochs(entry);
+    const known = new EpochHistory(entry);
     const pastConfiguration = (epoch: Epoch): Configuration | null => {
       for (const proof of epochs().slice(known.configuration.epoch, epoch))
         if (known.follow(proof, { clusterId, digest }, { ed25519 }) !== null) break;
       return epoch <= known.configuration.epoch ? known.configurationOf(epoch) : null;
     };
-    this.#signatures = new Signatures(
+    this.#signatures = new SignatureChecker(
       { keyring, clusterId, digest, pastConfiguration },
       { ed25519 },
     );
@@ -84,17 +85,18 @@ export class EvidenceChecker {
     const parsed = parseEvidenceLine(text, this.#digest);
     if (!parsed.ok) return parsed;
     const { clusterId, body } = parsed.value;
-    return otherCluster(clusterId, this.#genesis) ?? this.body(body);
+    return checkClusterId(clusterId, this.#genesis) ?? this.body(body);
   }
 
   body(body: EvidenceBody): EvidenceVerdict {
     checkArguments('EvidenceChecker.body', arguments);
-    if (!this.signs) return notProven('nodes of a Raft cluster sign nothing');
+    if (!this.signs) return proofFailure('nodes of a Raft cluster sign nothing');
     const fault = checkEvidence(body, this.#signatures);
-    if (fault !== null) return notProven(reasonOf(fault));
-    const subject = subjectOf(body);
+    if (fault !== null) return proofFailure(reasonOf(fault));
+    const subject = evidenceSubjectOf(body);
     const { clusterId } = this.#genesis;
-    const hashOf = (said: Testimony): Hash => hashSaid(said, body.index, this.#digest) as Hash;
+    const hashOf = (said: ConflictingStatement): Hash =>
+      claimedHashAt(said, body.index, this.#digest) as Hash;
     return {
       ok: true,
       evidence: {
@@ -108,18 +110,18 @@ export class EvidenceChecker {
   }
 }
 
-export function notProven(reason: string): Unproven {
+export function proofFailure(reason: string): ProofFailure {
   return { ok: false, fault: 'not-proven', reason };
 }
 
 /** Returns null if `of` is the cluster of this genesis, otherwise the failure. */
-export function otherCluster(of: ClusterId, { clusterId }: Genesis): Unproven | null {
+export function checkClusterId(of: ClusterId, { clusterId }: Genesis): ProofFailure | null {
   if (of === clusterId) return null;
   const reason = `it is of cluster ${of.slice(0, 16)}…, but the genesis document describes cluster ${clusterId.slice(0, 16)}…`;
   return { ok: false, fault: 'other-cluster', reason };
 }
 
-function reasonOf(fault: Fault): string {
+function reasonOf(fault: VerificationFailure): string {
   return fault.type === 'other-epoch'
     ? `it is of epoch ${fault.epoch}, whose keys are unknown here`
     : fault.reason;
@@ -137,6 +139,6 @@ export function verifyEvidence(
 ): EvidenceVerdict {
   checkArguments('verifyEvidence', arguments);
   const known = verifyEpochs(genesis, epochs, deps);
-  if (typeof known === 'string') return notProven(known);
+  if (typeof known === 'string') return proofFailure(known);
   return new EvidenceChecker(genesis, deps, () => known).line(line);
 }

@@ -6,12 +6,12 @@
 import { limits } from '../../base/limits.ts';
 import type { EvidenceId } from '../../consensus/model/evidence.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { EvidenceFetch } from './evidence-fetch.ts';
-import type { FetchDeps, Holder, UnprovenEvidence } from './evidence-fetch.ts';
+import { EvidenceFetcher } from './evidence-fetch.ts';
+import type { EvidenceFetcherDeps, EvidenceHolder, UnprovenEvidence } from './evidence-fetch.ts';
 import type { ProvenEvidence } from './evidence-proof.ts';
 import type { CallOptions } from '../ports.ts';
 import type { NodeReport } from '../status.ts';
-import { readReport } from '../../wire/report.ts';
+import { parseStatusReport } from '../../wire/report.ts';
 
 /** Proven evidence, with the nodes that claim to hold it. */
 export interface HeldEvidence extends ProvenEvidence {
@@ -29,11 +29,11 @@ export interface EvidenceReport {
 }
 
 export class EvidenceReader {
-  readonly #deps: Pick<FetchDeps, 'checker' | 'reads'>;
+  readonly #deps: Pick<EvidenceFetcherDeps, 'checker' | 'reads'>;
   /** A cache of verified evidence. A piece stays here as long as some node lists it. */
   readonly #proven = new Map<EvidenceId, ProvenEvidence>();
 
-  constructor(deps: Pick<FetchDeps, 'checker' | 'reads'>) {
+  constructor(deps: Pick<EvidenceFetcherDeps, 'checker' | 'reads'>) {
     this.#deps = deps;
   }
 
@@ -45,7 +45,7 @@ export class EvidenceReader {
     const unproven: UnprovenEvidence[] = [];
     const named = holdersIn(nodes, unproven);
     for (const id of proven.keys()) if (!named.has(id)) proven.delete(id);
-    if (signs) await new EvidenceFetch(options, { checker, reads, proven, unproven }).run(named);
+    if (signs) await new EvidenceFetcher(options, { checker, reads, proven, unproven }).run(named);
     const held = [...proven.values()].map((evidence): HeldEvidence => {
       const refuted = unproven.filter(({ id }) => id === evidence.id).map(({ node }) => node);
       const heldBy = (named.get(evidence.id) ?? []).map(({ node }) => node);
@@ -59,14 +59,16 @@ export class EvidenceReader {
 function holdersIn(
   nodes: readonly NodeReport[],
   unproven: UnprovenEvidence[],
-): ReadonlyMap<EvidenceId, readonly Holder[]> {
-  const holders = new Map<EvidenceId, Holder[]>();
+): ReadonlyMap<EvidenceId, readonly EvidenceHolder[]> {
+  const holders = new Map<EvidenceId, EvidenceHolder[]>();
   const namedMax = limits.evidencePerCulpritMax * nodes.length;
   for (const report of nodes) {
     if (!report.ok) continue;
     const { node } = report;
-    const holder: Holder = { node, served: 0, late: 0, givenUp: null };
-    const named = readReport(report.status.report).core.evidence.map(({ id }) => id as EvidenceId);
+    const holder: EvidenceHolder = { node, served: 0, late: 0, givenUp: null };
+    const named = parseStatusReport(report.status.report).core.evidence.map(
+      ({ id }) => id as EvidenceId,
+    );
     if (named.length > namedMax) {
       const reason = `it names ${named.length} pieces of evidence, but no node keeps more than ${namedMax}`;
       unproven.push({ node, id: null, reason });

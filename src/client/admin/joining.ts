@@ -1,11 +1,11 @@
 /** The progress of the next voters (G7), from the reports of all nodes. */
 import { limits } from '../../base/limits.ts';
-import { joining } from '../../consensus/model/change.ts';
+import { joiningMembers } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { leadershipIn, reachedBy } from '../../monitoring/health/cluster-view.ts';
+import { confirmedLeadership, highestConfirmed } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
-import type { Report } from '../../wire/report.ts';
+import type { StatusReport } from '../../wire/report.ts';
 import { STATUS_TIMEOUT_MS } from '../status.ts';
 
 /** A node that will vote, but does not yet. */
@@ -19,7 +19,7 @@ export interface Joining {
 
 /** The joining nodes, and other next voters that are not ready. */
 export function joiningNodes(view: ClusterView): readonly Joining[] {
-  const joins = joining(view.configuration);
+  const joins = joiningMembers(view.configuration);
   return (view.configuration.target ?? [])
     .map((node) => progressOf(node, view))
     .filter(({ node, lacks }) => joins.includes(node) || lacks !== null);
@@ -37,7 +37,7 @@ function progressOf(node: NodeId, view: ClusterView): Joining {
   const highest = Math.max(
     1,
     index,
-    reachedBy(view, ({ applied }) => applied.index),
+    highestConfirmed(view, ({ applied }) => applied.index),
   );
   const behind = highest - index;
   const lacks =
@@ -47,7 +47,11 @@ function progressOf(node: NodeId, view: ClusterView): Joining {
   return { node, caughtUp: Math.floor((100 * index) / highest), lacks };
 }
 
-function linkFault(node: NodeId, { links }: Report, { configuration }: ClusterView): string | null {
+function linkFault(
+  node: NodeId,
+  { links }: StatusReport,
+  { configuration }: ClusterView,
+): string | null {
   const linked = links.filter(({ connected }) => connected).map(({ peer }) => peer);
   return isQuorum(configuration.target ?? [], new Set([node, ...linked]))
     ? null
@@ -57,8 +61,8 @@ function linkFault(node: NodeId, { links }: Report, { configuration }: ClusterVi
 /**
  * The entry that promotes the joining nodes has the leader's timestamp, so their clocks must agree with the leader's.
  */
-function clockFault({ clockMs }: Report, view: ClusterView): string | null {
-  const { leader } = leadershipIn(view);
+function clockFault({ clockMs }: StatusReport, view: ClusterView): string | null {
+  const { leader } = confirmedLeadership(view);
   const leaderMs = leader === null ? 0 : (view.reports.get(leader)?.clockMs ?? 0);
   // A node of an earlier version does not report its time.
   if (clockMs === 0 || leaderMs === 0) return null;

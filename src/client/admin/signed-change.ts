@@ -5,12 +5,12 @@
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { decode } from '../../base/binary.ts';
 import { encode } from '../../base/codec.ts';
-import { fieldsOf, JsonError, parseJson } from '../../base/json.ts';
-import { LATER } from '../../base/later-release.ts';
-import { shown } from '../../base/text.ts';
-import type { Change } from '../../consensus/model/change.ts';
+import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
+import { LATER_RELEASE_REASON } from '../../base/later-release.ts';
+import { sanitize } from '../../base/text.ts';
+import type { ConfigurationChange } from '../../consensus/model/change.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import { change as changeCodec } from '../../wire/change.ts';
+import { changeCodec } from '../../wire/change.ts';
 import type { WireContext } from '../../wire/context.ts';
 
 /** A signed change that is not sent yet. */
@@ -28,11 +28,12 @@ export interface SignedChange {
 /** One `text` that administrators have signed in turn, or several copies that they have signed separately. */
 export type ChangeTexts = string | readonly string[];
 
-type Parsed =
-  { readonly ok: true; readonly change: Change } | { readonly ok: false; readonly reason: string };
+type ParsedChange =
+  | { readonly ok: true; readonly change: ConfigurationChange }
+  | { readonly ok: false; readonly reason: string };
 
 export function formatChange(
-  change: Change,
+  change: ConfigurationChange,
   { clusterId }: Pick<WireContext, 'clusterId'>,
 ): string {
   const { epoch } = change.configuration;
@@ -41,7 +42,7 @@ export function formatChange(
 }
 
 /** Parses copies of one change, and merges their signatures without verifying them. */
-export function parseChange(texts: ChangeTexts, context: WireContext): Parsed {
+export function parseChange(texts: ChangeTexts, context: WireContext): ParsedChange {
   const all = typeof texts === 'string' ? [texts] : texts;
   const [first, ...others] = all.map((text) => parseOne(text, context));
   if (first?.ok !== true) return first ?? fail('there is none');
@@ -56,19 +57,20 @@ export function parseChange(texts: ChangeTexts, context: WireContext): Parsed {
   return { ok: true, change: { ...first.change, signatures: sorted } };
 }
 
-function fail(reason: string): Parsed {
+function fail(reason: string): ParsedChange {
   return { ok: false, reason };
 }
 
-function parseOne(text: string, context: WireContext): Parsed {
+function parseOne(text: string, context: WireContext): ParsedChange {
   try {
-    const { cluster, change } = fieldsOf(parseJson(text));
+    const { cluster, change } = toJsonFields(parseJson(text));
     const bytes = typeof change === 'string' ? fromHex(change) : null;
     if (typeof cluster !== 'string' || bytes === null) return fail('it is not a signed change');
     if (cluster !== context.clusterId)
-      return fail(`it belongs to another cluster, ${shown(cluster.slice(0, 16))}…`);
+      return fail(`it belongs to another cluster, ${sanitize(cluster.slice(0, 16))}…`);
     const decoded = decode(bytes, (reader) => changeCodec.read(reader, context));
-    if (!decoded.ok) return fail(`it was changed or cut off, or ${LATER}: ${decoded.reason}`);
+    if (!decoded.ok)
+      return fail(`it was changed or cut off, or ${LATER_RELEASE_REASON}: ${decoded.reason}`);
     return { ok: true, change: decoded.value };
   } catch (error) {
     if (error instanceof JsonError) return fail(`it is not a signed change: ${error.message}`);

@@ -2,21 +2,21 @@
 import { hasDuty } from '../../base/role.ts';
 import type { Hash, LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { SNAPSHOT_COMMAND } from '../../machine/host-query.ts';
-import { aboutSnapshot, snapshotQuery } from '../../wire/snapshot-query.ts';
-import type { AboutSnapshot, SnapshotQuery } from '../../wire/snapshot-query.ts';
-import { readResult } from '../answers.ts';
-import type { Engine } from '../engine.ts';
-import { failed, incompatible, notDone } from '../explain.ts';
+import { snapshotInfoCodec, snapshotQueryCodec } from '../../wire/snapshot-query.ts';
+import type { SnapshotInfo, SnapshotQuery } from '../../wire/snapshot-query.ts';
+import { decodeAnyResult } from '../answers.ts';
+import type { ClientEngine } from '../engine.ts';
+import { clientError, incompatibleError, notExecutedError } from '../explain.ts';
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
-import type { Asking, LocalAnswer } from '../reads/local-reads.ts';
+import type { LocalReadOptions, LocalReadAnswer } from '../reads/local-reads.ts';
 
 /** The size of an error result. Parts and manifests are always longer. */
 const ERROR_BYTES = 3;
 
 export class SnapshotReader {
-  readonly #engine: Engine;
+  readonly #engine: ClientEngine;
 
-  constructor(engine: Engine) {
+  constructor(engine: ClientEngine) {
     this.#engine = engine;
   }
 
@@ -24,7 +24,7 @@ export class SnapshotReader {
   async order(options?: CallOptions): Promise<LogIndex> {
     const { role } = this.#engine.identity.client;
     if (!hasDuty(role, 'backup'))
-      throw failed(
+      throw clientError(
         'forbidden',
         `only the roles admin and backup may order a snapshot, and not a ${role}`,
       );
@@ -40,10 +40,10 @@ export class SnapshotReader {
   }
 
   /** Asks a node about the snapshot at `index`. */
-  async about(node: NodeId, index: LogIndex, options?: CallOptions): Promise<AboutSnapshot> {
+  async about(node: NodeId, index: LogIndex, options?: CallOptions): Promise<SnapshotInfo> {
     const { result } = await this.#ask(node, { type: 'about', index }, options);
-    const answer = aboutSnapshot.decode(result);
-    if (!answer.ok) throw incompatible('not-applied');
+    const answer = snapshotInfoCodec.decode(result);
+    if (!answer.ok) throw incompatibleError('not-applied');
     return answer.value;
   }
 
@@ -51,7 +51,7 @@ export class SnapshotReader {
    * Reads a chunk of a part or manifest, at the byte offset `from`. The answer is empty if the node does not have it.
    * The caller must verify the digest of the whole part.
    */
-  piece(node: NodeId, digest: Hash, from: number, options?: CallOptions): Promise<LocalAnswer> {
+  piece(node: NodeId, digest: Hash, from: number, options?: CallOptions): Promise<LocalReadAnswer> {
     // Other nodes have the chunk, too, so the client does not wait for a node that has disconnected.
     const round = { waiting: new Set<never>(), hasAnswer: true };
     return this.#ask(node, { type: 'piece', digest, from }, options, { round });
@@ -61,11 +61,16 @@ export class SnapshotReader {
     node: NodeId,
     query: SnapshotQuery,
     options: CallOptions | undefined,
-    asking?: Asking,
-  ): Promise<LocalAnswer> {
-    const answer = await this.#engine.reads.ask(node, snapshotQuery.encode(query), options, asking);
-    const error = answer.result.length === ERROR_BYTES ? readResult(answer.result) : null;
-    if (error?.type === 'error') throw notDone(error);
+    asking?: LocalReadOptions,
+  ): Promise<LocalReadAnswer> {
+    const answer = await this.#engine.reads.ask(
+      node,
+      snapshotQueryCodec.encode(query),
+      options,
+      asking,
+    );
+    const error = answer.result.length === ERROR_BYTES ? decodeAnyResult(answer.result) : null;
+    if (error?.type === 'error') throw notExecutedError(error);
     return answer;
   }
 }

@@ -8,15 +8,15 @@
 import { compareEpochTerm } from '../../consensus/model/ids.ts';
 import type { NodeId, Term } from '../../consensus/model/ids.ts';
 import { quorumValue } from '../../consensus/model/quorum.ts';
-import { leadershipIn } from '../../monitoring/health/cluster-view.ts';
+import { confirmedLeadership } from '../../monitoring/health/cluster-view.ts';
 import type { Leadership } from '../../monitoring/health/cluster-view.ts';
-import { readReport } from '../../wire/report.ts';
-import type { Report } from '../../wire/report.ts';
+import { parseStatusReport } from '../../wire/report.ts';
+import type { StatusReport } from '../../wire/report.ts';
 import { TangaroaError } from '../errors.ts';
 import type { Link } from './link.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import type { Reads } from '../reads/local-reads.ts';
-import { askStatus } from '../status.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import type { LocalReads } from '../reads/local-reads.ts';
+import { fetchStatus } from '../status.ts';
 
 /**
  * How often the client polls all nodes. The first interval applies while it knows no leader. The second applies while
@@ -31,18 +31,18 @@ const DISTRUST_MS = 2_000;
  * C2: `not-yet` if the node has no links to a quorum, and so does not know whether its peers support per-process
  * sessions.
  */
-type OnSessions = 'yes' | 'no' | 'not-yet';
+type SessionSupport = 'yes' | 'no' | 'not-yet';
 
 export class LeaderTracker {
-  readonly #deps: SharedDeps;
-  readonly #reads: Reads;
+  readonly #deps: ClientComponentDeps;
+  readonly #reads: LocalReads;
   /** The newest report of each node. */
-  readonly #reports = new Map<NodeId, Report>();
+  readonly #reports = new Map<NodeId, StatusReport>();
   readonly #polled = new Set<NodeId>();
   /** The time of each node's quickest answer. */
   readonly #roundTripsMs = new Map<NodeId, number>();
   /** C2: whether each node supports per-process sessions, according to its last report. */
-  readonly #takesSessions = new Map<NodeId, OnSessions>();
+  readonly #takesSessions = new Map<NodeId, SessionSupport>();
   #distrusted: { readonly led: Leadership; readonly untilMs: number } | null = null;
   #askedMs = -Infinity;
   /** Whether a request has waited too long for its answer. Until an answer comes, requests go to all nodes. */
@@ -50,7 +50,7 @@ export class LeaderTracker {
   /** How many requests in a row were late. */
   #delays = 0;
 
-  constructor(deps: SharedDeps, reads: Reads) {
+  constructor(deps: ClientComponentDeps, reads: LocalReads) {
     this.#deps = deps;
     this.#reads = reads;
   }
@@ -58,7 +58,7 @@ export class LeaderTracker {
   /** The link to the presumed leader. If it is null, requests go to all nodes. */
   get current(): Link | null {
     if (this.#isLate) return null;
-    return this.#deps.links.get(this.#believed()?.leader ?? null);
+    return this.#deps.links.get(this.#presumedLeader()?.leader ?? null);
   }
 
   /** C11: the time within which a quorum can answer; Infinity until one has. */
@@ -69,27 +69,27 @@ export class LeaderTracker {
 
   /** C2: whether f+1 nodes, and so an honest one, report that the cluster supports per-process sessions. */
   get takesSessions(): boolean {
-    return this.#isSaid('yes');
+    return this.#isReported('yes');
   }
 
   /** C2: whether some node reports `not-yet`, and neither `yes` nor `no` has f+1 reports. */
   get isUndecided(): boolean {
     const isAwaited = [...this.#takesSessions.values()].includes('not-yet');
-    return isAwaited && !this.#isSaid('yes') && !this.#isSaid('no');
+    return isAwaited && !this.#isReported('yes') && !this.#isReported('no');
   }
 
-  #isSaid(answer: OnSessions): boolean {
+  #isReported(answer: SessionSupport): boolean {
     const saying = [...this.#takesSessions].filter(([, said]) => said === answer);
     return this.#deps.identity.isBlockingSet(saying.map(([id]) => id));
   }
 
   /** Whether the node has reported on its support for per-process sessions. */
-  hasHeard(node: NodeId): boolean {
+  hasReported(node: NodeId): boolean {
     return this.#takesSessions.has(node);
   }
 
   /** Called when the leader has not answered a request in time. The answer will show whether it still leads. */
-  late(): void {
+  onTimeout(): void {
     if (!this.#isLate) this.#delays++;
     this.#isLate = true;
   }
@@ -99,13 +99,13 @@ export class LeaderTracker {
    * which voters prepared the request, if they name one. If that is the presumed leader's term, this leader has ordered
    * the request, however late the answer is.
    */
-  served(sentTo: Link | null, term: Term | undefined): void {
+  onAnswer(sentTo: Link | null, term: Term | undefined): void {
     const wasLate = this.#isLate;
     this.#isLate = false;
     if (sentTo !== null) this.#delays = 0;
     // A leader that delays two requests in a row may be censoring this client.
     if (this.#delays > 1) return this.distrust();
-    const led = this.#believed();
+    const led = this.#presumedLeader();
     if (led === null) return;
     if (term !== undefined && term <= led.term) this.#askedMs = this.#deps.clock.monotonicMs();
     else if (wasLate || term !== undefined) this.#forget();
@@ -115,7 +115,7 @@ export class LeaderTracker {
   distrust(): void {
     // Answers to requests that went to all nodes must not make the client avoid the next leader, too.
     this.#delays = 0;
-    const led = this.#believed();
+    const led = this.#presumedLeader();
     if (led === null) return;
     this.#distrusted = { led, untilMs: this.#deps.clock.monotonicMs() + DISTRUST_MS };
     this.#forget();
@@ -128,7 +128,7 @@ export class LeaderTracker {
   }
 
   /** Called when an epoch begins. It may have nodes of an earlier release. */
-  enter(): void {
+  onNewEpoch(): void {
     this.#takesSessions.clear();
   }
 
@@ -139,7 +139,7 @@ export class LeaderTracker {
 
   tick(nowMs: number, isBusy: boolean): void {
     if (!isBusy) return;
-    const isSearching = this.#believed() === null || this.isUndecided;
+    const isSearching = this.#presumedLeader() === null || this.isUndecided;
     const intervalMs = isSearching ? SEARCH_INTERVAL_MS : CHECK_INTERVAL_MS;
     if (nowMs - this.#askedMs >= intervalMs) this.#askAll(nowMs);
   }
@@ -155,11 +155,11 @@ export class LeaderTracker {
     this.#polled.add(node);
     try {
       const askedMs = this.#deps.clock.monotonicMs();
-      const status = await askStatus(this.#reads, node, undefined, { isOwn: true });
+      const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true });
       const tookMs = this.#deps.clock.monotonicMs() - askedMs;
       this.#roundTripsMs.set(node, Math.min(tookMs, this.#roundTripsMs.get(node) ?? Infinity));
-      const report = readReport(status.report);
-      this.#takesSessions.set(node, this.#onSessions(node, report));
+      const report = parseStatusReport(status.report);
+      this.#takesSessions.set(node, this.#sessionSupport(node, report));
       if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);
     } catch (error) {
       if (!(error instanceof TangaroaError)) throw error;
@@ -168,7 +168,7 @@ export class LeaderTracker {
     }
   }
 
-  #onSessions(node: NodeId, { takesSessions, links }: Report): OnSessions {
+  #sessionSupport(node: NodeId, { takesSessions, links }: StatusReport): SessionSupport {
     if (takesSessions !== false) return takesSessions === true ? 'yes' : 'no';
     const linked = links.flatMap(({ peer, connected }) => (connected ? [peer] : []));
     return this.#deps.identity.isQuorum(new Set([node, ...linked])) ? 'no' : 'not-yet';
@@ -183,7 +183,7 @@ export class LeaderTracker {
     );
   }
 
-  #believed(): Leadership | null {
+  #presumedLeader(): Leadership | null {
     const { identity, links } = this.#deps;
     const { configuration, faults, keySince, replacementOf } = identity;
     const reports = [...this.#reports].filter(
@@ -192,6 +192,6 @@ export class LeaderTracker {
     );
     if (!identity.isBlockingSet(reports.map(([node]) => node))) return null;
     const said = { reports: new Map(reports), unanswered: new Map() };
-    return leadershipIn({ configuration, faults, keySince, replacementOf, ...said });
+    return confirmedLeadership({ configuration, faults, keySince, replacementOf, ...said });
   }
 }

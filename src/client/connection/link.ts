@@ -3,8 +3,8 @@
  * jitter.
  */
 import { backoffMs } from '../../base/backoff.ts';
-import { reported } from '../../base/text.ts';
-import { handshakeTimeoutMs, REDIAL } from '../../base/redial.ts';
+import { sanitizeRemoteText } from '../../base/text.ts';
+import { handshakeTimeoutMs, REDIAL_BACKOFF } from '../../base/redial.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
@@ -12,9 +12,9 @@ import type { Member } from '../../consensus/model/configuration.ts';
 import { NONCE_BYTES } from '../../consensus/model/handshake.ts';
 import type { RejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type { Initiator } from '../../crypto/initiator.ts';
+import type { HandshakeInitiator } from '../../crypto/initiator.ts';
 import { decodeHandshake, encodeHandshake } from '../../wire/handshake.ts';
-import type { Identity } from '../identity.ts';
+import type { ClientIdentity } from '../identity.ts';
 import type { ClientDeps, Connection, ConnectionEvents } from '../ports.ts';
 
 /** A connected node that does not answer for this long counts as missing. */
@@ -24,7 +24,7 @@ const DEAD_MS = 15_000;
 /**
  * Replaces `DEAD_MS` while a large frame may be in transit: the time that a slow network needs for the largest frame.
  */
-const UNSEEN_MS = 60_000;
+const LARGE_FRAME_DEAD_MS = 60_000;
 /** Smaller frames do not need the longer timeout, even on a slow network. */
 const LARGE_BYTES = 65_536;
 
@@ -39,12 +39,12 @@ type State =
       readonly type: 'proving';
       readonly connection: Connection;
       readonly sinceMs: number;
-      readonly initiator: Initiator;
+      readonly initiator: HandshakeInitiator;
     }
   | { readonly type: 'up'; readonly connection: Connection; readonly sinceMs: number }
   | { readonly type: 'closed' };
 
-interface Debt {
+interface PendingAnswer {
   readonly sinceMs: number;
   /** Since when no byte has arrived, and how many bytes had arrived by then. */
   stillSinceMs: number;
@@ -60,7 +60,7 @@ export interface LinkEvents {
 }
 
 export interface LinkDeps extends Pick<ClientDeps, 'transport' | 'clock' | 'randomBytes'> {
-  readonly identity: Identity;
+  readonly identity: ClientIdentity;
   readonly random: Random;
   readonly events: LinkEvents;
 }
@@ -73,7 +73,7 @@ export class Link {
   #ended = 0;
   /** Why the last connection ended, with the code if the handshake failed; null while the link is up. */
   #fault: { readonly reason: string; readonly code: RejectCode | null } | null = null;
-  #debt: Debt | null = null;
+  #pending: PendingAnswer | null = null;
   /** Whether the cluster was encrypted when the connection was dialed. */
   #wasEncrypted = false;
 
@@ -103,7 +103,7 @@ export class Link {
   /** Why the node does not serve this client, in words; null if the node does. */
   get whyMissing(): string | null {
     if (!this.isUp) return this.#fault?.reason ?? NO_ANSWER_YET;
-    const silentMs = this.#debt === null ? 0 : this.#nowMs() - this.#debt.sinceMs;
+    const silentMs = this.#pending === null ? 0 : this.#nowMs() - this.#pending.sinceMs;
     return silentMs >= SILENT_MS ? `silent for ${Math.round(silentMs / 100) / 10} s` : null;
   }
 
@@ -122,11 +122,11 @@ export class Link {
   /** Called after sending a frame that an honest node answers at once. */
   expectAnswer(): void {
     const nowMs = this.#nowMs();
-    this.#debt ??= { sinceMs: nowMs, stillSinceMs: nowMs, receivedBytes: null, isBehind: false };
+    this.#pending ??= { sinceMs: nowMs, stillSinceMs: nowMs, receivedBytes: null, isBehind: false };
   }
 
   /** Called when an epoch begins. A node that rejected this client may accept it now. */
-  enter(): void {
+  onNewEpoch(): void {
     if (this.#fault !== null) this.#fault = { ...this.#fault, code: null };
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
   }
@@ -147,8 +147,8 @@ export class Link {
     else if (state.type === 'dialing' && this.#isLate(state, nowMs)) this.drop('does not answer');
     else if (state.type === 'proving' && this.#isLate(state, nowMs))
       this.drop('the handshake took too long', 'timeout');
-    else if (state.type === 'up' && this.#debt !== null && isDead(state, this.#debt, nowMs))
-      this.drop(`was silent for ${Math.round((nowMs - this.#debt.sinceMs) / 1_000)} s`);
+    else if (state.type === 'up' && this.#pending !== null && isDead(state, this.#pending, nowMs))
+      this.drop(`was silent for ${Math.round((nowMs - this.#pending.sinceMs) / 1_000)} s`);
   }
 
   /** Ends this connection, for example after an invalid signature (L2). The next one is dialed after a pause. */
@@ -156,12 +156,12 @@ export class Link {
     const state = this.#state;
     if (state.type === 'closed' || state.type === 'idle') return;
     this.#fault = { reason, code };
-    this.#debt = null;
+    this.#pending = null;
     this.#ended++;
     const nowMs = this.#nowMs();
     // Only a stable link resets the backoff, because a link to a faulty node may break repeatedly.
-    if (state.type === 'up' && nowMs - state.sinceMs >= REDIAL.stableMs) this.#failures = 0;
-    const pauseMs = backoffMs(REDIAL, this.#failures++);
+    if (state.type === 'up' && nowMs - state.sinceMs >= REDIAL_BACKOFF.stableMs) this.#failures = 0;
+    const pauseMs = backoffMs(REDIAL_BACKOFF, this.#failures++);
     const retryAtMs = nowMs + pauseMs / 2 + this.#deps.random.below(pauseMs / 2 + 1);
     this.#state = { type: 'idle', retryAtMs };
     state.connection.close();
@@ -194,7 +194,7 @@ export class Link {
         if (isCurrent()) this.#receive(frame);
       },
       closed: (reason) => {
-        if (isCurrent()) this.drop(reported(reason));
+        if (isCurrent()) this.drop(sanitizeRemoteText(reason));
       },
     };
     const { address } = this.member;
@@ -218,7 +218,7 @@ export class Link {
   #receive(bytes: Uint8Array): void {
     const state = this.#state;
     if (state.type === 'up') {
-      this.#debt = null;
+      this.#pending = null;
       this.#deps.events.received(this, bytes);
     }
     if (state.type !== 'proving') return;
@@ -243,7 +243,7 @@ export class Link {
       case 'failed': {
         const isRejected = step.by === 'acceptor';
         return this.drop(
-          isRejected ? `rejects this client: ${reported(step.reason)}` : step.reason,
+          isRejected ? `rejects this client: ${sanitizeRemoteText(step.reason)}` : step.reason,
           step.code,
         );
       }
@@ -253,15 +253,15 @@ export class Link {
 
 function isDead(
   { connection }: { readonly connection: Connection },
-  debt: Debt,
+  pending: PendingAnswer,
   nowMs: number,
 ): boolean {
   const { bufferedBytes, receivedBytes } = connection;
-  if (bufferedBytes >= LARGE_BYTES) debt.isBehind = true;
-  if (receivedBytes !== debt.receivedBytes) {
-    debt.receivedBytes = receivedBytes;
-    debt.stillSinceMs = nowMs;
+  if (bufferedBytes >= LARGE_BYTES) pending.isBehind = true;
+  if (receivedBytes !== pending.receivedBytes) {
+    pending.receivedBytes = receivedBytes;
+    pending.stillSinceMs = nowMs;
   }
-  const isUnseen = debt.isBehind || receivedBytes === null;
-  return nowMs - debt.stillSinceMs >= (isUnseen ? UNSEEN_MS : DEAD_MS);
+  const isUnseen = pending.isBehind || receivedBytes === null;
+  return nowMs - pending.stillSinceMs >= (isUnseen ? LARGE_FRAME_DEAD_MS : DEAD_MS);
 }

@@ -4,13 +4,13 @@ import type { RejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { describeMissing } from '../errors.ts';
 import type { ErrorOutcome, MissingNode, TangaroaError } from '../errors.ts';
-import type { GiveUp } from '../deadlines.ts';
-import { diverged, failed } from '../explain.ts';
+import type { CancelReason } from '../deadlines.ts';
+import { divergedError, clientError } from '../explain.ts';
 import { Link } from './link.ts';
 import type { LinkDeps } from './link.ts';
 
 /** The state of an operation when its caller gave up. */
-interface Situation {
+interface OperationState {
   /** `unknown` for a write that was sent. A read is always `not-applied`. */
   readonly outcome: 'not-applied' | 'unknown';
   readonly isOverloaded: boolean;
@@ -18,14 +18,14 @@ interface Situation {
   readonly disagreeing: readonly NodeId[];
 }
 
-const UNSENT: Situation = {
+const UNSENT: OperationState = {
   outcome: 'not-applied',
   isOverloaded: false,
   disagreeing: [],
 };
 
-const AWAY = 'Start them, or wait for them with a longer timeout';
-const REFUSED = 'They are running but refuse this client: fix the reasons above';
+const UNREACHABLE_ADVICE = 'Start them, or wait for them with a longer timeout';
+const REJECTED_ADVICE = 'They are running but refuse this client: fix the reasons above';
 
 export class Links {
   readonly #deps: LinkDeps;
@@ -33,7 +33,7 @@ export class Links {
 
   constructor(deps: LinkDeps) {
     this.#deps = deps;
-    this.enter();
+    this.onNewEpoch();
   }
 
   get all(): readonly Link[] {
@@ -41,13 +41,13 @@ export class Links {
   }
 
   /** C4: connects to the members of the newest configuration. */
-  enter(): void {
+  onNewEpoch(): void {
     const { members } = this.#deps.identity.configuration;
     const kept = (member: Member): Link | undefined =>
       this.#all.find(({ member: of }) => of.id === member.id && of.address === member.address);
     const all = members.map((member) => kept(member) ?? new Link(member, this.#deps));
     for (const link of this.#all)
-      if (all.includes(link)) link.enter();
+      if (all.includes(link)) link.onNewEpoch();
       else link.close();
     this.#all = all;
   }
@@ -75,7 +75,7 @@ export class Links {
   }
 
   /** Whether all missing nodes are running, and refuse this client for reasons that do not go away by waiting. */
-  #isTurnedAway(): boolean {
+  #isRejected(): boolean {
     return this.all.every(
       ({ whyMissing, rejectCode }) =>
         whyMissing === null || rejectCode === 'version' || rejectCode === 'certificate',
@@ -97,20 +97,20 @@ export class Links {
    * nodes reject it, the client keeps trying, because a Reject is not signed.
    */
   permanentFault(outcome: ErrorOutcome): TangaroaError | null {
-    const isTurnedAway = (code: RejectCode): boolean =>
+    const isRejected = (code: RejectCode): boolean =>
       !this.#deps.identity.isQuorum(
         this.all.filter(({ rejectCode }) => rejectCode !== code).map(({ id }) => id),
       );
-    const code = (['cluster', 'unknown-id'] as const).find(isTurnedAway);
+    const code = (['cluster', 'unknown-id'] as const).find(isRejected);
     if (code === undefined) return null;
     const missing = this.missing();
     const detail = { outcome, missing };
     if (code === 'unknown-id') {
       const { name } = this.#deps.identity.client;
       const message = `the nodes do not list the client ${name}: ${describeMissing(missing)}`;
-      return failed('unknown-client', message, detail);
+      return clientError('unknown-client', message, detail);
     }
-    return failed(
+    return clientError(
       'wrong-cluster',
       'the nodes at these addresses belong to another cluster than the genesis document given here, as after a restore: ' +
         `use the genesis document of their data directories. ${describeMissing(missing)}`,
@@ -118,30 +118,30 @@ export class Links {
     );
   }
 
-  explainNoAnswer(why: GiveUp, situation: Situation = UNSENT): TangaroaError {
+  explainNoAnswer(why: CancelReason, situation: OperationState = UNSENT): TangaroaError {
     const { outcome, isOverloaded, disagreeing } = situation;
     if (why.type === 'aborted')
-      return failed('aborted', 'aborted', { outcome, retryable: true, cause: why.reason });
+      return clientError('aborted', 'aborted', { outcome, retryable: true, cause: why.reason });
     const fault = this.permanentFault(outcome);
     if (fault !== null) return fault;
     const missing = this.missing();
     const within = `within ${why.afterMs} ms`;
     if (!this.#hasQuorum())
-      return failed(
+      return clientError(
         'no-quorum',
         `no quorum ${within}: ${missing.length} of ${this.all.length} nodes do not serve: ` +
-          `${describeMissing(missing)}. ${this.#isTurnedAway() ? REFUSED : AWAY}`,
+          `${describeMissing(missing)}. ${this.#isRejected() ? REJECTED_ADVICE : UNREACHABLE_ADVICE}`,
         { outcome, retryable: true, missing },
       );
     if (isOverloaded)
-      return failed(
+      return clientError(
         'overloaded',
         `the nodes had no capacity ${within}: send less at once, or wait longer`,
         { outcome, retryable: true },
       );
     if (disagreeing.length > 0)
-      return diverged(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
-    return failed(
+      return divergedError(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
+    return clientError(
       'timeout',
       `too few nodes answered ${within}, though a quorum is linked: \`tangaroa status\` shows whether they ` +
         'agree on a leader',

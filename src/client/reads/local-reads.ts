@@ -8,10 +8,10 @@ import { limits } from '../../base/limits.ts';
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply, RefusalBody } from '../../consensus/model/message.ts';
 import { TangaroaError } from '../errors.ts';
-import { closed, failed, queueFull, refusedForGood } from '../explain.ts';
+import { closedError, clientError, queueFullError, permanentRefusalError } from '../explain.ts';
 import type { Link } from '../connection/link.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import type { Caller, GiveUp } from '../deadlines.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import type { WaitingCaller, CancelReason } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
 
 /** The most queries that may wait in this client. */
@@ -24,15 +24,15 @@ const RESEND = { minMs: 400, maxMs: 3_000 } as const;
  * Queries that go to several nodes together. Once the reachable nodes have answered, the client stops waiting for the
  * others, because operators often ask while a node is down.
  */
-export interface Round {
+export interface ReadGroup {
   readonly waiting: Set<PendingRead>;
   hasAnswer: boolean;
 }
 
-export interface Asking {
-  /** See `LocalReads.ask`. */
+export interface LocalReadOptions {
+  /** See `LocalReadChecker.ask`. */
   readonly isOwn?: boolean;
-  readonly round?: Round | null;
+  readonly round?: ReadGroup | null;
 }
 
 interface PendingRead {
@@ -45,15 +45,15 @@ interface PendingRead {
   /** The node at which the query is in flight. */
   asked: Link | null;
   readonly refusedBy: Set<NodeId>;
-  readonly round: Round | null;
+  readonly round: ReadGroup | null;
   /** How many connections to the target had ended when it was asked. */
   readonly linksEnded: number;
   attempts: number;
   resendAtMs: number;
-  readonly caller: Caller<LocalAnswer>;
+  readonly caller: WaitingCaller<LocalReadAnswer>;
 }
 
-export interface LocalAnswer {
+export interface LocalReadAnswer {
   readonly node: NodeId;
   /** The log index that the node had applied. */
   readonly index: number;
@@ -61,8 +61,8 @@ export interface LocalAnswer {
   readonly digest: Hash;
 }
 
-export class Reads {
-  readonly #deps: SharedDeps;
+export class LocalReads {
+  readonly #deps: ClientComponentDeps;
   /** The unanswered queries, oldest first. */
   readonly #pending = new Map<string, PendingRead>();
   /** How many queries are in flight to each node. */
@@ -70,7 +70,7 @@ export class Reads {
   #turn: number;
   isClosed = false;
 
-  constructor(deps: SharedDeps) {
+  constructor(deps: ClientComponentDeps) {
     this.#deps = deps;
     // Random, so that clients which start together do not all ask the first node.
     this.#turn = deps.random.below(deps.links.all.length);
@@ -88,11 +88,11 @@ export class Reads {
     node: NodeId | null,
     query: Uint8Array,
     options: CallOptions | undefined,
-    { isOwn = false, round = null }: Asking = {},
-  ): Promise<LocalAnswer> {
+    { isOwn = false, round = null }: LocalReadOptions = {},
+  ): Promise<LocalReadAnswer> {
     return new Promise((resolve, reject) => {
-      if (this.isClosed) throw closed('not-applied');
-      if (!isOwn && this.#pending.size >= QUEUE_MAX) throw queueFull(this.#pending.size);
+      if (this.isClosed) throw closedError('not-applied');
+      if (!isOwn && this.#pending.size >= QUEUE_MAX) throw queueFullError(this.#pending.size);
       // A Refusal carries only half of a nonce, so both halves are the same 64 random bits.
       const nonce = toHex(this.#deps.randomBytes(8)).repeat(2);
       const target = this.#deps.links.get(node);
@@ -150,12 +150,12 @@ export class Reads {
     if (code === 'overloaded' || code === 'stopping') return this.#release(read);
     read.refusedBy.add(link.id);
     if (read.target === link || this.#deps.identity.isBlockingSet(read.refusedBy))
-      this.#fail(read, refusedForGood(code, detail));
+      this.#fail(read, permanentRefusalError(code, detail));
     else this.#send(read);
   }
 
   /** Refusals from the last epoch do not count in the new one. */
-  enter(): void {
+  onNewEpoch(): void {
     for (const read of this.#pending.values()) read.refusedBy.clear();
   }
 
@@ -181,7 +181,7 @@ export class Reads {
 
   close(): void {
     this.isClosed = true;
-    this.failAll(closed('not-applied'));
+    this.failAll(closedError('not-applied'));
   }
 
   #send(read: PendingRead): void {
@@ -209,14 +209,14 @@ export class Reads {
     read.asked = null;
   }
 
-  #leave(read: PendingRead, why: GiveUp): TangaroaError {
+  #leave(read: PendingRead, why: CancelReason): TangaroaError {
     const { links } = this.#deps;
     const { target } = read;
     this.#end(read);
     if (why.type === 'aborted' || target === null) return links.explainNoAnswer(why);
     const reason = target.whyMissing ?? `no answer within ${why.afterMs} ms`;
     const missing = [{ node: target.id, address: target.member.address, reason }];
-    return failed('unreachable', `${target.id} does not serve: ${reason}`, {
+    return clientError('unreachable', `${target.id} does not serve: ${reason}`, {
       retryable: true,
       missing,
     });
@@ -242,7 +242,7 @@ function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
   return new TangaroaError(code, message, { outcome, retryable, missing });
 }
 
-function isOver({ waiting, hasAnswer }: Round): boolean {
+function isOver({ waiting, hasAnswer }: ReadGroup): boolean {
   const isOut = ({ target, linksEnded }: PendingRead): boolean =>
     target !== null && !target.isUp && target.ended > linksEnded;
   return hasAnswer && [...waiting].every(isOut);

@@ -4,25 +4,25 @@
  */
 import { backoffMs } from '../../base/backoff.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { errorCodeIn } from '../../machine/error-result.ts';
+import { readErrorCode } from '../../machine/error-result.ts';
 import { encodeHostQuery } from '../../machine/host-query.ts';
 import { encodeAwaitedQuery } from '../../wire/awaited-query.ts';
 import type { CommandType } from '../answers.ts';
-import type { Identity } from '../identity.ts';
+import type { ClientIdentity } from '../identity.ts';
 import type { CountedAnswers } from '../ports.ts';
 import type { VoterAnswer, VoterAnswers } from './voter-answers.ts';
 
 /** The backoff before the client asks again if voters answered before they had applied the entry. */
 const PAUSE = { minMs: 10, maxMs: 100 } as const;
 
-export interface Heard {
+export interface EncodedResult {
   /** The index of the last entry in the state that the answer describes. */
   readonly applied: number;
   readonly bytes: Uint8Array;
 }
 
 /** A query, and the function that decides what the answers prove. */
-export interface Inquiry<T> {
+export interface EncodedPoll<T> {
   readonly type: CommandType;
   /** The same bytes as those of the command that goes through the log. */
   readonly bytes: Uint8Array;
@@ -32,17 +32,17 @@ export interface Inquiry<T> {
    */
   readonly since: number | null;
   /** Returns what the answers of different voters prove together, or null. Up to `faults` of them may be false. */
-  readonly judge: (heard: readonly Heard[], faults: number) => T | null;
+  readonly judge: (results: readonly EncodedResult[], faults: number) => T | null;
 }
 
-export interface Waiting extends Inquiry<unknown> {
+export interface PendingPoll extends EncodedPoll<unknown> {
   readonly resolve: (found: unknown) => void;
 }
 
-export interface QuestionOptions {
+export interface PollRoundOptions {
   /** Only answers with this nonce count. */
   readonly nonce: string;
-  readonly polls: readonly Waiting[];
+  readonly polls: readonly PendingPoll[];
   readonly answers: VoterAnswers;
   /** How often the voters have been asked, including this time. */
   readonly round: number;
@@ -52,10 +52,10 @@ export interface QuestionOptions {
   readonly onCounted: ((counted: CountedAnswers) => void) | undefined;
 }
 
-export class Question {
-  readonly options: QuestionOptions;
+export class PollRound {
+  readonly options: PollRoundOptions;
   /** The polls without an answer. */
-  readonly open: Set<Waiting>;
+  readonly open: Set<PendingPoll>;
   /** Voters should answer once they have applied this entry; 0 if they should not wait. */
   readonly since: number;
   /** The signed request in two forms: for voters that can wait for an entry, and for those that cannot. */
@@ -64,7 +64,7 @@ export class Question {
   /** When the client asks the voters again. */
   againMs: number = Infinity;
 
-  constructor(options: QuestionOptions) {
+  constructor(options: PollRoundOptions) {
     const { polls, answers } = options;
     this.options = options;
     this.open = new Set(polls);
@@ -72,7 +72,7 @@ export class Question {
   }
 
   /** `waits`: whether the voter may wait for the entry. Nodes of earlier releases cannot. */
-  frame(waits: boolean, identity: Pick<Identity, 'read'>): Uint8Array {
+  frame(waits: boolean, identity: Pick<ClientIdentity, 'read'>): Uint8Array {
     const known = this.#frames.get(waits);
     if (known !== undefined) return known;
     const { nonce, polls } = this.options;
@@ -84,19 +84,19 @@ export class Question {
   }
 
   /** Resolves each poll that the answers decide. Returns the polls whose results did not fit into the answers. */
-  settle(): readonly Waiting[] {
+  settle(): readonly PendingPoll[] {
     const { polls, answers, onCounted } = this.options;
     const { faults } = answers;
     const latest = answers.since(null);
-    const crowded: Waiting[] = [];
+    const overflowed: PendingPoll[] = [];
     for (const [at, poll] of polls.entries()) {
       const counted = poll.since === null ? latest : answers.since(poll.since);
       // Up to f answers may all come from faulty voters.
       if (!this.open.has(poll) || counted.length <= faults) continue;
-      const heard = counted.map((answer) => heardIn(answer, at));
-      const isCrowded = at > 0 && heard.filter(hasNoRoom).length > faults;
-      const found = isCrowded ? null : poll.judge(heard, faults);
-      if (isCrowded) crowded.push(poll);
+      const results = counted.map((answer) => resultAt(answer, at));
+      const hasOverflowed = at > 0 && results.filter(didNotFit).length > faults;
+      const found = hasOverflowed ? null : poll.judge(results, faults);
+      if (hasOverflowed) overflowed.push(poll);
       else if (found === null) continue;
       else {
         onCounted?.({ since: poll.since, counted, lowest: answers.lowest });
@@ -104,31 +104,31 @@ export class Question {
       }
       this.open.delete(poll);
     }
-    return crowded;
+    return overflowed;
   }
 
   /** Decides when to ask again, after an answer that leaves polls open. */
-  planAgain(nowMs: number): void {
+  scheduleRetry(nowMs: number): void {
     const { answers, round } = this.options;
     if (!answers.isQuorum) return;
     // Nodes of earlier releases do not wait for the entry.
     const isEarly = answers.since(this.since).length < answers.size;
     // No voter has applied the bound yet. A new round makes all of them wait for it.
-    const isVain =
+    const isFutile =
       answers.awaited === answers.bound &&
       [...this.open].every(({ since }) => answers.since(since).length === 0);
-    const isDue = !isEarly && (isVain || answers.size === this.asked.size);
+    const isDue = !isEarly && (isFutile || answers.size === this.asked.size);
     const pauseMs = backoffMs(PAUSE, round - 1);
     this.againMs = Math.min(this.againMs, isDue ? nowMs : nowMs + pauseMs);
   }
 }
 
-function heardIn({ signed, results }: VoterAnswer, at: number): Heard {
+function resultAt({ signed, results }: VoterAnswer, at: number): EncodedResult {
   return { applied: signed.statement.applied, bytes: results[at] as Uint8Array };
 }
 
 /** The polls of a round share the size limit of its answer. The first poll may use all of it. */
-function hasNoRoom({ bytes }: Heard): boolean {
-  const code = errorCodeIn(bytes);
+function didNotFit({ bytes }: EncodedResult): boolean {
+  const code = readErrorCode(bytes);
   return code === 'result-too-large' || code === 'busy';
 }

@@ -7,114 +7,115 @@ import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { encodeFramed, type FramedResult } from '../../machine/frame.ts';
+import { encodeFramedCommand, type FramedResult } from '../../machine/frame.ts';
 import { decodeHostResult } from '../../machine/host-query.ts';
-import { readResult } from '../answers.ts';
+import { decodeAnyResult } from '../answers.ts';
 import type { Answer } from '../api.ts';
 import type { AbortSignalLike, CallOptions, ClientDeps, ClientOptions } from '../ports.ts';
 import type { Link } from '../connection/link.ts';
-import type { Pipeline } from '../writes/pipeline.ts';
-import { Question } from './poll-round.ts';
-import type { Heard, Inquiry, QuestionOptions, Waiting } from './poll-round.ts';
-import { Queue } from '../writes/queue.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import { isOfVoter, VoterAnswers } from './voter-answers.ts';
+import type { RequestPipeline } from '../writes/pipeline.ts';
+import { PollRound } from './poll-round.ts';
+import type { EncodedResult, EncodedPoll, PollRoundOptions, PendingPoll } from './poll-round.ts';
+import { CommandQueue } from '../writes/queue.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import { isSignedByVoter, VoterAnswers } from './voter-answers.ts';
 
 /** The most rounds in flight. Further polls wait for the next round. */
-const QUESTIONS_MAX = 4;
-const SHARE_MAX: number = limits.commandsPerRequestMax;
+const IN_FLIGHT_MAX = 4;
+const POLLS_PER_ROUND_MAX: number = limits.commandsPerRequestMax;
 /**
  * How long the client waits for voters to agree before it sends the query through the log, and how often it asks them.
  */
-export const PATIENCE_MS = 500;
+export const POLL_TIMEOUT_MS = 500;
 const ROUNDS_MAX = 8;
 /** How long the client waits for a future entry. This is longer than a node keeps the request. */
-const LONG_PATIENCE_MS = 15_000;
+const LONG_POLL_TIMEOUT_MS = 15_000;
 
 /** A signed answer of a voter. */
-export interface Said {
+export interface VoterResult {
   /** The index of the last entry in the state that the answer describes. */
   readonly applied: number;
   readonly result: FramedResult;
 }
 
-export interface Poll<T> extends Pick<Inquiry<T>, 'since'> {
+export interface QuorumPoll<T> extends Pick<EncodedPoll<T>, 'since'> {
   /** A query for a custom state machine. */
   readonly query: Uint8Array;
   /** Whether the log may not have reached the entry `since` yet. Such a poll gets a round of its own. */
   readonly isPatient?: boolean;
   /** Returns what the answers of different voters prove together, or null. Up to `faults` of them may be false. */
-  readonly judge: (said: readonly Said[], faults: number) => T | null;
+  readonly judge: (results: readonly VoterResult[], faults: number) => T | null;
 }
 
-export interface PollsDeps extends Omit<SharedDeps, 'random' | 'digest'> {
+export interface QuorumPollerDeps extends Omit<ClientComponentDeps, 'random' | 'digest'> {
   readonly onCounted: ClientDeps['onCounted'];
-  readonly pipeline: Pick<Pipeline, 'isSettled' | 'send'>;
+  readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send'>;
   /** Requests frequent calls of `tick` while polls wait. */
   readonly hurry: () => void;
 }
 
-export class Polls {
-  readonly #deps: PollsDeps;
-  readonly #waiting: Queue<Waiting>;
+export class QuorumPoller {
+  readonly #deps: QuorumPollerDeps;
+  readonly #waiting: CommandQueue<PendingPoll>;
   /** The rounds in flight, by nonce. */
-  readonly #questions = new Map<string, Question>();
+  readonly #rounds = new Map<string, PollRound>();
   /** Links to nodes of earlier releases, which cannot wait for an entry. */
-  readonly #hasty = new WeakSet<Link>();
+  readonly #cannotWait = new WeakSet<Link>();
   /** The most polls in the next round. It shrinks to the number that fit into an answer, and doubles when all fit. */
-  #share = SHARE_MAX;
+  #batchSize = POLLS_PER_ROUND_MAX;
   #isFlushDue = false;
   #isClosed = false;
 
-  constructor(options: ClientOptions, deps: PollsDeps) {
+  constructor(options: ClientOptions, deps: QuorumPollerDeps) {
     this.#deps = deps;
-    this.#waiting = new Queue(options);
+    this.#waiting = new CommandQueue(options);
   }
 
   /** The number of polls without an answer. */
   get size(): number {
     let size = this.#waiting.size;
-    for (const { open } of this.#questions.values()) size += open.size;
+    for (const { open } of this.#rounds.values()) size += open.size;
     return size;
   }
 
   /** Whether a poll needs frequent ticks. */
   get isUrgent(): boolean {
-    const questions = [...this.#questions.values()];
-    const isUrgent = ({ options, againMs }: Question): boolean =>
+    const pollRounds = [...this.#rounds.values()];
+    const isUrgent = ({ options, againMs }: PollRound): boolean =>
       !options.isPatient || againMs < Infinity;
-    return this.#waiting.size > 0 || questions.some(isUrgent);
+    return this.#waiting.size > 0 || pollRounds.some(isUrgent);
   }
 
   /**
    * Returns null if the voters do not agree in time, or cannot be asked. The caller may then send the query through the
    * log, by `ordered`.
    */
-  ask<T>({ query, since, isPatient = false, judge }: Poll<T>): Promise<T | null> {
+  ask<T>({ query, since, isPatient = false, judge }: QuorumPoll<T>): Promise<T | null> {
     // C6: an abandoned write may still be applied, unless a read is ordered after it.
     if (since === null && !this.#deps.pipeline.isSettled) return Promise.resolve(null);
-    const bytes = encodeFramed('query', query);
-    const judgeAll: Inquiry<T>['judge'] = (heard, faults) => judge(heard.flatMap(saidIn), faults);
+    const bytes = encodeFramedCommand('query', query);
+    const judgeAll: EncodedPoll<T>['judge'] = (encoded, faults) =>
+      judge(encoded.flatMap(decodeVoterResult), faults);
     return this.inquire({ type: 'query', bytes, since, judge: judgeAll }, { isPatient });
   }
 
   /** Like `ask`, for a query of any kind. Also returns null when `signal` fires. */
   inquire<T>(
-    { type, bytes, since, judge }: Inquiry<T>,
+    { type, bytes, since, judge }: EncodedPoll<T>,
     options: { readonly isPatient?: boolean; readonly signal?: AbortSignalLike | undefined } = {},
   ): Promise<T | null> {
     const { identity, hurry, deadlines } = this.#deps;
     const { isPatient = false, signal } = options;
     if (this.#isClosed || !identity.trust.verifies) return Promise.resolve(null);
     return new Promise((answer) => {
-      if (!isPatient) this.#waiting.checkRoom(bytes.length);
+      if (!isPatient) this.#waiting.checkCapacity(bytes.length);
       const stopListening = signal && deadlines.signals.onAbort(signal, () => this.#leave(poll));
       const resolve = (found: unknown): void => {
         stopListening?.();
         answer(found as T | null);
       };
       // A spread would take half of the time of a read.
-      const poll: Waiting = { type, bytes, since, judge, resolve };
+      const poll: PendingPoll = { type, bytes, since, judge, resolve };
       if (isPatient) return this.#begin([poll], true);
       this.#waiting.add(poll);
       hurry();
@@ -122,16 +123,16 @@ export class Polls {
     });
   }
 
-  #leave(poll: Waiting): void {
+  #leave(poll: PendingPoll): void {
     this.#waiting.delete(poll);
-    for (const question of this.#questions.values())
-      if (question.open.delete(poll) && question.open.size === 0) this.#end(question);
+    for (const pollRound of this.#rounds.values())
+      if (pollRound.open.delete(poll) && pollRound.open.size === 0) this.#end(pollRound);
     poll.resolve(null);
   }
 
   /** Sends the query through the log. Returns the result that all nodes compute at its index. */
   ordered(query: Uint8Array, options?: CallOptions): Promise<Answer> {
-    return this.#deps.pipeline.send('query', encodeFramed('query', query), options);
+    return this.#deps.pipeline.send('query', encodeFramedCommand('query', query), options);
   }
 
   #flushSoon(): void {
@@ -139,19 +140,20 @@ export class Polls {
     this.#isFlushDue = true;
     this.#deps.clock.defer(() => {
       this.#isFlushDue = false;
-      while (this.#waiting.size > 0 && this.#inFlight < QUESTIONS_MAX)
-        this.#begin(this.#waiting.take(this.#share, Infinity), false);
+      while (this.#waiting.size > 0 && this.#inFlight < IN_FLIGHT_MAX)
+        this.#begin(this.#waiting.take(this.#batchSize, Infinity), false);
     });
   }
 
   get #inFlight(): number {
-    return [...this.#questions.values()].filter(({ options }) => !options.isPatient).length;
+    return [...this.#rounds.values()].filter(({ options }) => !options.isPatient).length;
   }
 
   #begin(
-    polls: readonly Waiting[],
+    polls: readonly PendingPoll[],
     isPatient: boolean,
-    endMs: number = this.#deps.clock.monotonicMs() + (isPatient ? LONG_PATIENCE_MS : PATIENCE_MS),
+    endMs: number = this.#deps.clock.monotonicMs() +
+      (isPatient ? LONG_POLL_TIMEOUT_MS : POLL_TIMEOUT_MS),
   ): void {
     const answers = new VoterAnswers(this.#deps.identity.configuration.voters);
     const { onCounted } = this.#deps;
@@ -160,100 +162,101 @@ export class Polls {
 
   /** C5: restarts all rounds, because neither the answers nor the bound of the last epoch count in the new one. */
   enter(): void {
-    const questions = [...this.#questions.values()];
-    this.#questions.clear();
-    for (const { open, options } of questions)
+    const pollRounds = [...this.#rounds.values()];
+    this.#rounds.clear();
+    for (const { open, options } of pollRounds)
       this.#begin([...open], options.isPatient, options.endMs);
   }
 
   /** Asks all voters. */
-  #send(options: Omit<QuestionOptions, 'nonce'>): void {
+  #send(options: Omit<PollRoundOptions, 'nonce'>): void {
     const { identity, links, randomBytes } = this.#deps;
     const { voters } = identity.configuration;
-    const question = new Question({ ...options, nonce: toHex(randomBytes(8)).repeat(2) });
-    this.#questions.set(question.options.nonce, question);
-    for (const link of links.all) this.#sendTo(link, question);
+    const pollRound = new PollRound({ ...options, nonce: toHex(randomBytes(8)).repeat(2) });
+    this.#rounds.set(pollRound.options.nonce, pollRound);
+    for (const link of links.all) this.#sendTo(link, pollRound);
     // A poll that must show everything committed before it needs answers from a quorum. Other polls need f+1 equal
     // answers.
     const isKnown = options.polls.every(({ since }) => since !== null);
     const enough = isKnown ? options.answers.faults + 1 : quorumSize(voters.length);
-    if (question.asked.size < enough) this.#end(question);
+    if (pollRound.asked.size < enough) this.#end(pollRound);
   }
 
-  #sendTo(link: Link, question: Question): void {
+  #sendTo(link: Link, pollRound: PollRound): void {
     const { identity } = this.#deps;
     if (!link.isUp || !identity.configuration.voters.includes(link.id)) return;
-    const waits = question.since > 0 && !this.#hasty.has(link);
-    if (!link.send(question.frame(waits, identity))) return;
-    question.asked.add(link.id);
-    if (!question.options.isPatient) link.expectAnswer();
+    const waits = pollRound.since > 0 && !this.#cannotWait.has(link);
+    if (!link.send(pollRound.frame(waits, identity))) return;
+    pollRound.asked.add(link.id);
+    if (!pollRound.options.isPatient) link.expectAnswer();
   }
 
   /** Resends the open rounds to a node that has lost them, because it connected or entered the epoch late. */
   repeat(link: Link): void {
-    for (const question of this.#questions.values()) this.#sendTo(link, question);
+    for (const pollRound of this.#rounds.values()) this.#sendTo(link, pollRound);
   }
 
   /** The node may have been upgraded, so the client assumes again that it can wait for an entry. */
   linkUp(link: Link): void {
-    this.#hasty.delete(link);
+    this.#cannotWait.delete(link);
     this.repeat(link);
   }
 
   hasNonce(nonce: string): boolean {
-    return this.#questions.has(nonce);
+    return this.#rounds.has(nonce);
   }
 
   received(link: Link, reply: ReadReply): void {
     const { signed } = reply;
     const { nonce, resultDigest } = signed.statement;
-    const question = this.#questions.get(nonce);
-    if (question === undefined || !isOfVoter(this.#deps.identity, link, reply)) return;
-    const { answers, polls } = question.options;
+    const pollRound = this.#rounds.get(nonce);
+    if (pollRound === undefined || !isSignedByVoter(this.#deps.identity, link, reply)) return;
+    const { answers, polls } = pollRound.options;
     // Most voters give the same answer, so it is decoded once.
     const results = answers.known(resultDigest) ?? resultsIn(reply, polls.length);
-    if (results.length === 0 && question.since > 0) this.#hasty.add(link);
+    if (results.length === 0 && pollRound.since > 0) this.#cannotWait.add(link);
     answers.add({ signed, results });
-    const crowded = question.settle();
-    for (const poll of crowded) this.#waiting.add(poll);
-    if (crowded.length > 0) this.#share = polls.length - crowded.length;
-    if (question.open.size > 0) return this.#planAgain(question);
-    if (crowded.length === 0) this.#share = Math.min(2 * this.#share, SHARE_MAX);
-    this.#end(question);
+    const overflowed = pollRound.settle();
+    for (const poll of overflowed) this.#waiting.add(poll);
+    if (overflowed.length > 0) this.#batchSize = polls.length - overflowed.length;
+    if (pollRound.open.size > 0) return this.#scheduleRetry(pollRound);
+    if (overflowed.length === 0)
+      this.#batchSize = Math.min(2 * this.#batchSize, POLLS_PER_ROUND_MAX);
+    this.#end(pollRound);
   }
 
-  #planAgain(question: Question): void {
+  #scheduleRetry(pollRound: PollRound): void {
     const { clock, hurry } = this.#deps;
     const nowMs = clock.monotonicMs();
-    question.planAgain(nowMs);
-    if (question.againMs <= nowMs) this.#again(question);
-    else if (question.againMs < Infinity) hurry();
+    pollRound.scheduleRetry(nowMs);
+    if (pollRound.againMs <= nowMs) this.#retry(pollRound);
+    else if (pollRound.againMs < Infinity) hurry();
   }
 
-  #again(question: Question): void {
-    const { options, open } = question;
+  #retry(pollRound: PollRound): void {
+    const { options, open } = pollRound;
     const { answers, isPatient, nonce, round } = options;
-    if (!isPatient && round >= ROUNDS_MAX) return this.#end(question);
-    this.#questions.delete(nonce);
+    if (!isPatient && round >= ROUNDS_MAX) return this.#end(pollRound);
+    this.#rounds.delete(nonce);
     answers.clear();
     this.#send({ ...options, polls: [...open], round: round + 1 });
   }
 
-  #end({ open, options }: Question): void {
-    this.#questions.delete(options.nonce);
+  #end({ open, options }: PollRound): void {
+    this.#rounds.delete(options.nonce);
     for (const { resolve } of open) resolve(null);
     if (this.#waiting.size > 0) this.#flushSoon();
   }
 
   tick(nowMs: number): void {
-    for (const question of [...this.#questions.values()])
-      if (nowMs >= question.options.endMs) this.#end(question);
-      else if (nowMs >= question.againMs) this.#again(question);
+    for (const pollRound of [...this.#rounds.values()])
+      if (nowMs >= pollRound.options.endMs) this.#end(pollRound);
+      else if (nowMs >= pollRound.againMs) this.#retry(pollRound);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const question of [...this.#questions.values()]) this.#end(question);
+    for (const pollRound of [...this.#rounds.values()]) this.#end(pollRound);
     for (const { resolve } of this.#waiting.takeAll()) resolve(null);
   }
 }
@@ -265,7 +268,7 @@ function resultsIn({ result }: ReadReply, queries: number): readonly Uint8Array[
   return results.length === queries ? results : [];
 }
 
-function saidIn({ applied, bytes }: Heard): readonly Said[] {
-  const result = readResult(bytes);
+function decodeVoterResult({ applied, bytes }: EncodedResult): readonly VoterResult[] {
+  const result = decodeAnyResult(bytes);
   return result === null ? [] : [{ applied, result: result as FramedResult }];
 }

@@ -5,27 +5,27 @@
 import { backoffMs } from '../../base/backoff.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import type { CommandType } from '../answers.ts';
-import type { Polls } from './polls.ts';
+import type { QuorumPoller } from './polls.ts';
 import type { AbortSignalLike, ClientClock } from '../ports.ts';
-import type { Heard } from './poll-round.ts';
+import type { EncodedResult } from './poll-round.ts';
 import { agreeingAnswers } from './voter-answers.ts';
 
 /** After a failure, reads go through the log for this time, which doubles with each further failure. */
 const PAUSE = { minMs: 100, maxMs: 30_000 } as const;
 
 /** The result on which f+1 voters agree, and an index that all of them have applied. */
-export interface Agreed {
+export interface AgreedResult {
   readonly index: number;
   readonly result: Uint8Array;
 }
 
-export class QuorumReads {
+export class QuorumReader {
   readonly #clock: ClientClock;
-  readonly #polls: Polls;
+  readonly #polls: QuorumPoller;
   #failures = 0;
   #notBeforeMs = 0;
 
-  constructor(clock: ClientClock, polls: Polls) {
+  constructor(clock: ClientClock, polls: QuorumPoller) {
     this.#clock = clock;
     this.#polls = polls;
   }
@@ -35,7 +35,7 @@ export class QuorumReads {
     type: CommandType,
     bytes: Uint8Array,
     signal?: AbortSignalLike,
-  ): Promise<Agreed | null> {
+  ): Promise<AgreedResult | null> {
     if (this.#clock.monotonicMs() < this.#notBeforeMs) return null;
     const agreed = await this.#polls.inquire(
       { type, bytes, since: null, judge: agreedResult },
@@ -54,7 +54,7 @@ export class QuorumReads {
 }
 
 /** Finds a result that more than `faults` voters gave, so that one of them is honest. */
-function agreedResult(answers: readonly Heard[], faults: number): Agreed | null {
+function agreedResult(answers: readonly EncodedResult[], faults: number): AgreedResult | null {
   const group = agreeingAnswers(answers, faults, (a, b) => equalBytes(a.bytes, b.bytes));
   if (group[0] === undefined) return null;
   return { index: Math.min(...group.map(({ applied }) => applied)), result: group[0].bytes };

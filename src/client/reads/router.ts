@@ -1,17 +1,17 @@
 /** Routes a read by its consistency (C5): to a quorum, with the log as fallback, or to one node if it is `local`. */
-import { quoted } from '../../base/text.ts';
+import { quoteValue } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { answerOf, readResult, wordOf } from '../answers.ts';
-import type { Answers, CommandType } from '../answers.ts';
+import { answerOrReject, decodeAnyResult, singleNodeProvenance } from '../answers.ts';
+import type { AnswerByCommand, CommandType } from '../answers.ts';
 import type { ReadOptions } from '../api.ts';
-import type { Engine } from '../engine.ts';
-import { refusedHere } from '../errors.ts';
-import { PATIENCE_MS } from './polls.ts';
+import type { ClientEngine } from '../engine.ts';
+import { notSentError } from '../errors.ts';
+import { POLL_TIMEOUT_MS } from './polls.ts';
 
-export class Questions {
-  readonly #engine: Engine;
+export class ReadRouter {
+  readonly #engine: ClientEngine;
 
-  constructor(engine: Engine) {
+  constructor(engine: ClientEngine) {
     this.#engine = engine;
   }
 
@@ -20,12 +20,12 @@ export class Questions {
     type: K,
     query: Uint8Array,
     options: ReadOptions | undefined,
-  ): Promise<Answers[K]> {
+  ): Promise<AnswerByCommand[K]> {
     const isLocal = options?.consistency === 'local';
     if (options?.receipt === true) {
       if (!isLocal) return this.#engine.pipeline.send(type, query, options);
       const problem = "a receipt needs a quorum, but consistency 'local' asks one node";
-      throw refusedHere('invalid-argument', problem);
+      throw notSentError('invalid-argument', problem);
     }
     if (!isLocal) return this.#byQuorum(type, query, options);
     const asked = options.node ?? null;
@@ -34,28 +34,31 @@ export class Questions {
       query,
       options,
     );
-    const reply = { result: readResult(result), provenance: wordOf(node, index) };
-    return answerOf(type, reply, { bytes: query, client: this.#engine.identity.client });
+    const reply = {
+      result: decodeAnyResult(result),
+      provenance: singleNodeProvenance(node, index),
+    };
+    return answerOrReject(type, reply, { bytes: query, client: this.#engine.identity.client });
   }
 
   async #byQuorum<K extends CommandType>(
     type: K,
     query: Uint8Array,
     options: ReadOptions | undefined,
-  ): Promise<Answers[K]> {
+  ): Promise<AnswerByCommand[K]> {
     const { pipeline, quorumReads } = this.#engine;
     const isAborted = (): boolean => options?.signal?.aborted === true;
-    const isWorthIt = pipeline.isSettled && (options?.timeoutMs ?? Infinity) > PATIENCE_MS;
+    const isWorthIt = pipeline.isSettled && (options?.timeoutMs ?? Infinity) > POLL_TIMEOUT_MS;
     const agreed =
       isWorthIt && !isAborted() ? await quorumReads.ask(type, query, options?.signal) : null;
-    const result = agreed === null ? null : readResult(agreed.result);
+    const result = agreed === null ? null : decodeAnyResult(agreed.result);
     // Other reads in the same round may have caused the error, so this read goes through the log. For an aborted read,
     // `send` just throws.
     if (agreed === null || result === null || result.type === 'error' || isAborted())
       return pipeline.send(type, query, options);
     const provenance = { index: BigInt(agreed.index), verified: true, node: null };
     const { client } = this.#engine.identity;
-    return answerOf(type, { result, provenance }, { bytes: query, client });
+    return answerOrReject(type, { result, provenance }, { bytes: query, client });
   }
 
   /** An unknown name is an error, because the client would otherwise wait for a node that does not exist. */
@@ -63,7 +66,7 @@ export class Questions {
     const nodes = this.#engine.links.all.map(({ id }) => id);
     const node = nodes.find((id) => id === name);
     if (node !== undefined) return node;
-    const problem = `${quoted(name)} is not one of the nodes ${nodes.join(', ')}`;
-    throw refusedHere('invalid-argument', problem);
+    const problem = `${quoteValue(name)} is not one of the nodes ${nodes.join(', ')}`;
+    throw notSentError('invalid-argument', problem);
   }
 }

@@ -5,12 +5,12 @@
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
 import {
-  blockingValue,
+  blockingSetValue,
   faultsTolerated,
   isQuorum,
   quorumValue,
 } from '../../consensus/model/quorum.ts';
-import type { Identity } from '../identity.ts';
+import type { ClientIdentity } from '../identity.ts';
 import type { Link } from '../connection/link.ts';
 
 export interface VoterAnswer extends Pick<ReadReply, 'signed'> {
@@ -60,7 +60,7 @@ export class VoterAnswers {
   get awaited(): number {
     return Math.min(
       this.bound,
-      blockingValue(this.#voters, (voter) => this.#preparedBy(voter, 0)),
+      blockingSetValue(this.#voters, (voter) => this.#preparedBy(voter, 0)),
     );
   }
 
@@ -99,8 +99,8 @@ export class VoterAnswers {
 }
 
 /** Whether a voter of the current epoch has signed the reply. An invalid signature closes the link. */
-export function isOfVoter(
-  { configuration: { epoch, voters }, trust }: Identity,
+export function isSignedByVoter(
+  { configuration: { epoch, voters }, trust }: ClientIdentity,
   link: Link,
   reply: ReadReply,
 ): boolean {

@@ -2,37 +2,37 @@
 import { concatBytes, equalBytes } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import { isSealed } from '../../base/sealed-value.ts';
-import type { Digest } from '../../consensus/model/ids.ts';
+import type { HashFunction } from '../../consensus/model/ids.ts';
 import { encodeCommand } from '../../key-value/command.ts';
-import type { Get, Scan } from '../../key-value/command.ts';
-import { seenOf, type Watched } from '../../wire/watch-query.ts';
-import { resultOf } from '../answers.ts';
+import type { GetCommand, ScanCommand } from '../../key-value/command.ts';
+import { resultDigestPrefix, type WatchedRead } from '../../wire/watch-query.ts';
+import { encodeReadAnswer } from '../answers.ts';
 import type { Bytes, GetAnswer, ScanPage } from '../api.ts';
-import { toBytes, toScan } from '../commands.ts';
-import { forCaller, TangaroaError } from '../errors.ts';
-import { failed } from '../explain.ts';
+import { toBytes, toScanCommand } from '../commands.ts';
+import { withCallerStack, TangaroaError } from '../errors.ts';
+import { clientError } from '../explain.ts';
 import type { AbortSignalLike } from '../ports.ts';
 import type { Sealer } from '../sealing/sealer.ts';
-import type { Watches } from './watches.ts';
+import type { WatchSubscriber } from './watches.ts';
 
 /** What a watch reads, and the keys on which the answer depends. */
-export interface Target extends Pick<Watched, 'start' | 'end'> {
-  readonly command: Get | Scan;
+export interface WatchTarget extends Pick<WatchedRead, 'start' | 'end'> {
+  readonly command: GetCommand | ScanCommand;
 }
 
 /** Appending a zero byte to a key gives the end of the range that contains only this key. */
 const NUL = Uint8Array.of(0);
 
-export function targetOf(what: Bytes | { readonly prefix: Bytes }): Target {
+export function toWatchTarget(what: Bytes | { readonly prefix: Bytes }): WatchTarget {
   if (typeof what !== 'string' && 'prefix' in what) {
-    const command = toScan(what, limits.scanLimitMax);
+    const command = toScanCommand(what, limits.scanLimitMax);
     return { command, start: command.start, end: command.end };
   }
   const key = toBytes(what);
   return { command: { type: 'get', key }, start: key, end: concatBytes(key, NUL) };
 }
 
-export interface Followed<A> extends Target {
+export interface WatchIteratorOptions<A> extends WatchTarget {
   /** Reads linearizably. */
   readonly read: (isFirst: boolean) => Promise<A>;
   /** Converts an answer for the caller, for example by unsealing it. C9 needs the original answer. */
@@ -40,24 +40,24 @@ export interface Followed<A> extends Target {
   readonly signal: AbortSignalLike | undefined;
 }
 
-export interface FollowDeps {
-  readonly watches: Watches;
-  readonly digest: Digest;
+export interface WatchIteratorDeps {
+  readonly watches: WatchSubscriber;
+  readonly digest: HashFunction;
   readonly sealer: Sealer | undefined;
 }
 
 /** What a watch waits for, and whether its caller has left. */
-interface Wait {
-  watched: Watched | null;
+interface WatchState {
+  watched: WatchedRead | null;
   isOver: boolean;
 }
 
 /** The first read may fail like any read. After it, an outage only delays the next answer. */
-export function follow<A extends GetAnswer | ScanPage>(
-  followed: Followed<A>,
-  deps: FollowDeps,
+export function createWatchIterator<A extends GetAnswer | ScanPage>(
+  followed: WatchIteratorOptions<A>,
+  deps: WatchIteratorDeps,
 ): AsyncIterableIterator<A> {
-  const wait: Wait = { watched: null, isOver: false };
+  const wait: WatchState = { watched: null, isOver: false };
   const answers = answersTo(followed, deps, wait);
   const end = answers.return.bind(answers);
   return Object.assign(answers, {
@@ -72,46 +72,46 @@ export function follow<A extends GetAnswer | ScanPage>(
 }
 
 async function* answersTo<A extends GetAnswer | ScanPage>(
-  { command, start, end, read, show, signal }: Followed<A>,
-  { watches, digest, sealer }: FollowDeps,
-  wait: Wait,
+  { command, start, end, read, show, signal }: WatchIteratorOptions<A>,
+  { watches, digest, sealer }: WatchIteratorDeps,
+  wait: WatchState,
 ): AsyncGenerator<A, void, undefined> {
   const query = encodeCommand(command);
-  const named = <T>(work: Promise<T>): Promise<T> => forCaller(work, 'watch', start);
-  let answer = await named(read(true).then(whole));
-  let result = resultOf(answer);
+  const named = <T>(work: Promise<T>): Promise<T> => withCallerStack(work, 'watch', start);
+  let answer = await named(read(true).then(requireComplete));
+  let result = encodeReadAnswer(answer);
   let keys = sealer?.version;
   let shown = show(answer);
-  let unopened = sealedIn(shown);
+  let unopened = countSealed(shown);
   const hasNewKeys = (): boolean => unopened > 0 && sealer?.version !== keys;
   yield shown;
   while (!wait.isOver) {
-    wait.watched = { query, start, end, seen: seenOf(digest(result)) };
+    wait.watched = { query, start, end, seen: resultDigestPrefix(digest(result)) };
     await named(watches.changed(wait.watched, Number(answer.index), signal, hasNewKeys));
     if (wait.isOver) return;
-    const next = await named(read(false).then(whole, ignoreOutage));
+    const next = await named(read(false).then(requireComplete, ignoreOutage));
     if (next === null) continue;
     answer = next;
     const [before, unopenedBefore] = [result, unopened];
-    result = resultOf(next);
+    result = encodeReadAnswer(next);
     keys = sealer?.version;
     shown = show(next);
-    unopened = sealedIn(shown);
+    unopened = countSealed(shown);
     if (!equalBytes(before, result) || unopened < unopenedBefore) yield shown;
   }
 }
 
 /** How many values of an answer are still sealed. */
-function sealedIn(answer: GetAnswer | ScanPage): number {
+function countSealed(answer: GetAnswer | ScanPage): number {
   const items = 'items' in answer ? answer.items : [answer];
   return items.filter(({ value }) => typeof value === 'object' && value !== null && isSealed(value))
     .length;
 }
 
 /** Throws if the page is incomplete, because the caller would take the missing items for deleted ones. */
-function whole<A extends GetAnswer | ScanPage>(answer: A): A {
+function requireComplete<A extends GetAnswer | ScanPage>(answer: A): A {
   if (!('next' in answer) || answer.next === null) return answer;
-  throw failed(
+  throw clientError(
     'value-too-large',
     `a watch shows up to ${limits.scanLimitMax} items with about 1 MiB together, and this prefix has more: watch longer prefixes, or single keys`,
   );

@@ -6,80 +6,80 @@ import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
-import { decodeChanged, encodeWatchQuery } from '../../wire/watch-query.ts';
-import type { Watched } from '../../wire/watch-query.ts';
+import { decodeWatchNotification, encodeWatchQuery } from '../../wire/watch-query.ts';
+import type { WatchedRead } from '../../wire/watch-query.ts';
 import type { TangaroaError } from '../errors.ts';
-import { closed, failed } from '../explain.ts';
+import { closedError, clientError } from '../explain.ts';
 import type { Link } from '../connection/link.ts';
 import type { AbortSignalLike } from '../ports.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import { isOfVoter } from './voter-answers.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import { isSignedByVoter } from './voter-answers.ts';
 
 /** The pause between two reads of a watch. */
 const PAUSE_MS = 100;
 /** A voter that cannot serve a subscription is treated as if it reported a change at this interval. */
-const GUESS_MS = 1_000;
+const FALLBACK_MS = 1_000;
 /** Subscriptions are renewed before they expire at the voters. */
 const RENEW_MS: number = 0.8 * limits.watchedMs;
 /** A subscription must be small enough to be resent often. */
-const QUESTION_BYTES_MAX = 262_144;
+const SUBSCRIPTION_BYTES_MAX = 262_144;
 
 interface Watch {
-  readonly watched: Watched;
+  readonly watched: WatchedRead;
   /** The index of the answer that the caller has. */
   readonly since: number;
   readonly notBeforeMs: number;
   /** The voters of this epoch that have reported a change. */
-  readonly told: Set<NodeId>;
+  readonly notifiedBy: Set<NodeId>;
   /** Whether the caller would convert the same answer differently now, for example with a new sealing key. */
   readonly isStale: () => boolean;
   readonly resolve: () => void;
   readonly reject: (error: TangaroaError) => void;
 }
 
-interface Question {
+interface Subscription {
   readonly watches: readonly Watch[];
   readonly frame: Uint8Array;
 }
 
-export interface WatchesDeps extends Omit<SharedDeps, 'random' | 'digest'> {
+export interface WatchSubscriberDeps extends Omit<ClientComponentDeps, 'random' | 'digest'> {
   /** Requests frequent calls of `tick`. */
   readonly hurry: () => void;
 }
 
-export class Watches {
-  readonly #deps: WatchesDeps;
+export class WatchSubscriber {
+  readonly #deps: WatchSubscriberDeps;
   readonly #open = new Set<Watch>();
   /** The watches that no subscription contains yet. */
   readonly #fresh = new Set<Watch>();
   /** By nonce. */
-  readonly #questions = new Map<string, Question>();
+  readonly #subscriptions = new Map<string, Subscription>();
   /** The voters that cannot serve a subscription, each with the time of its next assumed notification. */
-  readonly #guessing = new Map<NodeId, number>();
+  readonly #fallbacks = new Map<NodeId, number>();
   #renewMs = Infinity;
   #isClosed = false;
 
-  constructor(deps: WatchesDeps) {
+  constructor(deps: WatchSubscriberDeps) {
     this.#deps = deps;
   }
 
   /** Whether a watch waits only for the end of its pause. */
   get isUrgent(): boolean {
-    return [...this.#open].some((watch) => this.#isTold(watch));
+    return [...this.#open].some((watch) => this.#isNotified(watch));
   }
 
   /**
-   * Waits until f+1 voters report a change or `isStale` holds, but at least for `PAUSE_MS`.
+   * Waits until f+1 voters report a change or `isFromEarlierTerm` holds, but at least for `PAUSE_MS`.
    *
-   * @throws TangaroaError `aborted`, `closed`
+   * @throws TangaroaError `aborted`, `closedError`
    */
   changed(
-    watched: Watched,
+    watched: WatchedRead,
     since: number,
     signal?: AbortSignalLike,
     isStale: () => boolean = () => false,
   ): Promise<void> {
-    if (this.#isClosed) return Promise.reject(closed('not-applied'));
+    if (this.#isClosed) return Promise.reject(closedError('not-applied'));
     if (signal?.aborted === true) return Promise.reject(aborted(signal));
     return new Promise((resolve, reject) => {
       const { clock, deadlines } = this.#deps;
@@ -90,7 +90,7 @@ export class Watches {
         watched,
         since,
         notBeforeMs: clock.monotonicMs() + PAUSE_MS,
-        told: new Set(),
+        notifiedBy: new Set(),
         isStale,
         resolve: () => {
           stopListening?.();
@@ -104,12 +104,12 @@ export class Watches {
       this.#open.add(watch);
       this.#fresh.add(watch);
       // Watches that begin in the same task share a subscription.
-      if (this.#fresh.size === 1) clock.defer(() => this.#askFresh());
+      if (this.#fresh.size === 1) clock.defer(() => this.#subscribe());
     });
   }
 
   /** Ends the wait of a call of `changed`, because its caller has left. */
-  leave(watched: Watched): void {
+  leave(watched: WatchedRead): void {
     for (const watch of this.#open) if (watch.watched === watched) this.#end(watch);
   }
 
@@ -120,16 +120,16 @@ export class Watches {
     else watch.reject(error);
   }
 
-  #isTold({ told }: Watch): boolean {
+  #isNotified({ notifiedBy }: Watch): boolean {
     // Every tick calls this for every watch, and most watches have no notification.
-    return told.size > 0 && this.#deps.identity.isBlockingSet(told);
+    return notifiedBy.size > 0 && this.#deps.identity.isBlockingSet(notifiedBy);
   }
 
-  #askFresh(): void {
+  #subscribe(): void {
     const watches = [...this.#fresh];
     this.#fresh.clear();
-    if (this.#questions.size === 0) this.#renewMs = this.#deps.clock.monotonicMs() + RENEW_MS;
-    while (watches.length > 0) this.#send(watches.splice(0, countOf(watches)));
+    if (this.#subscriptions.size === 0) this.#renewMs = this.#deps.clock.monotonicMs() + RENEW_MS;
+    while (watches.length > 0) this.#send(watches.splice(0, countFitting(watches)));
   }
 
   #send(watches: readonly Watch[]): void {
@@ -137,69 +137,72 @@ export class Watches {
     const nonce = toHex(randomBytes(16));
     const since = Math.max(...watches.map((watch) => watch.since));
     const query = encodeWatchQuery({ since, watched: watches.map(({ watched }) => watched) });
-    const question = { watches, frame: identity.read(nonce, query) };
-    this.#questions.set(nonce, question);
-    for (const link of links.all) this.#sendTo(link, question);
+    const subscription = { watches, frame: identity.read(nonce, query) };
+    this.#subscriptions.set(nonce, subscription);
+    for (const link of links.all) this.#sendTo(link, subscription);
   }
 
-  #sendTo(link: Link, { frame }: Question): void {
+  #sendTo(link: Link, { frame }: Subscription): void {
     if (link.isUp && this.#deps.identity.configuration.voters.includes(link.id)) link.send(frame);
   }
 
   /** Resends the subscriptions to a node that has lost them, because it connected or entered the epoch late. */
-  repeat(link: Link): void {
-    this.#guessing.delete(link.id);
-    for (const question of this.#questions.values())
-      if (question.watches.some((watch) => this.#open.has(watch))) this.#sendTo(link, question);
+  resendTo(link: Link): void {
+    this.#fallbacks.delete(link.id);
+    for (const subscription of this.#subscriptions.values())
+      if (subscription.watches.some((watch) => this.#open.has(watch)))
+        this.#sendTo(link, subscription);
   }
 
   /** Notifications from the last epoch do not count in the new one. */
-  enter(): void {
-    for (const { told } of this.#open) told.clear();
+  onNewEpoch(): void {
+    for (const { notifiedBy } of this.#open) notifiedBy.clear();
     this.#renew();
   }
 
   /** Subscribes to all watches again. A voter that had no capacity for the last subscription may have some now. */
   #renew(): void {
-    this.#questions.clear();
-    this.#guessing.clear();
+    this.#subscriptions.clear();
+    this.#fallbacks.clear();
     for (const watch of this.#open) this.#fresh.add(watch);
     this.#renewMs = Infinity;
-    if (this.#open.size > 0) this.#askFresh();
+    if (this.#open.size > 0) this.#subscribe();
   }
 
   hasNonce(nonce: string): boolean {
-    return this.#questions.has(nonce);
+    return this.#subscriptions.has(nonce);
   }
 
   received(link: Link, reply: ReadReply): void {
     const { clock, identity } = this.#deps;
-    const question = this.#questions.get(reply.signed.statement.nonce);
-    if (question === undefined || !isOfVoter(identity, link, reply)) return;
-    const changed = decodeChanged(reply.result);
+    const subscription = this.#subscriptions.get(reply.signed.statement.nonce);
+    if (subscription === undefined || !isSignedByVoter(identity, link, reply)) return;
+    const changed = decodeWatchNotification(reply.result);
     if (!changed.ok || changed.value.length === 0) {
-      if (!this.#guessing.has(link.id)) this.#guessing.set(link.id, clock.monotonicMs() + GUESS_MS);
+      if (!this.#fallbacks.has(link.id))
+        this.#fallbacks.set(link.id, clock.monotonicMs() + FALLBACK_MS);
       return;
     }
-    for (const place of changed.value) this.#tell(question.watches[place], link.id);
+    for (const position of changed.value) this.#notify(subscription.watches[position], link.id);
   }
 
-  #tell(watch: Watch | undefined, voter: NodeId): void {
+  #notify(watch: Watch | undefined, voter: NodeId): void {
     if (watch === undefined || !this.#open.has(watch)) return;
-    watch.told.add(voter);
-    if (!this.#isTold(watch)) return;
+    watch.notifiedBy.add(voter);
+    if (!this.#isNotified(watch)) return;
     if (this.#deps.clock.monotonicMs() >= watch.notBeforeMs) this.#end(watch);
     else this.#deps.hurry();
   }
 
   tick(nowMs: number): void {
-    for (const [voter, atMs] of this.#guessing)
+    for (const [voter, atMs] of this.#fallbacks)
       if (atMs <= nowMs) {
-        for (const watch of this.#open) this.#tell(watch, voter);
-        this.#guessing.set(voter, nowMs + GUESS_MS);
+        for (const watch of this.#open) this.#notify(watch, voter);
+        this.#fallbacks.set(voter, nowMs + FALLBACK_MS);
       }
     for (const watch of this.#open)
-      if (watch.notBeforeMs <= nowMs && (this.#isTold(watch) || watch.isStale())) this.#end(watch);
+      if (watch.notBeforeMs <= nowMs && (this.#isNotified(watch) || watch.isStale()))
+        this.#end(watch);
     if (nowMs >= this.#renewMs) this.#renew();
   }
 
@@ -209,20 +212,20 @@ export class Watches {
 
   close(): void {
     this.#isClosed = true;
-    this.failAll(closed('not-applied'));
+    this.failAll(closedError('not-applied'));
   }
 }
 
 function aborted({ reason }: AbortSignalLike): TangaroaError {
-  return failed('aborted', 'aborted', { retryable: true, cause: reason });
+  return clientError('aborted', 'aborted', { retryable: true, cause: reason });
 }
 
 /** How many of the watches fit into one subscription: at least one. */
-function countOf(watches: readonly Watch[]): number {
+function countFitting(watches: readonly Watch[]): number {
   let bytes = 0;
   const end = watches.findIndex(({ watched: { query, start, end: last } }, at) => {
     bytes += query.length + start.length + (last?.length ?? 0);
-    return at > 0 && (at >= limits.watchedPerQuestionMax || bytes > QUESTION_BYTES_MAX);
+    return at > 0 && (at >= limits.watchedPerSubscriptionMax || bytes > SUBSCRIPTION_BYTES_MAX);
   });
   return end < 0 ? watches.length : end;
 }

@@ -11,9 +11,9 @@ export class SealError extends Error {
 export class MissingKeyError extends SealError {}
 
 /** The advice warns against overwriting, because release 0.3.0 may give files with different keys the same name. */
-export const COPY_ADVICE =
+export const SEALING_KEY_ADVICE =
   "copy the files in the cluster's folder 'sealing' from a machine that has it, and overwrite none";
 
-export function missingKey(id: string): string {
-  return `sealed with the sealing key ${id}, which is missing here: ${COPY_ADVICE}`;
+export function describeMissingKey(id: string): string {
+  return `sealed with the sealing key ${id}, which is missing here: ${SEALING_KEY_ADVICE}`;
 }

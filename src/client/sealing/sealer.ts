@@ -4,15 +4,20 @@
  */
 import { compareBytes, fromUtf8, startsWith, toHex, utf8 } from '../../base/bytes.ts';
 import { formatSealed, NONCE_BYTES, parseSealed } from '../../base/sealed-value.ts';
-import { shown } from '../../base/text.ts';
-import { decrypt, encrypt } from '../../crypto/box.ts';
+import { sanitize } from '../../base/text.ts';
+import { decryptValue, encryptValue } from '../../crypto/box.ts';
 import {
-  oldestFirst,
+  sortSealingKeys,
   sealingKeyAt,
   type SealingKey,
   type SealingKeys,
 } from '../../wire/sealing-file.ts';
-import { COPY_ADVICE, missingKey, MissingKeyError, SealError } from './seal-error.ts';
+import {
+  SEALING_KEY_ADVICE,
+  describeMissingKey,
+  MissingKeyError,
+  SealError,
+} from './seal-error.ts';
 
 export interface SealerDeps {
   readonly randomBytes: (count: number) => Uint8Array;
@@ -20,11 +25,11 @@ export interface SealerDeps {
 }
 
 /** The keys in a file, or why it cannot be used. */
-export interface KeyFileState extends SealingKeys {
+export interface SealingKeyFileState extends SealingKeys {
   readonly fault?: string | undefined;
 }
 
-interface Ring {
+interface PrefixKeys {
   readonly prefix: Uint8Array;
   /** The oldest first. */
   readonly keys: readonly SealingKey[];
@@ -32,34 +37,34 @@ interface Ring {
 }
 
 /** Groups the sealing keys by prefix. The longest prefix comes first, because it takes precedence. */
-function ringsOf(files: readonly KeyFileState[]): readonly Ring[] {
+function ringsOf(files: readonly SealingKeyFileState[]): readonly PrefixKeys[] {
   const prefixes = [...new Set(files.map(({ prefix }) => prefix))];
   return prefixes
     .map((prefix) => {
       const own = files.filter((file) => file.prefix === prefix);
       const { fault } = own.find((file) => file.fault !== undefined) ?? {};
-      return { prefix: utf8(prefix), keys: oldestFirst(own), fault };
+      return { prefix: utf8(prefix), keys: sortSealingKeys(own), fault };
     })
     .toSorted((a, b) => b.prefix.length - a.prefix.length);
 }
 
 function nameOf(key: Uint8Array): string {
-  return shown(fromUtf8(key) ?? `0x${toHex(key)}`);
+  return sanitize(fromUtf8(key) ?? `0x${toHex(key)}`);
 }
 
 export class Sealer {
-  readonly #files: () => readonly KeyFileState[];
+  readonly #files: () => readonly SealingKeyFileState[];
   readonly #deps: SealerDeps;
-  #known: readonly KeyFileState[] = [];
-  #rings: readonly Ring[] = [];
+  #known: readonly SealingKeyFileState[] = [];
+  #rings: readonly PrefixKeys[] = [];
 
   /** `files` returns the current sealing keys. It must return the same array until they change. */
-  constructor(files: () => readonly KeyFileState[], deps: SealerDeps) {
+  constructor(files: () => readonly SealingKeyFileState[], deps: SealerDeps) {
     this.#files = files;
     this.#deps = deps;
   }
 
-  #present(): readonly Ring[] {
+  #present(): readonly PrefixKeys[] {
     const files = this.#files();
     if (files === this.#known) return this.#rings;
     this.#known = files;
@@ -67,7 +72,7 @@ export class Sealer {
     return this.#rings;
   }
 
-  #ringOf(key: Uint8Array): Ring | undefined {
+  #ringOf(key: Uint8Array): PrefixKeys | undefined {
     return this.#present().find(({ prefix }) => startsWith(key, prefix));
   }
 
@@ -128,11 +133,11 @@ export class Sealer {
       return ring === this.#ringOf(key) ? value : this.seal(key, opened);
     }
     const nonce = this.#deps.randomBytes(NONCE_BYTES);
-    const box = encrypt(value, { secret: sealing.secret, nonce, name: key });
+    const box = encryptValue(value, { secret: sealing.secret, nonce, name: key });
     return formatSealed({ keyId: sealing.id, nonce, box });
   }
 
-  #ringWith(keyId: string): Ring | undefined {
+  #ringWith(keyId: string): PrefixKeys | undefined {
     return this.#present().find(({ keys }) => keys.some(({ id }) => id === keyId));
   }
 
@@ -152,7 +157,7 @@ export class Sealer {
     });
     if (inner === undefined) return;
     throw new SealError(
-      `${nameOf(key)} needs the sealing key for ${shown(inner)}, which is missing here: ${COPY_ADVICE}`,
+      `${nameOf(key)} needs the sealing key for ${sanitize(inner)}, which is missing here: ${SEALING_KEY_ADVICE}`,
     );
   }
 
@@ -173,19 +178,21 @@ export class Sealer {
     const { keyId, nonce, box } = sealed;
     const known = this.#openingKeys(key).filter(({ id }) => id === keyId);
     for (const { secret } of known) {
-      const opened = decrypt(box, { secret, nonce, name: key });
+      const opened = decryptValue(box, { secret, nonce, name: key });
       if (opened !== null) return opened;
     }
     const name = nameOf(key);
     const foreign = this.#ringWith(keyId);
     if (known.length === 0 && foreign !== undefined)
       throw new SealError(
-        `the value of ${name} is forged or misplaced: its sealing key ${keyId} belongs to the prefix ${shown(fromUtf8(foreign.prefix) ?? '')}`,
+        `the value of ${name} is forged or misplaced: its sealing key ${keyId} belongs to the prefix ${sanitize(fromUtf8(foreign.prefix) ?? '')}`,
       );
     if (known.length === 0) {
       const fault = this.faultFor(key);
       const why =
-        fault === undefined ? missingKey(keyId) : `sealed with the sealing key ${keyId}: ${fault}`;
+        fault === undefined
+          ? describeMissingKey(keyId)
+          : `sealed with the sealing key ${keyId}: ${fault}`;
       throw new MissingKeyError(`the value of ${name} is ${why}`);
     }
     throw new SealError(

@@ -8,25 +8,25 @@ import { encodeReceiptQuery } from '../../wire/receipt.ts';
 import type { SignedRequest } from '../identity.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { Link } from '../connection/link.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import type { Command } from './queue.ts';
-import { RoundTrip } from './round-trip.ts';
-import type { Numbers } from './session.ts';
-import type { CountedReply, Tally } from './tally.ts';
-import { Witnesses } from './witnesses.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import type { QueuedCommand } from './queue.ts';
+import { RoundTripEstimator } from './round-trip.ts';
+import type { RequestNumbers } from './session.ts';
+import type { CountedReply, ReplyTally } from './tally.ts';
+import { BroadcastPolicy } from './broadcast-policy.ts';
 
 /** A request: several commands under one signature (C2). Its bytes stay the same whenever it is sent (M3). */
-export interface Outstanding extends SignedRequest {
+export interface InFlightRequest extends SignedRequest {
   /** The commands in the order of their numbers; null for a command whose caller gave up. */
-  readonly commands: (Command | null)[];
+  readonly commands: (QueuedCommand | null)[];
   /** R1: the digest of the receipt query for this request; null if the request cannot have a receipt. */
-  readonly question: Hash | null;
-  readonly tally: Tally;
+  readonly receiptQuery: Hash | null;
+  readonly tally: ReplyTally;
   readonly firstSentMs: number;
   /** C11: whether all voters got the request at once. */
   readonly isShown: boolean;
   isRepeated: boolean;
-  patienceMs: number;
+  timeoutMs: number;
   resendAtMs: number;
   /** When the last reply of a voter came. */
   repliedAtMs: number;
@@ -39,19 +39,19 @@ export interface Outstanding extends SignedRequest {
 /** On a high-latency network, the client sends the next request after this time, without waiting for an answer. */
 const PACE_MS = 25;
 
-export class Flight {
-  readonly #deps: SharedDeps;
+export class InFlightRequests {
+  readonly #deps: ClientComponentDeps;
   readonly #leader: LeaderTracker;
-  readonly #roundTrip = new RoundTrip();
-  readonly #witnesses: Witnesses;
+  readonly #roundTrip = new RoundTripEstimator();
+  readonly #broadcasts: BroadcastPolicy;
   /** A few requests, in the order of their numbers. */
-  readonly requests: Set<Outstanding> = new Set();
+  readonly requests: Set<InFlightRequest> = new Set();
   #answeredMs = -Infinity;
 
-  constructor(deps: SharedDeps, leader: LeaderTracker) {
+  constructor(deps: ClientComponentDeps, leader: LeaderTracker) {
     this.#deps = deps;
     this.#leader = leader;
-    this.#witnesses = new Witnesses({
+    this.#broadcasts = new BroadcastPolicy({
       parameters: () => deps.identity.configuration.parameters,
       quorumRoundTripMs: () => leader.quorumRoundTripMs,
       random: deps.random,
@@ -86,36 +86,36 @@ export class Flight {
     return this.#roundTrip.smoothedMs < 2 * this.#roundTrip.leastMs;
   }
 
-  get oldest(): Outstanding | null {
+  get oldest(): InFlightRequest | null {
     const [oldest = null] = this.requests;
     return oldest;
   }
 
-  find(fits: (request: Outstanding) => boolean): Outstanding | null {
+  find(fits: (request: InFlightRequest) => boolean): InFlightRequest | null {
     return [...this.requests].find(fits) ?? null;
   }
 
   /** Signs and sends a request. `isProvable`: nodes may answer it with signatures that make a receipt. */
-  launch(commands: readonly Command[], numbers: Numbers, isProvable: boolean): void {
+  launch(commands: readonly QueuedCommand[], numbers: RequestNumbers, isProvable: boolean): void {
     const { clock, digest, identity, links, random } = this.#deps;
     const bytes = commands.map((command) => command.bytes);
     const request = identity.request(numbers, bytes);
     const nowMs = clock.monotonicMs();
-    const patienceMs = this.#roundTrip.patienceMs(random);
+    const patienceMs = this.#roundTrip.timeoutMs(random);
     const leader = this.#leader.current;
     const sentTo = leader?.send(request.frame) === true ? leader : null;
     if (sentTo === null) links.sendToAll(request.frame);
-    const isShown = sentTo === null || this.#show(request.frame, sentTo, nowMs);
+    const isShown = sentTo === null || this.#broadcast(request.frame, sentTo, nowMs);
     this.requests.add({
       ...request,
       commands: [...commands],
-      question:
+      receiptQuery:
         isProvable && commands.length === 1 ? digest(encodeReceiptQuery(request.statement)) : null,
       tally: new Map(),
       firstSentMs: nowMs,
       isShown,
       isRepeated: false,
-      patienceMs,
+      timeoutMs: patienceMs,
       resendAtMs: nowMs + patienceMs,
       repliedAtMs: nowMs,
       sentTo,
@@ -124,12 +124,12 @@ export class Flight {
   }
 
   /** C11: sends a request to the other voters, too, if they should monitor its latency. Returns whether it did. */
-  #show(frame: Uint8Array, leader: Link, nowMs: number): boolean {
+  #broadcast(frame: Uint8Array, leader: Link, nowMs: number): boolean {
     const { identity, links } = this.#deps;
     // Nodes of plain Raft do not monitor the leader's latency.
     if (!identity.trust.verifies) return false;
     const isAnyShown = this.find(({ isShown }) => isShown) !== null;
-    if (!this.#witnesses.shows(frame.length, isAnyShown, nowMs)) return false;
+    if (!this.#broadcasts.shouldBroadcast(frame.length, isAnyShown, nowMs)) return false;
     const { voters } = identity.configuration;
     for (const link of links.all) if (link !== leader && voters.includes(link.id)) link.send(frame);
     return true;
@@ -139,17 +139,17 @@ export class Flight {
    * Called when the client accepts an answer. A request that was sent only once gives a sample of the round-trip time.
    * `term` is the term in which voters prepared the request, if they name one.
    */
-  answered(request: Outstanding, term?: Term): void {
+  onAnswer(request: InFlightRequest, term?: Term): void {
     this.requests.delete(request);
-    this.#leader.served(request.sentTo, term);
+    this.#leader.onAnswer(request.sentTo, term);
     this.#answeredMs = this.#deps.clock.monotonicMs();
     const tookMs = this.#answeredMs - request.firstSentMs;
-    this.#witnesses.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
-    if (!request.isRepeated) this.#roundTrip.measured(tookMs, request.sentTo?.id ?? null);
+    this.#broadcasts.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
+    if (!request.isRepeated) this.#roundTrip.addSample(tookMs, request.sentTo?.id ?? null);
   }
 
   /** `node` refuses the request, so all other nodes get it, unless they have it already. */
-  turnedAway(request: Outstanding, node: NodeId): void {
+  onRefusal(request: InFlightRequest, node: NodeId): void {
     if (this.#leader.current?.id === node) this.#leader.distrust();
     if (request.sentTo !== null) this.#resend(request);
   }
@@ -166,7 +166,7 @@ export class Flight {
    * Called when a voter has replied, but more replies are needed. C10: if that voter has executed the request, the
    * others should follow soon. If they do not within the usual round-trip time, the client resends to them.
    */
-  replied(request: Outstanding, reply: CountedReply): void {
+  onReply(request: InFlightRequest, reply: CountedReply): void {
     const nowMs = this.#deps.clock.monotonicMs();
     // The first request of a process has no earlier samples, so its own time is used.
     const usualMs = this.#roundTrip.smoothedMs || nowMs - request.firstSentMs;
@@ -180,7 +180,7 @@ export class Flight {
    * Whether another request was answered after this one was sent. Then the delay of this one is no reason to change the
    * leader or the reply mode.
    */
-  isOvertaken({ firstSentMs }: Outstanding): boolean {
+  isOvertaken({ firstSentMs }: InFlightRequest): boolean {
     return this.#answeredMs > firstSentMs;
   }
 
@@ -193,7 +193,7 @@ export class Flight {
       (request) =>
         nowMs >= request.resendAtMs &&
         !this.isOvertaken(request) &&
-        nowMs - request.repliedAtMs >= request.patienceMs / 2 &&
+        nowMs - request.repliedAtMs >= request.timeoutMs / 2 &&
         [...request.tally.values()].some(({ reply }) => !isFinal(reply)),
     );
   }
@@ -203,8 +203,8 @@ export class Flight {
       if (nowMs >= request.resendAtMs) {
         if (!isExecuted(request)) {
           if (request.isRepeated) this.#leader.distrust();
-          else if (!this.isOvertaken(request)) this.#leader.late();
-          this.#roundTrip.expired(request.patienceMs);
+          else if (!this.isOvertaken(request)) this.#leader.onTimeout();
+          this.#roundTrip.onTimeout(request.timeoutMs);
         }
         this.#resend(request);
       }
@@ -218,13 +218,13 @@ export class Flight {
     }
   }
 
-  #resend(request: Outstanding): void {
+  #resend(request: InFlightRequest): void {
     const { clock, identity, links, random } = this.#deps;
     const { epoch } = identity.configuration;
     request.isRepeated = true;
     request.sentTo = null;
-    request.patienceMs = this.#roundTrip.patienceMs(random);
-    request.resendAtMs = clock.monotonicMs() + request.patienceMs;
+    request.timeoutMs = this.#roundTrip.timeoutMs(random);
+    request.resendAtMs = clock.monotonicMs() + request.timeoutMs;
     for (const link of links.all) {
       const reply = request.tally.get(link.id)?.reply;
       // C3: a reply of an earlier epoch does not count in this one.
@@ -235,7 +235,7 @@ export class Flight {
 }
 
 /** Whether a voter says that the request is committed and executed. */
-function isExecuted({ tally }: Outstanding): boolean {
+function isExecuted({ tally }: InFlightRequest): boolean {
   return [...tally.values()].some(({ reply }) => isFinal(reply));
 }
 

@@ -13,7 +13,7 @@
  * numbers.
  */
 import { limits } from '../../base/limits.ts';
-import { writes } from '../../base/role.ts';
+import { mayWrite } from '../../base/role.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type {
   ClientReply,
@@ -21,31 +21,44 @@ import type {
   RefusalBody,
   SharedReply,
 } from '../../consensus/model/message.ts';
-import { lastNumber } from '../../consensus/model/request.ts';
+import { lastSequenceNumber } from '../../consensus/model/request.ts';
 import { encodeCommand } from '../../key-value/command.ts';
-import type { Command as Ordered } from '../../key-value/command.ts';
-import { answerOf, hasEffect, isRead, isWorthAnother, readResult, wordOf } from '../answers.ts';
-import type { Answers, CommandType, Reply } from '../answers.ts';
+import type { KeyValueCommand as Ordered } from '../../key-value/command.ts';
+import {
+  answerOrReject,
+  isProvableResult,
+  isReadCommand,
+  isRetryableAlone,
+  decodeAnyResult,
+  singleNodeProvenance,
+} from '../answers.ts';
+import type { AnswerByCommand, CommandType, DecodedReply } from '../answers.ts';
 import type { ReceiptOptions } from '../api.ts';
 import type { ClientOptions } from '../ports.ts';
 import { checkCommand } from '../commands.ts';
-import { refusedHere } from '../errors.ts';
+import { notSentError } from '../errors.ts';
 import type { TangaroaError } from '../errors.ts';
-import { closed, diverged, forgotten, incompatible, refusedForGood } from '../explain.ts';
-import { Flight } from './in-flight.ts';
-import type { Outstanding } from './in-flight.ts';
+import {
+  closedError,
+  divergedError,
+  sessionEvictedError,
+  incompatibleError,
+  permanentRefusalError,
+} from '../explain.ts';
+import { InFlightRequests } from './in-flight.ts';
+import type { InFlightRequest } from './in-flight.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { Link } from '../connection/link.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import type { GiveUp } from '../deadlines.ts';
-import { Queue, refuseUnsealed } from './queue.ts';
-import type { Command } from './queue.ts';
-import { executionIn, isAbout, Receipts } from './receipts.ts';
-import type { Reads } from '../reads/local-reads.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import type { CancelReason } from '../deadlines.ts';
+import { CommandQueue, rejectUnsealedWrites } from './queue.ts';
+import type { QueuedCommand } from './queue.ts';
+import { decodeReceiptAnswer, answersReceiptQuery, ReceiptCollector } from './receipts.ts';
+import type { LocalReads } from '../reads/local-reads.ts';
 import { checkSealed } from '../refusals.ts';
 import { ProcessSession } from './session.ts';
-import { countedReply, countReply, disagreeing, type CountedReply } from './tally.ts';
-import { WantedReplies } from './reply-modes.ts';
+import { toCountedReply, countReply, findDisagreeingVoters, type CountedReply } from './tally.ts';
+import { ReplyModes } from './reply-modes.ts';
 
 /** The most requests in flight while answers are fast. */
 const QUICK_REQUESTS_MAX = 4;
@@ -62,14 +75,14 @@ const BYTES_MAX: number = limits.clientQueueBytesMax / 2;
  */
 const RECEIPT_REQUESTS_MAX: number = limits.processRequestsMax - REQUESTS_MAX;
 
-export class Pipeline {
-  readonly #deps: SharedDeps;
+export class RequestPipeline {
+  readonly #deps: ClientComponentDeps;
   readonly #sealer: ClientOptions['sealer'];
-  readonly #waiting: Queue;
-  readonly #flight: Flight;
+  readonly #waiting: CommandQueue;
+  readonly #inFlight: InFlightRequests;
   readonly #session: ProcessSession;
-  readonly #wanted: WantedReplies;
-  readonly receipts: Receipts;
+  readonly #replyModes: ReplyModes;
+  readonly receipts: ReceiptCollector;
   /** The highest sequence number of a write whose caller gave up after it was sent. */
   #abandoned = 0n;
   /**
@@ -80,36 +93,41 @@ export class Pipeline {
   #isFlushDue = false;
   #isClosed = false;
 
-  constructor(options: ClientOptions, deps: SharedDeps, leader: LeaderTracker, reads: Reads) {
+  constructor(
+    options: ClientOptions,
+    deps: ClientComponentDeps,
+    leader: LeaderTracker,
+    reads: LocalReads,
+  ) {
     this.#deps = deps;
     this.#sealer = options.sealer;
-    this.#waiting = new Queue(options);
-    this.#flight = new Flight(deps, leader);
+    this.#waiting = new CommandQueue(options);
+    this.#inFlight = new InFlightRequests(deps, leader);
     this.#session = new ProcessSession(deps, reads, leader);
-    this.#wanted = new WantedReplies(deps, leader);
-    this.receipts = new Receipts(deps);
+    this.#replyModes = new ReplyModes(deps, leader);
+    this.receipts = new ReceiptCollector(deps);
   }
 
   get isBusy(): boolean {
-    return this.#waiting.size > 0 || this.#flight.oldest !== null;
+    return this.#waiting.size > 0 || this.#inFlight.oldest !== null;
   }
 
   /** C6: whether no abandoned write can take effect any more, not even a write of an earlier process with this key. */
   get isSettled(): boolean {
-    if (!writes(this.#deps.identity.client.role)) return true;
+    if (!mayWrite(this.#deps.identity.client.role)) return true;
     return this.#hasBegun && this.#abandoned === 0n;
   }
 
   /** The number of commands whose callers wait. */
   get size(): number {
-    return this.#waiting.size + this.#flight.callersWaiting + this.receipts.size;
+    return this.#waiting.size + this.#inFlight.callersWaiting + this.receipts.size;
   }
 
   /**
    * The lowest sequence number that later requests must not acknowledge, because its result or receipt (R2) is pending.
    */
   get #oldest(): bigint | undefined {
-    const inFlight = this.#flight.oldest?.statement.first;
+    const inFlight = this.#inFlight.oldest?.statement.first;
     const { oldest } = this.receipts;
     return inFlight === undefined || (oldest !== undefined && oldest < inFlight)
       ? oldest
@@ -128,18 +146,18 @@ export class Pipeline {
     type: K,
     bytes: Uint8Array,
     options?: ReceiptOptions,
-  ): Promise<Answers[K]> {
+  ): Promise<AnswerByCommand[K]> {
     return new Promise((answer, reject) => {
-      if (this.#isClosed) throw closed('not-applied');
+      if (this.#isClosed) throw closedError('not-applied');
       const wantsReceipt = options?.receipt === true;
       if (wantsReceipt && !this.#deps.identity.trust.verifies)
-        throw refusedHere('no-receipt', 'the nodes are of plain Raft, and sign nothing');
-      this.#waiting.checkRoom(bytes.length);
-      const resolve = (reply: Reply): void =>
-        answer(answerOf(type, reply, { bytes, client: this.#deps.identity.client }));
-      const leave = (why: GiveUp): TangaroaError => this.#leave(command, why);
+        throw notSentError('no-receipt', 'the nodes are of plain Raft, and sign nothing');
+      this.#waiting.checkCapacity(bytes.length);
+      const resolve = (reply: DecodedReply): void =>
+        answer(answerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
+      const leave = (why: CancelReason): TangaroaError => this.#leave(command, why);
       const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
-      const command: Command = { type, bytes, caller, wantsReceipt };
+      const command: QueuedCommand = { type, bytes, caller, wantsReceipt };
       this.#waiting.add(command);
       this.#flushSoon();
     });
@@ -147,7 +165,7 @@ export class Pipeline {
 
   received(reply: ClientReply): void {
     const { first, requestDigest } = reply.signed.statement;
-    const request = this.#flight.find(
+    const request = this.#inFlight.find(
       (each) => each.digest === requestDigest && each.statement.first === first,
     );
     if (request === null) return this.receipts.executed(reply);
@@ -156,52 +174,55 @@ export class Pipeline {
 
   /** Handles a result that a voter sends unasked: an early reply (C7), or a signature for a receipt (R2). */
   answered(link: Link, answer: ReadReply): void {
-    const early = this.#wanted.readEarly(link, answer);
-    const request = this.#flight.find((each) =>
-      early === null ? isAbout(answer, each) : each.digest === early.requestDigest,
+    const early = this.#replyModes.readEarly(link, answer);
+    const request = this.#inFlight.find((each) =>
+      early === null ? answersReceiptQuery(answer, each) : each.digest === early.requestDigest,
     );
     if (request === null) return this.receipts.received(link, answer);
-    const told = early ?? executionIn(answer);
-    if (told !== null) this.#count(request, countedReply(request, told, answer, this.#deps.digest));
+    const reported = early ?? decodeReceiptAnswer(answer);
+    if (reported !== null)
+      this.#count(request, toCountedReply(request, reported, answer, this.#deps.digest));
   }
 
   /** C10: handles a reply whose signature also covers the results of other requests. */
   shared(reply: SharedReply): void {
-    const request = this.#flight.find(({ digest }) => digest === reply.requestDigest);
+    const request = this.#inFlight.find(({ digest }) => digest === reply.requestDigest);
     if (request === null) return;
-    const told = { index: reply.signed.statement.index, results: reply.results };
-    this.#count(request, countedReply(request, told, reply, this.#deps.digest));
+    const reported = { index: reply.signed.statement.index, results: reply.results };
+    this.#count(request, toCountedReply(request, reported, reply, this.#deps.digest));
   }
 
-  #count(request: Outstanding, reply: CountedReply): void {
+  #count(request: InFlightRequest, reply: CountedReply): void {
     const { configuration, trust } = this.#deps.identity;
     const { tally } = request;
-    const { believed, term, invalid } = countReply(tally, configuration.voters, reply, trust);
-    for (const liar of invalid) this.#deps.links.get(liar.node)?.drop(liar.reason);
-    if (believed === null) {
-      this.#flight.replied(request, reply);
+    const { agreed, term, invalid } = countReply(tally, configuration.voters, reply, trust);
+    for (const faulty of invalid) this.#deps.links.get(faulty.node)?.drop(faulty.reason);
+    if (agreed === null) {
+      this.#inFlight.onReply(request, reply);
       return this.#endIfDiverged(request);
     }
-    if (believed.answer?.kind === 'shared-reply') this.#wanted.answered(believed, request);
-    this.#flight.answered(request, term);
-    this.#finish(request, believed);
+    if (agreed.answer?.kind === 'shared-reply') this.#replyModes.answered(agreed, request);
+    this.#inFlight.onAnswer(request, term);
+    this.#finish(request, agreed);
     this.#flushSoon();
   }
 
   /** Fails the request if all voters have replied with conflicting results. */
-  #endIfDiverged(request: Outstanding): void {
+  #endIfDiverged(request: InFlightRequest): void {
     const { length } = this.#deps.identity.configuration.voters;
     if (request.tally.size < length) return;
     const nodes = this.#disagreeing(request);
     if (nodes.length < length) return;
-    this.#flight.answered(request);
-    rejectAll(request, ({ type }) => diverged(nodes, isRead(type) ? 'not-applied' : 'applied'));
+    this.#inFlight.onAnswer(request);
+    rejectAll(request, ({ type }) =>
+      divergedError(nodes, isReadCommand(type) ? 'not-applied' : 'applied'),
+    );
     this.#flushSoon();
   }
 
-  #disagreeing({ tally }: Outstanding): readonly NodeId[] {
+  #disagreeing({ tally }: InFlightRequest): readonly NodeId[] {
     const { configuration, trust } = this.#deps.identity;
-    return disagreeing(tally, configuration.voters, trust);
+    return findDisagreeingVoters(tally, configuration.voters, trust);
   }
 
   /**
@@ -209,40 +230,40 @@ export class Pipeline {
    * the request fails.
    */
   refused(node: NodeId, { first, code, detail }: RefusalBody): void {
-    const request = this.#flight.find(({ statement }) => statement.first === first);
+    const request = this.#inFlight.find(({ statement }) => statement.first === first);
     if (request === null) return;
     request.refusals.set(node, code);
     if (code === 'overloaded') return;
     const agreeing = [...request.refusals].filter(([, other]) => other === code);
     if (code === 'stopping' || !this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id)))
-      return this.#flight.turnedAway(request, node);
-    this.#flight.requests.delete(request);
-    rejectAll(request, () => refusedForGood(code, detail));
+      return this.#inFlight.onRefusal(request, node);
+    this.#inFlight.requests.delete(request);
+    rejectAll(request, () => permanentRefusalError(code, detail));
   }
 
   linkUp(link: Link): void {
-    this.#wanted.linkUp(link);
-    this.#flight.linkUp(link);
+    this.#replyModes.linkUp(link);
+    this.#inFlight.linkUp(link);
     this.#flushSoon();
   }
 
   linkDown(link: Link): void {
-    this.#flight.linkDown(link);
+    this.#inFlight.linkDown(link);
   }
 
   tick(nowMs: number): void {
-    if (this.#flight.lacksEarlyReplies(nowMs)) this.#wanted.pause();
-    this.#wanted.tick(nowMs);
-    this.#flight.tick(nowMs);
+    if (this.#inFlight.lacksEarlyReplies(nowMs)) this.#replyModes.pause();
+    this.#replyModes.tick(nowMs);
+    this.#inFlight.tick(nowMs);
     this.receipts.tick(nowMs);
     if (this.#waiting.size > 0) this.#flushSoon();
   }
 
   /** Called when an epoch begins: resends all requests to all nodes, and counts their replies from zero. */
-  sendAgain(): void {
-    this.#flight.sendAgain();
-    this.receipts.enter();
-    refuseUnsealed(this.#waiting, this.#deps.identity.configuration.sealed, this.#sealer);
+  onNewEpoch(): void {
+    this.#inFlight.sendAgain();
+    this.receipts.onNewEpoch();
+    rejectUnsealedWrites(this.#waiting, this.#deps.identity.configuration.sealed, this.#sealer);
   }
 
   /** Ends the commands that were never sent. They are certainly not applied. */
@@ -252,10 +273,12 @@ export class Pipeline {
 
   close(): void {
     this.#isClosed = true;
-    this.failWaiting(closed('not-applied'));
-    for (const request of this.#flight.requests)
-      rejectAll(request, ({ type }) => closed(isRead(type) ? 'not-applied' : 'unknown'));
-    this.#flight.requests.clear();
+    this.failWaiting(closedError('not-applied'));
+    for (const request of this.#inFlight.requests)
+      rejectAll(request, ({ type }) =>
+        closedError(isReadCommand(type) ? 'not-applied' : 'unknown'),
+      );
+    this.#inFlight.requests.clear();
     this.receipts.close();
   }
 
@@ -264,15 +287,15 @@ export class Pipeline {
    * acknowledges its sequence numbers. The cluster may still execute an abandoned write until it has executed that
    * acknowledgement.
    */
-  #leave(command: Command, why: GiveUp): TangaroaError {
+  #leave(command: QueuedCommand, why: CancelReason): TangaroaError {
     const executed = this.receipts.leave(command, why);
     if (executed !== null) {
       this.#flushSoon();
       return executed;
     }
-    const request = this.#flight.find(({ commands }) => commands.includes(command));
-    const isAbandoned = request !== null && !isRead(command.type);
-    const asked = request === null ? [...this.#flight.requests] : [request];
+    const request = this.#inFlight.find(({ commands }) => commands.includes(command));
+    const isAbandoned = request !== null && !isReadCommand(command.type);
+    const asked = request === null ? [...this.#inFlight.requests] : [request];
     const error = this.#deps.links.explainNoAnswer(why, {
       outcome: isAbandoned ? 'unknown' : 'not-applied',
       isOverloaded: asked.some(({ refusals }) => [...refusals.values()].includes('overloaded')),
@@ -280,11 +303,11 @@ export class Pipeline {
     });
     this.#waiting.delete(command);
     if (request === null) return error;
-    const last = lastNumber(request.statement);
+    const last = lastSequenceNumber(request.statement);
     if (isAbandoned && last > this.#abandoned) this.#abandoned = last;
     request.commands[request.commands.indexOf(command)] = null;
     if (request.commands.every((each) => each === null)) {
-      this.#flight.requests.delete(request);
+      this.#inFlight.requests.delete(request);
       this.#flushSoon();
     }
     return error;
@@ -308,45 +331,45 @@ export class Pipeline {
     }
     if (!this.#session.isOpen) {
       // A new session begins only when the last one has no outstanding request.
-      if (this.#flight.oldest === null || this.#session.isNamed) void this.#open();
+      if (this.#inFlight.oldest === null || this.#session.isNamed) void this.#open();
       return;
     }
     const areReceiptsDue = this.#session.unacknowledged(this.#oldest) <= RECEIPT_REQUESTS_MAX / 2;
     while (this.#waiting.size > 0 && this.#mayLaunch(areReceiptsDue)) {
       const oldest = this.#oldest;
-      const room = this.#session.room(oldest);
-      if (room === 0) return;
-      if (this.#waiting.next?.wantsReceipt === true) this.#wanted.wantReceipts();
-      const commands = this.#waiting.take(Math.min(room, limits.commandsPerRequestMax));
+      const capacity = this.#session.capacity(oldest);
+      if (capacity === 0) return;
+      if (this.#waiting.next?.wantsReceipt === true) this.#replyModes.wantReceipts();
+      const commands = this.#waiting.take(Math.min(capacity, limits.commandsPerRequestMax));
       const numbers = this.#session.take(commands.length, oldest);
-      this.#flight.launch(commands, numbers, this.#wanted.areReceipts);
+      this.#inFlight.launch(commands, numbers, this.#replyModes.areReceipts);
     }
   }
 
   /** `areReceiptsDue`: whether enough requests with receipts had been answered when this flush began. */
   #mayLaunch(areReceiptsDue: boolean): boolean {
-    const { requests } = this.#flight;
+    const { requests } = this.#inFlight;
     const oldest = this.#oldest;
     // C2: a caller that gave up a write and then reads its effect must get a final answer. So each further request has
     // to acknowledge the abandoned number, which voids the write if it was not executed.
     if (oldest !== undefined && oldest <= this.#abandoned) return false;
-    if (this.#flight.bytes > BYTES_MAX) return false;
+    if (this.#inFlight.bytes > BYTES_MAX) return false;
     if (this.#waiting.next?.wantsReceipt === true)
       return areReceiptsDue && this.#session.unacknowledged(oldest) < RECEIPT_REQUESTS_MAX;
     let usual = 0;
     for (const { commands } of requests) if (commands[0]?.wantsReceipt !== true) usual++;
     if (usual === 0) return true;
-    if (this.#session.isNamed && (this.#waiting.isFull || this.#flight.isNextDue))
+    if (this.#session.isNamed && (this.#waiting.isFull || this.#inFlight.isNextDue))
       return requests.size < REQUESTS_MAX;
-    return usual < QUICK_REQUESTS_MAX && this.#flight.isQuick;
+    return usual < QUICK_REQUESTS_MAX && this.#inFlight.isQuick;
   }
 
   async #open(): Promise<void> {
     // A new session acknowledges all earlier sequence numbers, so pending receipts are lost.
-    if (!this.#session.isNamed) this.receipts.forgotten();
+    if (!this.#session.isNamed) this.receipts.onSessionEvicted();
     try {
       if (!(await this.#session.open())) return;
-      this.#wanted.begin(this.#session.id);
+      this.#replyModes.begin(this.#session.id);
       this.#flushSoon();
     } catch (error) {
       this.failWaiting(error as TangaroaError);
@@ -357,43 +380,46 @@ export class Pipeline {
    * C2: handles a request that the session voided. Its commands are queued again if it certainly was never executed.
    * After `too-old` that is unknown, so only reads are queued again.
    */
-  #voided({ commands }: Outstanding, reason: Uint8Array | undefined): void {
-    const result = readResult(reason);
+  #onVoid({ commands }: InFlightRequest, reason: Uint8Array | undefined): void {
+    const result = decodeAnyResult(reason);
     const code = result?.type === 'error' ? result.code : null;
     this.#session.close({ isForgotten: code !== 'superseded' });
     const isNew = code === 'superseded' || code === 'sequence-reused';
     for (const command of commands) {
       if (command === null) continue;
-      const changesNothing = isRead(command.type);
+      const changesNothing = isReadCommand(command.type);
       if (isNew || (code === 'too-old' && changesNothing)) this.#waiting.add(command);
-      else if (code === 'too-old') command.caller.reject(forgotten());
-      else command.caller.reject(incompatible(changesNothing ? 'not-applied' : 'unknown'));
+      else if (code === 'too-old') command.caller.reject(sessionEvictedError());
+      else command.caller.reject(incompatibleError(changesNothing ? 'not-applied' : 'unknown'));
     }
   }
 
-  #finish(request: Outstanding, believed: ClientReply): void {
-    const { signed, results } = believed;
+  #finish(request: InFlightRequest, agreed: ClientReply): void {
+    const { signed, results } = agreed;
     const { commands } = request;
     const { index } = signed.statement;
     // This request acknowledged the abandoned writes, and thereby voided them (`#mayLaunch`).
     if (index > 0 && request.statement.first > this.#abandoned) this.#abandoned = 0n;
-    if (index === 0) return this.#voided(request, results[0]);
+    if (index === 0) return this.#onVoid(request, results[0]);
     this.#hasBegun = true;
     const provenance = this.#deps.identity.trust.verifies
       ? { index: BigInt(index), verified: true, node: null }
-      : wordOf(signed.signer, index);
+      : singleNodeProvenance(signed.signer, index);
     for (const [i, command] of commands.entries()) {
       if (command === null) continue;
-      const result = readResult(results[i]);
-      const isAgain = result?.type === 'error' && isWorthAnother(result.code, commands.length);
+      const result = decodeAnyResult(results[i]);
+      const isAgain = result?.type === 'error' && isRetryableAlone(result.code, commands.length);
       if (isAgain) this.#waiting.add(command, true);
-      else if (command.wantsReceipt === true && hasEffect(result))
-        this.receipts.gather(request, command, { result, provenance }, believed);
+      else if (command.wantsReceipt === true && isProvableResult(result))
+        this.receipts.gather(request, command, { result, provenance }, agreed);
       else command.caller.resolve({ result, provenance });
     }
   }
 }
 
-function rejectAll({ commands }: Outstanding, errorOf: (command: Command) => TangaroaError): void {
+function rejectAll(
+  { commands }: InFlightRequest,
+  errorOf: (command: QueuedCommand) => TangaroaError,
+): void {
   for (const command of commands) command?.caller.reject(errorOf(command));
 }

@@ -1,18 +1,18 @@
 /** Commands that wait to be sent in a request. */
 import { limits } from '../../base/limits.ts';
 import { decodeCommand } from '../../key-value/command.ts';
-import type { CommandType, Reply } from '../answers.ts';
+import type { CommandType, DecodedReply } from '../answers.ts';
 import type { ClientOptions } from '../ports.ts';
-import { refusedHere, type TangaroaError } from '../errors.ts';
-import { queueFull } from '../explain.ts';
-import type { Caller } from '../deadlines.ts';
+import { notSentError, type TangaroaError } from '../errors.ts';
+import { queueFullError } from '../explain.ts';
+import type { WaitingCaller } from '../deadlines.ts';
 import { checkSealed } from '../refusals.ts';
 import type { Sealer } from '../sealing/sealer.ts';
 
-export interface Command {
+export interface QueuedCommand {
   readonly type: CommandType;
   readonly bytes: Uint8Array;
-  readonly caller: Pick<Caller<Reply>, 'resolve' | 'reject'>;
+  readonly caller: Pick<WaitingCaller<DecodedReply>, 'resolve' | 'reject'>;
   /** R2: whether the command needs a request of its own, so that its receipt shows nothing else. */
   readonly wantsReceipt?: boolean;
 }
@@ -26,16 +26,18 @@ const REQUEST_OVERHEAD_BYTES = 1_024;
 const BUNDLE_BYTES_MAX: number = limits.requestBytesMax - REQUEST_OVERHEAD_BYTES;
 
 /** Command types whose results may be large. All commands of a request share one size limit for their results. */
-const ASKING: ReadonlySet<CommandType> = new Set<CommandType>([
+const READING_TYPES: ReadonlySet<CommandType> = new Set<CommandType>([
   'get',
   'scan',
   'transaction',
   'query',
 ]);
 /** This many values of 16 KiB fit into an answer. */
-const ASKING_MAX = 64;
+const READS_MAX = 64;
 
-export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = Command> {
+export class CommandQueue<
+  C extends Pick<QueuedCommand, 'type' | 'bytes' | 'wantsReceipt'> = QueuedCommand,
+> {
   readonly #commandsMax: number;
   readonly #bytesMax: number;
   #commands = new Set<C>();
@@ -64,14 +66,14 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
   }
 
   /** @throws TangaroaError if the queue has no capacity for a command of this size */
-  checkRoom(bytes: number): void {
+  checkCapacity(bytes: number): void {
     if (bytes > this.#bytesMax)
-      throw refusedHere(
+      throw notSentError(
         'value-too-large',
         `a command has ${bytes} bytes, but the queue of this client holds at most ${this.#bytesMax} (queueBytesMax)`,
       );
     if (this.size >= this.#commandsMax || this.#bytes + bytes > this.#bytesMax)
-      throw queueFull(this.size);
+      throw queueFullError(this.size);
   }
 
   add(command: C, isAlone = false): void {
@@ -85,9 +87,9 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
   }
 
   /** Takes the commands of the next request: at most `countMax`, of which at most `readsMax` may have large results. */
-  take(countMax: number, askingMax: number = ASKING_MAX): readonly C[] {
+  take(countMax: number, readsMax: number = READS_MAX): readonly C[] {
     const [alone] = this.#alone;
-    const bundle = alone === undefined ? this.#bundle(countMax, askingMax) : [alone];
+    const bundle = alone === undefined ? this.#bundle(countMax, readsMax) : [alone];
     for (const command of bundle) this.delete(command);
     // V8's sets keep removed items until the next full garbage collection. Without this copy, that cost a quarter of a
     // write's time.
@@ -105,14 +107,14 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
     return all;
   }
 
-  #bundle(countMax: number, askingMax: number): C[] {
+  #bundle(countMax: number, readsMax: number): C[] {
     const bundle: C[] = [];
     let bytes = 0;
-    let asking = 0;
+    let reads = 0;
     for (const command of this.#commands) {
       bytes += command.bytes.length + COMMAND_OVERHEAD_BYTES;
-      if (ASKING.has(command.type)) asking++;
-      const isFull = bytes > BUNDLE_BYTES_MAX || asking > askingMax || bundle.length >= countMax;
+      if (READING_TYPES.has(command.type)) reads++;
+      const isFull = bytes > BUNDLE_BYTES_MAX || reads > readsMax || bundle.length >= countMax;
       const isApart = command.wantsReceipt === true || bundle[0]?.wantsReceipt === true;
       if ((isFull || isApart) && bundle.length > 0) break;
       bundle.push(command);
@@ -125,7 +127,11 @@ export class Queue<C extends Pick<Command, 'type' | 'bytes' | 'wantsReceipt'> = 
  * Q4: rejects queued plain writes under sealed prefixes. A client with outdated epochs learns of such a prefix only
  * when it connects, and its first writes are queued by then.
  */
-export function refuseUnsealed(waiting: Queue, prefixes: readonly string[], sealer?: Sealer): void {
+export function rejectUnsealedWrites(
+  waiting: CommandQueue,
+  prefixes: readonly string[],
+  sealer?: Sealer,
+): void {
   if (prefixes.length === 0) return;
   for (const command of waiting.all) {
     const decoded = command.type === 'command' ? null : decodeCommand(command.bytes);

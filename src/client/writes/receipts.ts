@@ -4,28 +4,28 @@
  * its result.
  */
 import { toHex } from '../../base/bytes.ts';
-import { list } from '../../base/text.ts';
+import { formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { ClientReply, ReadReply } from '../../consensus/model/message.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { READ_NONCE_BYTES } from '../../consensus/model/signing.ts';
 import { encodeResults } from '../../wire/client.ts';
 import { decodeExecution, encodeReceiptQuery } from '../../wire/receipt.ts';
-import type { Execution } from '../../wire/receipt.ts';
+import type { RequestExecution } from '../../wire/receipt.ts';
 import { formatReceipt } from '../../wire/receipt-file.ts';
-import { isRead, madeOf, readResult } from '../answers.ts';
-import type { Reply } from '../answers.ts';
+import { isReadCommand, resultToAnswer, decodeAnyResult } from '../answers.ts';
+import type { DecodedReply } from '../answers.ts';
 import { describeMissing } from '../errors.ts';
 import type { TangaroaError } from '../errors.ts';
-import { closed, failed, noReceipt } from '../explain.ts';
-import type { Executed } from '../explain.ts';
-import type { Outstanding } from './in-flight.ts';
+import { closedError, clientError, noReceiptError } from '../explain.ts';
+import type { ExecutionDetail } from '../explain.ts';
+import type { InFlightRequest } from './in-flight.ts';
 import type { Link } from '../connection/link.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import type { GiveUp } from '../deadlines.ts';
-import type { Told } from './tally.ts';
-import type { Command } from './queue.ts';
-import { isOfVoter } from '../reads/voter-answers.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import type { CancelReason } from '../deadlines.ts';
+import type { ReportedResult } from './tally.ts';
+import type { QueuedCommand } from './queue.ts';
+import { isSignedByVoter } from '../reads/voter-answers.ts';
 
 /**
  * When the client asks again those voters that did not answer, or did not know the request yet. Queries are seldom
@@ -38,12 +38,12 @@ const ASK_AGAIN_MS = 1_000;
  */
 const KEEP_MS = 5_000;
 
-interface Gathering {
-  readonly request: Outstanding;
-  readonly command: Command;
-  readonly reply: Reply;
+interface PendingReceipt {
+  readonly request: InFlightRequest;
+  readonly command: QueuedCommand;
+  readonly reply: DecodedReply;
   /** The reply that f+1 voters agree on. */
-  readonly believed: ClientReply;
+  readonly agreed: ClientReply;
   /** The encoded receipt query (R1), once the client has had to ask a voter. */
   frame: Uint8Array | null;
   /** Answers by voters of this epoch that agree with the accepted reply. */
@@ -54,23 +54,23 @@ interface Gathering {
   askAtMs: number;
 }
 
-export class Receipts {
-  readonly #deps: SharedDeps;
-  readonly #gatherings = new Set<Gathering>();
+export class ReceiptCollector {
+  readonly #deps: ClientComponentDeps;
+  readonly #pending = new Set<PendingReceipt>();
 
-  constructor(deps: SharedDeps) {
+  constructor(deps: ClientComponentDeps) {
     this.#deps = deps;
   }
 
   get size(): number {
-    return this.#gatherings.size;
+    return this.#pending.size;
   }
 
   /** The lowest number that later requests must not acknowledge yet. */
   get oldest(): bigint | undefined {
     const keptSinceMs = this.#deps.clock.monotonicMs() - KEEP_MS;
     let oldest: bigint | undefined;
-    for (const { request, sinceMs } of this.#gatherings) {
+    for (const { request, sinceMs } of this.#pending) {
       const { first } = request.statement;
       if (sinceMs > keptSinceMs && (oldest === undefined || first < oldest)) oldest = first;
     }
@@ -78,49 +78,58 @@ export class Receipts {
   }
 
   /** Starts to collect signatures. `request` was executed, and contains only `command`. */
-  gather(request: Outstanding, command: Command, reply: Reply, believed: ClientReply): void {
+  gather(
+    request: InFlightRequest,
+    command: QueuedCommand,
+    reply: DecodedReply,
+    agreed: ClientReply,
+  ): void {
     const nowMs = this.#deps.clock.monotonicMs();
-    const gathering: Gathering = {
+    const pending: PendingReceipt = {
       request,
       command,
       reply,
-      believed,
+      agreed,
       frame: null,
       answers: new Map(),
       outdated: new Set(),
       sinceMs: nowMs,
       askAtMs: nowMs + ASK_AGAIN_MS,
     };
-    this.#gatherings.add(gathering);
+    this.#pending.add(pending);
     for (const [node, { reply: counted, verified }] of request.tally)
-      if (verified && counted.answer?.kind === 'read-reply' && isAbout(counted.answer, request))
-        this.#hear(gathering, node, counted.answer);
+      if (
+        verified &&
+        counted.answer?.kind === 'read-reply' &&
+        answersReceiptQuery(counted.answer, request)
+      )
+        this.#count(pending, node, counted.answer);
     // The client asks only the voters that have replied, because the others have not executed the request yet. After
     // shared replies (C10) it asks all, because some voters send none.
     const replies = [...request.tally.values()];
     const areShared = replies.some(({ reply: { answer } }) => answer?.kind === 'shared-reply');
     const { voters } = this.#deps.identity.configuration;
-    this.#ask(gathering, areShared ? voters : request.tally.keys());
+    this.#ask(pending, areShared ? voters : request.tally.keys());
   }
 
   /**
    * Called for an ordinary reply to a finished request. If the request needs a receipt, the sender can now sign one.
    */
   executed({ signed }: ClientReply): void {
-    for (const gathering of this.#gatherings)
-      if (gathering.request.digest === signed.statement.requestDigest)
-        this.#ask(gathering, [signed.signer]);
+    for (const pending of this.#pending)
+      if (pending.request.digest === signed.statement.requestDigest)
+        this.#ask(pending, [signed.signer]);
   }
 
-  #ask(gathering: Gathering, nodes: Iterable<NodeId>): void {
-    if (!this.#gatherings.has(gathering)) return;
+  #ask(pending: PendingReceipt, nodes: Iterable<NodeId>): void {
+    if (!this.#pending.has(pending)) return;
     for (const node of nodes) {
-      const link = gathering.answers.has(node) ? null : this.#deps.links.get(node);
-      if (link?.send((gathering.frame ??= this.#question(gathering))) === true) link.expectAnswer();
+      const link = pending.answers.has(node) ? null : this.#deps.links.get(node);
+      if (link?.send((pending.frame ??= this.#encodeQuery(pending))) === true) link.expectAnswer();
     }
   }
 
-  #question({ request: { statement } }: Gathering): Uint8Array {
+  #encodeQuery({ request: { statement } }: PendingReceipt): Uint8Array {
     const { identity, randomBytes } = this.#deps;
     const { session = '' } = statement;
     const nonce = session + toHex(randomBytes(READ_NONCE_BYTES - session.length / 2));
@@ -129,49 +138,49 @@ export class Receipts {
 
   received(link: Link, reply: ReadReply): void {
     // Only answers to the right query count, because any other statement of a faulty node would invalidate the receipt.
-    const gathering = [...this.#gatherings].find(({ request }) => isAbout(reply, request));
-    if (gathering === undefined || !isOfVoter(this.#deps.identity, link, reply)) return;
-    this.#hear(gathering, link.id, reply);
+    const pending = [...this.#pending].find(({ request }) => answersReceiptQuery(reply, request));
+    if (pending === undefined || !isSignedByVoter(this.#deps.identity, link, reply)) return;
+    this.#count(pending, link.id, reply);
   }
 
   /** Counts an answer that this voter has signed. */
-  #hear(gathering: Gathering, node: NodeId, answer: ReadReply): void {
+  #count(pending: PendingReceipt, node: NodeId, answer: ReadReply): void {
     const execution = decodeExecution(answer.result);
-    if (!execution.ok) return this.#refused(gathering, node, answer.result);
-    if (execution.value === null || !this.#agrees(execution.value, gathering)) return;
-    gathering.answers.set(node, answer);
+    if (!execution.ok) return this.#refused(pending, node, answer.result);
+    if (execution.value === null || !this.#agrees(execution.value, pending)) return;
+    pending.answers.set(node, answer);
     // Equal answers may still name different entries at that index.
     const { resultDigest } = answer.signed.statement;
-    const same = [...gathering.answers].filter(
+    const same = [...pending.answers].filter(
       ([, { signed }]) => signed.statement.resultDigest === resultDigest,
     );
     const isProven = this.#deps.identity.isQuorum(same.map(([voter]) => voter));
-    if (isProven) this.#finish(gathering, execution.value, new Map(same));
+    if (isProven) this.#finish(pending, execution.value, new Map(same));
   }
 
-  #agrees({ header, results }: Execution, { believed }: Gathering): boolean {
-    const { index, resultsDigest } = believed.signed.statement;
+  #agrees({ header, results }: RequestExecution, { agreed }: PendingReceipt): boolean {
+    const { index, resultsDigest } = agreed.signed.statement;
     return header.index === index && this.#deps.digest(encodeResults(results)) === resultsDigest;
   }
 
   /** A node of an earlier release rejects the query. The other nodes may still form a quorum. */
-  #refused(gathering: Gathering, node: NodeId, result: Uint8Array): void {
-    const error = readResult(result);
+  #refused(pending: PendingReceipt, node: NodeId, result: Uint8Array): void {
+    const error = decodeAnyResult(result);
     if (error?.type !== 'error' || error.code !== 'invalid-query') return;
-    const { outdated } = gathering;
+    const { outdated } = pending;
     outdated.add(node);
     const { configuration, isQuorum } = this.#deps.identity;
     if (isQuorum(configuration.voters.filter((id) => !outdated.has(id)))) return;
-    const text = `${list([...outdated].sort())} run an earlier release, which gives no receipts: upgrade them`;
-    this.#fail(gathering, (done) => failed('incompatible', text, done));
+    const text = `${formatList([...outdated].sort())} run an earlier release, which gives no receipts: upgrade them`;
+    this.#fail(pending, (done) => clientError('incompatible', text, done));
   }
 
   #finish(
-    gathering: Gathering,
-    execution: Execution,
+    pending: PendingReceipt,
+    execution: RequestExecution,
     answers: ReadonlyMap<NodeId, ReadReply>,
   ): void {
-    const { request, command, reply } = gathering;
+    const { request, command, reply } = pending;
     const { identity } = this.#deps;
     const signatures = [...answers].map(([signer, { signed }]) => {
       const { nonce, applied, prepared } = signed.statement;
@@ -187,79 +196,87 @@ export class Receipts {
         signatures: signatures.sort((a, b) => (a.signer < b.signer ? -1 : 1)),
       },
     });
-    this.#gatherings.delete(gathering);
+    this.#pending.delete(pending);
     command.caller.resolve({ ...reply, provenance: { ...reply.provenance, receipt } });
   }
 
   /** The caller of a command gives up. Returns null if no receipt is being gathered for it. */
-  leave(command: Command, why: GiveUp): TangaroaError | null {
-    const gathering = [...this.#gatherings].find((each) => each.command === command);
-    if (gathering === undefined) return null;
-    this.#gatherings.delete(gathering);
-    const done = executedBy(gathering);
-    if (why.type === 'aborted') return failed('aborted', 'aborted', { ...done, cause: why.reason });
+  leave(command: QueuedCommand, why: CancelReason): TangaroaError | null {
+    const pending = [...this.#pending].find((each) => each.command === command);
+    if (pending === undefined) return null;
+    this.#pending.delete(pending);
+    const done = executedBy(pending);
+    if (why.type === 'aborted')
+      return clientError('aborted', 'aborted', { ...done, cause: why.reason });
     const { identity, links } = this.#deps;
     const { voters } = identity.configuration;
-    const signers = [...gathering.answers.keys()].sort();
+    const signers = [...pending.answers.keys()].sort();
     const missing = links.missing().filter(({ node }) => voters.includes(node));
     const away = missing.length === 0 ? '' : `; ${describeMissing(missing)}`;
     const text =
       `${signers.length} of ${voters.length} voters have signed the receipt within ${why.afterMs} ms, where ` +
-      `${quorumSize(voters.length)} must (${list(signers) || 'none'}${away})`;
-    return noReceipt(text, { ...done, missing });
+      `${quorumSize(voters.length)} must (${formatList(signers) || 'none'}${away})`;
+    return noReceiptError(text, { ...done, missing });
   }
 
-  #fail(gathering: Gathering, errorOf: (done: Executed) => TangaroaError): void {
-    this.#gatherings.delete(gathering);
-    gathering.command.caller.reject(errorOf(executedBy(gathering)));
+  #fail(pending: PendingReceipt, errorOf: (done: ExecutionDetail) => TangaroaError): void {
+    this.#pending.delete(pending);
+    pending.command.caller.reject(errorOf(executedBy(pending)));
   }
 
   /** A receipt needs signatures of a single epoch, so the client asks all voters again. */
-  enter(): void {
-    for (const gathering of this.#gatherings) {
-      gathering.answers.clear();
-      gathering.outdated.clear();
-      this.#ask(gathering, this.#deps.identity.configuration.voters);
+  onNewEpoch(): void {
+    for (const pending of this.#pending) {
+      pending.answers.clear();
+      pending.outdated.clear();
+      this.#ask(pending, this.#deps.identity.configuration.voters);
     }
   }
 
   tick(nowMs: number): void {
-    for (const gathering of this.#gatherings)
-      if (nowMs >= gathering.askAtMs) {
-        gathering.askAtMs = nowMs + ASK_AGAIN_MS;
-        this.#ask(gathering, this.#deps.identity.configuration.voters);
+    for (const pending of this.#pending)
+      if (nowMs >= pending.askAtMs) {
+        pending.askAtMs = nowMs + ASK_AGAIN_MS;
+        this.#ask(pending, this.#deps.identity.configuration.voters);
       }
   }
 
   /** Fails all pending receipts. The nodes have evicted the results, because too many processes use the client key. */
-  forgotten(): void {
+  onSessionEvicted(): void {
     const text = 'the nodes have forgotten the session of this process';
-    for (const gathering of [...this.#gatherings])
-      this.#fail(gathering, (done) => noReceipt(text, done));
+    for (const pending of [...this.#pending])
+      this.#fail(pending, (done) => noReceiptError(text, done));
   }
 
   close(): void {
-    for (const gathering of [...this.#gatherings])
-      this.#fail(gathering, ({ outcome }) => closed(outcome));
+    for (const pending of [...this.#pending])
+      this.#fail(pending, ({ outcome }) => closedError(outcome));
   }
 }
 
-function executedBy({ command: { type }, reply: { result, provenance } }: Gathering): Executed {
-  const outcome = isRead(type) ? 'not-applied' : 'applied';
-  return { outcome, retryable: isRead(type), answer: madeOf(type, result, provenance) };
+function executedBy({
+  command: { type },
+  reply: { result, provenance },
+}: PendingReceipt): ExecutionDetail {
+  const outcome = isReadCommand(type) ? 'not-applied' : 'applied';
+  return {
+    outcome,
+    retryable: isReadCommand(type),
+    answer: resultToAnswer(type, result, provenance),
+  };
 }
 
 /** Whether a reply answers the receipt query (R1) for this request, in the session of this process. */
-export function isAbout(
+export function answersReceiptQuery(
   { signed }: ReadReply,
-  { question, statement }: Pick<Outstanding, 'question' | 'statement'>,
+  { receiptQuery: question, statement }: Pick<InFlightRequest, 'receiptQuery' | 'statement'>,
 ): boolean {
   const { nonce, queryDigest } = signed.statement;
   return queryDigest === question && nonce.startsWith(statement.session ?? '');
 }
 
 /** Decodes the answer to a receipt query (R1); null if it is malformed or has no result. */
-export function executionIn({ result }: ReadReply): Told | null {
+export function decodeReceiptAnswer({ result }: ReadReply): ReportedResult | null {
   const execution = decodeExecution(result);
   if (!execution.ok || execution.value === null) return null;
   const { header, results } = execution.value;

@@ -6,18 +6,18 @@
 import type { Hash } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
 import {
-  askFor,
-  BEGIN_EARLY_REPLIES,
+  encodeReplyModeQuery,
+  EARLY_REPLIES_QUERY,
   decodeEarlyReply,
   sessionNonce,
   type EarlyReply,
-  type ReplyWish,
+  type ReplyMode,
 } from '../../wire/early-reply.ts';
-import type { Outstanding } from './in-flight.ts';
+import type { InFlightRequest } from './in-flight.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { Link } from '../connection/link.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import { sameReply } from './tally.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import { isSameReply } from './tally.ts';
 import type { CountedReply } from './tally.ts';
 
 /**
@@ -25,26 +25,26 @@ import type { CountedReply } from './tally.ts';
  * many processes may evict them. If early replies, or those of f+1 voters, did not suffice, the client also waits this
  * long before it requests them again, since each attempt may cost a timeout.
  */
-const TELL_AGAIN_MS = 60_000;
+const RESEND_MS = 60_000;
 
 /** The fallback modes for nodes of earlier releases, which do not support the modes of C10. */
-const OLDER: Readonly<Partial<Record<ReplyWish, ReplyWish>>> = {
+const FALLBACK_MODES: Readonly<Partial<Record<ReplyMode, ReplyMode>>> = {
   shared: 'usual',
   'early-shared': 'early',
   'early-spared': 'early',
 };
 
-export class WantedReplies {
-  readonly #deps: SharedDeps;
+export class ReplyModes {
+  readonly #deps: ClientComponentDeps;
   readonly #leader: LeaderTracker;
-  readonly #earlyQuestion: Hash;
+  readonly #earlyQuery: Hash;
   /** The digests of the mode requests that nodes of earlier releases answer with an error. */
-  readonly #newQuestions: ReadonlySet<Hash>;
+  readonly #newQueries: ReadonlySet<Hash>;
   /** The session for which the client requests replies; undefined while this process has none of its own. */
   #session: string | undefined;
   /** `early`: from all voters, and under load from f+1. `shared`: from all voters, after the commit. */
-  #wish: 'early' | 'shared' | 'receipt' = 'early';
-  #toldMs = 0;
+  #mode: 'early' | 'shared' | 'receipt' = 'early';
+  #sentMs = 0;
   /** C10: the voters that reply under load besides the leader. */
   #helpers: readonly Link[] = [];
   /** How many requests in a row needed more replies than those of the helpers and the leader. */
@@ -52,12 +52,14 @@ export class WantedReplies {
   /** Links to nodes of earlier releases. */
   readonly #older = new WeakSet<Link>();
 
-  constructor(deps: SharedDeps, leader: LeaderTracker) {
+  constructor(deps: ClientComponentDeps, leader: LeaderTracker) {
     this.#deps = deps;
     this.#leader = leader;
-    this.#earlyQuestion = deps.digest(BEGIN_EARLY_REPLIES);
-    this.#newQuestions = new Set(
-      Object.keys(OLDER).map((wish) => deps.digest(askFor(wish as ReplyWish))),
+    this.#earlyQuery = deps.digest(EARLY_REPLIES_QUERY);
+    this.#newQueries = new Set(
+      Object.keys(FALLBACK_MODES).map((mode) =>
+        deps.digest(encodeReplyModeQuery(mode as ReplyMode)),
+      ),
     );
   }
 
@@ -65,17 +67,17 @@ export class WantedReplies {
   begin(session: string | undefined): void {
     if (session === this.#session) return;
     this.#session = session;
-    this.#tellAll(this.#wish);
+    this.#sendAll(this.#mode);
   }
 
   /** R2: whether voters may answer a single-command request with signatures for a receipt. */
   get areReceipts(): boolean {
-    return this.#wish === 'receipt';
+    return this.#mode === 'receipt';
   }
 
   /** R2: switches permanently to receipts. Nodes sign them only for committed entries, so early replies end. */
   wantReceipts(): void {
-    if (!this.areReceipts) this.#tellAll('receipt');
+    if (!this.areReceipts) this.#sendAll('receipt');
   }
 
   /**
@@ -84,20 +86,20 @@ export class WantedReplies {
    */
   pause(): void {
     this.#failures = 0;
-    if (this.#wish === 'early') this.#tellAll('shared');
+    if (this.#mode === 'early') this.#sendAll('shared');
   }
 
   /**
    * C10: called when a request is answered by shared replies. If it was resent, the client had to ask further voters.
    * That may happen once on a busy cluster. Twice in a row means that one of the f+1 voters is silent or faulty.
    */
-  answered({ signed }: CountedReply, { tally, isRepeated, isShown }: Outstanding): void {
+  answered({ signed }: CountedReply, { tally, isRepeated, isShown }: InFlightRequest): void {
     // C11: all voters answer a request that was sent to all, so it does not test the helpers.
     if (isShown) return;
     const leader = this.#leader.current;
     const isMissing = ({ id }: Link): boolean => {
       const reply = tally.get(id)?.reply;
-      return reply === undefined || !sameReply(reply.signed.statement, signed.statement);
+      return reply === undefined || !isSameReply(reply.signed.statement, signed.statement);
     };
     const chosen = leader === null ? this.#helpers : [...this.#helpers, leader];
     this.#failures = isRepeated && chosen.some(isMissing) ? this.#failures + 1 : 0;
@@ -105,22 +107,22 @@ export class WantedReplies {
   }
 
   tick(nowMs: number): void {
-    const isDue = nowMs >= this.#toldMs + TELL_AGAIN_MS;
-    if (isDue) this.#tellAll(this.#wish === 'shared' ? 'early' : this.#wish);
-    else if (this.#wish === 'early' && this.#isHelpMissing) this.#tellAll('early');
+    const isDue = nowMs >= this.#sentMs + RESEND_MS;
+    if (isDue) this.#sendAll(this.#mode === 'shared' ? 'early' : this.#mode);
+    else if (this.#mode === 'early' && this.#isHelpMissing) this.#sendAll('early');
   }
 
   linkUp(link: Link): void {
     // The node may have been upgraded.
     this.#older.delete(link);
-    this.#tell(link);
+    this.#send(link);
   }
 
-  #tellAll(wish: 'early' | 'shared' | 'receipt'): void {
-    this.#wish = wish;
-    this.#toldMs = this.#deps.clock.monotonicMs();
+  #sendAll(mode: 'early' | 'shared' | 'receipt'): void {
+    this.#mode = mode;
+    this.#sentMs = this.#deps.clock.monotonicMs();
     this.#helpers = this.#chooseHelpers();
-    for (const link of this.#deps.links.all) this.#tell(link);
+    for (const link of this.#deps.links.all) this.#send(link);
   }
 
   /** The candidates for helpers: the connected voters except the leader, which always replies. */
@@ -155,15 +157,15 @@ export class WantedReplies {
     return [...others.slice(first), ...others.slice(0, first)].slice(0, this.#helpersMin);
   }
 
-  #tell(link: Link): void {
+  #send(link: Link): void {
     if (this.#session === undefined) return;
-    const wish = this.#wishOf(link);
-    const known = this.#older.has(link) ? (OLDER[wish] ?? wish) : wish;
-    link.send(this.#deps.identity.read(sessionNonce(this.#session), askFor(known)));
+    const mode = this.#modeFor(link);
+    const known = this.#older.has(link) ? (FALLBACK_MODES[mode] ?? mode) : mode;
+    link.send(this.#deps.identity.read(sessionNonce(this.#session), encodeReplyModeQuery(known)));
   }
 
-  #wishOf(link: Link): ReplyWish {
-    if (this.#wish !== 'early') return this.#wish;
+  #modeFor(link: Link): ReplyMode {
+    if (this.#mode !== 'early') return this.#mode;
     // Nodes of earlier releases reply early under load, too, and their replies count only together with a quorum.
     const areAllNew = this.#deps.links.all.every((each) => !this.#older.has(each));
     return areAllNew && !this.#helpers.includes(link) ? 'early-spared' : 'early-shared';
@@ -176,17 +178,17 @@ export class WantedReplies {
   readEarly(link: Link, { signed, result }: ReadReply): EarlyReply | null {
     const { nonce, queryDigest } = signed.statement;
     if (this.#session === undefined || nonce !== sessionNonce(this.#session)) return null;
-    if (this.#newQuestions.has(queryDigest) && result.length > 0) this.#isOlder(link);
-    if (queryDigest !== this.#earlyQuestion) return null;
+    if (this.#newQueries.has(queryDigest) && result.length > 0) this.#markOlder(link);
+    if (queryDigest !== this.#earlyQuery) return null;
     // Nodes also answer the request for early replies itself, with an empty result or an error.
     const reply = decodeEarlyReply(result);
     return reply.ok ? reply.value : null;
   }
 
   /** Notes that a node does not support the modes of C10. Then all other voters have to reply, too. */
-  #isOlder(link: Link): void {
+  #markOlder(link: Link): void {
     if (this.#older.has(link)) return;
     this.#older.add(link);
-    this.#tellAll(this.#wish);
+    this.#sendAll(this.#mode);
   }
 }

@@ -6,7 +6,7 @@ const FIRST_MS = 400;
 const MIN_MS = 250;
 const MAX_MS = 4_000;
 
-export class RoundTrip {
+export class RoundTripEstimator {
   /**
    * The shortest round trip to the current leader, that is, the network latency without queueing. 0 before the first
    * sample.
@@ -17,14 +17,14 @@ export class RoundTrip {
   #deviationMs = 0;
   #leader: NodeId | null = null;
   /** Twice the last timeout that was too short. It returns to 0 when a request that was sent only once is answered. */
-  #neededMs = 0;
+  #backoffMs = 0;
 
   /**
    * Takes samples only from requests that were sent once, because for others it is unknown which attempt was answered
    * (Karn's algorithm). `leader` is the node that ordered the request; null if it is unknown.
    */
-  measured(roundTripMs: number, leader: NodeId | null): void {
-    this.#neededMs = 0;
+  addSample(roundTripMs: number, leader: NodeId | null): void {
+    this.#backoffMs = 0;
     const isSame = leader === this.#leader && this.leastMs > 0;
     this.leastMs = isSame ? Math.min(this.leastMs, roundTripMs) : roundTripMs;
     this.#leader = leader;
@@ -42,15 +42,15 @@ export class RoundTrip {
    * Backs off after a timeout. New requests wait longer, too, because a slow cluster would otherwise get every request
    * twice.
    */
-  expired(patienceMs: number): void {
-    this.#neededMs = Math.max(this.#neededMs, 2 * patienceMs);
+  onTimeout(patienceMs: number): void {
+    this.#backoffMs = Math.max(this.#backoffMs, 2 * patienceMs);
   }
 
   /** Milliseconds to wait for an answer, with jitter. */
-  patienceMs(random: Random): number {
+  timeoutMs(random: Random): number {
     const expectedMs = this.smoothedMs + 4 * this.#deviationMs;
     const base = this.smoothedMs === 0 ? FIRST_MS : Math.max(MIN_MS, expectedMs);
-    const ms = Math.min(MAX_MS, Math.max(base, this.#neededMs));
+    const ms = Math.min(MAX_MS, Math.max(base, this.#backoffMs));
     return ms + random.below(Math.ceil(ms / 4) + 1);
   }
 }

@@ -10,20 +10,20 @@ import type { NodeId } from '../../consensus/model/ids.ts';
 import type { RequestStatement } from '../../consensus/model/statement.ts';
 import { SESSION_BYTES } from '../../consensus/model/signing.ts';
 import { decodeHostResult, encodeHostQuery } from '../../machine/host-query.ts';
-import { closed } from '../explain.ts';
+import { closedError } from '../explain.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
-import type { SharedDeps } from '../shared-deps.ts';
-import type { Reads } from '../reads/local-reads.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+import type { LocalReads } from '../reads/local-reads.ts';
 
 const SESSION_QUERY: Uint8Array = encodeHostQuery({ type: 'session' });
 /** How long the first round of queries waits for a quorum. Each later one waits twice as long, up to a limit. */
 const ROUND_TIMEOUT = { minMs: 1_000, maxMs: 8_000 } as const;
 
-export type Numbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
+export type RequestNumbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
 
 export class ProcessSession {
-  readonly #deps: SharedDeps;
-  readonly #reads: Reads;
+  readonly #deps: ClientComponentDeps;
+  readonly #reads: LocalReads;
   readonly #leader: LeaderTracker;
   #state: 'closed' | 'opening' | 'open' = 'closed';
   #id: string | undefined;
@@ -32,7 +32,7 @@ export class ProcessSession {
   /** The first number of each request that nodes still remember: the oldest unacknowledged one and all later ones. */
   #unacknowledged: readonly bigint[] = [];
 
-  constructor(deps: SharedDeps, reads: Reads, leader: LeaderTracker) {
+  constructor(deps: ClientComponentDeps, reads: LocalReads, leader: LeaderTracker) {
     this.#deps = deps;
     this.#reads = reads;
     this.#leader = leader;
@@ -70,7 +70,7 @@ export class ProcessSession {
       if (this.#leader.isUndecided) return false;
       if (this.#leader.takesSessions) this.#id ??= toHex(this.#deps.randomBytes(SESSION_BYTES));
       // Another process may have outstanding requests. Their numbers lie within a window above the used ones.
-      this.#passOver(used + BigInt(limits.sessionWindow));
+      this.#advancePast(used + BigInt(limits.sessionWindow));
       this.#state = 'open';
       return true;
     } finally {
@@ -79,7 +79,7 @@ export class ProcessSession {
   }
 
   /**
-   * Closes the session, because another process has used some of its numbers. `isForgotten`: the nodes have evicted the
+   * Closes the session, because another process has used some of its numbers. `isForgottenOwnResponse`: the nodes have evicted the
    * session, so the next one needs another id.
    */
   close({ isForgotten }: { readonly isForgotten: boolean }): void {
@@ -87,7 +87,7 @@ export class ProcessSession {
     if (isForgotten) this.#id = undefined;
   }
 
-  #passOver(number: bigint): void {
+  #advancePast(number: bigint): void {
     const micros = BigInt(Math.max(0, Math.floor(this.#deps.clock.wallMs() * 1_000)));
     this.#next = [number + 1n, micros].reduce((a, b) => (a > b ? a : b), this.#next);
   }
@@ -97,7 +97,7 @@ export class ProcessSession {
    * limit, they would mistake the oldest request for one that was executed long ago. `oldest` is the lowest number that
    * the request must not acknowledge.
    */
-  room(oldest: bigint | undefined): number {
+  capacity(oldest: bigint | undefined): number {
     if (oldest === undefined) return limits.commandsPerRequestMax;
     if (this.#id === undefined) return Number(oldest + BigInt(limits.sessionWindow) - this.#next);
     const isFull = this.unacknowledged(oldest) >= limits.processRequestsMax;
@@ -111,8 +111,8 @@ export class ProcessSession {
   }
 
   /** Takes the numbers for a request with this many commands. */
-  take(commands: number, oldest: bigint = this.#next): Numbers {
-    if (this.#id !== undefined) this.#passOver(0n);
+  take(commands: number, oldest: bigint = this.#next): RequestNumbers {
+    if (this.#id !== undefined) this.#advancePast(0n);
     const first = this.#next;
     this.#next += BigInt(commands);
     this.#unacknowledged = [...this.#unacknowledged.filter((each) => each >= oldest), first];
@@ -133,7 +133,7 @@ export class ProcessSession {
       for (const [node, number] of descending)
         if (this.#deps.identity.isBlockingSet(reaching.add(node))) return number;
     }
-    throw closed('not-applied');
+    throw closedError('not-applied');
   }
 
   /** Waits until a quorum has answered, or until every node has answered or timed out. */
@@ -145,7 +145,7 @@ export class ProcessSession {
         // The client also needs to know whether the node supports per-process sessions. Otherwise it would fall back to
         // the shared session.
         const [{ result }] = await Promise.all([asked, this.#leader.poll(id)]);
-        if (!this.#leader.hasHeard(id)) return;
+        if (!this.#leader.hasReported(id)) return;
         const decoded = decodeHostResult(result);
         if (!decoded.ok || decoded.value.type !== 'session') return;
         const { acknowledged, executed } = decoded.value;

@@ -5,7 +5,7 @@
  * C7: a voter that has only prepared an entry does not know whether it is committed. But an entry that a quorum has
  * prepared in one term is committed. Voters that know the entry to be committed count towards this quorum, too.
  */
-import type { Digest, LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
+import type { HashFunction, LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
 import type { ClientReply, ReadReply, SharedReply } from '../../consensus/model/message.ts';
 import { isBlockingSet, isQuorum } from '../../consensus/model/quorum.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
@@ -21,18 +21,18 @@ export interface CountedReply extends ClientReply {
 }
 
 /** The result of a request in an early reply (C7), a shared reply (C10), or the answer to a receipt query (R1). */
-export interface Told {
+export interface ReportedResult {
   readonly term?: Term;
   readonly index: LogIndex;
   readonly results: readonly Uint8Array[];
 }
 
 /** Converts a reported result to the form of an ordinary reply, so that `countReply` can compare it with others. */
-export function countedReply(
+export function toCountedReply(
   request: Pick<ClientRequest, 'statement' | 'digest'>,
-  { term, index, results }: Told,
+  { term, index, results }: ReportedResult,
   answer: ReadReply | SharedReply,
-  digest: Digest,
+  digest: HashFunction,
 ): CountedReply {
   const { signer, signature, statement } = answer.signed;
   const { client, first } = request.statement;
@@ -50,11 +50,11 @@ export function countedReply(
 }
 
 /** The replies to a request, at most one from each voter. */
-export type Tally = Map<NodeId, { readonly reply: CountedReply; verified: boolean }>;
+export type ReplyTally = Map<NodeId, { readonly reply: CountedReply; verified: boolean }>;
 
-export interface Counted {
+export interface TallyResult {
   /** A verified reply that f other voters of its epoch confirm; null until there are enough. */
-  readonly believed: CountedReply | null;
+  readonly agreed: CountedReply | null;
   /** C4: the highest term that f+1 of the equal replies name or exceed, if so many name one. */
   readonly term?: Term | undefined;
   /** Voters that signed something invalid. */
@@ -62,45 +62,46 @@ export interface Counted {
 }
 
 /** The part of a client's `Trust` that counting needs. */
-interface Judge {
+interface ReplyVerifier {
   readonly check: (message: ClientReply | ReadReply | SharedReply) => Check;
   readonly faults: Trust['faults'];
 }
 
-const NOTHING: Counted = { believed: null, invalid: [] };
+const UNDECIDED: TallyResult = { agreed: null, invalid: [] };
 
 /**
  * Counts a reply whose request digest matches. `check` verifies the signature and that the results match the signed
  * digest. A reply that cannot be checked is not counted, but its signer is not blamed.
  */
 export function countReply(
-  tally: Tally,
+  tally: ReplyTally,
   voters: readonly NodeId[],
   reply: CountedReply,
-  { check, faults }: Judge,
-): Counted {
+  { check, faults }: ReplyVerifier,
+): TallyResult {
   const { signer, statement } = reply.signed;
-  if (!voters.includes(signer)) return NOTHING;
+  if (!voters.includes(signer)) return UNDECIDED;
   const earlier = tally.get(signer);
-  const isRepeated = earlier !== undefined && sameReply(earlier.reply.signed.statement, statement);
-  if (isRepeated && termOf(reply) <= termOf(earlier.reply)) return NOTHING;
+  const isRepeated =
+    earlier !== undefined && isSameReply(earlier.reply.signed.statement, statement);
+  if (isRepeated && termOf(reply) <= termOf(earlier.reply)) return UNDECIDED;
   // A voter may answer again, for example in a new epoch, but counts once.
   tally.set(signer, { reply, verified: false });
-  const suffices = (): boolean => isCertain(agreeing(tally, statement), voters, faults);
-  if (!suffices()) return NOTHING;
+  const suffices = (): boolean => provesCommit(agreeing(tally, statement), voters, faults);
+  if (!suffices()) return UNDECIDED;
 
   const invalid: { readonly node: NodeId; readonly reason: string }[] = [];
   for (const [node, counted] of tally) {
-    if (counted.verified || !sameReply(counted.reply.signed.statement, statement)) continue;
+    if (counted.verified || !isSameReply(counted.reply.signed.statement, statement)) continue;
     const result = check(counted.reply.answer ?? counted.reply);
     if (result === 'valid') counted.verified = true;
     else tally.delete(node);
     if (typeof result === 'object') invalid.push({ node, reason: result.invalid });
   }
-  if (!suffices()) return { believed: null, invalid };
+  if (!suffices()) return { agreed: null, invalid };
   const certain = agreeing(tally, statement);
   const terms = certain.flatMap((each) => termNamedIn(each) ?? []).sort((a, b) => b - a);
-  return { believed: certain[0] ?? null, term: terms[faults(voters.length)], invalid };
+  return { agreed: certain[0] ?? null, term: terms[faults(voters.length)], invalid };
 }
 
 /**
@@ -120,7 +121,7 @@ function termNamedIn({ preparedIn, answer }: CountedReply): Term | undefined {
  * Whether equal replies prove that their entry is committed. This takes f+1 voters that say so, or a quorum if some
  * have only prepared it.
  */
-function isCertain(
+function provesCommit(
   replies: readonly CountedReply[],
   voters: readonly NodeId[],
   faults: Trust['faults'],
@@ -140,10 +141,10 @@ function isCertain(
  * Voters that executed the request at the same index with different results. Returns an empty list if they are fewer
  * than f+1, because then all of them may be faulty.
  */
-export function disagreeing(
-  tally: Tally,
+export function findDisagreeingVoters(
+  tally: ReplyTally,
   voters: readonly NodeId[],
-  { check, faults }: Judge,
+  { check, faults }: ReplyVerifier,
 ): readonly NodeId[] {
   const valid = [...tally.values()]
     .filter(({ reply, verified }) => verified || check(reply.answer ?? reply) === 'valid')
@@ -158,13 +159,13 @@ export function disagreeing(
   return isBlockingSet(voters, new Set(nodes), faults) ? nodes : [];
 }
 
-function agreeing(tally: Tally, statement: ReplyStatement): readonly CountedReply[] {
+function agreeing(tally: ReplyTally, statement: ReplyStatement): readonly CountedReply[] {
   const replies = [...tally.values()].map(({ reply }) => reply);
-  return replies.filter(({ signed }) => sameReply(signed.statement, statement));
+  return replies.filter(({ signed }) => isSameReply(signed.statement, statement));
 }
 
 /** Compares all fields that have to agree (C3). */
-export function sameReply(a: ReplyStatement, b: ReplyStatement): boolean {
+export function isSameReply(a: ReplyStatement, b: ReplyStatement): boolean {
   return (
     a.epoch === b.epoch &&
     a.client === b.client &&

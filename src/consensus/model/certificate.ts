@@ -1,8 +1,8 @@
 /** Certificates: signatures of a quorum. Anyone who has the public keys can verify them. */
 import type { Entry } from './entry.ts';
-import type { Header } from './header.ts';
+import type { EntryHeader } from './header.ts';
 import type { Hash, NodeId } from './ids.ts';
-import type { Position, Rank } from './position.ts';
+import type { Position, CertificateRank } from './position.ts';
 import type { ResponseStatement, Signed, SuspectStatement } from './statement.ts';
 
 /**
@@ -13,7 +13,7 @@ import type { ResponseStatement, Signed, SuspectStatement } from './statement.ts
 export interface Certificate<Phase extends 'prepare' | 'commit' = 'prepare' | 'commit'> {
   readonly phase: Phase;
   /** At least one. */
-  readonly headers: readonly Header[];
+  readonly headers: readonly EntryHeader[];
   /** Hash of `headers[0]`: derived, never sent. */
   readonly hash: Hash;
   /** Sorted by signer, each signer once. */
@@ -26,11 +26,11 @@ export function certifiedPosition(certificate: Certificate): Position {
   return { index: firstHeader(certificate).index, hash: certificate.hash };
 }
 
-export function firstHeader(certificate: Certificate): Header {
-  return certificate.headers[0] as Header;
+export function firstHeader(certificate: Certificate): EntryHeader {
+  return certificate.headers[0] as EntryHeader;
 }
 
-export function rankOf(certificate: Certificate): Rank {
+export function rankOf(certificate: Certificate): CertificateRank {
   const { epoch, term, index } = firstHeader(certificate);
   return { epoch, term, index };
 }
@@ -49,14 +49,14 @@ export interface SuspicionCertificate {
  * epoch, which needs no certificate. A commit certificate proves the same rank as a prepare certificate for its
  * position, because the quorum that prepared the position holds one.
  */
-export interface Base {
-  readonly rank: Rank;
+export interface ElectionBase {
+  readonly rank: CertificateRank;
   readonly position: Position;
   /** Null exactly for the genesis of the epoch (rank (e, firstTerm-1, i)). */
   readonly certificate: Certificate | null;
 }
 
-export function baseOf(certificate: Certificate): Base {
+export function electionBaseOf(certificate: Certificate): ElectionBase {
   return { rank: rankOf(certificate), position: certifiedPosition(certificate), certificate };
 }
 
@@ -66,6 +66,6 @@ export function baseOf(certificate: Certificate): Base {
  */
 export interface EpochProof {
   readonly entry: Entry;
-  readonly headers: readonly Header[];
+  readonly headers: readonly EntryHeader[];
   readonly certificate: CommitCertificate;
 }

@@ -1,14 +1,14 @@
 /** V1: an id for each equivocation, which is the same on every node that detects it. */
-import { Writer } from '../../base/writer.ts';
+import { ByteWriter } from '../../base/writer.ts';
 import { hashHeader } from './header.ts';
-import type { Brand, ClusterId, Digest, Epoch, Hash, LogIndex, NodeId, Term } from './ids.ts';
+import type { Brand, ClusterId, HashFunction, Epoch, Hash, LogIndex, NodeId, Term } from './ids.ts';
 import type { Position } from './position.ts';
 import { STATEMENT_CODE } from './signing.ts';
-import type { EvidenceBody, Testimony } from './testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from './testimony.ts';
 
 /** The hexadecimal SHA-256 of an `EvidenceSubject`. */
 export type EvidenceId = Brand<string, 'EvidenceId'>;
-export type EvidenceKind = Testimony['signed']['statement']['kind'];
+export type EvidenceKind = ConflictingStatement['signed']['statement']['kind'];
 
 /**
  * Identifies an equivocation. All pairs of conflicting statements with the same subject count as one piece of evidence,
@@ -24,34 +24,44 @@ export interface EvidenceSubject {
 
 const ID_TAG = 'tangaroa evidence 1';
 
-export function subjectOf({ culprit, epoch, index, first }: EvidenceBody): EvidenceSubject {
+export function evidenceSubjectOf({ culprit, epoch, index, first }: EvidenceBody): EvidenceSubject {
   const { term, kind } = first.signed.statement;
   return { culprit, epoch, term, kind, index };
 }
 
 export function isSameEvidence(a: EvidenceBody, b: EvidenceBody): boolean {
-  const other: Readonly<Record<string, unknown>> = { ...subjectOf(b) };
-  return Object.entries(subjectOf(a)).every(([field, value]) => other[field] === value);
+  const other: Readonly<Record<string, unknown>> = { ...evidenceSubjectOf(b) };
+  return Object.entries(evidenceSubjectOf(a)).every(([field, value]) => other[field] === value);
 }
 
 /** Hashes domain tag ‖ clusterId ‖ kind ‖ culprit ‖ epoch ‖ term ‖ index. */
 export function evidenceId(
   clusterId: ClusterId,
   { culprit, epoch, term, kind, index }: EvidenceSubject,
-  digest: Digest,
+  digest: HashFunction,
 ): EvidenceId {
-  const writer = new Writer(160).text(ID_TAG).hex(clusterId).u8(STATEMENT_CODE[kind]).text(culprit);
+  const writer = new ByteWriter(160)
+    .text(ID_TAG)
+    .hex(clusterId)
+    .u8(STATEMENT_CODE[kind])
+    .text(culprit);
   return digest(writer.u53(epoch).u53(term).u53(index).finish()) as string as EvidenceId;
 }
 
-export function namedPositions({ signed: { statement } }: Testimony): readonly Position[] {
+export function namedPositions({
+  signed: { statement },
+}: ConflictingStatement): readonly Position[] {
   return statement.kind === 'append-entries'
     ? [statement.head, statement.previous]
     : [statement.accepted, statement.prepared];
 }
 
 /** The hash that a statement claims at `index`, or null. `crypto/` verifies that its headers form a chain. */
-export function hashSaid(testimony: Testimony, index: LogIndex, digest: Digest): Hash | null {
+export function claimedHashAt(
+  testimony: ConflictingStatement,
+  index: LogIndex,
+  digest: HashFunction,
+): Hash | null {
   const [lowest] = testimony.headers;
   if (lowest !== undefined) return lowest.index === index ? hashHeader(lowest, digest) : null;
   return namedPositions(testimony).find((position) => position.index === index)?.hash ?? null;

@@ -30,9 +30,9 @@ export const PROTOCOL_VERSION = 1;
 export const NONCE_BYTES = 32;
 
 /** Length of the value that identifies a TLS channel (RFC 9266). */
-export const CHANNEL_BYTES = 32;
+export const CHANNEL_BINDING_BYTES = 32;
 
-export interface Hello {
+export interface HelloFrame {
   readonly kind: 'hello';
   readonly version: number;
   readonly clusterId: ClusterId;
@@ -44,27 +44,27 @@ export interface Hello {
   readonly epoch: Epoch;
 }
 
-export interface Challenge {
+export interface ChallengeFrame {
   readonly kind: 'challenge';
   readonly id: NodeId;
   readonly nonce: string;
   readonly epoch: Epoch;
 }
 
-export interface Answer {
+export interface AnswerFrame {
   readonly kind: 'answer';
   /** Signs the initiator's `HandshakeStatement` or `BoundHandshakeStatement`. */
   readonly signature: Signature;
 }
 
-export interface Welcome {
+export interface WelcomeFrame {
   readonly kind: 'welcome';
   /** Signs the acceptor's statement. */
   readonly signature: Signature;
 }
 
 /** Turn: an initiator in a later epoch asks the acceptor to authenticate first. */
-export interface Turn {
+export interface SignFirstFrame {
   readonly kind: 'turn';
 }
 
@@ -75,7 +75,7 @@ export interface EpochFrame {
 }
 
 /** The reasons of a Reject. Each is encoded as its index: append new ones. */
-export const REJECTIONS = {
+export const REJECT_REASONS = {
   malformed: 'not a frame of the handshake, or not the expected one',
   version: 'another version of the protocol, or no TLS where the node requires it',
   cluster: 'another cluster',
@@ -88,18 +88,25 @@ export const REJECTIONS = {
   stopping: 'this node is shutting down',
   certificate: "the other end's TLS certificate is missing, invalid or not its own",
 } as const;
-export type RejectCode = keyof typeof REJECTIONS;
-export const REJECT_CODES: readonly RejectCode[] = Object.keys(REJECTIONS) as RejectCode[];
+export type RejectCode = keyof typeof REJECT_REASONS;
+export const REJECT_CODES: readonly RejectCode[] = Object.keys(REJECT_REASONS) as RejectCode[];
 
 /**
  * Explains a failed handshake before the sender closes the link. A Reject is unsigned, so the receiver does not trust
  * it, and retries later.
  */
-export interface Reject {
+export interface RejectFrame {
   readonly kind: 'reject';
   readonly code: RejectCode;
   /** Human-readable, at most 255 bytes of UTF-8. */
   readonly reason: string;
 }
 
-export type HandshakeFrame = Hello | Challenge | Answer | Welcome | Turn | EpochFrame | Reject;
+export type HandshakeFrame =
+  | HelloFrame
+  | ChallengeFrame
+  | AnswerFrame
+  | WelcomeFrame
+  | SignFirstFrame
+  | EpochFrame
+  | RejectFrame;

@@ -16,13 +16,13 @@ export type LogIndex = Brand<number, 'LogIndex'>;
 /** 32 bytes in lower-case hexadecimal. */
 export type Hash = Brand<string, 'Hash'>;
 /** Increases with each AppendEntries of a term (M2). */
-export type Sequence = Brand<number, 'Sequence'>;
+export type AppendSequence = Brand<number, 'Sequence'>;
 /** A 64-byte Ed25519 signature. */
 export type Signature = Uint8Array;
 /** A 32-byte Ed25519 public key. */
 export type PublicKey = Uint8Array;
 /** SHA-256. It is injected, because nodes use a native implementation and browsers a portable one. */
-export type Digest = (bytes: Uint8Array) => Hash;
+export type HashFunction = (bytes: Uint8Array) => Hash;
 
 export const ZERO_HASH: Hash = '0'.repeat(64) as Hash;
 

@@ -7,8 +7,8 @@ import type {
   SuspicionCertificate,
 } from './certificate.ts';
 import type { Entry, VoteBundle } from './entry.ts';
-import type { Header } from './header.ts';
-import type { Change } from './change.ts';
+import type { EntryHeader } from './header.ts';
+import type { ConfigurationChange } from './change.ts';
 import type { EvidenceBody } from './testimony.ts';
 import type { Hash, LogIndex, Signature } from './ids.ts';
 import type { Position } from './position.ts';
@@ -31,8 +31,8 @@ interface Message<K extends NodeStatement['kind']> {
 export type AppendEntriesResponse = Message<'append-entries-response'>;
 export type Vote = Message<'vote'>;
 export type TransferLeadership = Message<'transfer-leadership'>;
-export type Ready = Message<'ready'>;
-export type Silent = Message<'silent'>;
+export type ReadyMessage = Message<'ready'>;
+export type SilentMessage = Message<'silent'>;
 
 export interface AppendEntries extends Message<'append-entries'> {
   /** From previous.index + 1 to head.index; empty for a heartbeat. */
@@ -41,7 +41,7 @@ export interface AppendEntries extends Message<'append-entries'> {
   readonly commit: CommitCertificate | null;
 }
 
-export interface Suspect extends Message<'suspect'> {
+export interface SuspectMessage extends Message<'suspect'> {
   /** The sender's highest certificate; null if its base is the genesis of the epoch. */
   readonly certificate: Certificate | null;
 }
@@ -71,7 +71,7 @@ export interface FetchEntriesBody {
 export interface EntriesBody {
   readonly entries: readonly Entry[];
   /** From the index after the last entry up to the proven position; empty if that is the last entry itself. */
-  readonly headers: readonly Header[];
+  readonly headers: readonly EntryHeader[];
   /** The newest AppendEntries statement of the term's leader that covers the proven position (N2). */
   readonly leader: Signed<AppendEntriesStatement> | null;
   readonly commit: CommitCertificate | null;
@@ -103,41 +103,48 @@ interface BodyMessage<Kind extends BodyStatement['kind'], Content> {
   readonly body: Content;
 }
 export type FetchEntries = BodyMessage<'fetch-entries', FetchEntriesBody>;
-export type Entries = BodyMessage<'entries', EntriesBody>;
-export type Forward = BodyMessage<'forward', ForwardBody>;
-export type ForwardChange = BodyMessage<'forward-change', Change>;
-export type Proof = BodyMessage<'proof', ProofBody>;
+export type EntriesMessage = BodyMessage<'entries', EntriesBody>;
+export type ForwardMessage = BodyMessage<'forward', ForwardBody>;
+export type ForwardChange = BodyMessage<'forward-change', ConfigurationChange>;
+export type ProofMessage = BodyMessage<'proof', ProofBody>;
 /** M5, C3: announces that an epoch has ended, and proves the next one. */
-export type Succession = BodyMessage<'succession', EpochProof>;
-export type Evidence = BodyMessage<'evidence', EvidenceBody>;
+export type SuccessionMessage = BodyMessage<'succession', EpochProof>;
+export type EvidenceMessage = BodyMessage<'evidence', EvidenceBody>;
 
 export type PeerMessage =
   | AppendEntries
   | AppendEntriesResponse
-  | Suspect
+  | SuspectMessage
   | RequestVote
   | Vote
   | VoteRefusal
   | TransferLeadership
-  | Ready
-  | Silent
+  | ReadyMessage
+  | SilentMessage
   | FetchEntries
-  | Entries
-  | Forward
+  | EntriesMessage
+  | ForwardMessage
   | ForwardChange
-  | Proof
-  | Succession
-  | Evidence;
+  | ProofMessage
+  | SuccessionMessage
+  | EvidenceMessage;
 
 type Unsigned<M> = M extends unknown ? Omit<M, 'signed'> : never;
 /** The bodies that a node signs by their digest. The core hands them to the host, which signs and sends them. */
-export type Body = Unsigned<
-  FetchEntries | Entries | Forward | ForwardChange | Proof | Succession | Evidence
+export type PeerMessageBody = Unsigned<
+  | FetchEntries
+  | EntriesMessage
+  | ForwardMessage
+  | ForwardChange
+  | ProofMessage
+  | SuccessionMessage
+  | EvidenceMessage
 >;
 
-export type AnyBody = Body | { readonly kind: 'refusal'; readonly body: RefusalBody };
+export type DigestSignedBody =
+  PeerMessageBody | { readonly kind: 'refusal'; readonly body: RefusalBody };
 
-export interface Read {
+export interface ReadRequest {
   readonly kind: 'read';
   readonly statement: ReadStatement;
   readonly signature: Signature;
@@ -166,7 +173,7 @@ export interface ReadReply {
 }
 /** node → client: this node does not accept a request now. Other nodes may still accept it. */
 export type Refusal = BodyMessage<'refusal', RefusalBody>;
-export const REFUSALS = {
+export const REFUSAL_REASONS = {
   overloaded: 'this node already holds as many requests as its share allows (S4)',
   'invalid-request': 'the request cannot be decoded, or its signature is invalid',
   'unknown-client': 'the configuration does not list the key',
@@ -174,7 +181,7 @@ export const REFUSALS = {
   'too-large': 'the request is above the size limit',
   stopping: 'this node is shutting down',
 } as const;
-export type RefusalCode = keyof typeof REFUSALS;
+export type RefusalCode = keyof typeof REFUSAL_REASONS;
 export interface RefusalBody {
   readonly code: RefusalCode;
   /** The refused request's first sequence number, or the refused read's nonce as a number; 0 without either. */
@@ -185,7 +192,7 @@ export interface RefusalBody {
 
 export type ClientMessage =
   | { readonly kind: 'client-request'; readonly request: ClientRequest }
-  | Read
-  | { readonly kind: 'change'; readonly change: Change };
+  | ReadRequest
+  | { readonly kind: 'change'; readonly change: ConfigurationChange };
 export type NodeReply = ClientReply | SharedReply | ReadReply | Refusal;
-export type NodeToClientMessage = NodeReply | Succession;
+export type NodeToClientMessage = NodeReply | SuccessionMessage;

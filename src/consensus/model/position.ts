@@ -9,20 +9,20 @@ export interface Position {
 }
 
 /** The empty prefix, which is never the base of an election. */
-export const NONE: Position = { index: 0 as LogIndex, hash: ZERO_HASH };
+export const NO_POSITION: Position = { index: 0 as LogIndex, hash: ZERO_HASH };
 
 export function samePosition(a: Position, b: Position): boolean {
   return a.index === b.index && a.hash === b.hash;
 }
 
 /** Compared lexicographically by (epoch, term, index). */
-export interface Rank {
+export interface CertificateRank {
   readonly epoch: Epoch;
   readonly term: Term;
   readonly index: LogIndex;
 }
 
-export function compareRank(a: Rank, b: Rank): number {
+export function compareRank(a: CertificateRank, b: CertificateRank): number {
   if (a.epoch !== b.epoch) return a.epoch - b.epoch;
   return a.term !== b.term ? a.term - b.term : a.index - b.index;
 }

@@ -2,7 +2,7 @@
 import type { NodeId } from './ids.ts';
 
 /** How many of `voters` nodes may be faulty. */
-export type Faults = (voters: number) => number;
+export type FaultModel = (voters: number) => number;
 
 /** f = floor((n-1)/3); fewer than four voters run with f = 0. */
 export function faultsTolerated(voters: number): number {
@@ -15,12 +15,12 @@ export function noByzantineFaults(): number {
 }
 
 /** q = floor((n+f)/2) + 1: two quorums share at least f+1 voters, and the honest voters alone form a quorum. */
-export function quorumSize(voters: number, faults: Faults = faultsTolerated): number {
+export function quorumSize(voters: number, faults: FaultModel = faultsTolerated): number {
   return Math.floor((voters + faults(voters)) / 2) + 1;
 }
 
 /** A _blocking set_ is f+1 voters, so at least one of them is honest. */
-export function blockingSize(voters: number, faults: Faults = faultsTolerated): number {
+export function blockingSetSize(voters: number, faults: FaultModel = faultsTolerated): number {
   return faults(voters) + 1;
 }
 
@@ -28,7 +28,7 @@ export function blockingSize(voters: number, faults: Faults = faultsTolerated): 
 export function isQuorum(
   voters: readonly NodeId[],
   signers: ReadonlySet<NodeId>,
-  faults: Faults = faultsTolerated,
+  faults: FaultModel = faultsTolerated,
 ): boolean {
   return countIn(voters, signers) >= quorumSize(voters.length, faults);
 }
@@ -36,9 +36,9 @@ export function isQuorum(
 export function isBlockingSet(
   voters: readonly NodeId[],
   signers: ReadonlySet<NodeId>,
-  faults: Faults = faultsTolerated,
+  faults: FaultModel = faultsTolerated,
 ): boolean {
-  return countIn(voters, signers) >= blockingSize(voters.length, faults);
+  return countIn(voters, signers) >= blockingSetSize(voters.length, faults);
 }
 
 function countIn(voters: readonly NodeId[], signers: ReadonlySet<NodeId>): number {
@@ -64,16 +64,16 @@ function kthHighest(voters: readonly NodeId[], k: number, valueOf: (id: NodeId) 
 export function quorumValue(
   voters: readonly NodeId[],
   valueOf: (id: NodeId) => number,
-  faults: Faults = faultsTolerated,
+  faults: FaultModel = faultsTolerated,
 ): number {
   return kthHighest(voters, quorumSize(voters.length, faults), valueOf);
 }
 
 /** The highest value that a blocking set has reached: the (f+1)-th highest. */
-export function blockingValue(
+export function blockingSetValue(
   voters: readonly NodeId[],
   valueOf: (id: NodeId) => number,
-  faults: Faults = faultsTolerated,
+  faults: FaultModel = faultsTolerated,
 ): number {
-  return kthHighest(voters, blockingSize(voters.length, faults), valueOf);
+  return kthHighest(voters, blockingSetSize(voters.length, faults), valueOf);
 }

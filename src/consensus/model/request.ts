@@ -14,12 +14,15 @@ export interface ClientRequest {
   readonly digest: Hash;
 }
 
-export function lastNumber({ first, count }: Pick<RequestStatement, 'first' | 'count'>): bigint {
+export function lastSequenceNumber({
+  first,
+  count,
+}: Pick<RequestStatement, 'first' | 'count'>): bigint {
   return first + BigInt(count) - 1n;
 }
 
 /** Unique among the sessions of all clients. */
-export function sessionOf({
+export function sessionKeyOf({
   client,
   session,
 }: Pick<RequestStatement, 'client' | 'session'>): string {

@@ -2,9 +2,9 @@
  * The bytes that a signature covers (M1): `domain tag ‖ clusterId ‖ kind ‖ signer ‖ fixed-layout statement`. Signers
  * and verifiers share this layout, and `wire/` sends the same bytes.
  */
-import { Writer } from '../../base/writer.ts';
+import { ByteWriter } from '../../base/writer.ts';
 import {
-  brand,
+  brandedCodec,
   constant,
   flag,
   hex,
@@ -16,11 +16,20 @@ import {
   u64,
 } from '../../base/codec.ts';
 import type { Codec } from '../../base/codec.ts';
-import { CHANNEL_BYTES, NONCE_BYTES } from './handshake.ts';
+import { CHANNEL_BINDING_BYTES, NONCE_BYTES } from './handshake.ts';
 import type { ClusterId } from './ids.ts';
-import { clientId, epoch, hash, index, nodeId, position, rank, term } from './layout.ts';
+import {
+  clientIdCodec,
+  epochCodec,
+  hashCodec,
+  indexCodec,
+  nodeIdCodec,
+  positionCodec,
+  rankCodec,
+  termCodec,
+} from './layout.ts';
 import { STATEMENT_KINDS, SUSPECT_REASONS } from './statement.ts';
-import type { FieldTypes, RequestStatement, Statement, StatementOf } from './statement.ts';
+import type { StatementFieldTypes, RequestStatement, Statement, StatementOf } from './statement.ts';
 
 const SIGNING_TAG = 'tangaroa statement 1';
 
@@ -33,23 +42,23 @@ export const SESSION_BYTES = 8;
 /** The statement of a request, without the session. */
 export const REQUEST_STATEMENT_BYTES = 82;
 
-const FIELDS: { readonly [Type in keyof FieldTypes]: Codec<FieldTypes[Type]> } = {
-  channel: hex(CHANNEL_BYTES),
-  clientId,
-  epoch,
+const FIELDS: { readonly [Type in keyof StatementFieldTypes]: Codec<StatementFieldTypes[Type]> } = {
+  channel: hex(CHANNEL_BINDING_BYTES),
+  clientId: clientIdCodec,
+  epoch: epochCodec,
   flag,
-  hash,
-  index,
+  hash: hashCodec,
+  index: indexCodec,
   linkNonce: hex(NONCE_BYTES),
   linkRole: oneOf(['peer', 'client'], 'role of a link'),
   linkSide: oneOf(['initiator', 'acceptor'], 'side of a link'),
-  nodeId,
-  position,
-  rank,
+  nodeId: nodeIdCodec,
+  position: positionCodec,
+  rank: rankCodec,
   readNonce: hex(READ_NONCE_BYTES),
-  sequence: brand(u53),
+  sequence: brandedCodec(u53),
   suspectReason: oneOf(SUSPECT_REASONS, 'reason to suspect'),
-  term,
+  term: termCodec,
   text: text(),
   u16,
   u53,
@@ -60,7 +69,7 @@ type Layouts = { readonly [K in Statement['kind']]: Codec<StatementOf<K>> };
 
 /** Codecs derived from `STATEMENT_KINDS`. They encode only the fields, without tag, cluster, kind or signer. */
 const listed = forEachKind((kind) => {
-  const fields = Object.entries<keyof FieldTypes>(STATEMENT_KINDS[kind].fields);
+  const fields = Object.entries<keyof StatementFieldTypes>(STATEMENT_KINDS[kind].fields);
   const codecs: object = Object.fromEntries(fields.map(([name, type]) => [name, FIELDS[type]]));
   return struct<object>({ kind: constant(kind), ...codecs });
 }) as unknown as Layouts;
@@ -68,21 +77,21 @@ const listed = forEachKind((kind) => {
 /** A bit in a request's count that announces a session id. Releases without sessions reject such a count. */
 const HAS_SESSION = 0x8000;
 
-export const STATEMENTS: Layouts = {
+export const STATEMENT_CODECS: Layouts = {
   ...listed,
   // Written by hand for speed: for every entry, each node sends one of these to each other node.
   'append-entries-response': {
     write: (writer, statement) => {
       writer.u53(statement.epoch).u53(statement.term);
-      position.write(writer, statement.accepted);
-      position.write(writer, statement.prepared);
+      positionCodec.write(writer, statement.accepted);
+      positionCodec.write(writer, statement.prepared);
     },
     read: (reader) => ({
       kind: 'append-entries-response',
-      epoch: epoch.read(reader, null),
-      term: term.read(reader, null),
-      accepted: position.read(reader, null),
-      prepared: position.read(reader, null),
+      epoch: epochCodec.read(reader, null),
+      term: termCodec.read(reader, null),
+      accepted: positionCodec.read(reader, null),
+      prepared: positionCodec.read(reader, null),
     }),
   },
   'client-request': {
@@ -109,8 +118,8 @@ function forEachKind<T>(make: (kind: Statement['kind']) => T): Record<Statement[
   >;
 }
 
-export function writeStatement(writer: Writer, statement: Statement): Writer {
-  (STATEMENTS[statement.kind] as Codec<Statement>).write(writer, statement);
+export function writeStatement(writer: ByteWriter, statement: Statement): ByteWriter {
+  (STATEMENT_CODECS[statement.kind] as Codec<Statement>).write(writer, statement);
   return writer;
 }
 
@@ -120,35 +129,35 @@ export function signingBytes(
   signer: string,
   statement: Statement,
 ): Uint8Array {
-  return writeSigning(new Writer(256), clusterId, signer, statement).finish();
+  return writeSigningBytes(new ByteWriter(256), clusterId, signer, statement).finish();
 }
 
 /** `signingBytes` for callers that read the bytes only once (`ByteWriter.withShared`). */
-export function writeSigning(
-  writer: Writer,
+export function writeSigningBytes(
+  writer: ByteWriter,
   clusterId: ClusterId,
   signer: string,
   statement: Statement,
-): Writer {
+): ByteWriter {
   return writeStatement(writeHead(writer, clusterId, signer, statement.kind), statement);
 }
 
 function writeHead(
-  writer: Writer,
+  writer: ByteWriter,
   clusterId: ClusterId,
   signer: string,
   kind: Statement['kind'],
-): Writer {
+): ByteWriter {
   return writer.text(SIGNING_TAG).hex(clusterId).u8(STATEMENT_CODE[kind]).text(signer);
 }
 
 /** `writeSigningBytes` for a client request, whose encoding begins with its statement. */
-export function writeRequestSigning(
-  writer: Writer,
+export function writeRequestSigningBytes(
+  writer: ByteWriter,
   clusterId: ClusterId,
   { client, session }: Pick<RequestStatement, 'client' | 'session'>,
   request: Uint8Array,
-): Writer {
+): ByteWriter {
   const length = REQUEST_STATEMENT_BYTES + (session === undefined ? 0 : SESSION_BYTES);
   return writeHead(writer, clusterId, client, 'client-request').raw(request.subarray(0, length));
 }

@@ -2,8 +2,17 @@
  * Everything that members sign. The table has one kind of statement for each purpose; the types below and the encodings
  * in `signing.ts` follow from it.
  */
-import type { ClientId, Epoch, Hash, LogIndex, NodeId, Sequence, Signature, Term } from './ids.ts';
-import type { Position, Rank } from './position.ts';
+import type {
+  ClientId,
+  Epoch,
+  Hash,
+  LogIndex,
+  NodeId,
+  AppendSequence,
+  Signature,
+  Term,
+} from './ids.ts';
+import type { Position, CertificateRank } from './position.ts';
 
 /** A reason is encoded as its index here. */
 export const SUSPECT_REASONS = ['silent', 'stalled', 'rogue', 'resigned', 'joined'] as const;
@@ -14,7 +23,7 @@ export type LinkRole = 'peer' | 'client';
 export type LinkSide = 'initiator' | 'acceptor';
 
 /** Maps the type names in `STATEMENT_KINDS` to types. `signing.ts` has a codec for each. */
-export interface FieldTypes {
+export interface StatementFieldTypes {
   readonly channel: string;
   readonly clientId: ClientId;
   readonly epoch: Epoch;
@@ -26,9 +35,9 @@ export interface FieldTypes {
   readonly linkSide: LinkSide;
   readonly nodeId: NodeId;
   readonly position: Position;
-  readonly rank: Rank;
+  readonly rank: CertificateRank;
   readonly readNonce: string;
-  readonly sequence: Sequence;
+  readonly sequence: AppendSequence;
   readonly suspectReason: SuspectReason;
   readonly term: Term;
   readonly text: string;
@@ -226,7 +235,7 @@ export const STATEMENT_KINDS = {
 type Kinds = typeof STATEMENT_KINDS;
 type KindsOf<Part> = { [K in keyof Kinds]: Kinds[K] extends Part ? K : never }[keyof Kinds];
 type TypesOf<Fields> = {
-  readonly [Name in keyof Fields]: FieldTypes[Fields[Name] & keyof FieldTypes];
+  readonly [Name in keyof Fields]: StatementFieldTypes[Fields[Name] & keyof StatementFieldTypes];
 };
 /** A statement of exactly the fields in the table. */
 type Listed<K extends keyof Kinds> = { readonly kind: K } & TypesOf<Kinds[K]['fields']>;

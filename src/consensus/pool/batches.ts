@@ -2,7 +2,7 @@
  * N1: decides when a leader proposes its next batch. An entry costs the voters about the same whatever its size. So
  * while many clients write, the leader accumulates their requests. With few clients, requests hardly ever wait.
  */
-import type { Parameters } from '../model/configuration.ts';
+import type { ProtocolParameters } from '../model/configuration.ts';
 import type { ClientId, Hash } from '../model/ids.ts';
 import type { ClientRequest } from '../model/request.ts';
 
@@ -17,7 +17,7 @@ interface Batch {
   readonly madeAtMs: number;
 }
 
-export class Batches {
+export class BatchScheduler {
   #recent: readonly Batch[] = [];
   /** The number of clients in the recent entries. */
   #clients = 0;
@@ -56,7 +56,7 @@ export class Batches {
     waiting: number,
     isEager: boolean,
     nowMs: number,
-    { heartbeatIntervalMs, requestTimeoutMs }: Parameters,
+    { heartbeatIntervalMs, requestTimeoutMs }: ProtocolParameters,
   ): boolean {
     if (waiting === 0) return isEager;
     this.#sinceMs ??= nowMs;

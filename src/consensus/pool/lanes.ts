@@ -3,7 +3,7 @@ import { limits } from '../../base/limits.ts';
 import type { ClientId, Hash, NodeId, Term } from '../model/ids.ts';
 import type { ClientRequest } from '../model/request.ts';
 
-export interface Pending {
+export interface PendingRequest {
   readonly request: ClientRequest;
   /** The voter whose share holds the request: this node for its own clients, otherwise the voter that forwarded it. */
   readonly origin: NodeId;
@@ -13,14 +13,14 @@ export interface Pending {
 }
 
 /** The bytes of a request in a batch, with its length prefix. */
-function batchedBytes({ request }: Pending): number {
+function batchedBytes({ request }: PendingRequest): number {
   return request.bytes.length + 4;
 }
 
 /** Requests that are in no entry of this term yet, taken round-robin by client. */
-export class Unordered {
+export class UnorderedRequests {
   /** One queue for each client that has requests, in round-robin order. */
-  readonly #lanes = new Map<ClientId, Map<Hash, Pending>>();
+  readonly #lanes = new Map<ClientId, Map<Hash, PendingRequest>>();
   #requests = 0;
   #bytes = 0;
 
@@ -32,15 +32,15 @@ export class Unordered {
     return this.#requests;
   }
 
-  add(pending: Pending): void {
+  add(pending: PendingRequest): void {
     const { client } = pending.request.statement;
-    const lane = this.#lanes.get(client) ?? new Map<Hash, Pending>();
+    const lane = this.#lanes.get(client) ?? new Map<Hash, PendingRequest>();
     this.#lanes.set(client, lane.set(pending.request.digest, pending));
     this.#requests++;
     this.#bytes += batchedBytes(pending);
   }
 
-  delete(pending: Pending): void {
+  delete(pending: PendingRequest): void {
     const { client } = pending.request.statement;
     const lane = this.#lanes.get(client);
     if (lane?.delete(pending.request.digest) !== true) return;
@@ -62,12 +62,12 @@ export class Unordered {
   }
 
   /** Takes the next batch: requests that fit its bounds, or a single larger one. */
-  take(): readonly Pending[] {
-    const batch: Pending[] = [];
+  take(): readonly PendingRequest[] {
+    const batch: PendingRequest[] = [];
     let bytes = 0;
     for (let [next] = this.#lanes; next !== undefined; [next] = this.#lanes) {
       const [client, lane] = next;
-      const pending = lane.values().next().value as Pending;
+      const pending = lane.values().next().value as PendingRequest;
       const size = batchedBytes(pending);
       const fits = bytes + size <= limits.batchBytesTarget;
       if (batch.length > 0 && !(fits && batch.length < limits.requestsPerBatchTarget)) break;
@@ -93,7 +93,7 @@ export const FORWARD_BOUNDS: ForwardBounds = {
 };
 
 /** Requests of this node's own clients, ordered by the time at which they were last forwarded to the leader. */
-export class Forwards {
+export class ForwardQueue {
   /** Requests that were not yet forwarded to this leader, in order of arrival. */
   readonly #fresh = new Map<Hash, ClientRequest>();
   /** Forwarded requests with the time of the last forward, the earliest first. */

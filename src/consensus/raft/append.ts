@@ -1,18 +1,18 @@
 /** AppendEntries, receiver (figure 2; section 5.3). */
-import { loadOf, positionOf } from '../model/entry.ts';
+import { measureEntries, positionOf } from '../model/entry.ts';
 import type { Entry } from '../model/entry.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
 import { limits } from '../../base/limits.ts';
-import { markOf } from './log.ts';
-import type { Log, Mark } from './log.ts';
-import type { Place, RaftAppendEntries } from './message.ts';
+import { entryIdOf } from './log.ts';
+import type { RaftLog, RaftEntryId } from './log.ts';
+import type { IndexAndTerm, RaftAppendEntries } from './message.ts';
 import { report, send } from '../effects.ts';
 import { haltForked } from './state.ts';
-import type { State } from './state.ts';
-import { appendDurably, enterTerm, follow, learnLeader } from './term.ts';
+import type { RaftState } from './state.ts';
+import { appendDurably, enterTerm, becomeFollower, recordLeader } from './term.ts';
 
-export function onAppendEntries(s: State, from: NodeId, message: RaftAppendEntries): void {
+export function onAppendEntries(s: RaftState, from: NodeId, message: RaftAppendEntries): void {
   // 1. "Reply false if term < currentTerm": the term in the reply makes the sender step down.
   if (message.term < s.term) return refuse(s, from, null);
   if (!followLeader(s, from, message)) return;
@@ -23,7 +23,7 @@ export function onAppendEntries(s: State, from: NodeId, message: RaftAppendEntri
     return refuse(s, from, highestPossible(s, message));
   }
   const last = entries.at(-1);
-  const mark = last === undefined ? { ...previous, term: message.previousTerm } : markOf(last);
+  const mark = last === undefined ? { ...previous, term: message.previousTerm } : entryIdOf(last);
   if (!take(s, entries)) return;
   if (s.verified === null || mark.index > s.verified.index) s.verified = mark;
   const isNews = takeCommitIndex(s, message.committed, mark);
@@ -34,23 +34,23 @@ export function onAppendEntries(s: State, from: NodeId, message: RaftAppendEntri
 }
 
 /** "If RPC contains term > currentTerm: follow"; "If AppendEntries received from new leader: convert to follower." */
-function followLeader(s: State, from: NodeId, { term }: RaftAppendEntries): boolean {
+function followLeader(s: RaftState, from: NodeId, { term }: RaftAppendEntries): boolean {
   if (term > s.term) enterTerm(s, term, null);
   const other = s.role.type === 'leader' ? s.self : s.leader;
   if (other !== null && other !== from) {
     haltForked(s, `Two nodes lead term ${term}: ${other} and ${from}.`);
     return false;
   }
-  if (s.role.type === 'candidate') follow(s);
-  learnLeader(s, from);
+  if (s.role.type === 'candidate') becomeFollower(s);
+  recordLeader(s, from);
   s.leaderHeardAtMs = s.now.monotonicMs;
   s.waitingSinceMs = s.now.monotonicMs;
   return true;
 }
 
 /** Whether the log has an entry. Entries older than those in memory are committed, so all leaders have them. */
-function contains(s: State, { index, hash }: Position): boolean {
-  const own = s.log.markAt(index);
+function contains(s: RaftState, { index, hash }: Position): boolean {
+  const own = s.log.idAt(index);
   return own === null ? index <= s.log.committed.index : own.hash === hash;
 }
 
@@ -59,19 +59,22 @@ function contains(s: State, { index, hash }: Position): boolean {
  * `previous`. The leader has everything that is committed here.
  */
 function highestPossible(
-  { log, commitIndex }: State,
+  { log, commitIndex }: RaftState,
   { previous, previousTerm }: RaftAppendEntries,
-): Place {
+): IndexAndTerm {
   let index = Math.min(previous.index - 1, log.last.index);
-  while (index > commitIndex && termAt(log.markAt(index as LogIndex)) > previousTerm) index--;
-  return { index: index as LogIndex, term: termAt(log.markAt(index as LogIndex)) as Place['term'] };
+  while (index > commitIndex && termAt(log.idAt(index as LogIndex)) > previousTerm) index--;
+  return {
+    index: index as LogIndex,
+    term: termAt(log.idAt(index as LogIndex)) as IndexAndTerm['term'],
+  };
 }
 
-function termAt(mark: Mark | null): number {
+function termAt(mark: RaftEntryId | null): number {
   return mark?.term ?? 0;
 }
 
-function refuse(s: State, to: NodeId, hint: Place | null): void {
+function refuse(s: RaftState, to: NodeId, hint: IndexAndTerm | null): void {
   const { term } = s;
   send(s, to, { kind: 'append-entries-response', term, matched: null, hint }, s.termTicket);
 }
@@ -80,7 +83,7 @@ function refuse(s: State, to: NodeId, hint: Place | null): void {
  * 3. "If an existing entry conflicts with a new one, delete the existing entry and all that follow it"; 4. "Append any
  * new entries not already in the log." Returns false if a committed entry conflicts.
  */
-function take(s: State, entries: readonly Entry[]): boolean {
+function take(s: RaftState, entries: readonly Entry[]): boolean {
   const fresh = entries.findIndex(
     (entry) => !(entry.header.index <= s.log.last.index && contains(s, positionOf(entry))),
   );
@@ -101,8 +104,8 @@ function take(s: State, entries: readonly Entry[]): boolean {
 }
 
 /** 5. "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)." */
-function takeCommitIndex(s: State, leaderCommit: LogIndex, lastNew: Mark): boolean {
-  if (s.responses === 'all' && !isCrowded(s.log)) return false;
+function takeCommitIndex(s: RaftState, leaderCommit: LogIndex, lastNew: RaftEntryId): boolean {
+  if (s.responses === 'all' && !isAtCapacity(s.log)) return false;
   const committed = Math.min(leaderCommit, lastNew.index) as LogIndex;
   if (committed <= s.commitIndex) return false;
   s.commitIndex = committed;
@@ -113,12 +116,14 @@ function takeCommitIndex(s: State, leaderCommit: LogIndex, lastNew: Mark): boole
  * Whether this node holds as many uncommitted entries as it may. While it catches up through earlier terms it cannot
  * count Responses (section 5.4.2), so from then on it takes the commit index from the leader.
  */
-function isCrowded(log: Log): boolean {
+function isAtCapacity(log: RaftLog): boolean {
   const entries = log.last.index - log.committed.index;
-  return entries > limits.heldEntriesMax || loadOf(log.uncommitted).bytes > limits.heldBytesMax;
+  return (
+    entries > limits.heldEntriesMax || measureEntries(log.uncommitted).bytes > limits.heldBytesMax
+  );
 }
 
-function haltContradicted(s: State, { index, hash }: Position): void {
+function haltContradicted(s: RaftState, { index, hash }: Position): void {
   const what = `The leader of term ${s.term} has another entry at index ${index} (${hash})`;
   haltForked(s, `${what} than this node committed there.`);
 }

@@ -2,31 +2,35 @@
 import { isQuorum, noByzantineFaults } from '../model/quorum.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import { becomeLeader } from './lead.ts';
-import type { Place, RaftRequestVote, RaftTransferLeadership, RaftVote } from './message.ts';
-import type { CandidateRole, State } from './state.ts';
+import type { IndexAndTerm, RaftRequestVote, RaftTransferLeadership, RaftVote } from './message.ts';
+import type { CandidateRole, RaftState } from './state.ts';
 import { report, send } from '../effects.ts';
-import { enterTerm, learnLeader, vote } from './term.ts';
-import { restartTimer } from './state.ts';
+import { enterTerm, recordLeader, vote } from './term.ts';
+import { resetElectionTimer } from './state.ts';
 
 /** "If election timeout elapses without receiving AppendEntries from current leader or granting vote: convert." */
-export function watchLeader(s: State): void {
+export function checkElectionTimeout(s: RaftState): void {
   if (s.role.type === 'leader' || s.now.monotonicMs - s.waitingSinceMs < s.timeoutMs) return;
   const wanted = (s.term + 1) as Term;
   s.leader = null;
   // A new cluster has no leader that could have failed.
   const level = s.commitIndex <= 1 ? 'info' : 'warn';
   report(s, level, 'suspect', `wants term ${wanted}: silent`, { wanted, reason: 'silent' });
-  ask(s, { isPreVote: true, isTransfer: false }, wanted);
+  requestVotes(s, { isPreVote: true, isTransfer: false }, wanted);
 }
 
 /** "On conversion to candidate, start election: increment currentTerm, vote for self, reset election timer, ask all." */
-function startElection(s: State, isTransfer: boolean): void {
+function startElection(s: RaftState, isTransfer: boolean): void {
   enterTerm(s, (s.term + 1) as Term, s.self);
-  ask(s, { isPreVote: false, isTransfer }, s.term);
+  requestVotes(s, { isPreVote: false, isTransfer }, s.term);
 }
 
-function ask(s: State, how: Pick<RaftRequestVote, 'isPreVote' | 'isTransfer'>, term: Term): void {
-  restartTimer(s);
+function requestVotes(
+  s: RaftState,
+  how: Pick<RaftRequestVote, 'isPreVote' | 'isTransfer'>,
+  term: Term,
+): void {
+  resetElectionTimer(s);
   const { index, term: lastTerm } = s.log.last;
   const request: RaftRequestVote = {
     kind: 'request-vote',
@@ -39,7 +43,7 @@ function ask(s: State, how: Pick<RaftRequestVote, 'isPreVote' | 'isTransfer'>, t
 }
 
 /** Counts votes. The candidate's own vote counts once it is durable. */
-export function countVotes(s: State): void {
+export function countVotes(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'candidate') return;
   if (!role.request.isPreVote && s.termTicket > s.durable) return;
@@ -50,8 +54,8 @@ export function countVotes(s: State): void {
 }
 
 /** RequestVote, receiver: section 5.2, 5.4.1; dissertation 4.2.3, 9.6. */
-export function onRequestVote(s: State, from: NodeId, message: RaftRequestVote): void {
-  if (!message.isTransfer && hearsLeader(s)) return;
+export function onRequestVote(s: RaftState, from: NodeId, message: RaftRequestVote): void {
+  if (!message.isTransfer && hasLiveLeader(s)) return;
   const isCurrent = isUpToDate(message.last, s.log.last);
   if (message.isPreVote) {
     const granted = message.term > s.term && isCurrent;
@@ -61,27 +65,27 @@ export function onRequestVote(s: State, from: NodeId, message: RaftRequestVote):
   const isFree = s.votedFor === null || s.votedFor === from;
   const granted = message.term === s.term && isFree && isCurrent;
   if (granted && s.votedFor === null) vote(s, from);
-  if (granted) restartTimer(s);
+  if (granted) resetElectionTimer(s);
   answer(s, from, { isPreVote: false, granted, term: s.term });
 }
 
 /** "The voter denies its vote if its own log is more up-to-date than that of the candidate" (section 5.4.1). */
-function isUpToDate(candidate: Place, own: Place): boolean {
+function isUpToDate(candidate: IndexAndTerm, own: IndexAndTerm): boolean {
   return candidate.term !== own.term ? candidate.term > own.term : candidate.index >= own.index;
 }
 
 /** Whether this node is the leader, or received a message from its leader within the minimum election timeout. */
-function hearsLeader(s: State): boolean {
+function hasLiveLeader(s: RaftState): boolean {
   if (s.role.type === 'leader') return true;
   const { electionTimeoutMs } = s.configuration.parameters;
   return s.leader !== null && s.now.monotonicMs - s.leaderHeardAtMs < electionTimeoutMs;
 }
 
-function answer(s: State, to: NodeId, fields: Omit<RaftVote, 'kind'>): void {
+function answer(s: RaftState, to: NodeId, fields: Omit<RaftVote, 'kind'>): void {
   send(s, to, { kind: 'vote', ...fields }, s.termTicket);
 }
 
-export function onVote(s: State, from: NodeId, message: RaftVote): void {
+export function onVote(s: RaftState, from: NodeId, message: RaftVote): void {
   const { term, isPreVote, granted } = message;
   // A granted pre-vote carries the requested term, so the candidate does not enter that term yet.
   if (term > s.term && !(isPreVote && granted)) return enterTerm(s, term, null);
@@ -96,14 +100,14 @@ function isAnswer({ request }: CandidateRole, term: Term, isPreVote: boolean): b
 
 /** TimeoutNow: the leader hands over to this node, which campaigns at once and without a pre-vote. */
 export function onTransferLeadership(
-  s: State,
+  s: RaftState,
   from: NodeId,
   message: RaftTransferLeadership,
 ): void {
   if (message.term < s.term) return;
   if (message.term > s.term) enterTerm(s, message.term, null);
   if (s.role.type === 'leader') return;
-  learnLeader(s, from);
+  recordLeader(s, from);
   const wanted = (s.term + 1) as Term;
   report(s, 'info', 'suspect', `wants term ${wanted}: resigned`, { wanted, reason: 'resigned' });
   startElection(s, true);

@@ -3,67 +3,67 @@
  * transfer first brings the most advanced follower up to date, and then asks it to campaign.
  */
 import { limits } from '../../base/limits.ts';
-import { loadOf } from '../model/entry.ts';
+import { measureEntries } from '../model/entry.ts';
 import type { NodeId } from '../model/ids.ts';
 import { isQuorum, noByzantineFaults } from '../model/quorum.ts';
 import type { ClientRequest } from '../model/request.ts';
-import { markOrdered, nextBatch, nextEntry } from '../requests.ts';
-import { Progress } from './progress.ts';
-import type { State } from './state.ts';
+import { markRequestsOrdered, nextBatch, nextEntry } from '../requests.ts';
+import { FollowerProgress } from './progress.ts';
+import type { RaftState } from './state.ts';
 import { report, send } from '../effects.ts';
-import { appendDurably, follow, learnLeader } from './term.ts';
+import { appendDurably, becomeFollower, recordLeader } from './term.ts';
 
 /**
  * "If votes received from majority of servers: become leader." The leader appends an empty entry at once, because it
  * cannot commit entries of earlier terms without an entry of its own (sections 5.4.2, 8).
  */
-export function becomeLeader(s: State): void {
+export function becomeLeader(s: RaftState): void {
   const { last } = s.log;
   const { monotonicMs } = s.now;
-  const progressOf = (peer: NodeId) => [peer, new Progress(last, monotonicMs)] as const;
+  const progressOf = (peer: NodeId) => [peer, new FollowerProgress(last, monotonicMs)] as const;
   const followers = new Map(s.peers.map(progressOf));
   s.role = { type: 'leader', followers, transfer: null, waitingForCommit: new Set() };
-  learnLeader(s, s.self);
+  recordLeader(s, s.self);
   // Entries below the leader's own first entry cannot commit by counting, so they need no Response.
   s.responded = last.index;
-  markOrdered(s, s.log.uncommitted);
+  markRequestsOrdered(s, s.log.uncommitted);
   const { term } = s;
   report(s, 'info', 'elected', `elected leader of term ${term}`, { term, index: last.index });
   propose(s, []);
 }
 
 /** "If command received from client: append entry to local log." */
-function propose(s: State, requests: readonly ClientRequest[]): void {
+function propose(s: RaftState, requests: readonly ClientRequest[]): void {
   appendDurably(s, [], [nextEntry(s, s.log.tip, { kind: 'batch', requests }, s.deps)]);
   s.verified = s.log.last;
 }
 
 /** Proposes waiting requests while the window and the state machine have capacity (N1 of `protocol.md`). */
-export function proposeWaiting(s: State): void {
+export function proposePendingRequests(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer !== null) return;
-  while (hasRoom(s)) {
+  while (hasCapacity(s)) {
     const requests = nextBatch(s, inFlight(s));
     if (requests.length === 0) break;
     propose(s, requests);
   }
 }
 
-function inFlight({ log, commitIndex }: State): number {
+function inFlight({ log, commitIndex }: RaftState): number {
   return log.last.index - commitIndex;
 }
 
-function hasRoom(s: State): boolean {
+function hasCapacity(s: RaftState): boolean {
   const { log, applied } = s;
   return (
     inFlight(s) < limits.window &&
     log.committed.index - applied <= limits.applyLagMax / 2 &&
-    loadOf(log.uncommitted).bytes <= limits.acceptAheadBytesMax / 2
+    measureEntries(log.uncommitted).bytes <= limits.acceptAheadBytesMax / 2
   );
 }
 
 /** CheckQuorum (dissertation 6.2): a leader steps down if no majority has responded within an election timeout. */
-export function checkQuorum(s: State): void {
+export function checkQuorum(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader') return;
   const { electionTimeoutMs } = s.configuration.parameters;
@@ -73,13 +73,13 @@ export function checkQuorum(s: State): void {
   if (isQuorum(s.configuration.voters, heard, noByzantineFaults)) return;
   const { term } = s;
   report(s, 'warn', 'stepped-down', `heard no majority in term ${term}`, { term });
-  follow(s);
+  becomeFollower(s);
   s.leader = null;
   s.verified = null;
 }
 
 /** Hands over the leadership, because the operator stops this node. */
-export function resign(s: State): void {
+export function resign(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer !== null) return;
   const { electionTimeoutMs } = s.configuration.parameters;
@@ -89,14 +89,17 @@ export function resign(s: State): void {
 }
 
 /** The follower with the longest log among those that responded since `sinceMs`. */
-function mostCaughtUp(followers: ReadonlyMap<NodeId, Progress>, sinceMs: number): NodeId | null {
+function mostCaughtUp(
+  followers: ReadonlyMap<NodeId, FollowerProgress>,
+  sinceMs: number,
+): NodeId | null {
   let best: { readonly peer: NodeId; readonly match: number } | null = null;
   for (const [peer, { match, heardAtMs }] of followers)
     if (heardAtMs > sinceMs && match > (best?.match ?? -1)) best = { peer, match };
   return best?.peer ?? null;
 }
 
-export function pursueTransfer(s: State): void {
+export function continueTransfer(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer === null || role.transfer.isAsked) return;
   const { to } = role.transfer;
@@ -107,7 +110,7 @@ export function pursueTransfer(s: State): void {
 }
 
 /** "If leadership transfer does not complete after about an election timeout, the prior leader aborts the transfer." */
-export function watchTransfer(s: State): void {
+export function checkTransferTimeout(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer === null) return;
   const { electionTimeoutMs } = s.configuration.parameters;

@@ -4,34 +4,34 @@
  */
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
-import type { Ticket } from '../core.ts';
-import type { Recovered } from '../model/record.ts';
-import type { Entry, Linked } from '../model/entry.ts';
+import type { WriteTicket } from '../core.ts';
+import type { RecoveredState } from '../model/record.ts';
+import type { Entry, HashedHeader } from '../model/entry.ts';
 import { positionOf } from '../model/entry.ts';
 import type { LogIndex } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
-import type { Place } from './message.ts';
+import type { IndexAndTerm } from './message.ts';
 
 /** Committed entries that stay in memory for followers that lag a little. */
-export const CACHE = { entriesMax: 1_024, bytesMax: 33_554_432 } as const;
-assert(CACHE.entriesMax < limits.recentHeaders, 'the first cached entry has a parent');
+export const ENTRY_CACHE_LIMITS = { entriesMax: 1_024, bytesMax: 33_554_432 } as const;
+assert(ENTRY_CACHE_LIMITS.entriesMax < limits.recentHeaders, 'the first cached entry has a parent');
 
 /** An entry's index, term and hash, which is all that log matching needs (section 5.3). */
-export type Mark = Place & Position;
+export type RaftEntryId = IndexAndTerm & Position;
 
-interface Slot extends Linked {
+interface Slot extends HashedHeader {
   /** Null if the entry is on disk only. */
   entry: Entry | null;
   /** The write that stores it. */
-  readonly ticket: Ticket;
+  readonly ticket: WriteTicket;
 }
 
-export function markOf({ header, hash }: Linked): Mark {
+export function entryIdOf({ header, hash }: HashedHeader): RaftEntryId {
   return { index: header.index, term: header.term, hash };
 }
 
-export class Log {
-  readonly genesis: Mark;
+export class RaftLog {
+  readonly genesis: RaftEntryId;
   /** Ascending, without gaps. The first is the oldest entry whose id is in memory. */
   readonly #slots: Slot[];
   /** Entries from this slot on are in memory. */
@@ -48,11 +48,11 @@ export class Log {
       recent,
       committed,
       tail,
-    }: Pick<Recovered, 'genesis' | 'recent' | 'committed' | 'tail'>,
-    cacheEntriesMax: number = CACHE.entriesMax,
+    }: Pick<RecoveredState, 'genesis' | 'recent' | 'committed' | 'tail'>,
+    cacheEntriesMax: number = ENTRY_CACHE_LIMITS.entriesMax,
   ) {
     this.#cacheEntriesMax = cacheEntriesMax;
-    this.genesis = markOf(genesis);
+    this.genesis = entryIdOf(genesis);
     this.#slots = recent.map(({ header, hash }) => ({ header, hash, entry: null, ticket: 0 }));
     assert(this.last.hash === committed.hash, 'recent headers end at the commit index');
     this.#committed = committed.index;
@@ -61,17 +61,17 @@ export class Log {
     this.#durable = this.last.index;
   }
 
-  get tip(): Linked {
+  get tip(): HashedHeader {
     return this.#slots.at(-1) as Slot;
   }
 
-  get last(): Mark {
-    return markOf(this.tip);
+  get last(): RaftEntryId {
+    return entryIdOf(this.tip);
   }
 
   /** The last entry that was handed to the machine. */
-  get committed(): Mark {
-    return markOf(this.#slot(this.#committed) as Slot);
+  get committed(): RaftEntryId {
+    return entryIdOf(this.#slot(this.#committed) as Slot);
   }
 
   /** The timestamp of the last committed entry. */
@@ -103,10 +103,10 @@ export class Log {
   }
 
   /** Null above the end of the log, and for committed entries whose ids are no longer in memory. */
-  markAt(index: LogIndex): Mark | null {
+  idAt(index: LogIndex): RaftEntryId | null {
     if (index === this.genesis.index) return this.genesis;
     const slot = this.#slot(index);
-    return slot === undefined ? null : markOf(slot);
+    return slot === undefined ? null : entryIdOf(slot);
   }
 
   /** The entry at an index; null if it is unknown or on disk only. */
@@ -132,7 +132,7 @@ export class Log {
     return entries;
   }
 
-  append(entries: readonly Entry[], ticket: Ticket): void {
+  append(entries: readonly Entry[], ticket: WriteTicket): void {
     for (const entry of entries) {
       const { header, hash } = entry;
       assert(header.index === this.last.index + 1, 'a log has no gaps');
@@ -150,7 +150,7 @@ export class Log {
   }
 
   /** All writes up to `ticket` are durable. */
-  stored(ticket: Ticket): void {
+  stored(ticket: WriteTicket): void {
     let index: number = this.#durable;
     while ((this.#slot(index + 1)?.ticket ?? Infinity) <= ticket) index++;
     this.#durable = index as LogIndex;
@@ -175,7 +175,7 @@ export class Log {
   #evict(): void {
     const isFull = (): boolean =>
       this.#committed + 1 - this.#cachedFrom > this.#cacheEntriesMax ||
-      this.#cachedBytes > CACHE.bytesMax;
+      this.#cachedBytes > ENTRY_CACHE_LIMITS.bytesMax;
     for (; isFull(); this.#cachedFrom++) {
       const slot = this.#slot(this.#cachedFrom) as Slot;
       this.#cachedBytes -= slot.entry?.payload.length ?? 0;

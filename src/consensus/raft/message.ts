@@ -30,7 +30,7 @@ export interface RaftAppendEntriesResponse {
    */
   readonly matched: Position | null;
   /** If `previous` was missing: the last entry at which the two logs can still agree (section 5.3, last part). */
-  readonly hint: Place | null;
+  readonly hint: IndexAndTerm | null;
 }
 
 export interface RaftRequestVote {
@@ -41,10 +41,10 @@ export interface RaftRequestVote {
   /** Set in a leadership transfer: voters vote although they have a live leader (dissertation 4.2.3). */
   readonly isTransfer: boolean;
   /** lastLogIndex and lastLogTerm. */
-  readonly last: Place;
+  readonly last: IndexAndTerm;
 }
 
-export interface Place {
+export interface IndexAndTerm {
   readonly index: LogIndex;
   readonly term: Term;
 }

@@ -1,15 +1,15 @@
 /** Plain Raft identifies an entry by index and term. */
-import type { Naming } from '../model/entry.ts';
+import type { EntryHasher } from '../model/entry.ts';
 import { ZERO_HASH } from '../model/ids.ts';
 import type { Hash, LogIndex, Term } from '../model/ids.ts';
 
 /** Takes the place of a 32-byte hash: zeros, then the index and the term, each big-endian in 8 bytes. */
-export function termName(index: LogIndex, term: Term): Hash {
+export function raftEntryHash(index: LogIndex, term: Term): Hash {
   return (index.toString(16).padStart(48, '0') + term.toString(16).padStart(16, '0')) as Hash;
 }
 
 /** Without faulty nodes the Log Matching Property holds without digests. LevelDB's checksums find damage on disk. */
-export const termNaming: Naming = {
+export const raftHasher: EntryHasher = {
   payload: () => ZERO_HASH,
-  entry: ({ index, term }) => termName(index, term),
+  entry: ({ index, term }) => raftEntryHash(index, term),
 };

@@ -5,10 +5,10 @@
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
 import type { Entry } from '../model/entry.ts';
-import { loadOf } from '../model/entry.ts';
+import { measureEntries } from '../model/entry.ts';
 import type { LogIndex } from '../model/ids.ts';
-import type { Mark } from './log.ts';
-import { markOf } from './log.ts';
+import type { RaftEntryId } from './log.ts';
+import { entryIdOf } from './log.ts';
 
 /** Unacknowledged bytes that a leader may send to a follower. The message that reaches this bound may exceed it. */
 export const IN_FLIGHT_BYTES_MAX = 16_777_216;
@@ -21,7 +21,7 @@ assert(
 const ENTRY_OVERHEAD_BYTES = 256;
 
 /** The sending code also sets `previous` and the times. All other fields are read-only outside this class. */
-export class Progress {
+export class FollowerProgress {
   /** `probe`: one message at a time, until an answer shows where the logs agree. `replicate`: without waiting. */
   state: 'probe' | 'replicate' = 'probe';
   /** The highest index that the follower is known to hold durably. */
@@ -29,20 +29,20 @@ export class Progress {
   /** The first index to send. */
   next: LogIndex;
   /** The entry before `next`; null until its term has been loaded. */
-  previous: Mark | null;
+  previous: RaftEntryId | null;
   /** When the leader last sent to the follower, and last received from it, in monotonic milliseconds. */
   sentAtMs: number = -Infinity;
   heardAtMs: number;
   /** The highest leaderCommit that the follower was sent. */
   toldCommitted = 0 as LogIndex;
   /** In `probe`: entries were sent, and their answer has not arrived. */
-  #isAsking = false;
+  #isProbeSent = false;
   /** In `replicate`: the messages without an answer, oldest first. */
   readonly #inFlight: { readonly last: LogIndex; readonly bytes: number }[] = [];
   #inFlightBytes = 0;
 
   /** "nextIndex: initialized to leader last log index + 1." */
-  constructor(last: Mark, nowMs: number) {
+  constructor(last: RaftEntryId, nowMs: number) {
     this.next = (last.index + 1) as LogIndex;
     this.previous = last;
     this.heardAtMs = nowMs;
@@ -54,36 +54,36 @@ export class Progress {
   }
 
   get hasRoom(): boolean {
-    return this.state === 'probe' ? !this.#isAsking : this.#inFlightBytes < IN_FLIGHT_BYTES_MAX;
+    return this.state === 'probe' ? !this.#isProbeSent : this.#inFlightBytes < IN_FLIGHT_BYTES_MAX;
   }
 
   /** Notes that entries from `next` on were sent. */
   sent(entries: readonly Entry[]): void {
     if (this.state === 'probe') {
-      this.#isAsking = true;
+      this.#isProbeSent = true;
       return;
     }
     const last = entries.at(-1);
     if (last === undefined) return;
-    const bytes = loadOf(entries).bytes + entries.length * ENTRY_OVERHEAD_BYTES;
-    this.previous = markOf(last);
+    const bytes = measureEntries(entries).bytes + entries.length * ENTRY_OVERHEAD_BYTES;
+    this.previous = entryIdOf(last);
     this.next = (this.previous.index + 1) as LogIndex;
     this.#inFlight.push({ last: this.previous.index, bytes });
     this.#inFlightBytes += bytes;
   }
 
   /** "If successful: update nextIndex and matchIndex for follower." `mark` identifies that entry, if known. */
-  matched(matched: LogIndex, mark: Mark | null): void {
+  matched(matched: LogIndex, mark: RaftEntryId | null): void {
     if (matched > this.match) this.match = matched;
-    if (this.state === 'replicate') return this.#land();
+    if (this.state === 'replicate') return this.#freeAcknowledged();
     // A response for a lower index than the probed one does not answer the probe.
     if (matched < this.next - 1) return;
     this.state = 'replicate';
-    this.#isAsking = false;
+    this.#isProbeSent = false;
     this.#moveTo(matched, mark);
   }
 
-  #land(): void {
+  #freeAcknowledged(): void {
     let landed = 0;
     for (const { last, bytes } of this.#inFlight) {
       if (last > this.match) break;
@@ -97,26 +97,26 @@ export class Progress {
    * "If AppendEntries fails because of log inconsistency: decrement nextIndex and retry." It moves directly to the
    * entry after `agreeing`. Outdated answers change nothing.
    */
-  rejected(agreeing: LogIndex, mark: Mark | null): void {
+  rejected(agreeing: LogIndex, mark: RaftEntryId | null): void {
     const highest = this.state === 'probe' ? this.next - 2 : this.next - 1;
     if (agreeing >= this.match && agreeing <= highest) this.#probeAt(agreeing, mark);
   }
 
   /** The link was re-established, so messages in flight may be lost. */
-  reconnected(mark: Mark | null): void {
+  reconnected(mark: RaftEntryId | null): void {
     if (this.match > 0) this.#probeAt(this.match, mark);
-    else this.#isAsking = false;
+    else this.#isProbeSent = false;
   }
 
-  #probeAt(agreeing: LogIndex, mark: Mark | null): void {
+  #probeAt(agreeing: LogIndex, mark: RaftEntryId | null): void {
     this.state = 'probe';
-    this.#isAsking = false;
+    this.#isProbeSent = false;
     this.#inFlight.length = 0;
     this.#inFlightBytes = 0;
     this.#moveTo(agreeing, mark);
   }
 
-  #moveTo(previous: LogIndex, mark: Mark | null): void {
+  #moveTo(previous: LogIndex, mark: RaftEntryId | null): void {
     this.next = (previous + 1) as LogIndex;
     this.previous = mark;
   }

@@ -2,23 +2,23 @@
 import { assert } from '../../base/assert.ts';
 import type { Entry } from '../model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../model/ids.ts';
-import type { Log, Mark } from './log.ts';
-import { markOf } from './log.ts';
-import type { Place, RaftAppendEntries, RaftAppendEntriesResponse } from './message.ts';
-import type { Progress } from './progress.ts';
-import type { LeaderRole, State } from './state.ts';
+import type { RaftLog, RaftEntryId } from './log.ts';
+import { entryIdOf } from './log.ts';
+import type { IndexAndTerm, RaftAppendEntries, RaftAppendEntriesResponse } from './message.ts';
+import type { FollowerProgress } from './progress.ts';
+import type { LeaderRole, RaftState } from './state.ts';
 import { send } from '../effects.ts';
 
 /** Followers that get the same message, and the entry that precedes the message's entries. */
 interface Group {
-  readonly previous: Mark;
+  readonly previous: RaftEntryId;
   readonly peers: NodeId[];
 }
 
 /** `previousOf` returns the entry after which a follower continues, or null to send it nothing now. */
 function groupsOf(
   { followers }: LeaderRole,
-  previousOf: (progress: Progress, peer: NodeId) => Mark | null,
+  previousOf: (progress: FollowerProgress, peer: NodeId) => RaftEntryId | null,
 ): readonly Group[] {
   const groups = new Map<LogIndex, Group>();
   for (const [peer, progress] of followers) {
@@ -32,7 +32,7 @@ function groupsOf(
 }
 
 /** "If last log index >= nextIndex for a follower: send AppendEntries with log entries starting at nextIndex." */
-export function replicate(s: State): void {
+export function replicate(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader') return;
   const ready = (): readonly Group[] =>
@@ -46,7 +46,7 @@ export function replicate(s: State): void {
  * The entry after which to send more to a follower; null if the leader can send it nothing from memory now. Entries
  * that are on disk only are loaded first.
  */
-function readyAt(s: State, peer: NodeId, progress: Progress): Mark | null {
+function readyAt(s: RaftState, peer: NodeId, progress: FollowerProgress): RaftEntryId | null {
   const { previous, next } = progress;
   if (!progress.hasRoom || next > s.log.last.index) return null;
   if (previous !== null && s.log.entryAt(next) !== null) return previous;
@@ -55,7 +55,7 @@ function readyAt(s: State, peer: NodeId, progress: Progress): Mark | null {
 }
 
 function sendAppend(
-  s: State,
+  s: RaftState,
   role: LeaderRole,
   { peers, previous: { index, hash, term } }: Group,
   entries: readonly Entry[],
@@ -71,7 +71,7 @@ function sendAppend(
   if (peers.length === s.peers.length) send(s, 'all', message, s.termTicket);
   else for (const peer of peers) send(s, peer, message, s.termTicket);
   for (const peer of peers) {
-    const progress = role.followers.get(peer) as Progress;
+    const progress = role.followers.get(peer) as FollowerProgress;
     progress.sentAtMs = s.now.monotonicMs;
     progress.toldCommitted = s.commitIndex;
     if (entries.length > 0) progress.sent(entries);
@@ -79,11 +79,11 @@ function sendAppend(
 }
 
 /** "Send initial empty AppendEntries (heartbeat) to each server; repeat during idle periods." */
-export function heartbeat(s: State): void {
+export function heartbeat(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader') return;
   const { heartbeatIntervalMs } = s.configuration.parameters;
-  const isDue = ({ sentAtMs }: Progress): boolean =>
+  const isDue = ({ sentAtMs }: FollowerProgress): boolean =>
     s.now.monotonicMs - sentAtMs >= heartbeatIntervalMs;
   if (sendEmpty(s, role, isDue)) s.owesResponse = true;
 }
@@ -92,7 +92,7 @@ export function heartbeat(s: State): void {
  * Followers whose clients wait for the commit index get it at once, the others within a tick. Under load the next
  * entries carry the index, so it needs no message of its own.
  */
-export function tellCommitted(s: State, whom: 'waitingForCommit' | 'all'): void {
+export function sendCommitIndex(s: RaftState, whom: 'waitingForCommit' | 'all'): void {
   const { role } = s;
   if (role.type !== 'leader' || s.responses === 'all') return;
   sendEmpty(s, role, (progress, peer) => {
@@ -104,9 +104,9 @@ export function tellCommitted(s: State, whom: 'waitingForCommit' | 'all'): void 
 
 /** Sends an empty AppendEntries to the followers that `wants` selects. Returns whether there are any. */
 function sendEmpty(
-  s: State,
+  s: RaftState,
   role: LeaderRole,
-  wants: (progress: Progress, peer: NodeId) => boolean,
+  wants: (progress: FollowerProgress, peer: NodeId) => boolean,
 ): boolean {
   const groups = groupsOf(role, (progress, peer) =>
     wants(progress, peer) ? knownPrevious(s.log, progress) : null,
@@ -116,13 +116,13 @@ function sendEmpty(
 }
 
 /** The entry that was sent last. While its term is being loaded, an earlier entry that the follower certainly has. */
-function knownPrevious(log: Log, progress: Progress): Mark {
-  return progress.previous ?? log.markAt(progress.match) ?? log.genesis;
+function knownPrevious(log: RaftLog, progress: FollowerProgress): RaftEntryId {
+  return progress.previous ?? log.idAt(progress.match) ?? log.genesis;
 }
 
 /** The leader's handler for AppendEntriesResponse. */
-export function onProgress(
-  s: State,
+export function updateFollowerProgress(
+  s: RaftState,
   role: LeaderRole,
   from: NodeId,
   { matched, hint }: RaftAppendEntriesResponse,
@@ -133,38 +133,38 @@ export function onProgress(
   if (matched !== null) {
     // A follower cannot match beyond the end of the leader's log.
     const index = Math.min(matched.index, s.log.last.index) as LogIndex;
-    return progress.matched(index, s.log.markAt(index));
+    return progress.matched(index, s.log.idAt(index));
   }
   if (hint === null) return;
   const agreeing = highestAgreeing(s.log, hint);
-  progress.rejected(agreeing, s.log.markAt(agreeing));
+  progress.rejected(agreeing, s.log.idAt(agreeing));
 }
 
 /**
  * The highest index, at or below the follower's, at which this log's term is no later than the follower's (section
  * 5.3). Entries that are no longer remembered are committed, and are loaded from the store.
  */
-function highestAgreeing(log: Log, { index, term }: Place): LogIndex {
-  const isLater = (at: number): boolean => (log.markAt(at as LogIndex)?.term ?? (0 as Term)) > term;
+function highestAgreeing(log: RaftLog, { index, term }: IndexAndTerm): LogIndex {
+  const isLater = (at: number): boolean => (log.idAt(at as LogIndex)?.term ?? (0 as Term)) > term;
   let agreeing = Math.min(index, log.last.index);
   while (agreeing > log.genesis.index && isLater(agreeing)) agreeing--;
   return Math.max(agreeing, log.genesis.index) as LogIndex;
 }
 
 /** The link to a follower came up: any message may have been lost. */
-export function resume(s: State, peer: NodeId): void {
+export function resumeReplication(s: RaftState, peer: NodeId): void {
   const progress = s.role.type === 'leader' ? s.role.followers.get(peer) : undefined;
   if (progress === undefined) return;
-  progress.reconnected(s.log.markAt(progress.match));
+  progress.reconnected(s.log.idAt(progress.match));
   progress.sentAtMs = -Infinity;
 }
 
 /** If the term of the entry before `next` is unknown, that entry is loaded too. */
-function firstToLoad({ previous, next }: Progress): LogIndex {
+function firstToLoad({ previous, next }: FollowerProgress): LogIndex {
   return previous === null ? ((next - 1) as LogIndex) : next;
 }
 
-function load(s: State, peer: NodeId, progress: Progress): void {
+function load(s: RaftState, peer: NodeId, progress: FollowerProgress): void {
   if (s.loads.has(peer)) return;
   const from = firstToLoad(progress);
   s.loads.set(peer, from);
@@ -172,7 +172,7 @@ function load(s: State, peer: NodeId, progress: Progress): void {
   s.effects.push({ type: 'load', peer, from, upTo: { index, hash } });
 }
 
-export function onLoaded(s: State, peer: NodeId, entries: readonly Entry[]): void {
+export function onEntriesLoaded(s: RaftState, peer: NodeId, entries: readonly Entry[]): void {
   const { role } = s;
   const from = s.loads.get(peer);
   const first = entries[0];
@@ -182,7 +182,7 @@ export function onLoaded(s: State, peer: NodeId, entries: readonly Entry[]): voi
   // The follower's position changed while the entries were loaded; `replicate` starts again.
   if (progress === undefined || !progress.hasRoom || from !== firstToLoad(progress)) return;
   const following = progress.previous === null ? entries.slice(1) : entries;
-  progress.previous ??= markOf(first);
+  progress.previous ??= entryIdOf(first);
   if (role.type === 'leader' && following.length > 0)
     sendAppend(s, role, { previous: progress.previous, peers: [peer] }, following);
 }

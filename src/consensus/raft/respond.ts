@@ -1,22 +1,22 @@
 /** AppendEntriesResponse: reports what this node durably holds of the leader's log, and counts such reports. */
-import { loadOf } from '../model/entry.ts';
+import { measureEntries } from '../model/entry.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
 import { noByzantineFaults, quorumValue } from '../model/quorum.ts';
-import type { Mark } from './log.ts';
+import type { RaftEntryId } from './log.ts';
 import type { RaftAppendEntriesResponse } from './message.ts';
-import { onProgress } from './replicate.ts';
-import type { State } from './state.ts';
+import { updateFollowerProgress } from './replicate.ts';
+import type { RaftState } from './state.ts';
 import { send } from '../effects.ts';
 import { enterTerm } from './term.ts';
 
 /** The last entry that is known to be in the leader's log and is durable on this node. */
-function matchedMark({ verified, log }: State): Mark | null {
-  return verified === null || verified.index <= log.durable ? verified : log.markAt(log.durable);
+function matchedMark({ verified, log }: RaftState): RaftEntryId | null {
+  return verified === null || verified.index <= log.durable ? verified : log.idAt(log.durable);
 }
 
 /** Reports the entries that became durable since the last Response. A heartbeat is answered even if there are none. */
-export function respond(s: State): void {
+export function respondIfDue(s: RaftState): void {
   const mark = matchedMark(s);
   if (mark === null || !(s.owesResponse || mark.index > s.responded)) return;
   s.owesResponse = false;
@@ -29,15 +29,15 @@ export function respond(s: State): void {
   send(s, to, { kind: 'append-entries-response', term, matched, hint: null }, s.termTicket);
 }
 
-export function onResponse(s: State, from: NodeId, message: RaftAppendEntriesResponse): void {
+export function onResponse(s: RaftState, from: NodeId, message: RaftAppendEntriesResponse): void {
   if (message.term > s.term) return enterTerm(s, message.term, null);
   if (message.term < s.term) return;
   if (message.matched !== null) noteMatched(s, from, message.matched);
-  if (s.role.type === 'leader') onProgress(s, s.role, from, message);
+  if (s.role.type === 'leader') updateFollowerProgress(s, s.role, from, message);
 }
 
 /** Within a term, the part of the log that a voter holds only grows. */
-function noteMatched({ matched }: State, voter: NodeId, position: Position): void {
+function noteMatched({ matched }: RaftState, voter: NodeId, position: Position): void {
   if (position.index > (matched.get(voter)?.index ?? 0)) matched.set(voter, position);
 }
 
@@ -45,13 +45,13 @@ function noteMatched({ matched }: State, voter: NodeId, position: Position): voi
  * "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and log[N].term == currentTerm:
  * set commitIndex = N" (section 5.4.2).
  */
-export function countMatches(s: State): void {
+export function advanceCommitIndex(s: RaftState): void {
   if (s.verified === null) return;
   const index = majorityIndex(s, s.verified.index);
-  if (index <= s.commitIndex || s.log.markAt(index)?.term !== s.term) return;
+  if (index <= s.commitIndex || s.log.idAt(index)?.term !== s.term) return;
   s.commitIndex = index;
   if (s.role.type !== 'leader') return;
-  for (const peer of s.peers) if (s.pool.holdsOf(peer)) s.role.waitingForCommit.add(peer);
+  for (const peer of s.peers) if (s.pool.hasRequestsFrom(peer)) s.role.waitingForCommit.add(peer);
 }
 
 /**
@@ -59,22 +59,22 @@ export function countMatches(s: State): void {
  * the leader's log. A position in that part counts if it names the entry there. A position above it shows that the
  * voter holds the whole part (section 5.3, the Log Matching Property).
  */
-function majorityIndex({ log, matched, configuration }: State, verified: LogIndex): LogIndex {
+function majorityIndex({ log, matched, configuration }: RaftState, verified: LogIndex): LogIndex {
   const indexOf = (voter: NodeId): number => {
     const position = matched.get(voter);
     if (position === undefined) return 0;
     if (position.index > verified) return verified;
-    const own = log.markAt(position.index);
+    const own = log.idAt(position.index);
     return own === null || own.hash === position.hash ? position.index : 0;
   };
   return quorumValue(configuration.voters, indexOf, noByzantineFaults) as LogIndex;
 }
 
 /** "If commitIndex > lastApplied: apply", in order, as far as the log is durable on this node. */
-export function applyCommitted(s: State): void {
+export function applyCommitted(s: RaftState): void {
   const upTo = Math.min(s.commitIndex, s.log.durable) as LogIndex;
   if (upTo <= s.log.committed.index) return;
   const entries = s.log.commit(upTo);
-  s.unrecordedBytes += loadOf(entries).bytes;
+  s.unrecordedBytes += measureEntries(entries).bytes;
   s.effects.push({ type: 'apply', entries });
 }

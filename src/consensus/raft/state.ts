@@ -1,17 +1,17 @@
 /** The state of a node in plain Raft. */
 import { assert } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
-import type { CoreDeps, Now } from '../core.ts';
-import type { Recovered } from '../model/record.ts';
+import type { CoreDeps, CurrentTime } from '../core.ts';
+import type { RecoveredState } from '../model/record.ts';
 import type { CoreOptions } from '../effects.ts';
 import { CoreState, halt } from '../effects.ts';
-import type { Naming } from '../model/entry.ts';
+import type { EntryHasher } from '../model/entry.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
-import type { Mark } from './log.ts';
-import { Log } from './log.ts';
+import type { RaftEntryId } from './log.ts';
+import { RaftLog } from './log.ts';
 import type { RaftMessage, RaftRequestVote } from './message.ts';
-import type { Progress } from './progress.ts';
+import type { FollowerProgress } from './progress.ts';
 
 export interface CandidateRole {
   readonly type: 'candidate';
@@ -24,7 +24,7 @@ export interface CandidateRole {
 export interface LeaderRole {
   readonly type: 'leader';
   /** In the order in which the configuration lists them. */
-  readonly followers: ReadonlyMap<NodeId, Progress>;
+  readonly followers: ReadonlyMap<NodeId, FollowerProgress>;
   /** The node that is to take over (dissertation 3.10). The leader proposes nothing in the meantime. */
   transfer: { readonly to: NodeId; readonly sinceMs: number; isAsked: boolean } | null;
   /** Followers whose clients wait for the commit index. */
@@ -32,7 +32,7 @@ export interface LeaderRole {
 }
 
 export interface RaftDeps {
-  readonly naming: Naming;
+  readonly naming: EntryHasher;
   readonly encodeContent: CoreDeps['encodeContent'];
   /** Used only for election timeouts. */
   readonly random: Random;
@@ -49,13 +49,13 @@ export interface RaftOptions extends CoreOptions {
 }
 
 /** `term` is currentTerm and `applied` is lastApplied. */
-export class State extends CoreState<RaftMessage> {
+export class RaftState extends CoreState<RaftMessage> {
   readonly responses: 'leader' | 'all';
   readonly deps: RaftDeps;
   /** Stored together with the term. */
   votedFor: NodeId | null;
 
-  readonly log: Log;
+  readonly log: RaftLog;
   /** commitIndex. Entries above `log.committed` are not durable on this node yet, so they are not applied. */
   commitIndex: LogIndex;
   /** The commit index in the last vote record, and the payload bytes committed since. */
@@ -71,7 +71,7 @@ export class State extends CoreState<RaftMessage> {
   timeoutMs = 0;
 
   /** The log is known to equal the leader's up to here; null if nothing is known. */
-  verified: Mark | null = null;
+  verified: RaftEntryId | null = null;
   /** The highest index that this node's Responses named in this term. */
   responded = 0 as LogIndex;
   /** The node must answer a heartbeat, although nothing became durable since the last Response. */
@@ -81,24 +81,24 @@ export class State extends CoreState<RaftMessage> {
   /** Loads that have not finished, with the first index wanted. */
   readonly loads: Map<NodeId, LogIndex> = new Map();
 
-  constructor(options: RaftOptions, deps: RaftDeps, recovered: Recovered, now: Now) {
+  constructor(options: RaftOptions, deps: RaftDeps, recovered: RecoveredState, now: CurrentTime) {
     const { vote, genesis, committed } = recovered;
     super(options, recovered, now, vote?.term ?? genesis.header.term);
     this.responses = options.responses ?? 'leader';
     this.deps = deps;
     this.votedFor = vote?.votedFor ?? null;
-    this.log = new Log(recovered, options.cacheEntries);
+    this.log = new RaftLog(recovered, options.cacheEntries);
     // A node stores this record before its first entry. Without it, the node could vote twice in a term.
     const isFresh = this.log.last.index === genesis.header.index;
     assert(vote !== null || isFresh, 'a log has its term and vote');
     this.commitIndex = committed.index;
     this.recordedCommit = vote?.committed.index ?? (0 as LogIndex);
-    restartTimer(this);
+    resetElectionTimer(this);
   }
 }
 
 /** Chooses a random timeout between T and 2T (section 5.2). */
-export function restartTimer(s: State): void {
+export function resetElectionTimer(s: RaftState): void {
   const { electionTimeoutMs } = s.configuration.parameters;
   s.waitingSinceMs = s.now.monotonicMs;
   s.timeoutMs = electionTimeoutMs + s.deps.random.below(electionTimeoutMs);
@@ -108,7 +108,7 @@ export function restartTimer(s: State): void {
  * Stops this node because a peer did something that crash faults cannot explain. Messages are unsigned, so no node can
  * prove which one is at fault.
  */
-export function haltForked(s: State, what: string): void {
+export function haltForked(s: RaftState, what: string): void {
   const why = 'Raft trusts its members, but a member lost its log, runs twice, is broken or lies.';
   halt(s, 'forked', `${what} ${why} This node stops.`, []);
 }

@@ -8,13 +8,13 @@ import type { StoreRecord } from '../model/record.ts';
 import type { Entry } from '../model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
-import { forwardAgain } from '../requests.ts';
-import type { State } from './state.ts';
-import { restartTimer } from './state.ts';
+import { forwardAllRequestsAgain } from '../requests.ts';
+import type { RaftState } from './state.ts';
+import { resetElectionTimer } from './state.ts';
 import { report, store } from '../effects.ts';
 
 /** Enters the term as a follower. `votedFor` is this node's vote in that term, or null. */
-export function enterTerm(s: State, term: Term, votedFor: NodeId | null): void {
+export function enterTerm(s: RaftState, term: Term, votedFor: NodeId | null): void {
   assert(term > s.term, 'terms only grow');
   s.term = term;
   s.votedFor = votedFor;
@@ -23,35 +23,35 @@ export function enterTerm(s: State, term: Term, votedFor: NodeId | null): void {
   s.responded = 0 as LogIndex;
   s.owesResponse = false;
   s.matched.clear();
-  follow(s);
+  becomeFollower(s);
   s.termTicket = store(s, [voteRecord(s)]);
   report(s, 'info', 'entered-term', `entered term ${term}`, { term });
 }
 
-export function vote(s: State, candidate: NodeId): void {
+export function vote(s: RaftState, candidate: NodeId): void {
   assert(s.votedFor === null, 'one vote a term');
   s.votedFor = candidate;
   s.termTicket = store(s, [voteRecord(s)]);
 }
 
 /** A former leader keeps only its own clients' requests. Other nodes forward theirs to the next leader. */
-export function follow(s: State): void {
+export function becomeFollower(s: RaftState): void {
   if (s.role.type === 'leader') {
     s.pool.dropForeign();
-    restartTimer(s);
+    resetElectionTimer(s);
   }
   s.role = { type: 'follower' };
 }
 
-export function learnLeader(s: State, leader: NodeId): void {
+export function recordLeader(s: RaftState, leader: NodeId): void {
   if (s.leader === leader) return;
   s.leader = leader;
-  forwardAgain(s);
+  forwardAllRequestsAgain(s);
 }
 
 /** Replaces entries in one write, so that a crash cannot leave a gap or two chains. */
 export function appendDurably(
-  s: State,
+  s: RaftState,
   dropped: readonly Position[],
   entries: readonly Entry[],
 ): void {
@@ -61,7 +61,7 @@ export function appendDurably(
   s.log.append(entries, store(s, records));
 }
 
-function voteRecord(s: State): StoreRecord {
+function voteRecord(s: RaftState): StoreRecord {
   const { index, hash } = s.log.committed;
   s.recordedCommit = index;
   s.unrecordedBytes = 0;
@@ -70,7 +70,7 @@ function voteRecord(s: State): StoreRecord {
 }
 
 /** The commit index is stored now and then, together with entries. */
-function isCommitWorthRecording(s: State): boolean {
+function isCommitWorthRecording(s: RaftState): boolean {
   return (
     s.log.committed.index - s.recordedCommit >= limits.certificateSpacing ||
     s.unrecordedBytes >= limits.certificateSpacingBytes

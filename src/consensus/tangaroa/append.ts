@@ -1,16 +1,16 @@
 /** Section 3: what a node does with AppendEntries (N2, M2) and Responses (N4), and when it sends a Response (N3). */
-import type { Waiting } from '../core.ts';
+import type { WaitingVoters } from '../core.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import type { LogIndex } from '../model/ids.ts';
 import type { AppendEntries, AppendEntriesResponse } from '../model/message.ts';
 import type { AppendEntriesStatement, ResponseStatement, Signed } from '../model/statement.ts';
 import type { Position } from '../model/position.ts';
-import { NONE, samePosition } from '../model/position.ts';
+import { NO_POSITION, samePosition } from '../model/position.ts';
 import type { Verified } from '../model/verified.ts';
-import { hold, leaderCeiling, noteHeld } from './accept.ts';
-import { isMute } from './old-copy.ts';
-import type { State } from './state.ts';
-import { durableOf, noteAction } from './state.ts';
+import { storeEntries, uncertifiedIndexLimit, recordHeldHead } from './accept.ts';
+import { isAwaitingRollbackCheck } from './rollback.ts';
+import type { TangaroaState } from './state.ts';
+import { durablePosition, recordAction } from './state.ts';
 import { candidateOf, repeatResponse, signResponse } from './term.ts';
 
 /**
@@ -18,10 +18,10 @@ import { candidateOf, repeatResponse, signResponse } from './term.ts';
  * client may have sent its next request.
  */
 const TICKS_HELD = 2;
-const NOBODY: Waiting = new Set();
+const NOBODY: WaitingVoters = new Set();
 
 /** N2, M2: handles entries or a heartbeat of this term's leader. */
-export function onAppendEntries(s: State, message: Verified<AppendEntries>): void {
+export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntries>): void {
   const { signed, entries, commit } = message;
   const { sequence } = signed.statement;
   if (sequence > s.leader.sequence) {
@@ -31,32 +31,35 @@ export function onAppendEntries(s: State, message: Verified<AppendEntries>): voi
     const known = commit === null ? 0 : certifiedPosition(commit).index;
     if (entries.length === 0) answerHeartbeat(s, s.chain.committed.index > known);
   }
-  noteStatement(s, signed);
+  recordLeaderStatement(s, signed);
   if (!s.leader.proven) return;
-  hold(s, entries, leaderCeiling(s));
-  noteHeld(s, signed);
+  storeEntries(s, entries, uncertifiedIndexLimit(s));
+  recordHeldHead(s, signed);
 }
 
 /**
  * M3: sends the newest Response again if an entry has waited for its commit since the last heartbeat, or if the leader
  * missed some Responses.
  */
-export function answerHeartbeat(s: State, isLeaderBehind: boolean): void {
+export function answerHeartbeat(s: TangaroaState, isLeaderBehind: boolean): void {
   const isStuck = s.leader.headAtHeartbeat > s.chain.committed.index;
   if (isStuck || isLeaderBehind) repeatResponse(s, 'all');
   s.leader.headAtHeartbeat = s.leader.statement?.statement.head.index ?? (0 as LogIndex);
 }
 
 /** Keeps the leader's statement with the highest head. The node then accepts or fetches up to that head. */
-export function noteStatement(s: State, signed: Signed<AppendEntriesStatement>): void {
+export function recordLeaderStatement(
+  s: TangaroaState,
+  signed: Signed<AppendEntriesStatement>,
+): void {
   const known = s.leader.statement?.statement.head.index ?? 0;
   if (signed.statement.head.index > known) s.leader.statement = signed;
 }
 
 /** N4: counts a voter's Response of this term. */
-export function onResponse(s: State, { signed }: Verified<AppendEntriesResponse>): void {
-  if (isOutOfReach(s, signed.statement)) noteAction(s, 'hint', signed.signer);
-  if (isAwaitedOfLeader(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
+export function onResponse(s: TangaroaState, { signed }: Verified<AppendEntriesResponse>): void {
+  if (isBeyondIndexLimit(s, signed.statement)) recordAction(s, 'hint', signed.signer);
+  if (isNewLeaderResponse(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
   s.tally.record(signed, s.chain);
 }
 
@@ -64,20 +67,20 @@ export function onResponse(s: State, { signed }: Verified<AppendEntriesResponse>
  * S5: whether the leader names a higher accepted index than before. Voters measure the leader's disk latency by such
  * Responses, even if they add nothing to a certificate.
  */
-export function isAwaitedOfLeader(
-  s: State,
+export function isNewLeaderResponse(
+  s: TangaroaState,
   { signer, statement }: Signed<ResponseStatement>,
 ): boolean {
   const isHigher = statement.accepted.index > s.timing.leaderAccepted;
-  return isHigher && signer === candidateOf(s, s.term) && !isOutOfReach(s, statement);
+  return isHigher && signer === candidateOf(s, s.term) && !isBeyondIndexLimit(s, statement);
 }
 
 /**
  * N2, M6: a Response for positions beyond what this node may hold does not count, but is a reason to fetch. It is used
  * once per voter and heartbeat interval, because a faulty node can name a higher position each time.
  */
-export function isOutOfReach(s: State, { accepted }: ResponseStatement): boolean {
-  return accepted.index > leaderCeiling(s);
+export function isBeyondIndexLimit(s: TangaroaState, { accepted }: ResponseStatement): boolean {
+  return accepted.index > uncertifiedIndexLimit(s);
 }
 
 /**
@@ -85,12 +88,15 @@ export function isOutOfReach(s: State, { accepted }: ResponseStatement): boolean
  * position is new, the node sends the Response at once only to voters that wait for the commit; the others learn the
  * position from the next Response.
  */
-export function respond(s: State): boolean {
-  if (!s.isVoter || isMute(s)) return false;
+export function respondIfDue(s: TangaroaState): boolean {
+  if (!s.isVoter || isAwaitingRollbackCheck(s)) return false;
   const { acceptance } = s;
-  const accepted = nameable(s, durableOf(s, acceptance.accepted));
-  const prepared = nameable(s, durableOf(s, acceptance.prepared));
-  const said = acceptance.response?.signed.statement ?? { accepted: NONE, prepared: NONE };
+  const accepted = nameable(s, durablePosition(s, acceptance.accepted));
+  const prepared = nameable(s, durablePosition(s, acceptance.prepared));
+  const said = acceptance.response?.signed.statement ?? {
+    accepted: NO_POSITION,
+    prepared: NO_POSITION,
+  };
   const hasAccepted = !samePosition(said.accepted, accepted);
   if (!hasAccepted && samePosition(said.prepared, prepared)) {
     if (acceptance.isHeld && acceptance.ticksHeld === 0) sendResponse(s, 'all');
@@ -104,7 +110,7 @@ export function respond(s: State): boolean {
   return true;
 }
 
-function sendResponse(s: State, waiting: Waiting): void {
+function sendResponse(s: TangaroaState, waiting: WaitingVoters): void {
   s.acceptance.isHeld = waiting !== 'all';
   if (waiting === 'all') {
     s.acceptance.ticksHeld = 0;
@@ -116,7 +122,7 @@ function sendResponse(s: State, waiting: Waiting): void {
  * C7: notifies the host of prepared entries, so that it can send early replies. Returns the voters that need the
  * Response at once.
  */
-function reportPrepared(s: State, { index, hash }: Position): Waiting {
+function reportPrepared(s: TangaroaState, { index, hash }: Position): WaitingVoters {
   if (index <= Math.max(s.acceptance.told, s.chain.committed.index))
     return s.acceptance.ticksHeld === 0 ? 'all' : NOBODY;
   s.acceptance.told = index;
@@ -128,6 +134,6 @@ function reportPrepared(s: State, { index, hash }: Position): Waiting {
   return waiting;
 }
 
-function nameable(s: State, position: Position): Position {
-  return position.index > s.acceptance.silentUpTo ? position : NONE;
+function nameable(s: TangaroaState, position: Position): Position {
+  return position.index > s.acceptance.silentUpTo ? position : NO_POSITION;
 }

@@ -4,28 +4,28 @@
  */
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
-import type { Ticket } from '../core.ts';
-import type { Entry, Linked } from '../model/entry.ts';
-import { loadOf, positionOf } from '../model/entry.ts';
+import type { WriteTicket } from '../core.ts';
+import type { Entry, HashedHeader } from '../model/entry.ts';
+import { measureEntries, positionOf } from '../model/entry.ts';
 import type { Hash, LogIndex } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
 
 /** An entry above the commit index and the write that makes it durable. */
-interface Held {
+interface HeldEntry {
   readonly entry: Entry;
-  readonly ticket: Ticket;
+  readonly ticket: WriteTicket;
 }
 
-export class Chain {
+export class EntryTree {
   #committed: Position;
   /** The last committed headers, ascending, ending at the commit index. */
-  readonly #recent: Linked[];
-  readonly #held = new Map<Hash, Held>();
+  readonly #recent: HashedHeader[];
+  readonly #held = new Map<Hash, HeldEntry>();
   #heldBytes = 0;
   /** The node's own chain from the commit index (exclusive) up. */
   #path: readonly Entry[] = [];
 
-  constructor(committed: Position, recent: readonly Linked[], tail: readonly Entry[]) {
+  constructor(committed: Position, recent: readonly HashedHeader[], tail: readonly Entry[]) {
     assert(recent.at(-1)?.hash === committed.hash, 'recent headers end at the commit index');
     this.#committed = committed;
     this.#recent = [...recent];
@@ -50,14 +50,14 @@ export class Chain {
   }
 
   /** A header of the node's own chain; null above its head, and for headers that are no longer in memory. */
-  headerAt(index: LogIndex): Linked | null {
+  headerAt(index: LogIndex): HashedHeader | null {
     if (index > this.#committed.index) {
       return this.#path[index - this.#committed.index - 1] ?? null;
     }
     return this.#recentAt(index);
   }
 
-  #recentAt(index: LogIndex): Linked | null {
+  #recentAt(index: LogIndex): HashedHeader | null {
     return this.#recent[this.#recent.length - 1 - (this.#committed.index - index)] ?? null;
   }
 
@@ -73,7 +73,7 @@ export class Chain {
     return linked === null ? null : linked.hash === position.hash;
   }
 
-  get recent(): readonly Linked[] {
+  get recent(): readonly HashedHeader[] {
     return this.#recent;
   }
 
@@ -90,18 +90,18 @@ export class Chain {
    * The header at a position whose prefix the node holds; null if the node lacks it, or no longer has the header in
    * memory.
    */
-  linked({ index, hash }: Position): Linked | null {
+  linked({ index, hash }: Position): HashedHeader | null {
     const linked = this.#held.get(hash)?.entry ?? this.#recentAt(index);
     return linked?.hash === hash && linked.header.index === index ? linked : null;
   }
 
   /** The write that makes the whole prefix durable; 0 for a committed one. The prefix must be held. */
-  ticketOf(position: Position): Ticket {
+  ticketOf(position: Position): WriteTicket {
     return this.#held.get(position.hash)?.ticket ?? 0;
   }
 
   /** Adds an entry whose parent is held. Returns whether it is new. */
-  insert(entry: Entry, ticket: Ticket): boolean {
+  insert(entry: Entry, ticket: WriteTicket): boolean {
     if (this.#held.has(entry.hash)) return false;
     this.#held.set(entry.hash, { entry, ticket });
     this.#heldBytes += entry.payload.length;
@@ -176,9 +176,9 @@ export class Chain {
     if (this.#held.delete(entry.hash)) this.#heldBytes -= entry.payload.length;
   }
 
-  countHeld(isAsked: (entry: Entry) => boolean): number {
+  countHeld(predicate: (entry: Entry) => boolean): number {
     let count = 0;
-    for (const { entry } of this.#held.values()) if (isAsked(entry)) count++;
+    for (const { entry } of this.#held.values()) if (predicate(entry)) count++;
     return count;
   }
 
@@ -188,7 +188,7 @@ export class Chain {
       held: this.#held.size,
       heldBytes: this.#heldBytes,
       path: this.#path.length,
-      pathBytes: loadOf(this.#path).bytes,
+      pathBytes: measureEntries(this.#path).bytes,
       recent: this.#recent.length,
     };
   }

@@ -1,35 +1,38 @@
 /** G3, G7: how nodes receive, forward and propose configuration changes. */
 import type { NodeProgress } from '../core.ts';
-import type { Change } from '../model/change.ts';
-import { configurationAfter, unready } from '../model/change.ts';
-import type { Content } from '../model/entry.ts';
-import type { Header } from '../model/header.ts';
+import type { ConfigurationChange } from '../model/change.ts';
+import { configurationAfterJoint, whyTargetNotReady } from '../model/change.ts';
+import type { EntryContent } from '../model/entry.ts';
+import type { EntryHeader } from '../model/header.ts';
 import type { NodeId } from '../model/ids.ts';
 import { bySigner } from '../model/certificate.ts';
-import type { ForwardChange, Ready } from '../model/message.ts';
+import type { ForwardChange, ReadyMessage } from '../model/message.ts';
 import { isQuorum } from '../model/quorum.ts';
 import type { Verified } from '../model/verified.ts';
 import { send } from '../effects.ts';
-import { isRecent, statementTime } from './state.ts';
-import type { State } from './state.ts';
-import { exchangeOf } from './standby.ts';
+import { isRecentlyReceived, statementTime } from './state.ts';
+import type { TangaroaState } from './state.ts';
+import { findVoterReplacement } from './standby.ts';
 import { candidateOf } from './term.ts';
 
 /** G3: an administrator asked this node for a change. */
-export function onChange(s: State, change: Verified<Change>): void {
+export function onConfigurationChange(
+  s: TangaroaState,
+  change: Verified<ConfigurationChange>,
+): void {
   if (s.wanted?.change.digest === change.digest && s.wanted.sinceMs !== null) return;
   const sinceMs = s.wanted?.sinceMs ?? s.now.monotonicMs;
   s.wanted = { change, sinceMs, forwardedAtMs: -Infinity };
 }
 
 /** S4: another node forwarded a change. */
-export function onForwardChange(s: State, { body }: Verified<ForwardChange>): void {
+export function onForwardChange(s: TangaroaState, { body }: Verified<ForwardChange>): void {
   if (candidateOf(s, s.term) !== s.self || s.wanted !== null) return;
   s.wanted = { change: body, sinceMs: null, forwardedAtMs: -Infinity };
 }
 
 /** S4: forwards the pending change at once, to every new leader, and again while the epoch lasts. */
-export function forwardChange(s: State): void {
+export function forwardChange(s: TangaroaState): void {
   const leader = candidateOf(s, s.term);
   if (s.wanted === null || !s.leader.proven || leader === s.self) return;
   const { change, forwardedAtMs } = s.wanted;
@@ -41,31 +44,31 @@ export function forwardChange(s: State): void {
 }
 
 /** The configuration with which a leader may end the epoch after `tip`; null if no change is justified. */
-export function successorOf(
-  s: State,
-  tip: Header,
-): Extract<Content, { kind: 'configuration' }> | null {
+export function nextConfigurationContent(
+  s: TangaroaState,
+  tip: EntryHeader,
+): Extract<EntryContent, { kind: 'configuration' }> | null {
   const kind = 'configuration';
   if (s.wanted !== null) {
     const { configuration, digest, signatures } = s.wanted.change;
     return { kind, configuration, reason: { type: 'signed', digest, signatures } };
   }
   const at = { index: tip.index + 1, timestamp: Math.max(s.now.wallMs, tip.timestamp) };
-  if (s.configuration.target === null) return exchangeOf(s, at);
+  if (s.configuration.target === null) return findVoterReplacement(s, at);
   const ready = [...s.readies.values()]
-    .filter((each) => isRecent(s, each))
+    .filter((each) => isRecentlyReceived(s, each))
     .map(({ signed }) => signed)
     .sort(bySigner);
-  if (unready(s.configuration, ready, at) !== null) return null;
+  if (whyTargetNotReady(s.configuration, ready, at) !== null) return null;
   return {
     kind,
-    configuration: configurationAfter(s.configuration, s.self),
+    configuration: configurationAfterJoint(s.configuration, s.self),
     reason: { type: 'ready', ready },
   };
 }
 
 /** G7: learners and members of the target must send Ready. */
-function mustSayReady({ self, isVoter, configuration }: State): boolean {
+function mustSendReady({ self, isVoter, configuration }: TangaroaState): boolean {
   return !isVoter || configuration.target?.includes(self) === true;
 }
 
@@ -73,10 +76,10 @@ function mustSayReady({ self, isVoter, configuration }: State): boolean {
  * G7: sends a Ready, once per heartbeat interval: it says how much of the log this node holds, and so asks for the
  * missing entries.
  */
-export function sendReady(s: State, to: NodeId | 'all' = 'all'): void {
-  if (!mustSayReady(s)) return;
+export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
+  if (!mustSendReady(s)) return;
   const { target, voters } = s.configuration;
-  const linked = (target ?? voters).filter((id) => id === s.self || isHeard(s, id));
+  const linked = (target ?? voters).filter((id) => id === s.self || isRecentlyActive(s, id));
   const signed = s.deps.sign({
     kind: 'ready',
     epoch: s.epoch,
@@ -89,7 +92,10 @@ export function sendReady(s: State, to: NodeId | 'all' = 'all'): void {
 }
 
 /** How much of the log each learner holds, according to its last Ready. */
-export function learnersIn({ readies, configuration }: State): readonly NodeProgress[] {
+export function learnerProgress({
+  readies,
+  configuration,
+}: TangaroaState): readonly NodeProgress[] {
   return [...readies].flatMap(([node, { signed }]) => {
     const { committed } = signed.statement;
     const isLearner = !configuration.voters.includes(node);
@@ -98,21 +104,21 @@ export function learnersIn({ readies, configuration }: State): readonly NodeProg
 }
 
 /** A peer counts as active for this long. Links show activity each second, and Ready each heartbeat interval. */
-const HEARD_MS = 3_000;
+const ACTIVE_MS = 3_000;
 
-function isHeard({ heard, readies, now }: State, id: NodeId): boolean {
+function isRecentlyActive({ heard, readies, now }: TangaroaState, id: NodeId): boolean {
   const linkMs = heard.get(id)?.lastHeardMs ?? -Infinity;
   const lastMs = Math.max(linkMs, readies.get(id)?.heardAtMs ?? -Infinity);
-  return now.monotonicMs - lastMs < HEARD_MS;
+  return now.monotonicMs - lastMs < ACTIVE_MS;
 }
 
 /** M6: one Ready per heartbeat interval is enough. */
-export function wantsReady(s: State, signer: NodeId): boolean {
+export function isRelevantReady(s: TangaroaState, signer: NodeId): boolean {
   const { heartbeatIntervalMs } = s.configuration.parameters;
   const heardAtMs = s.readies.get(signer)?.heardAtMs ?? -Infinity;
   return s.now.monotonicMs - heardAtMs >= heartbeatIntervalMs / 2;
 }
 
-export function onReady(s: State, { signed }: Verified<Ready>): void {
+export function onReady(s: TangaroaState, { signed }: Verified<ReadyMessage>): void {
   s.readies.set(signed.signer, { signed, heardAtMs: s.now.monotonicMs });
 }

@@ -1,11 +1,11 @@
 /** K3: how a leader proposes checkpoint entries, and how voters time them. */
 import type { DueCheckpoint } from '../core.ts';
-import type { Content, Entry } from '../model/entry.ts';
+import type { EntryContent, Entry } from '../model/entry.ts';
 import { checkpointOf } from '../model/entry.ts';
-import type { LeaderRole, State } from './state.ts';
+import type { LeaderRole, TangaroaState } from './state.ts';
 
 /** The host reports which checkpoint entry is due. A newer snapshot does not restart the timer (S1). */
-export function onCheckpointDue(s: State, due: DueCheckpoint | null): void {
+export function onCheckpointDue(s: TangaroaState, due: DueCheckpoint | null): void {
   const snapshot = due && checkpointOf(due.checkpoints);
   // The host learns of a new epoch before this core does, and of a commit after it. So its report may be for another
   // epoch, or outdated.
@@ -19,9 +19,9 @@ export function onCheckpointDue(s: State, due: DueCheckpoint | null): void {
 
 /** Returns the content of the due checkpoint entry, once in a term; otherwise null. */
 export function takeDueCheckpoint(
-  { dueCheckpoint }: State,
+  { dueCheckpoint }: TangaroaState,
   role: LeaderRole,
-): Extract<Content, { kind: 'checkpoint' }> | null {
+): Extract<EntryContent, { kind: 'checkpoint' }> | null {
   if (dueCheckpoint === null) return null;
   const { checkpoints } = dueCheckpoint;
   const { index } = checkpointOf(checkpoints);
@@ -34,7 +34,7 @@ export function takeDueCheckpoint(
  * A committed entry for a newer snapshot stops the timer. An entry that repeats a snapshot does not, because a faulty
  * leader could use it to stall.
  */
-export function noteCheckpoints(s: State, committed: readonly Entry[]): void {
+export function onCheckpointsCommitted(s: TangaroaState, committed: readonly Entry[]): void {
   for (const { content } of committed) {
     if (content.kind !== 'checkpoint') continue;
     const { index } = checkpointOf(content.checkpoints);

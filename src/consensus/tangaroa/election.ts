@@ -1,24 +1,24 @@
 /** Section 5: elections. Each term has one candidate, whose base must rank at least as high as each voter's. */
-import type { Base } from '../model/certificate.ts';
+import type { ElectionBase } from '../model/certificate.ts';
 import type { VoteBundle } from '../model/entry.ts';
-import { baseOf, bySigner } from '../model/certificate.ts';
+import { electionBaseOf, bySigner } from '../model/certificate.ts';
 import type { NodeId } from '../model/ids.ts';
 import type { RequestVote, VoteRefusal } from '../model/message.ts';
 import { compareRank } from '../model/position.ts';
 import { isQuorum } from '../model/quorum.ts';
 import type { Signed, VoteStatement } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
-import { learnBase } from './commit.ts';
+import { recordHigherBase } from './commit.ts';
 import { becomeLeader } from './lead.ts';
-import type { State } from './state.ts';
+import type { TangaroaState } from './state.ts';
 import { report, send } from '../effects.ts';
-import { baseKey } from './term.ts';
+import { electionBaseKey } from './term.ts';
 
 /**
  * E2, E3: asks for votes with the highest certificate whose prefix the candidate holds. It asks again when a refusal
  * brings a higher certificate.
  */
-export function campaign(s: State): boolean {
+export function campaign(s: TangaroaState): boolean {
   const { role } = s;
   if (role.type !== 'candidate' || s.transfer !== null) return false;
   const shown = role.request === null ? basesOfSuspects(s) : [];
@@ -27,9 +27,9 @@ export function campaign(s: State): boolean {
   // A commit may have proven a higher base since this candidate last asked.
   const base = s.best.rank.term < s.term ? highestHeld(s, [s.best], heeded) : heeded;
   role.base = base;
-  learnBase(s, base);
+  recordHigherBase(s, base);
   const names = { epoch: s.epoch, term: s.term, baseRank: base.rank, base: base.position };
-  role.votes.set(baseKey(names), new Map());
+  role.votes.set(electionBaseKey(names), new Map());
   role.request = {
     kind: 'request-vote',
     signed: s.deps.sign({ kind: 'request-vote', ...names }),
@@ -43,7 +43,7 @@ export function campaign(s: State): boolean {
 }
 
 /** The suspicion certificate that opened the term, also after a vote bundle has replaced it as the term's proof. */
-function suspicionOf({ proof }: State): RequestVote['suspicion'] {
+function suspicionOf({ proof }: TangaroaState): RequestVote['suspicion'] {
   return proof.type === 'suspicion' ? proof.certificate : null;
 }
 
@@ -51,13 +51,17 @@ function suspicionOf({ proof }: State): RequestVote['suspicion'] {
  * E2: the certificates that came with Suspects and whose prefixes this node holds. A voter that is locked on another
  * certificate refuses its vote, and sends that certificate.
  */
-function basesOfSuspects(s: State): readonly Base[] {
+function basesOfSuspects(s: TangaroaState): readonly ElectionBase[] {
   return [...s.suspects.values()]
-    .flatMap(({ certificate }) => (certificate === null ? [] : [baseOf(certificate)]))
+    .flatMap(({ certificate }) => (certificate === null ? [] : [electionBaseOf(certificate)]))
     .filter(({ rank }) => rank.epoch === s.epoch && rank.term < s.term);
 }
 
-function highestHeld(s: State, heeded: readonly Base[], own: Base): Base {
+function highestHeld(
+  s: TangaroaState,
+  heeded: readonly ElectionBase[],
+  own: ElectionBase,
+): ElectionBase {
   return heeded.reduce(
     (best, base) =>
       compareRank(base.rank, best.rank) > 0 && s.chain.holds(base.position) ? base : best,
@@ -69,7 +73,11 @@ function highestHeld(s: State, heeded: readonly Base[], own: Base): Base {
  * E3: votes for the term's candidate if its base ranks at least as high as this voter's certificate for the term.
  * Learners, and nodes without the listed key, only enter the term (G1, G4).
  */
-export function onRequestVote(s: State, from: NodeId, message: Verified<RequestVote>): void {
+export function onRequestVote(
+  s: TangaroaState,
+  from: NodeId,
+  message: Verified<RequestVote>,
+): void {
   const { signer, statement } = message.signed;
   // E2: the base must be of this epoch and a lower term.
   if (statement.baseRank.epoch !== s.epoch || statement.baseRank.term >= s.term) return;
@@ -78,8 +86,8 @@ export function onRequestVote(s: State, from: NodeId, message: Verified<RequestV
   refuse(s, from);
 }
 
-function vote(s: State, to: NodeId, { signed }: RequestVote): void {
-  const key = baseKey(signed.statement);
+function vote(s: TangaroaState, to: NodeId, { signed }: RequestVote): void {
+  const key = electionBaseKey(signed.statement);
   // An honest candidate asks at most |order| + 1 times (E3).
   if (!s.votes.has(key) && s.votes.size > s.order.length) return;
   const kind = 'vote';
@@ -93,7 +101,7 @@ function vote(s: State, to: NodeId, { signed }: RequestVote): void {
  * certificate's prefix. That prefix is gone if a certificate of a later term committed another chain; then a quorum
  * holds a higher certificate than this voter could show.
  */
-function refuse(s: State, to: NodeId): void {
+function refuse(s: TangaroaState, to: NodeId): void {
   const { certificate, rank: baseRank, position: base } = s.lock;
   if (certificate === null || !s.chain.holds(base)) return;
   const { epoch, term } = s;
@@ -107,13 +115,13 @@ function refuse(s: State, to: NodeId): void {
 }
 
 /** E3: a vote counts only for the base that it names. */
-export function countVote(s: State, signed: Signed<VoteStatement>): void {
+export function countVote(s: TangaroaState, signed: Signed<VoteStatement>): void {
   if (s.role.type !== 'candidate') return;
-  s.role.votes.get(baseKey(signed.statement))?.set(signed.signer, signed);
+  s.role.votes.get(electionBaseKey(signed.statement))?.set(signed.signer, signed);
 }
 
 /** E4: the first base with a quorum wins, because a leader uses one base per term. */
-function countVotes(s: State): boolean {
+function countVotes(s: TangaroaState): boolean {
   if (s.role.type !== 'candidate' || s.termTicket > s.durable) return false;
   for (const ofBase of s.role.votes.values()) {
     if (!isQuorum(s.configuration.voters, new Set(ofBase.keys()))) continue;
@@ -129,10 +137,13 @@ function countVotes(s: State): boolean {
 }
 
 /** E3: a candidate considers one refusal of each voter per term. */
-export function onVoteRefusal(s: State, { signed, certificate }: Verified<VoteRefusal>): void {
+export function onVoteRefusal(
+  s: TangaroaState,
+  { signed, certificate }: Verified<VoteRefusal>,
+): void {
   const { role } = s;
   if (role.type !== 'candidate' || role.heeded.has(signed.signer)) return;
-  const base = baseOf(certificate);
+  const base = electionBaseOf(certificate);
   if (base.rank.epoch !== s.epoch || base.rank.term >= s.term) return;
   if (compareRank(base.rank, role.base.rank) > 0) role.heeded.set(signed.signer, base);
 }

@@ -8,23 +8,23 @@ import { certifiedPosition } from '../model/certificate.ts';
 import type { CommitCertificate } from '../model/certificate.ts';
 import { positionOf } from '../model/entry.ts';
 import type { Entry } from '../model/entry.ts';
-import type { Header } from '../model/header.ts';
+import type { EntryHeader } from '../model/header.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
-import type { Entries, EntriesBody } from '../model/message.ts';
+import type { EntriesMessage, EntriesBody } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
-import { hold, leaderCeiling, noteHeld, parentOf } from './accept.ts';
-import { noteStatement } from './append.ts';
-import { awaitCommit, haltForked } from './commit.ts';
-import { committableIndex, newestOf } from './state.ts';
-import type { Start, State } from './state.ts';
-import { accuse } from './suspicion.ts';
+import { storeEntries, uncertifiedIndexLimit, recordHeldHead, parentOf } from './accept.ts';
+import { recordLeaderStatement } from './append.ts';
+import { addPendingCommit, haltForked } from './commit.ts';
+import { knownCommitIndex, newestPosition } from './state.ts';
+import type { FetchStart, TangaroaState } from './state.ts';
+import { accuseIfLeader } from './suspicion.ts';
 import { candidateOf } from './term.ts';
-import { linksIn } from './witness.ts';
+import { hashedHeadersIn } from './equivocation.ts';
 
 /** A known position whose entries are missing. */
-interface Need {
+interface FetchTarget {
   readonly head: Position;
   /** The peer that has the entries, if it is honest. */
   readonly peer: NodeId | null;
@@ -32,11 +32,11 @@ interface Need {
   readonly proof: 'commit' | 'certificate' | 'leader' | 'none';
   /** For a committed position: the certificate for it or for a later entry, and the headers between the two (G5). */
   readonly certificate?: CommitCertificate;
-  readonly headers?: readonly Header[];
+  readonly headers?: readonly EntryHeader[];
 }
 
-function needs(s: State): readonly Need[] {
-  const known: Need[] = [];
+function fetchTargets(s: TangaroaState): readonly FetchTarget[] {
+  const known: FetchTarget[] = [];
   const target = s.committable.at(-1);
   if (target !== undefined) {
     const { position: head, certificate, headers } = target;
@@ -55,7 +55,7 @@ function needs(s: State): readonly Need[] {
 }
 
 /** The voters whose Responses do not trigger a fetch. This node's own Responses may name positions on another chain. */
-function ignoredVoters(s: State): readonly NodeId[] {
+function ignoredVoters(s: TangaroaState): readonly NodeId[] {
   return s.timing.isRequestWaiting ? [s.self, candidateOf(s, s.term)] : [s.self];
 }
 
@@ -63,8 +63,10 @@ function ignoredVoters(s: State): readonly NodeId[] {
  * N2: missing positions that certificates prove, and the base of the term's leader, for which a quorum voted. Honest
  * voters have already checked the clients' signatures up to these positions.
  */
-export function provenPositions(s: State): readonly Position[] {
-  const certified = needs(s).filter(({ proof }) => proof === 'commit' || proof === 'certificate');
+export function provenPositions(s: TangaroaState): readonly Position[] {
+  const certified = fetchTargets(s).filter(
+    ({ proof }) => proof === 'commit' || proof === 'certificate',
+  );
   const positions = certified.map(({ head }) => head);
   return s.leader.base === null ? positions : [...positions, s.leader.base];
 }
@@ -74,8 +76,8 @@ export function provenPositions(s: State): readonly Position[] {
  * their Responses trigger a fetch. S5: they also do while a request waits for an entry. Otherwise a leader could
  * withhold entries from this voter to prolong its rounds, and so raise its own latency limit. Called once per tick.
  */
-export function watchStarvation(s: State): void {
-  const index = Math.max(newestOf(s.acceptance.accepted).index, s.chain.committed.index);
+export function checkStarvation(s: TangaroaState): void {
+  const index = Math.max(newestPosition(s.acceptance.accepted).index, s.chain.committed.index);
   if (index !== s.starvedAt.index) s.starvedAt = { index, atMs: s.now.monotonicMs };
   const { heartbeatIntervalMs } = s.configuration.parameters;
   const isStill = s.now.monotonicMs - s.starvedAt.atMs >= heartbeatIntervalMs;
@@ -88,7 +90,7 @@ export function watchStarvation(s: State): void {
  * fetch goes to another peer, with twice the timeout. So an honest answer eventually arrives, however slow the links
  * are (F1).
  */
-export function fetchMissing(s: State): void {
+export function fetchMissingEntries(s: TangaroaState): void {
   if (s.chain.committed.index - s.applied > limits.applyLagMax) return;
   const f = s.fetching;
   if (f.open !== null) {
@@ -99,18 +101,18 @@ export function fetchMissing(s: State): void {
     f.open = null;
   }
   if (s.now.monotonicMs < f.notBeforeMs) return;
-  const open = needs(s);
-  const need = open[f.questions % open.length];
-  if (need === undefined) {
+  const open = fetchTargets(s);
+  const fetchTarget = open[f.questions % open.length];
+  if (fetchTarget === undefined) {
     f.starts.clear();
     f.turn = 0;
     return;
   }
-  const peer = peerFor(s, need);
+  const peer = peerFor(s, fetchTarget);
   f.open = { peer, atMs: s.now.monotonicMs };
   f.questions++;
-  f.asked.set(peer, keyOf(need, peer));
-  const body = { from: firstMissing(s, need, startAfter(s, peer)), head: need.head };
+  f.asked.set(peer, keyOf(fetchTarget, peer));
+  const body = { from: firstMissing(s, fetchTarget, startAfter(s, peer)), head: fetchTarget.head };
   send(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
@@ -118,13 +120,13 @@ export function fetchMissing(s: State): void {
  * S5: whether a request waits and the leader has not served entries that other voters have. This voter then fetches
  * from those voters.
  */
-function isLeftOutBy(s: State, peer: NodeId): boolean {
+function isLeftOutBy(s: TangaroaState, peer: NodeId): boolean {
   if (!s.timing.isRequestWaiting || peer !== candidateOf(s, s.term)) return false;
   const head = s.tally.beyond(s.chain, ignoredVoters(s))?.statement.accepted;
   return head !== undefined && !s.chain.holds(head);
 }
 
-function fetchTimeoutMs(s: State): number {
+function fetchTimeoutMs(s: TangaroaState): number {
   const doublings = Math.min(s.fetching.turn, limits.backoffMax);
   return 2 * s.configuration.parameters.heartbeatIntervalMs * 2 ** doublings;
 }
@@ -133,17 +135,17 @@ function fetchTimeoutMs(s: State): number {
  * F3: a key for a fetch target that stays the same while its head advances. Each peer has its own key, so a peer that
  * does not answer, or answers with another chain, cannot undo the progress made with other peers.
  */
-function keyOf({ proof, peer }: Need, asked: NodeId): string {
+function keyOf({ proof, peer }: FetchTarget, asked: NodeId): string {
   return `${proof} ${peer ?? ''} ${asked}`;
 }
 
 /** Where the next fetch for the same target from this peer starts. */
-function startAfter({ fetching: { asked, starts } }: State, peer: NodeId): Start {
+function startAfter({ fetching: { asked, starts } }: TangaroaState, peer: NodeId): FetchStart {
   return starts.get(asked.get(peer) ?? '') ?? 'own head';
 }
 
 /** Records where the next fetch from this peer continues: a position if the peer's answer was useful. */
-function noteAnswer({ fetching }: State, peer: NodeId, next: Start): void {
+function noteAnswer({ fetching }: TangaroaState, peer: NodeId, next: FetchStart): void {
   fetching.starts.set(fetching.asked.get(peer) ?? '', next);
   fetching.turn = typeof next === 'object' ? 0 : fetching.turn + 1;
 }
@@ -152,7 +154,7 @@ function noteAnswer({ fetching }: State, peer: NodeId, next: Start): void {
  * After a useless answer, the next fetch from this peer starts at the commit index. If that is useless too, the node
  * waits for a heartbeat interval.
  */
-export function noteUseless(s: State, peer: NodeId): void {
+export function onUselessAnswer(s: TangaroaState, peer: NodeId): void {
   const next = startAfter(s, peer) === 'commit index' ? 'own head' : 'commit index';
   noteAnswer(s, peer, next);
   if (next === 'commit index' && !s.chain.isFull) return;
@@ -164,9 +166,13 @@ export function noteUseless(s: State, peer: NodeId): void {
  * F2: first asks the peer that must have the entries, such as an honest voter that refused its vote with their
  * certificate. Then asks all peers round-robin.
  */
-function peerFor(s: State, need: Need): NodeId {
+function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
   const { questions, turn, starts } = s.fetching;
-  if (need.peer !== null && (turn === 0 || !starts.has(keyOf(need, need.peer)))) return need.peer;
+  if (
+    fetchTarget.peer !== null &&
+    (turn === 0 || !starts.has(keyOf(fetchTarget, fetchTarget.peer)))
+  )
+    return fetchTarget.peer;
   const others = s.peers;
   // The extra step varies the pairing. Otherwise the same peer could be asked for the same target each time.
   const turns = questions + Math.floor(questions / others.length);
@@ -177,7 +183,7 @@ function peerFor(s: State, need: Need): NodeId {
  * The first index to fetch: after the peer's last answer, or after the node's own chain. If neither leads to the needed
  * position, the fetch starts after the commit index.
  */
-function firstMissing(s: State, { head }: Need, start: Start): LogIndex {
+function firstMissing(s: TangaroaState, { head }: FetchTarget, start: FetchStart): LogIndex {
   const isOnTheWay = (position: Position): boolean =>
     position.index < head.index && s.chain.holds(position);
   // Entries of the committed chain that still wait for the disk are not fetched again.
@@ -193,17 +199,21 @@ function firstMissing(s: State, { head }: Need, start: Start): LogIndex {
  * peer that was asked once could keep this node verifying indefinitely. The answer must come from its signer, because other
  * nodes could replay it.
  */
-export function wantsEntries(s: State, { signed, body }: Entries, from: NodeId): boolean {
+export function isRelevantEntries(
+  s: TangaroaState,
+  { signed, body }: EntriesMessage,
+  from: NodeId,
+): boolean {
   const { asked, open } = s.fetching;
   if (signed.signer !== from || !asked.has(from)) return false;
-  return open?.peer === from || bringsNews(s, body);
+  return open?.peer === from || hasNewData(s, body);
 }
 
-function bringsNews(s: State, body: EntriesBody): boolean {
+function hasNewData(s: TangaroaState, body: EntriesBody): boolean {
   const known = s.leader.statement?.statement.head.index ?? 0;
   if ((leaderOf(s, body)?.statement.head.index ?? 0) > known) return true;
   const { entries, commit } = body;
-  if (commit !== null && certifiedPosition(commit).index > committableIndex(s)) return true;
+  if (commit !== null && certifiedPosition(commit).index > knownCommitIndex(s)) return true;
   const first = entries.find(
     ({ header, hash }) => header.index > s.chain.committed.index && s.chain.entry(hash) === null,
   );
@@ -212,27 +222,31 @@ function bringsNews(s: State, body: EntriesBody): boolean {
 }
 
 /** Stores the proven entries of an answer. */
-export function onEntries(s: State, from: NodeId, { body }: Verified<Entries>): void {
+export function onEntries(
+  s: TangaroaState,
+  from: NodeId,
+  { body }: Verified<EntriesMessage>,
+): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
   const isAnswer = f.open?.peer === from;
   if (isAnswer) f.open = null;
   const leader = leaderOf(s, body);
   const proofs = proofsOf(s, body);
-  if (leader !== null) noteStatement(s, leader);
+  if (leader !== null) recordLeaderStatement(s, leader);
   const usable = body.entries.filter(({ header }) => header.index <= highestIndex(proofs));
   const certified = highestIndex(proofs.filter(({ proof }) => proof !== 'leader'));
   const before = s.ticket;
-  const last = hold(s, usable, certified > 0 ? certified : leaderCeiling(s));
+  const last = storeEntries(s, usable, certified > 0 ? certified : uncertifiedIndexLimit(s));
   const start = startAfter(s, from);
   const reached = typeof start === 'object' ? start.index : 0;
   if (last === null || (s.ticket === before && last.header.index <= reached)) {
     // Only the answer to the fetch in flight counts as useless, so that a flood of other answers delays nothing.
-    if (isAnswer) noteUseless(s, from);
+    if (isAnswer) onUselessAnswer(s, from);
     return checkConnection(s, usable, proofs);
   }
   noteAnswer(s, from, positionOf(last));
-  if (leader !== null) noteHeld(s, leader);
+  if (leader !== null) recordHeldHead(s, leader);
   // E7: the answer's headers lead to one certificate, and only that one commits the entries.
   const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
   if (head === undefined || certificate === undefined) return;
@@ -247,22 +261,25 @@ export function onEntries(s: State, from: NodeId, { body }: Verified<Entries>): 
   const headers = [...upToHead, ...beyond].filter(
     ({ index }) => index > linked.header.index && index < end,
   );
-  awaitCommit(s, { position: positionOf(linked), certificate, headers });
+  addPendingCommit(s, { position: positionOf(linked), certificate, headers });
 }
 
 /** The leader's statement in an answer, if it is of this term. */
-function leaderOf(s: State, { leader }: EntriesBody): Signed<AppendEntriesStatement> | null {
+function leaderOf(
+  s: TangaroaState,
+  { leader }: EntriesBody,
+): Signed<AppendEntriesStatement> | null {
   if (leader === null || leader.signer !== candidateOf(s, s.term)) return null;
   return leader.statement.epoch === s.epoch && leader.statement.term === s.term ? leader : null;
 }
 
 /** A proof for one of the positions in an answer. */
-type Proven = Omit<Need, 'peer'>;
+type ProvenTarget = Omit<FetchTarget, 'peer'>;
 
-function proofsOf(s: State, body: EntriesBody): readonly Proven[] {
+function proofsOf(s: TangaroaState, body: EntriesBody): readonly ProvenTarget[] {
   const { commit } = body;
-  const hashes = new Set(linksIn(body, s.deps.digest).map(({ hash }) => hash));
-  const proofs: Proven[] = needs(s).filter(({ proof }) => proof !== 'none');
+  const hashes = new Set(hashedHeadersIn(body, s.deps.digest).map(({ hash }) => hash));
+  const proofs: ProvenTarget[] = fetchTargets(s).filter(({ proof }) => proof !== 'none');
   const leader = leaderOf(s, body);
   if (leader !== null) proofs.push({ head: leader.statement.head, proof: 'leader' });
   if (commit !== null)
@@ -270,17 +287,24 @@ function proofsOf(s: State, body: EntriesBody): readonly Proven[] {
   return proofs.filter(({ head }) => hashes.has(head.hash));
 }
 
-function highestIndex(proofs: readonly Proven[]): LogIndex {
+function highestIndex(proofs: readonly ProvenTarget[]): LogIndex {
   return Math.max(0, ...proofs.map(({ head }) => head.index)) as LogIndex;
 }
 
-function highestProof(proofs: readonly Proven[], proof: Need['proof']): Proven | undefined {
+function highestProof(
+  proofs: readonly ProvenTarget[],
+  proof: FetchTarget['proof'],
+): ProvenTarget | undefined {
   const such = proofs.filter((one) => one.proof === proof);
   return such.find(({ head }) => head.index === highestIndex(such));
 }
 
 /** E5: handles proven entries that directly follow the commit index, but do not extend the committed entry. */
-function checkConnection(s: State, entries: readonly Entry[], proofs: readonly Proven[]): void {
+function checkConnection(
+  s: TangaroaState,
+  entries: readonly Entry[],
+  proofs: readonly ProvenTarget[],
+): void {
   const { committed } = s.chain;
   const first = entries.find(({ header }) => header.index === committed.index + 1);
   if (first === undefined || first.header.parent === committed.hash) return;
@@ -288,5 +312,5 @@ function checkConnection(s: State, entries: readonly Entry[], proofs: readonly P
   const commit = highestProof(proofs, 'commit');
   if (commit !== undefined && commit.head.index >= index) haltForked(s, commit.certificate ?? null);
   else if (highestIndex(proofs.filter(({ proof }) => proof !== 'leader')) < index)
-    accuse(s, candidateOf(s, s.term), 'its log conflicts with committed entries');
+    accuseIfLeader(s, candidateOf(s, s.term), 'its log conflicts with committed entries');
 }

@@ -1,15 +1,15 @@
 /** S4: forwards clients' requests to the leader. */
 import type { ClientRequest } from '../model/request.ts';
 import type { ForwardBounds } from '../pool/lanes.ts';
-import type { State } from './state.ts';
+import type { TangaroaState } from './state.ts';
 import { send } from '../effects.ts';
 import { candidateOf } from './term.ts';
 
 /** L2: retries go in small batches, because the leader may have the requests already, and decoding costs time. */
-export const REPEATED_FORWARD: ForwardBounds = { requests: 64, bytes: 65_536 };
+export const FORWARD_RETRY_BOUNDS: ForwardBounds = { requests: 64, bytes: 65_536 };
 
 /** Forwards waiting requests to the proven leader: at once, to every new leader, and again until they are executed. */
-export function forwardWaiting(s: State): void {
+export function forwardPendingRequests(s: TangaroaState): void {
   if (!s.forwarding || !s.leader.proven) return;
   const leader = candidateOf(s, s.term);
   if (leader === s.self) return;
@@ -23,13 +23,13 @@ export function forwardWaiting(s: State): void {
  * Takes requests that were forwarded at least half an election timeout ago. After a large request the next repetition
  * waits longer.
  */
-function overdue(s: State): readonly ClientRequest[] {
+function overdue(s: TangaroaState): readonly ClientRequest[] {
   const { monotonicMs } = s.now;
   if (monotonicMs < s.repeatAtMs) return [];
   const againMs = s.configuration.parameters.electionTimeoutMs / 2;
-  const waiting = s.pool.nextForward(monotonicMs - againMs, monotonicMs, REPEATED_FORWARD);
+  const waiting = s.pool.nextForward(monotonicMs - againMs, monotonicMs, FORWARD_RETRY_BOUNDS);
   const size = waiting.reduce((sum, { bytes }) => sum + bytes.length, 0);
   if (waiting.length > 0)
-    s.repeatAtMs = monotonicMs + againMs * Math.max(1, size / REPEATED_FORWARD.bytes);
+    s.repeatAtMs = monotonicMs + againMs * Math.max(1, size / FORWARD_RETRY_BOUNDS.bytes);
   return waiting;
 }

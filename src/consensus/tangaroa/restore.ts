@@ -1,38 +1,38 @@
 /** The state of a node when it starts: new, or restored from its store (D1, E6, V3). */
-import type { CoreDeps, Now } from '../core.ts';
-import type { AcceptedRecord, Recovered } from '../model/record.ts';
+import type { CoreDeps, CurrentTime } from '../core.ts';
+import type { AcceptedRecord, RecoveredState } from '../model/record.ts';
 import type { CoreOptions } from '../effects.ts';
 import { CoreState } from '../effects.ts';
-import type { Base } from '../model/certificate.ts';
-import { baseOf, certifiedPosition } from '../model/certificate.ts';
+import type { ElectionBase } from '../model/certificate.ts';
+import { electionBaseOf, certifiedPosition } from '../model/certificate.ts';
 import { candidateOrder } from '../model/configuration.ts';
 import { positionOf } from '../model/entry.ts';
 import type { LogIndex, Term } from '../model/ids.ts';
 import { acceptCertified } from './accept.ts';
-import { Chain } from './chain.ts';
-import { memoryOf } from './old-copy.ts';
-import type { State } from './state.ts';
+import { EntryTree } from './chain.ts';
+import { createResponseHistory } from './rollback.ts';
+import type { TangaroaState } from './state.ts';
 import { EpochState, TermState } from './state.ts';
-import { learnTerm } from './term.ts';
+import { applyTermProof } from './term.ts';
 
-export function makeState(
+export function createTangaroaState(
   options: CoreOptions,
   deps: CoreDeps,
-  recovered: Recovered,
-  now: Now,
-): State {
+  recovered: RecoveredState,
+  now: CurrentTime,
+): TangaroaState {
   const { configuration } = options;
   const { commit } = recovered;
   const { epoch } = configuration;
   // G2: the entry that begins an epoch belongs to the last term of the previous one.
   const { index, term: genesisTerm } = recovered.genesis.header;
-  const genesis: Base = {
+  const genesis: ElectionBase = {
     rank: { epoch, term: genesisTerm, index },
     position: positionOf(recovered.genesis),
     certificate: null,
   };
   const firstTerm = (genesisTerm + 1) as Term;
-  const s: State = {
+  const s: TangaroaState = {
     ...new CoreState(options, recovered, now, recovered.term?.term ?? firstTerm),
     ...new EpochState(),
     ...new TermState({ configuration, now }),
@@ -41,11 +41,11 @@ export function makeState(
     order: candidateOrder(configuration),
     genesis,
     deps,
-    memory: memoryOf(options, recovered, now),
+    memory: createResponseHistory(options, recovered, now),
     proof: recovered.term?.proof ?? { type: 'genesis' },
     lock: recovered.term?.lock ?? genesis,
-    best: recovered.prepared === null ? genesis : baseOf(recovered.prepared),
-    chain: new Chain(recovered.committed, recovered.recent, recovered.tail),
+    best: recovered.prepared === null ? genesis : electionBaseOf(recovered.prepared),
+    chain: new EntryTree(recovered.committed, recovered.recent, recovered.tail),
     newestCommit: commit,
     storedCommit: commit === null ? (0 as LogIndex) : certifiedPosition(commit).index,
     isSettled: commit !== null,
@@ -68,11 +68,11 @@ export function makeState(
   }
   // E5: a stored entry of kind `term` contains this term's vote bundle, even if the term record does not.
   for (const { content } of recovered.tail)
-    if (content.kind === 'term') learnTerm(s, { type: 'bundle', bundle: content.bundle });
+    if (content.kind === 'term') applyTermProof(s, { type: 'bundle', bundle: content.bundle });
   return s;
 }
 
-function restoreAcceptance(s: State, { position, silentUpTo }: AcceptedRecord): void {
+function restoreAcceptance(s: TangaroaState, { position, silentUpTo }: AcceptedRecord): void {
   s.leader.proven = true;
   s.acceptance.silentUpTo = silentUpTo;
   if (s.chain.isCommitted(position) === false && !s.chain.follow(position)) {

@@ -6,14 +6,14 @@ import { limits } from '../../base/limits.ts';
 import { report } from '../effects.ts';
 import { tickMsOf } from '../model/configuration.ts';
 import type { Hash, NodeId } from '../model/ids.ts';
-import { blockingValue, isBlockingSet, quorumValue } from '../model/quorum.ts';
-import type { SlowCause, Slowness } from '../model/slowness.ts';
-import { describeSlowness, SLOW_CAUSES } from '../model/slowness.ts';
-import type { State } from './state.ts';
-import { committableIndex, DebtHistory, scaled } from './state.ts';
+import { blockingSetValue, isBlockingSet, quorumValue } from '../model/quorum.ts';
+import type { SlowLeaderCause, SlowLeaderReport } from '../model/slowness.ts';
+import { describeSlowLeader, SLOW_LEADER_CAUSES } from '../model/slowness.ts';
+import type { TangaroaState } from './state.ts';
+import { knownCommitIndex, LeaderDelayStats, withBackoff } from './state.ts';
 
 /** The median of this many rounds counts, because a faulty leader can prolong some of them. */
-export const ROUNDS_KEPT = 9;
+export const ROUND_SAMPLES = 9;
 /**
  * The leader may take this multiple of a round plus a round trip. With a factor of two or more, no voter finds the most
  * central voter too distant.
@@ -30,7 +30,7 @@ const BUSY_BYTES_PER_MS = 750;
 const RECOVERY_TIMEOUTS = 50;
 
 /** The time within which a quorum answers this node's pings; Infinity if no quorum does. `f` nodes cannot prolong it. */
-export function quorumRoundTripMs({ self, heard, configuration }: State): number {
+export function quorumRoundTripMs({ self, heard, configuration }: TangaroaState): number {
   const roundTripMs = (id: NodeId): number =>
     id === self ? 0 : (heard.get(id)?.roundTripMs ?? Infinity);
   return -quorumValue(configuration.voters, (id) => -roundTripMs(id));
@@ -40,7 +40,7 @@ export function quorumRoundTripMs({ self, heard, configuration }: State): number
  * Times one entry after another: from its arrival until it is prepared, and from its commit until it is executed. The
  * time in between does not count, because voters may hold back their Responses (N3). Called after every input.
  */
-export function timeRound({ timing, chain, now, best, term, applied }: State): void {
+export function measureRound({ timing, chain, now, best, term, applied }: TangaroaState): void {
   const head = chain.path.at(-1)?.header.index ?? 0;
   if (timing.round === null && head > timing.roundsUpTo)
     timing.round = { index: head, ms: 0, sinceMs: null };
@@ -50,14 +50,14 @@ export function timeRound({ timing, chain, now, best, term, applied }: State): v
   const isPrepared = best.rank.term === term && best.rank.index >= round.index;
   round.sinceMs = isPrepared && chain.committed.index < round.index ? null : now.monotonicMs;
   if (applied < round.index) return;
-  timing.roundsMs = [...timing.roundsMs.slice(1 - ROUNDS_KEPT), round.ms];
+  timing.roundsMs = [...timing.roundsMs.slice(1 - ROUND_SAMPLES), round.ms];
   timing.roundsUpTo = chain.head.index;
   timing.round = null;
 }
 
 /** Called once a tick. Returns whether the leader has been late for too long. */
 export function isLeaderSlow(
-  s: State,
+  s: TangaroaState,
   leader: NodeId,
   { passedMs, hasUnreadFrames }: { readonly passedMs: number; readonly hasUnreadFrames: boolean },
 ): boolean {
@@ -68,24 +68,24 @@ export function isLeaderSlow(
   const longest = longestWait(s, leader, hasUnreadFrames);
   const allowedMs = limitMs(s);
   const isLate = longest.ms > allowedMs;
-  if (timing.debtMs === 0) timing.sinceDebt = new DebtHistory(s.now.monotonicMs);
+  if (timing.debtMs === 0) timing.sinceDebt = new LeaderDelayStats(s.now.monotonicMs);
   const { lateMs } = timing.sinceDebt;
   if (isLate) lateMs[longest.cause] += passedMs;
   timing.debtMs = Math.max(0, timing.debtMs + passedMs * (Number(isLate) - LATE_SHARE));
   recover(s, passedMs, longest.ms > allowedMs / 2);
   // The threshold includes S3's backoff factor, so this rule ends no term earlier than a waiting request would. It
   // therefore cannot harm liveness.
-  const isFull = timing.debtMs >= scaled(s, parameters.requestTimeoutMs);
+  const isFull = timing.debtMs >= withBackoff(s, parameters.requestTimeoutMs);
   if (isLate && isFull && timing.slowness === null) {
     const times = { tookMs: Math.round(longest.ms), allowedMs: Math.round(allowedMs) };
-    const cause = SLOW_CAUSES.reduce((a, b) => (lateMs[b] > lateMs[a] ? b : a));
+    const cause = SLOW_LEADER_CAUSES.reduce((a, b) => (lateMs[b] > lateMs[a] ? b : a));
     if (isBusy(s)) timing.debtMs = 0;
     else noteSlowness(s, { leader, term: s.term, cause, ...times });
   }
   return timing.slowness !== null;
 }
 
-function limitMs(s: State): number {
+function limitMs(s: TangaroaState): number {
   const sorted = s.timing.roundsMs.toSorted((a, b) => a - b);
   const withoutLeaderMs = (sorted[sorted.length >> 1] ?? 0) + quorumRoundTripMs(s);
   return (tickMsOf(s.configuration.parameters) + TOLERANCE * withoutLeaderMs) * 2 ** s.slowTerms;
@@ -93,10 +93,10 @@ function limitMs(s: State): number {
 
 /** The longest of the three times for which the leader is responsible. */
 function longestWait(
-  s: State,
+  s: TangaroaState,
   leader: NodeId,
   hasUnreadFrames: boolean,
-): { readonly cause: SlowCause; readonly ms: number } {
+): { readonly cause: SlowLeaderCause; readonly ms: number } {
   const responseMs = responseWaitMs(s);
   // N1: the leader may accumulate requests for one tick.
   const orderingMs =
@@ -116,15 +116,15 @@ function longestWait(
  * Whether f+1 voters have prepared entries that this one lacks. Then its own link or processor may be the slow one, and
  * the pongs of the leader wait behind entries.
  */
-function isLagging({ tally, chain, configuration }: State): boolean {
+function isLagging({ tally, chain, configuration }: TangaroaState): boolean {
   const prepared = new Map(tally.progress().map(({ node, prepared: index }) => [node, index]));
-  return blockingValue(configuration.voters, (id) => prepared.get(id) ?? 0) > chain.head.index;
+  return blockingSetValue(configuration.voters, (id) => prepared.get(id) ?? 0) > chain.head.index;
 }
 
 /** For how long the oldest request of this voter's clients has been in no entry. */
-function orderingWaitMs(s: State): number {
+function orderingWaitMs(s: TangaroaState): number {
   // The request may be in a committed entry that this voter has yet to fetch or execute.
-  if (s.pool.oldestMs() === null || s.applied < committableIndex(s)) return 0;
+  if (s.pool.oldestMs() === null || s.applied < knownCommitIndex(s)) return 0;
   const ordered = new Set<Hash>();
   for (const { content } of s.chain.path)
     if (content.kind === 'batch') for (const { digest } of content.requests) ordered.add(digest);
@@ -137,7 +137,7 @@ function orderingWaitMs(s: State): number {
  * one entry at a time, for at most half a request timeout, so that one lost Response cannot make the leader count as
  * slow.
  */
-function responseWaitMs({ timing, leader, now, configuration }: State): number {
+function responseWaitMs({ timing, leader, now, configuration }: TangaroaState): number {
   const { index, sinceMs } = timing.awaited;
   const waitedMs = now.monotonicMs - sinceMs;
   const isOpen = index > timing.leaderAccepted;
@@ -148,19 +148,19 @@ function responseWaitMs({ timing, leader, now, configuration }: State): number {
 }
 
 /** Whether the leader has ordered requests at a high rate since it began to be late. */
-function isBusy({ timing: { sinceDebt }, now, configuration }: State): boolean {
+function isBusy({ timing: { sinceDebt }, now, configuration }: TangaroaState): boolean {
   const sentBytes = sinceDebt.newBytes * (configuration.members.length - 1);
   return sentBytes >= BUSY_BYTES_PER_MS * (now.monotonicMs - sinceDebt.beganMs);
 }
 
-function noteSlowness(s: State, slowness: Slowness): void {
+function noteSlowness(s: TangaroaState, slowness: SlowLeaderReport): void {
   s.timing.slowness = slowness;
-  const text = `leader ${slowness.leader} is slow: ${describeSlowness(slowness)}`;
+  const text = `leader ${slowness.leader} is slow: ${describeSlowLeader(slowness)}`;
   report(s, 'warn', 'slow-leader', text, { ...slowness });
 }
 
 /** Halves a doubled limit, but only if this leader would not be slow by the lower one. */
-function recover(s: State, passedMs: number, isLateByHalf: boolean): void {
+function recover(s: TangaroaState, passedMs: number, isLateByHalf: boolean): void {
   if (s.slowTerms === 0) return;
   const { timing } = s;
   const { parameters } = s.configuration;
@@ -175,7 +175,7 @@ function recover(s: State, passedMs: number, isLateByHalf: boolean): void {
  * equally slow. The former leader, and voters that only joined the suspicion, double it too. Otherwise each of them
  * would start another election.
  */
-export function endTiming(s: State): void {
+export function endLeaderTiming(s: TangaroaState): void {
   const { slowness } = s.timing;
   const stalled = [...s.suspects].flatMap(([voter, { signed }]) =>
     signed.statement.wanted > s.term && signed.statement.reason === 'stalled' ? [voter] : [],

@@ -5,13 +5,13 @@ import { certifiedPosition } from '../model/certificate.ts';
 import type { Entry } from '../model/entry.ts';
 import { endsEpoch, positionOf } from '../model/entry.ts';
 import { report, store } from '../effects.ts';
-import type { Committable, State } from './state.ts';
+import type { PendingCommit, TangaroaState } from './state.ts';
 
 /**
  * G2: the first entry, up to a held position, that ends the epoch. A certificate for a later entry also proves this
  * one, but no entry after it counts.
  */
-export function endBelow(s: State, position: Committable['position']): Entry | null {
+export function findEpochEnd(s: TangaroaState, position: PendingCommit['position']): Entry | null {
   return s.chain.ascend(position)?.find(endsEpoch) ?? null;
 }
 
@@ -20,7 +20,7 @@ export function endBelow(s: State, position: Committable['position']): Entry | n
  * that entry, because a snapshot came from peers (K6), the node cannot commit it again. It waits for the proof from its
  * peers instead.
  */
-export function isPastEnd({ chain, genesis }: State): boolean {
+export function isPastEpochEnd({ chain, genesis }: TangaroaState): boolean {
   const last = chain.headerAt(chain.committed.index);
   return last !== null && endsEpoch(last) && last.hash !== genesis.position.hash;
 }
@@ -29,7 +29,7 @@ export function isPastEnd({ chain, genesis }: State): boolean {
  * G6: stores the proof before the node sends anything in the next epoch. The node sends nothing more in this one.
  * Returns false if the entry conflicts with committed entries.
  */
-export function endEpoch(s: State, end: Entry, one: Committable): boolean {
+export function endEpoch(s: TangaroaState, end: Entry, one: PendingCommit): boolean {
   const { certificate, headers } = one;
   const held = s.chain.ascend(one.position, positionOf(end)) ?? [];
   const certified = certifiedPosition(certificate).index;

@@ -1,18 +1,18 @@
 /** Section 4: suspicion. Voters sign requests for a new term with another leader, and nodes count them. */
 import { limits } from '../../base/limits.ts';
-import { REDIAL } from '../../base/redial.ts';
+import { REDIAL_BACKOFF } from '../../base/redial.ts';
 import { bySigner } from '../model/certificate.ts';
 import { tickMsOf } from '../model/configuration.ts';
 import type { NodeId, Term } from '../model/ids.ts';
-import type { Suspect, TransferLeadership } from '../model/message.ts';
-import { blockingValue } from '../model/quorum.ts';
+import type { SuspectMessage, TransferLeadership } from '../model/message.ts';
+import { blockingSetValue } from '../model/quorum.ts';
 import type { SuspectReason } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
-import type { State } from './state.ts';
+import type { TangaroaState } from './state.ts';
 import { report, send } from '../effects.ts';
 import { isLeaderSlow, quorumRoundTripMs } from './slow-leader.ts';
-import { committableIndex, scaled, waitsSinceMs } from './state.ts';
-import { candidateOf, learnTerm, prove } from './term.ts';
+import { knownCommitIndex, withBackoff, oldestPendingSinceMs } from './state.ts';
+import { candidateOf, applyTermProof, sendTermProof } from './term.ts';
 
 /** The round trips that a new link takes: TCP, TLS, WebSocket and the handshake (L1). */
 const DIAL_ROUND_TRIPS = 5;
@@ -22,10 +22,10 @@ const DIAL_ROUND_TRIPS = 5;
  * one above the highest encodable term. Only more than f faulty nodes can bring a cluster to that term, and the cluster
  * then stays there.
  */
-export function suspect(s: State, wanted: Term, reason: SuspectReason): void {
+export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectReason): void {
   if (!s.isVoter || wanted <= s.term || wanted > limits.termMax) return;
-  if (wanted <= wantedBy(s, s.self)) return;
-  const message: Suspect = {
+  if (wanted <= termRequestedBy(s, s.self)) return;
+  const message: SuspectMessage = {
     kind: 'suspect',
     signed: s.deps.sign({ kind: 'suspect', epoch: s.epoch, wanted, reason }),
     certificate: s.best.certificate,
@@ -40,96 +40,102 @@ export function suspect(s: State, wanted: Term, reason: SuspectReason): void {
   report(s, level, 'suspect', `wants term ${wanted}: ${reason}`, { wanted, reason });
 }
 
-export function wantedBy(s: State, voter: NodeId): Term {
+export function termRequestedBy(s: TangaroaState, voter: NodeId): Term {
   return s.suspects.get(voter)?.signed.statement.wanted ?? (0 as Term);
 }
 
 /** S1 `rogue`: there is evidence against the leader of this term, or it signed something invalid. */
-export function accuse(s: State, culprit: NodeId, reason: string): void {
+export function accuseIfLeader(s: TangaroaState, culprit: NodeId, reason: string): void {
   if (culprit !== candidateOf(s, s.term)) return;
   const text = `${culprit} broke the protocol under its own signature: ${reason}`;
   report(s, 'error', 'rogue', text, { culprit, term: s.term });
-  suspect(s, (s.term + 1) as Term, 'rogue');
+  suspectLeader(s, (s.term + 1) as Term, 'rogue');
 }
 
 /** S2: keeps the highest wanted term of each signer, so that each voter counts once. */
-export function onSuspect(s: State, from: NodeId, message: Verified<Suspect>): void {
+export function onSuspect(s: TangaroaState, from: NodeId, message: Verified<SuspectMessage>): void {
   const { signer, statement } = message.signed;
   if (statement.epoch !== s.epoch) return;
-  if (statement.wanted > wantedBy(s, signer)) {
+  if (statement.wanted > termRequestedBy(s, signer)) {
     s.suspects.set(signer, message);
     s.suspectsChanged = true;
   }
-  if (statement.wanted <= s.term) prove(s, from);
+  if (statement.wanted <= s.term) sendTermProof(s, from);
 }
 
 /**
  * S1 `joined` and S2: asks for the term that f+1 voters ask for, and enters the term that a quorum asks for. Returns
  * whether it entered a term.
  */
-export function enterWanted(s: State): boolean {
+export function enterRequestedTerm(s: TangaroaState): boolean {
   if (!s.suspectsChanged) return false;
   s.suspectsChanged = false;
-  const wanted = blockingValue(s.configuration.voters, (id) => wantedBy(s, id));
-  suspect(s, wanted as Term, 'joined');
+  const wanted = blockingSetValue(s.configuration.voters, (id) => termRequestedBy(s, id));
+  suspectLeader(s, wanted as Term, 'joined');
   const suspects = [...s.suspects.values()].map(({ signed }) => signed).sort(bySigner);
   const before = s.term;
-  learnTerm(s, { type: 'suspicion', certificate: { suspects } });
+  applyTermProof(s, { type: 'suspicion', certificate: { suspects } });
   return s.term > before;
 }
 
 /**
  * S1 `resigned`: asks for the next term at once, but for a later one only if nothing was overdue for a request timeout.
  */
-export function onTransferLeadership(s: State, message: Verified<TransferLeadership>): void {
+export function onTransferLeadership(
+  s: TangaroaState,
+  message: Verified<TransferLeadership>,
+): void {
   const { wanted } = message.signed.statement;
-  if (wanted === s.term + 1) return suspect(s, wanted, 'resigned');
+  if (wanted === s.term + 1) return suspectLeader(s, wanted, 'resigned');
   if (wanted <= s.term || wanted >= s.term + s.order.length) return;
-  const calmMs = scaled(s, s.configuration.parameters.requestTimeoutMs);
+  const calmMs = withBackoff(s, s.configuration.parameters.requestTimeoutMs);
   const isCalm = s.now.monotonicMs - s.enteredAtMs >= calmMs && overdueSinceMs(s) === null;
   // S5: otherwise two slow leaders could keep handing over to each other before either is late long enough to be
   // suspected.
-  if (isCalm && s.timing.debtMs === 0) suspect(s, wanted, 'resigned');
+  if (isCalm && s.timing.debtMs === 0) suspectLeader(s, wanted, 'resigned');
 }
 
 /** E6, SIGTERM: the term's candidate gives up its term, and asks for the next one. */
-export function resignTerm(s: State): void {
+export function resignTerm(s: TangaroaState): void {
   if (!s.isVoter || s.transfer !== null || candidateOf(s, s.term) !== s.self) return;
   const wanted = (s.term + 1) as Term;
   if (wanted > limits.termMax) return;
   const statement = { kind: 'transfer-leadership', epoch: s.epoch, term: s.term, wanted } as const;
   s.transfer = { kind: 'transfer-leadership', signed: s.deps.sign(statement) };
   send(s, 'all', s.transfer, s.termTicket);
-  suspect(s, wanted, 'resigned');
+  suspectLeader(s, wanted, 'resigned');
 }
 
 /** S1 `silent`: no fresh AppendEntries, or no proven leader, within the election timeout. */
-function isSilent(s: State): boolean {
+function isSilent(s: TangaroaState): boolean {
   if (s.role.type === 'leader') return false;
   const since = s.leader.proven ? Math.max(s.leader.freshAtMs, s.enteredAtMs) : s.enteredAtMs;
-  return s.now.monotonicMs - since >= scaled(s, s.configuration.parameters.electionTimeoutMs);
+  return s.now.monotonicMs - since >= withBackoff(s, s.configuration.parameters.electionTimeoutMs);
 }
 
 /** S1 `silent`: the link to the candidate has closed and did not come back, while a quorum is linked. */
-function isUnlinked(s: State, passedMs: number): boolean {
+function isUnlinked(s: TangaroaState, passedMs: number): boolean {
   const link = s.heard.get(candidateOf(s, s.term));
   if (link?.connected !== false || link.lastHeardMs === null) {
     s.unlinkedMs = null;
     return false;
   }
   s.unlinkedMs = s.unlinkedMs === null ? 0 : s.unlinkedMs + passedMs;
-  const pauseMs = Math.max(s.configuration.parameters.heartbeatIntervalMs, 2 * REDIAL.minMs);
-  return s.unlinkedMs >= scaled(s, pauseMs + DIAL_ROUND_TRIPS * quorumRoundTripMs(s));
+  const pauseMs = Math.max(
+    s.configuration.parameters.heartbeatIntervalMs,
+    2 * REDIAL_BACKOFF.minMs,
+  );
+  return s.unlinkedMs >= withBackoff(s, pauseMs + DIAL_ROUND_TRIPS * quorumRoundTripMs(s));
 }
 
 /**
  * S1, S3: since when a request has exceeded the request timeout; null if none has. The timeout starts no earlier than
  * the term.
  */
-function overdueSinceMs(s: State): number | null {
-  const oldest = waitsSinceMs(s);
+function overdueSinceMs(s: TangaroaState): number | null {
+  const oldest = oldestPendingSinceMs(s);
   if (oldest === null) return null;
-  const timeoutMs = scaled(s, s.configuration.parameters.requestTimeoutMs);
+  const timeoutMs = withBackoff(s, s.configuration.parameters.requestTimeoutMs);
   const sinceMs = Math.max(oldest, s.enteredAtMs) + timeoutMs;
   return s.now.monotonicMs >= sinceMs ? sinceMs : null;
 }
@@ -139,37 +145,37 @@ function overdueSinceMs(s: State): number | null {
  * request overdue. Then it judges only requests that were overdue by then. Otherwise a slow voter would always find an
  * overdue request.
  */
-function isStalled(s: State): boolean {
+function isStalled(s: TangaroaState): boolean {
   const sinceMs = overdueSinceMs(s);
   const before = s.stalledAt;
   const isPassed = before !== null && s.applied >= before.index;
   if (sinceMs === null || (isPassed && sinceMs > before.atMs)) s.stalledAt = null;
   if (sinceMs === null) return false;
-  s.stalledAt ??= { index: committableIndex(s), atMs: s.now.monotonicMs };
+  s.stalledAt ??= { index: knownCommitIndex(s), atMs: s.now.monotonicMs };
   return s.applied >= s.stalledAt.index;
 }
 
 /** Checks the timers of section 4, once a tick. */
-export function watchLeader(s: State, hasUnreadFrames: boolean): void {
+export function checkLeaderTimeouts(s: TangaroaState, hasUnreadFrames: boolean): void {
   const next = (s.term + 1) as Term;
   // A node that was paused could neither dial nor read, so a pause counts as one tick.
   const passedMs = Math.min(s.now.monotonicMs - s.tickedAtMs, tickMsOf(s.configuration.parameters));
   s.tickedAtMs = s.now.monotonicMs;
   const silent = isSilent(s);
-  if (isUnlinked(s, passedMs) || silent) suspect(s, next, 'silent');
+  if (isUnlinked(s, passedMs) || silent) suspectLeader(s, next, 'silent');
   const stalled = isStalled(s);
   s.wasStalled ||= stalled;
   // S5 has no reason of its own, because nodes of earlier releases would close the link for an unknown one.
   const slow = isLeaderSlow(s, candidateOf(s, s.term), { passedMs, hasUnreadFrames });
-  if (stalled || slow) suspect(s, next, 'stalled');
-  relax(s, silent || overdueSinceMs(s) !== null);
+  if (stalled || slow) suspectLeader(s, next, 'stalled');
+  reduceBackoff(s, silent || overdueSinceMs(s) !== null);
 }
 
 /** S3: k falls by one after four times the longer timeout in one term with nothing overdue. */
-function relax(s: State, overdue: boolean): void {
+function reduceBackoff(s: TangaroaState, overdue: boolean): void {
   if (overdue) s.calmSinceMs = s.now.monotonicMs;
   const { electionTimeoutMs, requestTimeoutMs } = s.configuration.parameters;
-  const calmMs = 4 * scaled(s, Math.max(electionTimeoutMs, requestTimeoutMs));
+  const calmMs = 4 * withBackoff(s, Math.max(electionTimeoutMs, requestTimeoutMs));
   if (s.backoff === 0 || s.now.monotonicMs - s.calmSinceMs < calmMs) return;
   s.backoff--;
   s.calmSinceMs = s.now.monotonicMs;

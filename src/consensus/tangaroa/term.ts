@@ -7,15 +7,21 @@ import { rankOf } from '../model/certificate.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage, TermProof } from '../model/message.ts';
 import { faultsTolerated, quorumValue } from '../model/quorum.ts';
-import type { Position, Rank } from '../model/position.ts';
+import type { Position, CertificateRank } from '../model/position.ts';
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
-import type { State } from './state.ts';
+import type { TangaroaState } from './state.ts';
 import { report, send, store } from '../effects.ts';
-import { endTiming } from './slow-leader.ts';
-import { dropUnneeded, isDue, noteAction, TermState, waitsSinceMs } from './state.ts';
+import { endLeaderTiming } from './slow-leader.ts';
+import {
+  dropUnneededEntries,
+  isActionDue,
+  recordAction,
+  TermState,
+  oldestPendingSinceMs,
+} from './state.ts';
 
 /** E1: the candidate of a term is fixed by rotation. */
-export function candidateOf(s: State, term: Term): NodeId {
+export function candidateOf(s: TangaroaState, term: Term): NodeId {
   const turn = (term - s.firstTerm) % s.order.length;
   const candidate = s.order[turn];
   assert(candidate !== undefined, 'a term of this epoch is at least its firstTerm');
@@ -23,13 +29,16 @@ export function candidateOf(s: State, term: Term): NodeId {
 }
 
 /** Identifies the base that a vote names. A vote counts only for that base (E3). */
-export function baseKey(base: { readonly baseRank: Rank; readonly base: Position }): string {
+export function electionBaseKey(base: {
+  readonly baseRank: CertificateRank;
+  readonly base: Position;
+}): string {
   const { epoch, term, index } = base.baseRank;
   return `${epoch}.${term}.${index}.${base.base.index}.${base.base.hash}`;
 }
 
 /** M4: all proofs of terms in a message. */
-export function proofsIn(message: PeerMessage): readonly TermProof[] {
+export function termProofsIn(message: PeerMessage): readonly TermProof[] {
   switch (message.kind) {
     case 'append-entries':
       return [...bundlesIn(message.entries), ...certified(message.commit)];
@@ -61,7 +70,7 @@ function certified(certificate: Certificate | null): readonly TermProof[] {
 }
 
 /** M4: the term that a proof permits a node to enter; 0 if the proof is of another epoch. */
-export function provenTerm(s: State, proof: TermProof): Term {
+export function provenTerm(s: TangaroaState, proof: TermProof): Term {
   if (proof.type === 'genesis') return 0 as Term;
   if (proof.type === 'suspicion') {
     // S2: a suspicion certificate opens the q-th highest wanted term.
@@ -77,7 +86,7 @@ export function provenTerm(s: State, proof: TermProof): Term {
 }
 
 /** M4: enters the term of a verified proof if it is higher. A vote bundle also proves the term's leader (E5). */
-export function learnTerm(s: State, proof: TermProof): void {
+export function applyTermProof(s: TangaroaState, proof: TermProof): void {
   const term = provenTerm(s, proof);
   if (term > s.term) enterTerm(s, term, proof.type === 'suspicion' ? wanting(term, proof) : proof);
   if (proof.type === 'bundle' && term === s.term) learnLeader(s, proof.bundle);
@@ -89,7 +98,7 @@ function wanting(term: Term, proof: Extract<TermProof, { type: 'suspicion' }>): 
   return { type: 'suspicion', certificate: { suspects } };
 }
 
-function learnLeader(s: State, bundle: VoteBundle): void {
+function learnLeader(s: TangaroaState, bundle: VoteBundle): void {
   const [vote] = bundle.votes;
   const { base } = (vote as Signed<VoteStatement>).statement;
   if (s.leader.proven && s.leader.base !== null) {
@@ -108,16 +117,16 @@ function learnLeader(s: State, bundle: VoteBundle): void {
  * S2, E3: enters a higher term, and fixes the node's certificate for it. The node takes no more part in lower terms, so
  * it drops statements for them that were not sent. The new term is durable before anything is sent in it.
  */
-function enterTerm(s: State, term: Term, proof: TermProof): void {
+function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   if (!hasServed(s)) s.backoff = Math.min(s.backoff + 1, limits.backoffMax);
   s.acceptsOldEntries =
     s.backoff > Math.min(faultsTolerated(s.order.length), limits.backoffMax - 1);
-  endTiming(s);
+  endLeaderTiming(s);
   s.term = term;
   s.proof = proof;
   s.lock = s.best;
   Object.assign(s, new TermState(s));
-  dropUnneeded(s);
+  dropUnneededEntries(s);
   s.chain.follow(s.chain.committed);
   openTerm(s);
   // S4: a former leader forgets the requests that other voters forwarded to it.
@@ -131,7 +140,7 @@ function enterTerm(s: State, term: Term, proof: TermProof): void {
 }
 
 /** Stores the new term, and becomes its candidate if it is this node's turn. */
-export function openTerm(s: State): void {
+export function openTerm(s: TangaroaState): void {
   if (s.isVoter && candidateOf(s, s.term) === s.self)
     s.role = {
       type: 'candidate',
@@ -145,7 +154,7 @@ export function openTerm(s: State): void {
 }
 
 /** M3: the highest term of which this node knows a committed entry. */
-export function committedTerm(s: State): Term {
+export function committedTerm(s: TangaroaState): Term {
   const certificate = s.committable.at(-1)?.certificate ?? s.newestCommit;
   return certificate === null ? (0 as Term) : rankOf(certificate).term;
 }
@@ -155,11 +164,11 @@ export function committedTerm(s: State): Term {
  * begin. A term in which requests were overdue has not served, even if they were executed later, because the network or
  * the load then needs longer timeouts.
  */
-function hasServed(s: State): boolean {
+function hasServed(s: TangaroaState): boolean {
   const own = s.suspects.get(s.self)?.signed.statement;
   const isSuspected = own !== undefined && own.wanted > s.term && own.reason === 'stalled';
   if (committedTerm(s) < s.term || (isSuspected && s.wasStalled)) return false;
-  const oldestMs = waitsSinceMs(s);
+  const oldestMs = oldestPendingSinceMs(s);
   const { requestTimeoutMs } = s.configuration.parameters;
   return oldestMs === null || s.now.monotonicMs - oldestMs < requestTimeoutMs;
 }
@@ -174,31 +183,35 @@ const OF_CANDIDATE: readonly string[] = ['append-entries', 'request-vote', 'tran
  * E1: whether a node other than the term's candidate signed a statement that only the candidate may sign. Applies to
  * this term and later ones.
  */
-export function isWrongCandidate(s: State, signer: NodeId, { kind, term }: TermStatement): boolean {
+export function isWrongCandidate(
+  s: TangaroaState,
+  signer: NodeId,
+  { kind, term }: TermStatement,
+): boolean {
   return term >= s.term && OF_CANDIDATE.includes(kind) && signer !== candidateOf(s, term);
 }
 
 /** M5: whether the sender is in an earlier term. This node then sends it the proof of the present one. */
-export function isStale(s: State, { epoch, term }: TermStatement): boolean {
+export function isFromEarlierTerm(s: TangaroaState, { epoch, term }: TermStatement): boolean {
   return epoch === s.epoch && term < s.term;
 }
 
 /** M5: sends a peer the proof of this node's term, at most once per heartbeat interval. */
-export function prove(s: State, peer: NodeId): void {
-  if (peer === s.self || !isDue(s, 'prove', peer)) return;
-  noteAction(s, 'prove', peer);
+export function sendTermProof(s: TangaroaState, peer: NodeId): void {
+  if (peer === s.self || !isActionDue(s, 'prove', peer)) return;
+  recordAction(s, 'prove', peer);
   const body = { term: s.proof, commit: s.newestCommit };
   send(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);
 }
 
 /** M3: sends the newest Response again, unchanged, if there is one. */
-export function repeatResponse(s: State, to: NodeId | 'all'): void {
+export function repeatResponse(s: TangaroaState, to: NodeId | 'all'): void {
   const { response } = s.acceptance;
   if (response !== null) send(s, to, response, s.termTicket);
 }
 
 export function signResponse(
-  { epoch, term, deps, memory }: State,
+  { epoch, term, deps, memory }: TangaroaState,
   accepted: Position,
   prepared: Position,
 ): AppendEntriesResponse {

@@ -3,39 +3,39 @@
  * deleted (W4).
  */
 import { mayCompact } from '../machine/permission.ts';
-import type { Caller } from './calls.ts';
-import { etcdError, reasonOf } from './errors.ts';
-import type { Cluster } from './state/cluster.ts';
-import type { OwnState } from './state/own-state.ts';
-import { pause, type Time } from './state/times.ts';
-import type { Log } from './ports.ts';
+import type { EtcdCaller } from './calls.ts';
+import { etcdError, etcdErrorMessage } from './errors.ts';
+import type { CommandProposer } from './state/proposer.ts';
+import type { EtcdStateReader } from './state/state-reader.ts';
+import { sleepOnClock, type ServerClock } from './state/times.ts';
+import type { EtcdLogger } from './ports.ts';
 
-const KEPT_MS = 3_600_000;
+const RETENTION_MS = 3_600_000;
 /** The mean interval between checks. It is randomised, so usually one server does the work for all. */
-const LOOK_MS = 60_000;
+const CHECK_INTERVAL_MS = 60_000;
 
-export interface CompactionDeps {
-  readonly state: OwnState;
-  readonly cluster: Cluster;
-  readonly log: Log;
-  readonly time: Time;
+export interface HistoryCompactorDeps {
+  readonly state: EtcdStateReader;
+  readonly cluster: CommandProposer;
+  readonly log: EtcdLogger;
+  readonly time: ServerClock;
   /** Returns the role of the node's client. */
   readonly ownRole: () => string | null;
 }
 
-export class Compaction {
-  readonly #deps: CompactionDeps;
+export class HistoryCompactor {
+  readonly #deps: HistoryCompactorDeps;
   readonly #closing = new AbortController();
   #sweeping: Promise<void> | null = null;
   /** Samples of the newest revision during the last hour, oldest first. */
-  #marks: { readonly atMs: number; readonly revision: number }[] = [];
+  #samples: { readonly atMs: number; readonly revision: number }[] = [];
 
-  constructor(deps: CompactionDeps) {
+  constructor(deps: HistoryCompactorDeps) {
     this.#deps = deps;
   }
 
   /** Returns the newest revision. With `isPhysical` it resolves once the space is free. */
-  async compact(revision: number, isPhysical: boolean, caller?: Caller): Promise<number> {
+  async compact(revision: number, isPhysical: boolean, caller?: EtcdCaller): Promise<number> {
     if (revision < 1) throw etcdError('compacted');
     const done = await this.#deps.cluster.execute({ type: 'compact', revision }, caller);
     const swept = this.#sweep();
@@ -48,9 +48,9 @@ export class Compaction {
     const { time } = this.#deps;
     const { signal } = this.#closing;
     while (!signal.aborted) {
-      await pause(time, LOOK_MS * (0.5 + time.random()), signal);
+      await sleepOnClock(time, CHECK_INTERVAL_MS * (0.5 + time.random()), signal);
       if (signal.aborted) return;
-      await this.look().catch((error: unknown) => this.#report(error));
+      await this.check().catch((error: unknown) => this.#report(error));
     }
   }
 
@@ -58,15 +58,15 @@ export class Compaction {
    * Compacts revisions that are older than the retention period, and continues sweeps that other servers left
    * unfinished.
    */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const { state, cluster, time, ownRole } = this.#deps;
     // P4: a node whose client may not compact leaves this work to other nodes.
     if (!mayCompact(ownRole() ?? '')) return;
     const { revision, compacted, swept } = await state.ask({ type: 'state' }, 'known');
     const atMs = time.now();
-    const old = this.#marks.filter((mark) => mark.atMs <= atMs - KEPT_MS).at(-1);
-    this.#marks = this.#marks.filter((mark) => mark.atMs > atMs - KEPT_MS);
-    this.#marks.push({ atMs, revision });
+    const old = this.#samples.filter((mark) => mark.atMs <= atMs - RETENTION_MS).at(-1);
+    this.#samples = this.#samples.filter((mark) => mark.atMs > atMs - RETENTION_MS);
+    this.#samples.push({ atMs, revision });
     const isDue = old !== undefined && old.revision > compacted;
     if (isDue) await cluster.execute({ type: 'compact', revision: old.revision });
     if (isDue || swept < compacted) await this.#sweep();
@@ -93,7 +93,7 @@ export class Compaction {
 
   /** Logs a failure. The work is tried again a minute later. */
   #report(error: unknown): void {
-    this.#deps.log('debug', 'etcd-compaction-failed', reasonOf(error));
+    this.#deps.log('debug', 'etcd-compaction-failed', etcdErrorMessage(error));
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 /** The errors of calls, with etcd's codes and texts, which clients compare (W15). */
 import { TangaroaError } from '../../client/errors.ts';
-import type { Refusal } from '../machine/command.ts';
-import { HTTP_STATUS, STATUS } from './status.ts';
+import type { EtcdRejectionCode } from '../machine/command.ts';
+import { HTTP_STATUS, GRPC_STATUS } from './status.ts';
 
 /** A rejection code of the state machine is also the name of the error that it causes. */
 const ERRORS = {
@@ -33,18 +33,18 @@ const ERRORS = {
 } as const;
 
 /** HTTP clients automatically retry a request after these statuses. */
-const REPEATED_BY_HTTP: readonly number[] = [
+const RETRIED_BY_HTTP: readonly number[] = [
   HTTP_STATUS.RESOURCE_EXHAUSTED,
   HTTP_STATUS.UNAVAILABLE,
 ];
 
 export class EtcdError extends Error {
   override readonly name = 'EtcdError';
-  readonly status: keyof typeof STATUS;
+  readonly status: keyof typeof GRPC_STATUS;
   /** W18: whether the call may have executed something. */
   readonly mayHaveWritten: boolean;
 
-  constructor(status: keyof typeof STATUS, message: string, mayHaveWritten = false) {
+  constructor(status: keyof typeof GRPC_STATUS, message: string, mayHaveWritten = false) {
     super(message);
     this.status = status;
     this.mayHaveWritten = mayHaveWritten;
@@ -52,13 +52,13 @@ export class EtcdError extends Error {
 
   /** The gRPC status code. */
   get code(): number {
-    return STATUS[this.status];
+    return GRPC_STATUS[this.status];
   }
 
   /** The HTTP status in the JSON API. */
   get httpStatus(): number {
     const status = HTTP_STATUS[this.status];
-    const isRepeated = this.mayHaveWritten && REPEATED_BY_HTTP.includes(status);
+    const isRepeated = this.mayHaveWritten && RETRIED_BY_HTTP.includes(status);
     return isRepeated ? HTTP_STATUS.DEADLINE_EXCEEDED : status;
   }
 }
@@ -67,48 +67,51 @@ export class EtcdError extends Error {
  * The view can no longer answer the call, but a new view can. So the call starts again, unless a part of its response
  * was sent.
  */
-export class ViewLost extends EtcdError {
+export class ViewLostError extends EtcdError {
   constructor({ status, message }: EtcdError) {
     super(status, message);
   }
 }
 
-export function etcdError(name: Refusal | keyof typeof ERRORS): EtcdError {
+export function etcdError(name: EtcdRejectionCode | keyof typeof ERRORS): EtcdError {
   const [code, text] = ERRORS[name];
   return new EtcdError(code, `etcdserver: ${text}`);
 }
 
-export function isError(error: unknown, name: keyof typeof ERRORS): error is EtcdError {
+export function isEtcdError(error: unknown, name: keyof typeof ERRORS): error is EtcdError {
   return error instanceof EtcdError && error.message === etcdError(name).message;
 }
 
 /** Converts a rejection code of the state machine to an etcd error. */
-export function refused(code: string): EtcdError {
+export function rejectionToEtcdError(code: string): EtcdError {
   // The server has checked all other rules, so the machine can only reject a query as invalid for having too many
   // operations.
   if (code === 'invalid-query') return etcdError('too-many-operations');
   return code in ERRORS
-    ? etcdError(code as Refusal)
+    ? etcdError(code as EtcdRejectionCode)
     : new EtcdError('INTERNAL', `etcdserver: refused by the machine: ${code}`);
 }
 
 /** etcd's own client retries writes after these codes, unless its deadline has passed. */
-const REPEATED_BY_ETCD: readonly string[] = ['CANCELLED', 'DEADLINE_EXCEEDED'];
+const RETRIED_BY_ETCD: readonly string[] = ['CANCELLED', 'DEADLINE_EXCEEDED'];
 
 /**
  * W18: the error to send for a failed call. Client libraries automatically retry after errors which mean that nothing
  * was executed. So a call that may have written gets etcd's error for an unknown outcome instead.
  */
-export function endOf(error: EtcdError, { writes = 0 }: { readonly writes?: number }): EtcdError {
+export function retrySafeError(
+  error: EtcdError,
+  { writes = 0 }: { readonly writes?: number },
+): EtcdError {
   if (writes === 0) return error;
   const isBusy = error.message === etcdError('busy').message;
-  const isRepeated = isBusy || REPEATED_BY_ETCD.includes(error.status);
+  const isRepeated = isBusy || RETRIED_BY_ETCD.includes(error.status);
   const { status, message } = isRepeated ? etcdError('timed-out') : error;
   return new EtcdError(status, message, true);
 }
 
 /** The message of a failed call. @throws the error itself if it is a bug of this server */
-export function reasonOf(error: unknown): string {
+export function etcdErrorMessage(error: unknown): string {
   const known = asEtcdError(error);
   if (known === null) throw error;
   return known.message;
@@ -125,7 +128,7 @@ export function asEtcdError(error: unknown): EtcdError | null {
     return etcdError('timed-out');
   switch (error.code) {
     case 'rejected':
-      return refused(error.rejection?.code ?? '');
+      return rejectionToEtcdError(error.rejection?.code ?? '');
     // The command has more operations than a request may have, so it would fail every time.
     case 'command-failed':
       return etcdError('too-many-operations');

@@ -1,32 +1,32 @@
 /** Builds the header of every response, with etcd's numeric cluster and member ids. */
 import { createHash } from 'node:crypto';
 import { uint64, type Int64 } from './messages/numbers.ts';
-import type { Sent } from './messages/types.ts';
-import type { OwnState } from './state/own-state.ts';
+import type { OutboundProto } from './messages/types.ts';
+import type { EtcdStateReader } from './state/state-reader.ts';
 
 /** Derives an id from the first 64 bits of the name's digest. An id is never 0. */
-function numberOf(name: string): Int64 {
+function idFromName(name: string): Int64 {
   const number = createHash('sha256').update(name).digest().readBigUInt64BE();
   return uint64(number === 0n ? 1n : number);
 }
 
-export function memberId(cluster: string, name: string): Int64 {
-  return numberOf(`${cluster} ${name}`);
+export function etcdMemberId(cluster: string, name: string): Int64 {
+  return idFromName(`${cluster} ${name}`);
 }
 
-export class Headers {
-  readonly #state: OwnState;
+export class ResponseHeaders {
+  readonly #state: EtcdStateReader;
   readonly #cluster: Int64;
   readonly #member: Int64;
 
   /** `cluster` and `own`: the names of the cluster and of this node. */
-  constructor(state: OwnState, cluster: string, own: string) {
+  constructor(state: EtcdStateReader, cluster: string, own: string) {
     this.#state = state;
-    this.#cluster = numberOf(cluster);
-    this.#member = memberId(cluster, own);
+    this.#cluster = idFromName(cluster);
+    this.#member = etcdMemberId(cluster, own);
   }
 
-  of(revision: number): Sent<'ResponseHeader'> {
+  of(revision: number): OutboundProto<'ResponseHeader'> {
     const { term } = this.#state.progress;
     return { cluster_id: this.#cluster, member_id: this.#member, revision, raft_term: term };
   }

@@ -3,7 +3,7 @@ import { limits } from '../../base/limits.ts';
 import { etcdError, type EtcdError } from './errors.ts';
 
 /** When the server stops, a new stream has this long to send its first request. */
-const BEGIN_MS = 100;
+const STREAM_GRACE_MS = 100;
 
 export interface LiveCall {
   /** Ends a stream once it has answered the requests that have arrived. Unary calls continue. */
@@ -14,25 +14,25 @@ export interface LiveCall {
 export class LiveCalls {
   readonly #calls = new Set<LiveCall>();
   #isStopping = false;
-  #rest: () => void = () => undefined;
+  #onIdle: () => void = () => undefined;
 
   /** Called when a call begins. @throws EtcdError if there are too many */
   enter(call: LiveCall): void {
     if (this.#calls.size >= limits.apiCallsMax) throw etcdError('busy');
     this.#calls.add(call);
-    if (this.#isStopping) setTimeout(() => call.stop(), BEGIN_MS);
+    if (this.#isStopping) setTimeout(() => call.stop(), STREAM_GRACE_MS);
   }
 
   /** Called when the call's work is done, and the caller has received the response or stopped waiting. */
   leave(call: LiveCall): void {
     this.#calls.delete(call);
-    if (this.#calls.size === 0) this.#rest();
+    if (this.#calls.size === 0) this.#onIdle();
   }
 
   /** W20: ends the streams, which would otherwise stay open until their callers close them. */
   stop(): void {
     this.#isStopping = true;
-    for (const call of this.#calls) setTimeout(() => call.stop(), BEGIN_MS);
+    for (const call of this.#calls) setTimeout(() => call.stop(), STREAM_GRACE_MS);
   }
 
   end(): void {
@@ -40,6 +40,6 @@ export class LiveCalls {
   }
 
   async idle(): Promise<void> {
-    if (this.#calls.size > 0) await new Promise<void>((resolve) => (this.#rest = resolve));
+    if (this.#calls.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
   }
 }

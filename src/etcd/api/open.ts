@@ -2,45 +2,45 @@
 import type { Socket } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
 import { etcdError, type EtcdError } from './errors.ts';
-import { GrpcCalls } from './grpc/calls.ts';
-import { mayUse } from './lease/rights.ts';
+import { GrpcDispatcher } from './grpc/calls.ts';
+import { mayUseLeaseId } from './lease/rights.ts';
 import { LiveCalls } from './live-calls.ts';
-import { loadMethods } from './messages/schema.ts';
-import { Access, type RoleOf } from './net/access.ts';
-import { Gateway } from './net/gateway.ts';
-import { Http1 } from './net/http1.ts';
-import { Http2 } from './net/http2.ts';
+import { loadRpcMethods } from './messages/schema.ts';
+import { AccessControl, type CertificateRoleLookup } from './net/access.ts';
+import { JsonGateway } from './net/gateway.ts';
+import { Http1Server } from './net/http1.ts';
+import { Http2Server } from './net/http2.ts';
 import { LeaderGuard } from './net/leader-guard.ts';
 import { listen } from './net/listener.ts';
-import { pagesOf } from './net/pages.ts';
-import { WebSockets } from './net/web-sockets.ts';
-import type { Place } from './ports.ts';
-import { openServices, type ServiceOptions } from './services.ts';
-import { REAL_TIME, within } from './state/times.ts';
+import { createStatusPages } from './net/pages.ts';
+import { WebSocketGateway } from './net/web-sockets.ts';
+import type { Endpoint } from './ports.ts';
+import { openEtcdServices, type EtcdServiceOptions } from './services.ts';
+import { REAL_SERVER_CLOCK, raceWithTimeout } from './state/times.ts';
 
 /**
  * W20: how long a stopping server waits for calls in progress. Supervisors kill a process after ten seconds or more.
  */
-const ANSWER_MS = 3_000;
+const DRAIN_MS = 3_000;
 /**
  * After it has ended the remaining calls, the server waits this long for them to clean up and flush their responses.
  */
 const END_MS = 1_000;
 
 /** A connection without a role is closed after this time. */
-const STRANGER_MS = 2_000;
+const UNAUTHENTICATED_LINGER_MS = 2_000;
 
 export interface ServerTls {
   /** Sets a server's certificate and the authorities of clients, now and whenever they change. */
   readonly secure: (server: TlsServer) => void;
-  readonly roleOf: RoleOf;
+  readonly roleOf: CertificateRoleLookup;
   /** False if `roleOf` alone decides about certificates; default: true. */
   readonly hasAuthority?: boolean;
 }
 
-export interface EtcdServerOptions extends Omit<ServiceOptions, 'time'> {
+export interface EtcdServerOptions extends Omit<EtcdServiceOptions, 'time'> {
   /** W14: all endpoints except loopback addresses must use TLS. */
-  readonly listen: readonly Place[];
+  readonly listen: readonly Endpoint[];
   readonly tls?: ServerTls | null;
 }
 
@@ -60,7 +60,7 @@ export interface EtcdServer {
 
 export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdServer> {
   const { node, client, cluster, own, ownRole, members, sealer, log, tls = null } = options;
-  const inner = openServices({
+  const inner = openEtcdServices({
     node,
     client,
     cluster,
@@ -69,19 +69,19 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
     members,
     sealer,
     log,
-    time: REAL_TIME,
+    time: REAL_SERVER_CLOCK,
   });
   const { services, state, committed, pools } = inner;
-  const methods = loadMethods();
-  const access = new Access({
+  const methods = loadRpcMethods();
+  const access = new AccessControl({
     ownRole,
     roleOf: tls?.roleOf ?? null,
-    mayUseLease: (wanted, lease) => mayUse(lease, wanted, state),
+    mayUseLease: (wanted, lease) => mayUseLeaseId(lease, wanted, state),
   });
   const guard = new LeaderGuard(committed);
   const calls = new LiveCalls();
   const { hasAuthority = true } = tls ?? {};
-  const gateway = new Gateway(methods, {
+  const gateway = new JsonGateway(methods, {
     services,
     access,
     guard,
@@ -89,17 +89,17 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
     calls,
     log,
     hasAuthority,
-    pages: pagesOf({ state, node, own }),
+    pages: createStatusPages({ state, node, own }),
   });
-  const webSockets = new WebSockets({ services, access, guard, pools, calls, log, gateway });
-  const grpc = new GrpcCalls(methods, { services, access, guard, pools, calls, log });
-  const http1 = new Http1(gateway, webSockets);
-  const http2 = new Http2({ grpc, gateway, log });
+  const webSockets = new WebSocketGateway({ services, access, guard, pools, calls, log, gateway });
+  const grpc = new GrpcDispatcher(methods, { services, access, guard, pools, calls, log });
+  const http1 = new Http1Server(gateway, webSockets);
+  const http2 = new Http2Server({ grpc, gateway, log });
   const enter = (socket: Socket): void => {
     if (access.enter(socket) !== null || hasAuthority) return;
     // The connection stays open briefly, and its calls are denied. If it closed at once, clients would retry and report
     // a timeout.
-    const timer = setTimeout(() => socket.destroy(), STRANGER_MS);
+    const timer = setTimeout(() => socket.destroy(), UNAUTHENTICATED_LINGER_MS);
     socket.once('close', () => clearTimeout(timer));
     const text = `refused a program at ${socket.remoteAddress}: no listed key of a client has signed its certificate`;
     log('info', 'etcd-program-refused', text);
@@ -113,12 +113,12 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
     return {
       addresses: listener.addresses,
       checkRoles: () => access.recheck(),
-      finish: async (answerMs = ANSWER_MS) => {
+      finish: async (answerMs = DRAIN_MS) => {
         calls.stop();
         const done = listener.leave().then(() => calls.idle());
         const late = (): EtcdError => etcdError('timed-out');
         const wait = (ms: number): Promise<void> =>
-          within(REAL_TIME, ms, done, late).catch(() => undefined);
+          raceWithTimeout(REAL_SERVER_CLOCK, ms, done, late).catch(() => undefined);
         await wait(answerMs);
         calls.end();
         await wait(END_MS);

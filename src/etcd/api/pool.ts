@@ -6,19 +6,19 @@
  */
 import { limits } from '../../base/limits.ts';
 import { etcdError, EtcdError } from './errors.ts';
-import { REAL_TIME, TIMEOUT_MS, type Time } from './state/times.ts';
+import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './state/times.ts';
 
 /** How long a caller may be idle while other calls wait. */
 const IDLE_MS = 3_000;
-const LOOK_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 /**
  * A caller only counts as idle after this many checks, too. So if the server itself was paused, it first gets time to
  * read what callers have sent.
  */
-const IDLE_LOOKS = 3;
+const IDLE_CHECKS = 3;
 
 /** Responses up to this size usually need only one query to the state. */
-export const SHORT_BYTES_MAX: number = limits.answerBytesMax / 2;
+export const SHORT_RESPONSE_BYTES_MAX: number = limits.answerBytesMax / 2;
 /**
  * The memory that a longer answer needs while it is sent: the parts that are being read, encoded and sent, of a megabyte
  * each.
@@ -28,7 +28,7 @@ const LONG_BYTES = 4_194_304;
 const LONG_SHARE = 0.75;
 
 /** A call gets memory once less than `below` bytes are in use, and waits at most `waitMs` for that. */
-interface Terms {
+interface AdmissionLimits {
   readonly below: number;
   readonly waitMs: number;
 }
@@ -36,7 +36,7 @@ interface Terms {
 /** The error has the status UNAVAILABLE, after which client libraries reconnect and resume their watches. */
 const TOO_SLOW = 'etcdserver: the connection is too slow, and other calls need the memory';
 
-interface Waiting {
+interface PendingReservation {
   readonly bytes: number;
   /** The call continues once fewer bytes than this are in use. */
   readonly below: number;
@@ -45,15 +45,15 @@ interface Waiting {
   readonly reject: (error: EtcdError) => void;
 }
 
-export class Share {
-  readonly #pool: Pool;
+export class MemoryReservation {
+  readonly #pool: MemoryPool;
   readonly end: (error: EtcdError) => void;
   #bytes = 0;
   #idleSinceMs = Infinity;
-  #movedAtLook = 0;
+  #activeAtCheck = 0;
   #isClosed = false;
 
-  constructor(pool: Pool, end: (error: EtcdError) => void) {
+  constructor(pool: MemoryPool, end: (error: EtcdError) => void) {
     this.#pool = pool;
     this.end = end;
   }
@@ -69,7 +69,7 @@ export class Share {
 
   /** Whether other calls wait for memory, or will soon have to. */
   get isScarce(): boolean {
-    return !this.#pool.hasRoom;
+    return !this.#pool.hasCapacity;
   }
 
   /**
@@ -83,7 +83,7 @@ export class Share {
   /**
    * Reserves memory. Returns null if it is free now, and otherwise a promise. @throws EtcdError after `CALL_TIMEOUT_MS`
    */
-  take(bytes: number, terms?: Terms): Promise<void> | null {
+  take(bytes: number, terms?: AdmissionLimits): Promise<void> | null {
     const taken = (): void => {
       if (this.#isClosed) this.#pool.add(-bytes);
       else this.#change(bytes);
@@ -111,12 +111,12 @@ export class Share {
    */
   awaitCaller(): void {
     this.#idleSinceMs = this.#pool.time.now();
-    this.#movedAtLook = this.#pool.looks;
+    this.#activeAtCheck = this.#pool.checks;
   }
 
   isIdle(nowMs: number): boolean {
-    const looks = this.#pool.looks - this.#movedAtLook;
-    return nowMs - this.#idleSinceMs >= IDLE_MS && looks >= IDLE_LOOKS;
+    const checks = this.#pool.checks - this.#activeAtCheck;
+    return nowMs - this.#idleSinceMs >= IDLE_MS && checks >= IDLE_CHECKS;
   }
 
   /** Stops the idle timer, because the call no longer waits for its caller. */
@@ -137,34 +137,34 @@ export class Share {
   }
 }
 
-export class Pool {
+export class MemoryPool {
   readonly bytesMax: number;
-  readonly time: Time;
+  readonly time: ServerClock;
   /** The calls that hold memory. */
-  readonly shares: Set<Share> = new Set();
+  readonly shares: Set<MemoryReservation> = new Set();
   /** How often the pool has checked for idle callers. It only checks while calls are waiting. */
-  looks = 0;
-  #waiting: Waiting[] = [];
+  checks = 0;
+  #waiting: PendingReservation[] = [];
   #ticker: (() => void) | null = null;
   #used = 0;
 
-  constructor(bytesMax: number, time: Time = REAL_TIME) {
+  constructor(bytesMax: number, time: ServerClock = REAL_SERVER_CLOCK) {
     this.bytesMax = bytesMax;
     this.time = time;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#used < this.bytesMax;
   }
 
-  open(end: (error: EtcdError) => void): Share {
-    return new Share(this, end);
+  open(end: (error: EtcdError) => void): MemoryReservation {
+    return new MemoryReservation(this, end);
   }
 
   /** Reserves memory. Returns null if it is free now, and otherwise a promise. @throws EtcdError after `waitMs` */
   take(
     bytes: number,
-    { below, waitMs }: Terms = { below: this.bytesMax, waitMs: TIMEOUT_MS },
+    { below, waitMs }: AdmissionLimits = { below: this.bytesMax, waitMs: CALL_TIMEOUT_MS },
   ): Promise<void> | null {
     if (this.#used < below) {
       this.#used += bytes;
@@ -174,8 +174,8 @@ export class Pool {
       const untilMs = this.time.now() + waitMs;
       this.#waiting.push({ bytes, below, untilMs, resolve, reject });
       if (this.#ticker !== null) return;
-      this.#ticker = this.time.every(LOOK_MS, () => this.#look());
-      this.#look();
+      this.#ticker = this.time.every(CHECK_INTERVAL_MS, () => this.#check());
+      this.#check();
     });
   }
 
@@ -192,17 +192,17 @@ export class Pool {
       this.#used += newest.bytes;
       newest.resolve();
     }
-    if (this.#waiting.length === 0) this.#rest();
+    if (this.#waiting.length === 0) this.#stopChecking();
   }
 
-  #rest(): void {
+  #stopChecking(): void {
     this.#ticker?.();
     this.#ticker = null;
   }
 
   /** Ends the calls of idle callers until all waiting calls fit, and rejects calls that have waited too long. */
-  #look(): void {
-    this.looks++;
+  #check(): void {
+    this.checks++;
     const nowMs = this.time.now();
     const wanted = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
     const most = Math.min(...this.#waiting.map(({ below }) => below));
@@ -220,7 +220,7 @@ export class Pool {
   }
 
   close(): void {
-    this.#rest();
+    this.#stopChecking();
   }
 }
 
@@ -228,13 +228,13 @@ export class Pool {
  * The pools for requests and for answers. With a common pool, calls would wait for memory that only their own answers
  * could free.
  */
-export class Pools {
-  readonly requests: Pool;
-  readonly answers: Pool;
+export class MemoryPools {
+  readonly requests: MemoryPool;
+  readonly answers: MemoryPool;
 
-  constructor(time: Time = REAL_TIME) {
-    this.requests = new Pool(limits.apiRequestsBytesMax, time);
-    this.answers = new Pool(limits.apiAnswersBytesMax, time);
+  constructor(time: ServerClock = REAL_SERVER_CLOCK) {
+    this.requests = new MemoryPool(limits.apiRequestsBytesMax, time);
+    this.answers = new MemoryPool(limits.apiAnswersBytesMax, time);
   }
 
   close(): void {

@@ -1,9 +1,9 @@
 /** The interfaces through which the etcd server uses its node (W9). */
 import type { Answer as Reply } from '../../client/api.ts';
 import type { CallOptions } from '../../client/ports.ts';
-import type { Answer, Question } from '../machine/query.ts';
+import type { EtcdAnswer, EtcdDataQuery } from '../machine/query.ts';
 
-export interface Progress {
+export interface BackendProgress {
   /** Log index of the last entry that the node has applied. */
   readonly applied: number;
   /** The leader, as far as this node knows. */
@@ -13,7 +13,7 @@ export interface Progress {
   readonly statesInstalled: number;
 }
 
-export interface NodeStatus {
+export interface EtcdNodeStatus {
   /** The leader, if this node is in contact with it and with a quorum. */
   readonly leader: string | null;
   /** Log index of the last entry that this node knows to be committed. */
@@ -27,14 +27,14 @@ export interface NodeStatus {
   readonly isWrong: boolean;
 }
 
-export interface OwnNode {
+export interface EtcdBackend {
   /**
    * Answers from a state that contains everything that was committed before this call. Without this function, the
    * server first asks the cluster how far the log is committed (W11).
    *
    * @throws Rejected, Exhausted, TangaroaError
    */
-  newest?(query: Question): Promise<Answer>;
+  newest?(query: EtcdDataQuery): Promise<EtcdAnswer>;
   /** Called when the cluster has executed a command of this server, at this log index and revision. */
   wrote?(index: number, revision: number): void;
   /**
@@ -43,16 +43,16 @@ export interface OwnNode {
    *
    * @throws Rejected, Exhausted, TangaroaError
    */
-  ask(query: Question): Answer | Promise<Answer>;
-  readonly progress: Progress;
+  ask(query: EtcdDataQuery): EtcdAnswer | Promise<EtcdAnswer>;
+  readonly progress: BackendProgress;
   /** Equal to `progress.applied`. */
   readonly applied: number;
-  status(): Promise<NodeStatus>;
+  status(): Promise<EtcdNodeStatus>;
   /**
    * Calls `listener` after each change of `progress`, until the returned function is called. If only `applied` has
    * changed, it is called only while the server waits for that.
    */
-  watch(listener: (progress: Progress) => void): () => void;
+  watch(listener: (progress: BackendProgress) => void): () => void;
   await(isAwaited: boolean): void;
 }
 
@@ -65,7 +65,7 @@ export interface ClusterClient {
 }
 
 /** An address on which this server listens, or at which a program has reached it. */
-export interface Place {
+export interface Endpoint {
   readonly host: string;
   readonly port: number;
   readonly isSecure: boolean;
@@ -81,7 +81,7 @@ export interface ClusterMember {
   readonly clientUrls: readonly string[];
 }
 
-export type Log = (
+export type EtcdLogger = (
   level: 'debug' | 'info' | 'warn' | 'error',
   code: string,
   text: string,

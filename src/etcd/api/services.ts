@@ -1,26 +1,26 @@
 /** The services of an etcd server. They take decoded requests, and know neither connections nor formats. */
 import type { Role } from '../../base/role.ts';
 import type { Sealer } from '../../client/sealing/sealer.ts';
-import { administration } from './administration.ts';
-import type { Services } from './calls.ts';
-import { Compaction } from './compaction.ts';
-import { Headers } from './headers.ts';
+import { administrationServices } from './administration.ts';
+import type { EtcdServices } from './calls.ts';
+import { HistoryCompactor } from './compaction.ts';
+import { ResponseHeaders } from './headers.ts';
 import { KeyValueService } from './kv/calls.ts';
 import { LeaseService } from './lease/calls.ts';
-import { Countdown } from './lease/countdown.ts';
-import { Pools } from './pool.ts';
-import type { ClusterClient, ClusterMember, Log, OwnNode, Place } from './ports.ts';
-import { Recipes } from './recipes/calls.ts';
-import { Cluster } from './state/cluster.ts';
-import { Committed } from './state/committed.ts';
-import { OwnState } from './state/own-state.ts';
-import { Sealing } from './state/sealing.ts';
-import type { Time } from './state/times.ts';
+import { LeaseExpirer } from './lease/countdown.ts';
+import { MemoryPools } from './pool.ts';
+import type { ClusterClient, ClusterMember, EtcdLogger, EtcdBackend, Endpoint } from './ports.ts';
+import { LockElectionService } from './recipes/calls.ts';
+import { CommandProposer } from './state/proposer.ts';
+import { CommitIndexReader } from './state/commit-index.ts';
+import { EtcdStateReader } from './state/state-reader.ts';
+import { ValueSealing } from './state/sealing.ts';
+import type { ServerClock } from './state/times.ts';
 import { watchService } from './watch/calls.ts';
 import { WatchHub } from './watch/hub.ts';
 
-export interface ServiceOptions {
-  readonly node: OwnNode;
+export interface EtcdServiceOptions {
+  readonly node: EtcdBackend;
   readonly client: ClusterClient;
   /** Returns the current role of `client`; null if the cluster does not list it. */
   readonly ownRole: () => Role | null;
@@ -28,35 +28,35 @@ export interface ServiceOptions {
   readonly cluster: string;
   /** The name of this node. */
   readonly own: string;
-  readonly members: (reached: Place) => Promise<readonly ClusterMember[]>;
-  readonly log: Log;
-  readonly time: Time;
+  readonly members: (reached: Endpoint) => Promise<readonly ClusterMember[]>;
+  readonly log: EtcdLogger;
+  readonly time: ServerClock;
   /** W21: seals values of programs; null or undefined if they pass unchanged. */
   readonly sealer?: Sealer | null | undefined;
 }
 
-export interface OpenServices {
-  readonly services: Services;
-  readonly state: OwnState;
-  readonly committed: Committed;
-  readonly pools: Pools;
+export interface RunningEtcdServices {
+  readonly services: EtcdServices;
+  readonly state: EtcdStateReader;
+  readonly committed: CommitIndexReader;
+  readonly pools: MemoryPools;
   /** Starts the background work: lease expiry and compaction. */
   start(): void;
   close(): void;
 }
 
-export function openServices(options: ServiceOptions): OpenServices {
+export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServices {
   const { node, own, ownRole, members, log, time, cluster: clusterName } = options;
-  const pools = new Pools(time);
-  const committed = new Committed(options.client, time);
-  const sealing = new Sealing(options.sealer ?? null);
-  const state = new OwnState(node, committed, pools.answers, time, sealing);
-  const cluster = new Cluster(options.client, state, time);
-  const headers = new Headers(state, clusterName, own);
+  const pools = new MemoryPools(time);
+  const committed = new CommitIndexReader(options.client, time);
+  const sealing = new ValueSealing(options.sealer ?? null);
+  const state = new EtcdStateReader(node, committed, pools.answers, time, sealing);
+  const cluster = new CommandProposer(options.client, state, time);
+  const headers = new ResponseHeaders(state, clusterName, own);
   const hub = new WatchHub({ state, headers, time, log });
-  const countdown = new Countdown({ state, cluster, time, log, own, ownRole });
-  const compaction = new Compaction({ state, cluster, time, log, ownRole });
-  const recipes = new Recipes({ state, cluster, headers, hub });
+  const countdown = new LeaseExpirer({ state, cluster, time, log, own, ownRole });
+  const compaction = new HistoryCompactor({ state, cluster, time, log, ownRole });
+  const recipes = new LockElectionService({ state, cluster, headers, hub });
   return {
     services: {
       KV: new KeyValueService({ state, cluster, headers, compaction }),
@@ -64,7 +64,7 @@ export function openServices(options: ServiceOptions): OpenServices {
       Watch: watchService({ state, headers, time, hub }),
       Lock: recipes,
       Election: recipes,
-      ...administration({ state, headers, time, own, node, members, clusterName }),
+      ...administrationServices({ state, headers, time, own, node, members, clusterName }),
     },
     state,
     committed,

@@ -1,5 +1,5 @@
 /** The status codes of gRPC, with their names in the specification. */
-export const STATUS = {
+export const GRPC_STATUS = {
   OK: 0,
   CANCELLED: 1,
   UNKNOWN: 2,
@@ -20,7 +20,7 @@ export const STATUS = {
 } as const;
 
 /** The HTTP status that etcd's JSON gateway returns for each gRPC status. */
-export const HTTP_STATUS: Readonly<Record<keyof typeof STATUS, number>> = {
+export const HTTP_STATUS: Readonly<Record<keyof typeof GRPC_STATUS, number>> = {
   OK: 200,
   CANCELLED: 499,
   UNKNOWN: 500,

@@ -4,13 +4,24 @@
  * states.
  */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
-import type { Said } from '../../client/reads/polls.ts';
+import type { VoterResult } from '../../client/reads/polls.ts';
 import { agreeingAnswers } from '../../client/reads/voter-answers.ts';
-import { contentOf, type Answer, type RangeQuery, type State } from '../machine/query.ts';
-import { after, isBefore, revisionAt, type WriteId } from '../machine/write.ts';
-import { claimsIn, reachedIn, sharedIn, type AnswerOf, type Claim } from './claims.ts';
+import {
+  answerBytesAfterState,
+  type EtcdAnswer,
+  type RangeQuery,
+  type RevisionState,
+} from '../machine/query.ts';
+import { endOfRevision, isEarlierWrite, requiredRevision, type WriteId } from '../machine/write.ts';
+import {
+  decodeNodeClaims,
+  highestProvenValue,
+  longestAgreedPrefix,
+  type AnswerOfType,
+  type NodeClaim,
+} from './claims.ts';
 
-export interface Known extends State {
+export interface ProvenState extends RevisionState {
   /** The index of an entry that an honest node has applied. Nodes that have applied it usually have this state, too. */
   readonly index: number;
 }
@@ -19,10 +30,10 @@ export interface Known extends State {
  * The newest state that is both proven and fresh. At least f+1 nodes claim to have reached it, so an honest node has.
  * At least f+1 claim no later one, so it is not older than the oldest honest answer.
  */
-export function stateIn(said: readonly Said[], faults: number): Known | null {
-  const claims = claimsIn(said);
-  const reached = (of: keyof State | 'applied'): number =>
-    reachedIn(
+export function agreedState(results: readonly VoterResult[], faults: number): ProvenState | null {
+  const claims = decodeNodeClaims(results);
+  const reached = (of: keyof RevisionState | 'applied'): number =>
+    highestProvenValue(
       claims.map((claim) => claim[of]),
       faults,
     );
@@ -34,15 +45,22 @@ export function stateIn(said: readonly Said[], faults: number): Known | null {
 }
 
 /** Like `agreedState`, but faulty nodes cannot make `compacted` or `swept` too low either. */
-export function wholeStateIn(said: readonly Said[], faults: number): Known | null {
-  const state = stateIn(said, faults);
+export function agreedFullState(
+  results: readonly VoterResult[],
+  faults: number,
+): ProvenState | null {
+  const state = agreedState(results, faults);
   if (state === null) return null;
-  const claims = claimsIn(said);
-  const isRecent = (of: keyof State): boolean => countUpTo(state[of], claims, of) > faults;
+  const claims = decodeNodeClaims(results);
+  const isRecent = (of: keyof RevisionState): boolean => countUpTo(state[of], claims, of) > faults;
   return isRecent('compacted') && isRecent('swept') ? state : null;
 }
 
-function countUpTo(most: number, claims: readonly State[], of: keyof State): number {
+function countUpTo(
+  most: number,
+  claims: readonly RevisionState[],
+  of: keyof RevisionState,
+): number {
   return claims.filter((claim) => claim[of] <= most).length;
 }
 
@@ -50,29 +68,40 @@ function countUpTo(most: number, claims: readonly State[], of: keyof State): num
  * The answer that f+1 nodes gave in the same state. Data without a history, such as leases, can only be proven this
  * way.
  */
-export function presentIn(said: readonly Said[], faults: number): Answer | null {
-  const [same] = agreeingAnswers(claimsIn(said), faults, (a, b) => equalBytes(a.bytes, b.bytes));
+export function agreedCurrentAnswer(
+  results: readonly VoterResult[],
+  faults: number,
+): EtcdAnswer | null {
+  const [same] = agreeingAnswers(decodeNodeClaims(results), faults, (a, b) =>
+    equalBytes(a.bytes, b.bytes),
+  );
   return same?.answer ?? null;
 }
 
 /** The writes with these ids. A write never changes, so every node that has reached its revision counts. */
-export function writesIn(
+export function agreedWrites(
   ids: readonly WriteId[],
-  said: readonly Said[],
+  results: readonly VoterResult[],
   faults: number,
-): Answer | null {
+): EtcdAnswer | null {
   const needed = Math.max(0, ...ids.map(({ revision }) => revision));
-  const claims = claimsIn(said).filter(({ revision }) => revision >= needed);
+  const claims = decodeNodeClaims(results).filter(({ revision }) => revision >= needed);
   return agreeingAnswers(claims, faults, hasSameContent)[0]?.answer ?? null;
 }
 
-function hasSameContent(a: Claim, b: Claim): boolean {
-  return a.bytes[0] === b.bytes[0] && equalBytes(contentOf(a.bytes), contentOf(b.bytes));
+function hasSameContent(a: NodeClaim, b: NodeClaim): boolean {
+  return (
+    a.bytes[0] === b.bytes[0] &&
+    equalBytes(answerBytesAfterState(a.bytes), answerBytesAfterState(b.bytes))
+  );
 }
 
 /** A single key, at the latest revision for which f+1 answers agree on it. */
-export function keyIn(said: readonly Said[], faults: number): AnswerOf<'range'> | null {
-  const claims = claimsIn(said);
+export function agreedKey(
+  results: readonly VoterResult[],
+  faults: number,
+): AnswerOfType<'range'> | null {
+  const claims = decodeNodeClaims(results);
   for (const { revision } of claims.toSorted((a, b) => b.revision - a.revision)) {
     if (countUpTo(revision, claims, 'revision') <= faults) return null;
     const shown = claims.filter((claim) => showsKeyAt(revision, claim));
@@ -83,7 +112,7 @@ export function keyIn(said: readonly Said[], faults: number): AnswerOf<'range'> 
 }
 
 /** The last write to a key also gives the key's value at all later revisions that the node has reached. */
-function showsKeyAt(revision: number, { revision: newest, answer }: Claim): boolean {
+function showsKeyAt(revision: number, { revision: newest, answer }: NodeClaim): boolean {
   if (newest <= revision) return newest === revision;
   return answer?.type === 'range' && answer.writes.some((write) => write.revision <= revision);
 }
@@ -94,12 +123,14 @@ function showsKeyAt(revision: number, { revision: newest, answer }: Claim): bool
  * nodes counted keys that they did not list. This needs 2f+1 answers, so that a faulty node that always ends at the
  * first key cannot stall the listing.
  */
-export function rangeIn(
+export function agreedRange(
   { at, keys, withValues, isCounting }: RangeQuery & { readonly at: WriteId },
-  said: readonly Said[],
+  results: readonly VoterResult[],
   faults: number,
-): AnswerOf<'range'> | 'apart' | null {
-  const claims = claimsIn(said).filter(({ revision }) => revision >= revisionAt(at));
+): AnswerOfType<'range'> | 'apart' | null {
+  const claims = decodeNodeClaims(results).filter(
+    ({ revision }) => revision >= requiredRevision(at),
+  );
   const same = agreeingAnswers(claims, faults, hasSameContent)[0]?.answer;
   if (same?.type === 'range') return same;
   if (claims.length <= 2 * faults) return null;
@@ -116,7 +147,7 @@ export function rangeIn(
   const ends = answers
     .map(({ next }) => next)
     .filter((next) => next === null || compareBytes(next, start) > 0);
-  const shared = sharedIn(answers, faults, ends.sort(byEnd), keysUpTo);
+  const shared = longestAgreedPrefix(answers, faults, ends.sort(byEnd), keysUpTo);
   return shared ?? (isCounting ? 'apart' : null);
 }
 
@@ -127,7 +158,10 @@ function byEnd(a: Uint8Array | null, b: Uint8Array | null): number {
 }
 
 /** Truncates a page before the key `end`. */
-function keysUpTo(answer: AnswerOf<'range'>, end: Uint8Array | null): AnswerOf<'range'> | null {
+function keysUpTo(
+  answer: AnswerOfType<'range'>,
+  end: Uint8Array | null,
+): AnswerOfType<'range'> | null {
   const order = byEnd(answer.next, end);
   if (order === 0) return answer;
   if (order > 0 || end === null || answer.count !== answer.writes.length) return null;
@@ -136,8 +170,8 @@ function keysUpTo(answer: AnswerOf<'range'>, end: Uint8Array | null): AnswerOf<'
 }
 
 /** A part of the history on which f+1 nodes agree. */
-export interface Following {
-  readonly history: AnswerOf<'history'>;
+export interface AgreedHistory {
+  readonly history: AnswerOfType<'history'>;
   /**
    * The log index up to which the history contains all writes. Null if the answers prove no such index, because some
    * nodes are ahead.
@@ -152,12 +186,15 @@ const NEARBY = 16;
  * The history up to the latest end that f+1 answers share. An answer proves nothing beyond its own revision. If some
  * answers go much further, 2f+1 are required, so that a faulty node cannot delay the result.
  */
-export function followingIn(said: readonly Said[], faults: number): Following | null {
-  const claims = claimsIn(said);
+export function agreedHistory(
+  results: readonly VoterResult[],
+  faults: number,
+): AgreedHistory | null {
+  const claims = decodeNodeClaims(results);
   const isEnough = claims.length > 2 * faults;
   const answers = claims.flatMap(({ answer }) => (answer?.type === 'history' ? [answer] : []));
-  const ends = answers.map(endOf).sort((a, b) => (isBefore(a, b) ? 1 : -1));
-  const history = sharedIn(answers, faults, ends, historyUpTo);
+  const ends = answers.map(historyPageEnd).sort((a, b) => (isEarlierWrite(a, b) ? 1 : -1));
+  const history = longestAgreedPrefix(answers, faults, ends, historyUpTo);
   if (history === null) return null;
   const { revision } = history;
   if (!isEnough && (ends[0] as WriteId).revision - revision > NEARBY) return null;
@@ -167,29 +204,32 @@ export function followingIn(said: readonly Said[], faults: number): Following | 
     .map((claim) => claim.applied);
   // If this index is too high, the gateway waits for the next entry although it lacks writes. If it is too low, the
   // gateway sends useless queries. So a faulty node must not determine it.
-  const followed = reachedIn(applied, faults);
+  const followed = highestProvenValue(applied, faults);
   const isSure = isEnough || Math.max(...applied) - followed <= NEARBY;
   return {
-    history: { ...history, compacted: Math.min(reachedIn(compacted, faults), revision) },
+    history: { ...history, compacted: Math.min(highestProvenValue(compacted, faults), revision) },
     followed: applied.length > faults && isSure ? followed : null,
   };
 }
 
 /** The write before which an answer ends: at the latest, the first write after its state. */
-export function endOf({ next, revision }: AnswerOf<'history'>): WriteId {
-  return next !== null && next.revision <= revision ? next : after(revision);
+export function historyPageEnd({ next, revision }: AnswerOfType<'history'>): WriteId {
+  return next !== null && next.revision <= revision ? next : endOfRevision(revision);
 }
 
 /** Truncates a history before the write `end`. */
-function historyUpTo(answer: AnswerOf<'history'>, end: WriteId): AnswerOf<'history'> | null {
-  if (isBefore(endOf(answer), end)) return null;
+function historyUpTo(
+  answer: AnswerOfType<'history'>,
+  end: WriteId,
+): AnswerOfType<'history'> | null {
+  if (isEarlierWrite(historyPageEnd(answer), end)) return null;
   const isWhole = end.place === 0;
   return {
     type: 'history',
     revision: isWhole ? end.revision - 1 : end.revision,
     compacted: 0,
     swept: 0,
-    writes: answer.writes.filter((write) => isBefore(write, end)),
+    writes: answer.writes.filter((write) => isEarlierWrite(write, end)),
     next: isWhole ? null : end,
   };
 }

@@ -1,30 +1,30 @@
 /** W19: answers queries about the cluster's state with what f+1 nodes report for one revision. */
 import type { TangaroaClient } from '../../client/client.ts';
 import { TangaroaError } from '../../client/errors.ts';
-import { failed } from '../../client/explain.ts';
-import type { Poll } from '../../client/reads/polls.ts';
+import { clientError } from '../../client/explain.ts';
+import type { QuorumPoll } from '../../client/reads/polls.ts';
 import {
   decodeAnswer,
   encodeQuery,
-  type Answer,
-  type Question,
+  type EtcdAnswer,
+  type EtcdDataQuery,
   type RangeQuery,
-  type State,
+  type RevisionState,
 } from '../machine/query.ts';
-import { after, isBefore, revisionAt, type WriteId } from '../machine/write.ts';
+import { endOfRevision, isEarlierWrite, requiredRevision, type WriteId } from '../machine/write.ts';
 import { Rejected } from '../../machine/api.ts';
 import {
-  endOf,
-  followingIn,
-  keyIn,
-  presentIn,
-  rangeIn,
-  stateIn,
-  wholeStateIn,
-  writesIn,
-  type Known,
+  historyPageEnd,
+  agreedHistory,
+  agreedKey,
+  agreedCurrentAnswer,
+  agreedRange,
+  agreedState,
+  agreedFullState,
+  agreedWrites,
+  type ProvenState,
 } from './agreement.ts';
-import { refusalIn, type AnswerOf } from './claims.ts';
+import { agreedRefusal, type AnswerOfType } from './claims.ts';
 
 const TIMEOUT_MS = 7_000;
 /** How often a read starts again because its revision was compacted. */
@@ -32,29 +32,29 @@ const TRIES_MAX = 3;
 /** Queries encode the limit in 32 bits. */
 const LIMIT_MAX = 0xffff_ffff;
 
-type Judge<T> = Poll<T>['judge'];
+type Judge<T> = QuorumPoll<T>['judge'];
 type PinnedQuery = RangeQuery & { readonly at: WriteId };
 
-export interface ClusterStateDeps {
+export interface QuorumStateReaderDeps {
   readonly polls: TangaroaClient['polls'];
   /** Called when the log index in `known` advances. */
   readonly onLearned: () => void;
 }
 
-export class ClusterState {
-  readonly #deps: ClusterStateDeps;
-  #known: Known = { revision: 0, compacted: 0, swept: 0, index: 0 };
+export class QuorumStateReader {
+  readonly #deps: QuorumStateReaderDeps;
+  #known: ProvenState = { revision: 0, compacted: 0, swept: 0, index: 0 };
 
-  constructor(deps: ClusterStateDeps) {
+  constructor(deps: QuorumStateReaderDeps) {
     this.#deps = deps;
   }
 
   /** The newest state that this gateway has learned of. No later answer is older. */
-  get known(): Known {
+  get known(): ProvenState {
     return this.#known;
   }
 
-  learn({ revision = 0, compacted = 0, swept = 0, index = 0 }: Partial<Known>): void {
+  learn({ revision = 0, compacted = 0, swept = 0, index = 0 }: Partial<ProvenState>): void {
     const known = this.#known;
     this.#known = {
       revision: Math.max(known.revision, revision),
@@ -71,7 +71,7 @@ export class ClusterState {
    *
    * @throws Rejected, TangaroaError
    */
-  async ask(query: Question, since: number | null): Promise<Answer> {
+  async ask(query: EtcdDataQuery, since: number | null): Promise<EtcdAnswer> {
     switch (query.type) {
       case 'range':
         return query.at === null
@@ -80,23 +80,28 @@ export class ClusterState {
       case 'history':
         return this.#history(query);
       case 'writes': {
-        const found = await this.poll(query, since, (...said) => writesIn(query.ids, ...said));
+        const found = await this.poll(query, since, (...results) =>
+          agreedWrites(query.ids, ...results),
+        );
         return found === null ? this.#ordered(query) : { ...found, ...stateOf(this.#known) };
       }
       case 'state': {
-        const found = await this.poll(query, since, this.#notOlder(wholeStateIn));
+        const found = await this.poll(query, since, this.#notOlder(agreedFullState));
         return found === null ? this.#ordered(query) : { type: 'state', ...stateOf(found) };
       }
       default:
-        return (await this.poll(query, since, this.#notOlder(presentIn))) ?? this.#ordered(query);
+        return (
+          (await this.poll(query, since, this.#notOlder(agreedCurrentAnswer))) ??
+          this.#ordered(query)
+        );
     }
   }
 
   /** Rejects states that are older than the known one, so that reads are monotonic. */
-  #notOlder<T extends State>(judge: Judge<T>): Judge<T> {
+  #notOlder<T extends RevisionState>(judge: Judge<T>): Judge<T> {
     const { revision } = this.#known;
-    return (said, faults) => {
-      const found = judge(said, faults);
+    return (results, faults) => {
+      const found = judge(results, faults);
       return found !== null && found.revision >= revision ? found : null;
     };
   }
@@ -107,24 +112,24 @@ export class ClusterState {
    * @throws Rejected if f+1 nodes refuse the query
    */
   async poll<T>(
-    query: Question,
+    query: EtcdDataQuery,
     since: number | null,
     judge: Judge<T>,
     isPatient: boolean = false,
   ): Promise<T | null> {
     const isNamed = query.type === 'range' && query.at !== null;
-    const isKnown = !isNamed || revisionAt(query.at) <= this.#known.revision;
+    const isKnown = !isNamed || requiredRevision(query.at) <= this.#known.revision;
     const found = await this.#deps.polls.ask({
       query: encodeQuery(query),
       since,
       isPatient,
-      judge: (said, faults) => {
+      judge: (results, faults) => {
         // Nodes that are behind also refuse revisions that the cluster has reached.
-        const refusal = refusalIn(said, faults, isKnown ? 'future-revision' : null);
-        const state = stateIn(said, faults);
+        const refusal = agreedRefusal(results, faults, isKnown ? 'future-revision' : null);
+        const state = agreedState(results, faults);
         if (refusal !== null) return { refusal, state, found: null };
         const isNew = since !== null || state !== null;
-        const proven = isNew ? judge(said, faults) : null;
+        const proven = isNew ? judge(results, faults) : null;
         return proven && { refusal, state, found: proven };
       },
     });
@@ -137,18 +142,18 @@ export class ClusterState {
   }
 
   /** Reads a range at a revision that the program did not name. */
-  async #newest(query: RangeQuery, since: number | null): Promise<Answer> {
+  async #newest(query: RangeQuery, since: number | null): Promise<EtcdAnswer> {
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
       // A range read is expensive, and is wasted if the nodes are at different revisions. So a small query first
       // chooses the revision.
       const found = query.keys.isRange
-        ? await this.poll({ type: 'state' }, since, this.#notOlder(stateIn))
-        : await this.poll(query, since, this.#notOlder(keyOrStateIn));
+        ? await this.poll({ type: 'state' }, since, this.#notOlder(agreedState))
+        : await this.poll(query, since, this.#notOlder(agreedKeyOrState));
       if (found === null) break;
       if ('type' in found) return found;
       const { revision } = found;
       try {
-        const answer = await this.#at({ ...query, at: after(revision) }, this.#known.index);
+        const answer = await this.#at({ ...query, at: endOfRevision(revision) }, this.#known.index);
         return { ...answer, revision };
       } catch (error) {
         // The client did not choose this revision, so its compaction causes a retry and not an error.
@@ -158,19 +163,19 @@ export class ClusterState {
     return this.#ordered(query);
   }
 
-  async #at(query: PinnedQuery, since: number | null): Promise<AnswerOf<'range'>> {
+  async #at(query: PinnedQuery, since: number | null): Promise<AnswerOfType<'range'>> {
     // The cluster may have reached a revision that this gateway does not know.
-    const from = revisionAt(query.at) > this.#known.revision ? null : since;
-    const found = await this.poll(query, from, (...said) => rangeIn(query, ...said));
+    const from = requiredRevision(query.at) > this.#known.revision ? null : since;
+    const found = await this.poll(query, from, (...results) => agreedRange(query, ...results));
     if (found === 'apart') return this.#counted(query);
-    return found ?? ((await this.#ordered(query)) as AnswerOf<'range'>);
+    return found ?? ((await this.#ordered(query)) as AnswerOfType<'range'>);
   }
 
   /**
    * The nodes counted up to different keys, so their counts cannot be compared. This asks them to list the keys
    * instead.
    */
-  async #counted(query: PinnedQuery): Promise<AnswerOf<'range'>> {
+  async #counted(query: PinnedQuery): Promise<AnswerOfType<'range'>> {
     const { index } = this.#known;
     if (query.limit > 0) return this.#at({ ...query, isCounting: false }, index);
     const all = { limit: LIMIT_MAX, withValues: false, isCounting: false };
@@ -178,10 +183,12 @@ export class ClusterState {
   }
 
   /** Reads the history, starting at a write that the cluster has already made. */
-  async #history(query: Question & { readonly type: 'history' }): Promise<Answer> {
-    const judge: Judge<AnswerOf<'history'>> = (...said) => {
-      const history = followingIn(...said)?.history ?? null;
-      return history !== null && isBefore(query.from, endOf(history)) ? history : null;
+  async #history(query: EtcdDataQuery & { readonly type: 'history' }): Promise<EtcdAnswer> {
+    const judge: Judge<AnswerOfType<'history'>> = (...results) => {
+      const history = agreedHistory(...results)?.history ?? null;
+      return history !== null && isEarlierWrite(query.from, historyPageEnd(history))
+        ? history
+        : null;
     };
     try {
       const found = await this.poll(query, this.#known.index, judge);
@@ -190,7 +197,9 @@ export class ClusterState {
       const { revision } = this.#known;
       // W12: the agreed prefix may end early. The answer must say so, or watches would not get the rest until the next
       // write.
-      return found.revision < revision ? { ...found, revision, next: endOf(found) } : found;
+      return found.revision < revision
+        ? { ...found, revision, next: historyPageEnd(found) }
+        : found;
     } catch (error) {
       // Refreshes the compacted revision, because the server will ask for it next.
       if (isCompacted(error)) await this.ask({ type: 'state' }, null);
@@ -199,12 +208,13 @@ export class ClusterState {
   }
 
   /** Sends a query through the log, because the nodes did not agree in time. @throws TangaroaError, Rejected */
-  async #ordered(query: Question): Promise<Answer> {
+  async #ordered(query: EtcdDataQuery): Promise<EtcdAnswer> {
     try {
       const options = { timeoutMs: TIMEOUT_MS };
       const { index, result } = await this.#deps.polls.ordered(encodeQuery(query), options);
       const decoded = decodeAnswer(result);
-      if (!decoded.ok) throw failed('incompatible', `no answer of the service: ${decoded.reason}`);
+      if (!decoded.ok)
+        throw clientError('incompatible', `no answer of the service: ${decoded.reason}`);
       this.learn({ ...stateOf(decoded.value), index: Number(index) });
       return decoded.value;
     } catch (error) {
@@ -215,13 +225,13 @@ export class ClusterState {
   }
 }
 
-function stateOf({ revision, compacted, swept }: State): State {
+function stateOf({ revision, compacted, swept }: RevisionState): RevisionState {
   return { revision, compacted, swept };
 }
 
 /** Nodes may never agree on a key that changes constantly, but they do agree on a revision at which to read it. */
-const keyOrStateIn: Judge<Answer | Known> = (said, faults) =>
-  keyIn(said, faults) ?? stateIn(said, faults);
+const agreedKeyOrState: Judge<EtcdAnswer | ProvenState> = (results, faults) =>
+  agreedKey(results, faults) ?? agreedState(results, faults);
 
 function isCompacted(error: unknown): boolean {
   return error instanceof Rejected && error.code === 'compacted';

@@ -1,16 +1,16 @@
 /** The status of the cluster that a gateway shows: the leader, and how much is stored, as f+1 nodes report it. */
-import { isFull } from '../../base/space-limit.ts';
+import { isSpaceLimitFull } from '../../base/space-limit.ts';
 import type { TangaroaClient } from '../../client/client.ts';
-import { viewOf } from '../../client/status.ts';
+import { buildClusterView } from '../../client/status.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
-import type { NodeStatus, Progress } from '../api/ports.ts';
-import type { Time } from '../api/state/times.ts';
+import type { EtcdNodeStatus, BackendProgress } from '../api/ports.ts';
+import type { ServerClock } from '../api/state/times.ts';
 import {
-  committedIn,
-  leadershipIn,
-  quorumIn,
-  reachedBy,
+  confirmedCommitIndex,
+  confirmedLeadership,
+  quorumSizeOfView,
+  highestConfirmed,
 } from '../../monitoring/health/cluster-view.ts';
 
 /** Calls within this time share a result, because each node builds a new report for each query. */
@@ -19,24 +19,24 @@ const TIMEOUT_MS = 1_000;
 
 type Client = Pick<TangaroaClient, 'known' | 'statusAll' | 'leader'>;
 
-export class ClusterStatus {
+export class ClusterStatusCache {
   readonly #client: Client;
-  readonly #time: Time;
-  #asked: Promise<NodeStatus> | null = null;
+  readonly #time: ServerClock;
+  #asked: Promise<EtcdNodeStatus> | null = null;
   #askedMs = -Infinity;
   #term = 0;
 
-  constructor(client: Client, time: Time) {
+  constructor(client: Client, time: ServerClock) {
     this.#client = client;
     this.#time = time;
   }
 
-  get leadership(): Pick<Progress, 'leader' | 'term'> {
+  get leadership(): Pick<BackendProgress, 'leader' | 'term'> {
     return { leader: this.#client.leader, term: this.#term };
   }
 
   /** Never fails. If no node answers, the status has no leader. */
-  now(): Promise<NodeStatus> {
+  now(): Promise<EtcdNodeStatus> {
     if (this.#asked === null || this.#time.now() - this.#askedMs > KEPT_MS) {
       this.#askedMs = this.#time.now();
       this.#asked = this.#ask();
@@ -44,28 +44,28 @@ export class ClusterStatus {
     return this.#asked;
   }
 
-  async #ask(): Promise<NodeStatus> {
+  async #ask(): Promise<EtcdNodeStatus> {
     const answers = await this.#client.statusAll({ timeoutMs: TIMEOUT_MS, waitForAll: false });
     const { known: configuration } = this.#client;
     // The gateway does not need evidence, so neither the age of keys nor a replacement matters.
     const known = { keySince: () => 0 as Epoch, replacementOf: () => null };
     const membership = { configuration, faults: faultsTolerated, ...known };
-    const view = viewOf(membership, answers);
-    const { leader, term } = leadershipIn(view);
+    const view = buildClusterView(membership, answers);
+    const { leader, term } = confirmedLeadership(view);
     this.#term = Math.max(this.#term, term);
     const isLed =
-      configuration.voters.filter((id) => view.reports.has(id)).length >= quorumIn(view);
+      configuration.voters.filter((id) => view.reports.has(id)).length >= quorumSizeOfView(view);
     const quota = configuration.limits.find(({ prefix }) => prefix === '')?.bytes ?? 0;
-    const used = reachedBy(
+    const used = highestConfirmed(
       view,
       ({ space }) => space?.find(({ prefix }) => prefix === '')?.used ?? 0,
     );
     return {
       leader: isLed ? leader : null,
-      committed: committedIn(view),
+      committed: confirmedCommitIndex(view),
       quota,
-      stateBytes: quota > 0 ? used : reachedBy(view, ({ disk }) => disk?.state ?? 0),
-      isFull: quota > 0 && isFull(used, quota),
+      stateBytes: quota > 0 ? used : highestConfirmed(view, ({ disk }) => disk?.state ?? 0),
+      isFull: quota > 0 && isSpaceLimitFull(used, quota),
       // This field is about a node's own state, which a gateway does not have.
       isWrong: false,
     };

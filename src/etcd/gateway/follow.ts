@@ -2,13 +2,13 @@
  * Runs a gateway for the cluster whose files are in a folder. When a cluster is restored from a backup, its genesis
  * document and its identity change. The gateway then continues with the new one, without a restart.
  */
-import { messageOf } from '../../base/text.ts';
+import { errorText } from '../../base/text.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Log } from '../../replica/ports.ts';
 import { openGateway, type Gateway, type GatewayOptions } from './open.ts';
 
 /** How often the gateway checks for a new genesis document while no quorum serves it. */
-const LOOK_MS = 2_000;
+const CHECK_INTERVAL_MS = 2_000;
 
 /** What a gateway reads from the folder of its cluster. */
 export interface GatewayFiles extends Omit<GatewayOptions, 'listen'> {
@@ -16,13 +16,13 @@ export interface GatewayFiles extends Omit<GatewayOptions, 'listen'> {
   readonly keepEpochs: (epochs: readonly EpochProof[]) => Promise<void>;
 }
 
-export interface FollowDeps {
+export interface GatewayRunDeps {
   readonly read: () => Promise<GatewayFiles>;
   readonly log: Log;
 }
 
 export class GatewayRun {
-  readonly #deps: FollowDeps;
+  readonly #deps: GatewayRunDeps;
   /** Rejects when the gateway cannot go on. */
   readonly failed: Promise<never>;
   #fail: (error: unknown) => void = () => undefined;
@@ -30,9 +30,9 @@ export class GatewayRun {
   #gateway: Gateway;
   #moving: Promise<void> | null = null;
   readonly #timer: NodeJS.Timeout;
-  #told = '';
+  #lastWarning = '';
 
-  private constructor(gateway: Gateway, clusterId: string, deps: FollowDeps) {
+  private constructor(gateway: Gateway, clusterId: string, deps: GatewayRunDeps) {
     this.#deps = deps;
     this.#gateway = gateway;
     this.#clusterId = clusterId;
@@ -40,12 +40,12 @@ export class GatewayRun {
     this.failed.catch(() => undefined);
     this.#watch(gateway);
     this.#timer = setInterval(() => {
-      this.#moving ??= this.#look().finally(() => (this.#moving = null));
-    }, LOOK_MS);
+      this.#moving ??= this.#checkFiles().finally(() => (this.#moving = null));
+    }, CHECK_INTERVAL_MS);
   }
 
   /** @throws TangaroaError, ListenError, TlsError, and what `read` throws */
-  static async start(listen: readonly string[], deps: FollowDeps): Promise<GatewayRun> {
+  static async start(listen: readonly string[], deps: GatewayRunDeps): Promise<GatewayRun> {
     const files = await deps.read();
     return new GatewayRun(await open(files, listen, deps.log), files.genesis.clusterId, deps);
   }
@@ -57,13 +57,13 @@ export class GatewayRun {
   }
 
   /** While a quorum serves the gateway, it keeps its cluster even if the files change. */
-  async #look(): Promise<void> {
+  async #checkFiles(): Promise<void> {
     if (this.#gateway.isServed) return;
     const files = await this.#deps.read().catch((error: unknown) => {
-      const text = messageOf(error);
+      const text = errorText(error);
       // The error may be temporary, because the files may be in the middle of being copied.
-      if (text !== this.#told) this.#deps.log('warn', 'gateway-files', text);
-      this.#told = text;
+      if (text !== this.#lastWarning) this.#deps.log('warn', 'gateway-files', text);
+      this.#lastWarning = text;
       return null;
     });
     if (files === null || files.genesis.clusterId === this.#clusterId) return;

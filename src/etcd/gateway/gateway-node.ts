@@ -2,12 +2,12 @@
  * W19: the backend of an etcd server that runs without a node. While clients watch, it follows the cluster's history.
  */
 import type { TangaroaClient } from '../../client/client.ts';
-import type { Answer, Question } from '../machine/query.ts';
-import type { NodeStatus, OwnNode, Progress } from '../api/ports.ts';
-import { pause, type Time } from '../api/state/times.ts';
+import type { EtcdAnswer, EtcdDataQuery } from '../machine/query.ts';
+import type { EtcdNodeStatus, EtcdBackend, BackendProgress } from '../api/ports.ts';
+import { sleepOnClock, type ServerClock } from '../api/state/times.ts';
 import { Rejected } from '../../machine/api.ts';
-import { followingIn, type Following } from './agreement.ts';
-import { ClusterState } from './cluster-state.ts';
+import { agreedHistory, type AgreedHistory } from './agreement.ts';
+import { QuorumStateReader } from './cluster-state.ts';
 import { RecentHistory } from './recent-history.ts';
 
 /**
@@ -19,15 +19,15 @@ const PAUSE_MS = 250;
 
 export interface GatewayNodeDeps {
   readonly client: Pick<TangaroaClient, 'polls' | 'known'>;
-  readonly status: () => Promise<NodeStatus>;
-  readonly leadership: () => Pick<Progress, 'leader' | 'term'>;
-  readonly time: Time;
+  readonly status: () => Promise<EtcdNodeStatus>;
+  readonly leadership: () => Pick<BackendProgress, 'leader' | 'term'>;
+  readonly time: ServerClock;
 }
 
-export class GatewayNode implements OwnNode {
+export class GatewayNode implements EtcdBackend {
   readonly #deps: GatewayNodeDeps;
-  readonly #state: ClusterState;
-  readonly #listeners = new Set<(progress: Progress) => void>();
+  readonly #state: QuorumStateReader;
+  readonly #listeners = new Set<(progress: BackendProgress) => void>();
   /** The writes since a caller began to wait for them; null while none does. */
   #recent: RecentHistory | null = null;
   /** The last log entry whose writes `#recent` contains. */
@@ -40,29 +40,32 @@ export class GatewayNode implements OwnNode {
 
   constructor(deps: GatewayNodeDeps) {
     this.#deps = deps;
-    this.#state = new ClusterState({ polls: deps.client.polls, onLearned: () => this.#tell() });
+    this.#state = new QuorumStateReader({
+      polls: deps.client.polls,
+      onLearned: () => this.#notify(),
+    });
   }
 
   get applied(): number {
     return this.#state.known.index;
   }
 
-  get progress(): Progress {
+  get progress(): BackendProgress {
     // The gateway only accepts proven answers, so it never has to replace a wrong state (W13).
     return { applied: this.applied, ...this.#deps.leadership(), statesInstalled: 0 };
   }
 
-  status(): Promise<NodeStatus> {
+  status(): Promise<EtcdNodeStatus> {
     return this.#deps.status();
   }
 
-  watch(listener: (progress: Progress) => void): () => void {
-    const own = (progress: Progress): void => listener(progress);
+  watch(listener: (progress: BackendProgress) => void): () => void {
+    const own = (progress: BackendProgress): void => listener(progress);
     this.#listeners.add(own);
     return () => this.#listeners.delete(own);
   }
 
-  #tell(): void {
+  #notify(): void {
     const { progress } = this;
     for (const listener of this.#listeners) listener(progress);
   }
@@ -72,11 +75,11 @@ export class GatewayNode implements OwnNode {
     this.#state.learn({ index, revision });
   }
 
-  newest(query: Question): Promise<Answer> {
+  newest(query: EtcdDataQuery): Promise<EtcdAnswer> {
     return this.#state.ask(query, null);
   }
 
-  ask(query: Question): Answer | Promise<Answer> {
+  ask(query: EtcdDataQuery): EtcdAnswer | Promise<EtcdAnswer> {
     const { known } = this.#state;
     if (query.type === 'history') return this.#history(query);
     const isFollowed = this.#recent !== null && this.#followed >= known.index;
@@ -88,7 +91,7 @@ export class GatewayNode implements OwnNode {
    * P2: nodes return only writes that the client's role may read, and a new epoch may change that role. So this uses
    * only answers from the current epoch. Otherwise a watch would miss writes that were hidden before.
    */
-  #history(query: Question & { readonly type: 'history' }): Answer | Promise<Answer> {
+  #history(query: EtcdDataQuery & { readonly type: 'history' }): EtcdAnswer | Promise<EtcdAnswer> {
     const { known } = this.#state;
     const { from } = query;
     if (from.revision < known.compacted) throw new Rejected('compacted');
@@ -123,7 +126,7 @@ export class GatewayNode implements OwnNode {
         return false;
       });
       const pauseMs = (hasAnswer ? PACE_MS : PAUSE_MS) - (time.now() - sinceMs);
-      if (pauseMs > 0) await pause(time, pauseMs);
+      if (pauseMs > 0) await sleepOnClock(time, pauseMs);
     }
     this.#isFollowing = false;
     this.#recent = null;
@@ -139,8 +142,8 @@ export class GatewayNode implements OwnNode {
       this.#followed = 0;
     }
     const from = this.#recent.next;
-    const judge = (...said: Parameters<typeof followingIn>): Following | null => {
-      const found = followingIn(...said);
+    const judge = (...results: Parameters<typeof agreedHistory>): AgreedHistory | null => {
+      const found = agreedHistory(...results);
       const isUseful =
         found !== null && (found.followed !== null || found.history.revision >= from.revision);
       return isUseful ? found : null;
@@ -159,7 +162,7 @@ export class GatewayNode implements OwnNode {
     if (history.next === null) this.#recent.add(history);
     else this.#recent = null;
     this.#followed = followed ?? this.#followed;
-    this.#tell();
+    this.#notify();
     return true;
   }
 

@@ -1,28 +1,28 @@
 /** Opens a gateway (W19), which offers the API of etcd on a machine without a node. */
-import { list, quoted } from '../../base/text.ts';
+import { formatList, quoteValue } from '../../base/text.ts';
 import { TangaroaClient } from '../../client/client.ts';
-import { failed } from '../../client/explain.ts';
+import { clientError } from '../../client/explain.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
-import type { ClusterMember, Place } from '../api/ports.ts';
+import type { ClusterMember, Endpoint } from '../api/ports.ts';
 import { openEtcdServer } from '../api/open.ts';
-import { REAL_TIME } from '../api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../api/state/times.ts';
 import { formatAddress, ListenError, type Address } from '../../network/address.ts';
 import {
   nodeClientDeps,
   type ClientTls,
   type NodeClientOptions,
 } from '../../network/client-transport.ts';
-import { isLoopback, readListen } from '../../network/typed-address.ts';
+import { isLoopback, parseListenAddress } from '../../network/user-address.ts';
 import { RELEASE_TEXT } from '../../platform/release.ts';
 import type { Log } from '../../replica/ports.ts';
 import type { Genesis } from '../../wire/genesis.ts';
-import { renewingTls } from '../../network/tls/renewal.ts';
-import { ClusterStatus } from './cluster-status.ts';
+import { createClientTlsReloader } from '../../network/tls/renewal.ts';
+import { ClusterStatusCache } from './cluster-status.ts';
 import { GatewayNode } from './gateway-node.ts';
-import { isServed, quorumWatch } from './quorum.ts';
+import { isServedByQuorum, quorumChangeLogger } from './quorum.ts';
 
 /** How often the gateway checks if its client has learned a newer configuration. */
-const LOOK_MS = 250;
+const EPOCH_CHECK_MS = 250;
 /** How often the gateway reads the term and the certificates again. */
 const REFRESH_MS = 10_000;
 
@@ -53,23 +53,23 @@ export interface Gateway {
 /** @throws TangaroaError if the cluster cannot be served by a gateway */
 function checkCluster({ document }: Genesis): void {
   if (document.protocol === 'raft')
-    throw failed(
+    throw clientError(
       'invalid-argument',
       'this cluster runs plain Raft, whose nodes sign nothing, so a gateway would have to trust a single node. Let programs connect to a node',
     );
   if (document.service !== 'etcd')
-    throw failed(
+    throw clientError(
       'invalid-argument',
       'this cluster does not speak etcd: its genesis document names no such service. Make another with tangaroa init --service etcd',
     );
 }
 
 /** @throws ListenError */
-function placesIn(listen: readonly string[]): readonly Address[] {
-  const places = listen.map((text) => readListen(text, 'the port of the gateway'));
+function parseLoopbackAddresses(listen: readonly string[]): readonly Address[] {
+  const places = listen.map((text) => parseListenAddress(text, 'the port of the gateway'));
   const open = places.find(({ host }) => !isLoopback(host));
   if (open === undefined) return places;
-  const text = `the port of the gateway: ${quoted(formatAddress(open))} can be reached from other machines. Anyone who connects to a gateway has the rights of its key. Run a gateway beside each program, at 127.0.0.1`;
+  const text = `the port of the gateway: ${quoteValue(formatAddress(open))} can be reached from other machines. Anyone who connects to a gateway has the rights of its key. Run a gateway beside each program, at 127.0.0.1`;
   throw new ListenError('bad-address', formatAddress(open), text);
 }
 
@@ -80,14 +80,14 @@ export async function openGateway(
 ): Promise<Gateway> {
   log('info', 'starting', `the gateway starts: ${RELEASE_TEXT}`);
   checkCluster(options.genesis);
-  const places = placesIn(listen);
-  const tls = renewingTls(await readTls(), readTls, nodeClientDeps, log);
+  const places = parseLoopbackAddresses(listen);
+  const tls = createClientTlsReloader(await readTls(), readTls, nodeClientDeps, log);
   const client = new TangaroaClient(options, tls.deps);
   const publicKey = tls.deps.ed25519.publicKey(options.secretKey);
   const own = (): (typeof client.known.clients)[number] | undefined =>
     client.known.clients.find((each) => Buffer.compare(each.publicKey, publicKey) === 0);
-  const time = REAL_TIME;
-  const status = new ClusterStatus(client, time);
+  const time = REAL_SERVER_CLOCK;
+  const status = new ClusterStatusCache(client, time);
   const node = new GatewayNode({
     client,
     time,
@@ -97,7 +97,7 @@ export async function openGateway(
   const scheme = (): string => (tls.isSecure || client.known.encrypted ? 'https' : 'http');
   // Each member has the gateway's own address. So programs that use the addresses in the list of members return to the
   // gateway.
-  const members = ({ host, port }: Place): Promise<readonly ClusterMember[]> =>
+  const members = ({ host, port }: Endpoint): Promise<readonly ClusterMember[]> =>
     Promise.resolve(
       client.known.members.map(({ id, address }) => ({
         name: id,
@@ -124,7 +124,7 @@ export async function openGateway(
     await close();
     throw error;
   });
-  const text = `programs on this machine that speak etcd reach the cluster at ${list(server.addresses)}, as the client ${name}`;
+  const text = `programs on this machine that speak etcd reach the cluster at ${formatList(server.addresses)}, as the client ${name}`;
   log('info', 'gateway-listening', text, { address: server.addresses.join(',') });
   if (faultsTolerated(client.known.voters.length) === 0)
     log(
@@ -134,34 +134,36 @@ export async function openGateway(
     );
 
   let { epoch } = client.known;
-  let turnAway: (error: Error) => void = () => undefined;
-  const removed = new Promise<never>((_, reject) => (turnAway = reject));
+  let reportRemoval: (error: Error) => void = () => undefined;
+  const removed = new Promise<never>((_, reject) => (reportRemoval = reject));
   removed.catch(() => undefined);
-  const look = (): void => {
+  const pollEpoch = (): void => {
     if (client.known.epoch === epoch) return;
     ({ epoch } = client.known);
     server.checkRoles();
     void onConfiguration(client);
     if (own() !== undefined) return;
-    turnAway(failed('unknown-client', `the cluster does not list the client ${name} any more`));
+    reportRemoval(
+      clientError('unknown-client', `the cluster does not list the client ${name} any more`),
+    );
   };
-  const checkQuorum = quorumWatch(client, log);
+  const checkQuorum = quorumChangeLogger(client, log);
   const refresh = (): void => {
     void status.now().then(checkQuorum);
     void tls.renew();
   };
-  const timers = [setInterval(look, LOOK_MS), setInterval(refresh, REFRESH_MS)];
+  const timers = [setInterval(pollEpoch, EPOCH_CHECK_MS), setInterval(refresh, REFRESH_MS)];
   void status.now().then(checkQuorum);
   return {
     addresses: server.addresses,
     removed,
     get isServed() {
-      return isServed(client);
+      return isServedByQuorum(client);
     },
     close: async () => {
       for (const timer of timers) clearInterval(timer);
       // Without a quorum, calls in progress cannot succeed, so the server does not wait for them.
-      await server.finish(isServed(client) ? undefined : 0);
+      await server.finish(isServedByQuorum(client) ? undefined : 0);
       await server.close();
       await close();
     },

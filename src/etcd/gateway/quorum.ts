@@ -10,7 +10,7 @@ const TIMEOUT_MS = 1_000;
 
 type Client = Pick<TangaroaClient, 'known' | 'missing' | 'read'>;
 
-export function isServed({
+export function isServedByQuorum({
   known: { voters },
   missing,
 }: Pick<Client, 'known' | 'missing'>): boolean {
@@ -19,7 +19,7 @@ export function isServed({
 }
 
 /** Whether the nodes belong to another cluster than this client, as after a restore. */
-async function isElsewhere(client: Client): Promise<boolean> {
+async function isWrongCluster(client: Client): Promise<boolean> {
   const asked = client.read(NOTHING, { timeoutMs: TIMEOUT_MS });
   return asked.then(
     () => false,
@@ -28,12 +28,16 @@ async function isElsewhere(client: Client): Promise<boolean> {
 }
 
 /** Returns a function that logs whether the cluster serves the gateway, if that has changed since the last call. */
-export function quorumWatch(client: Client, log: Log): () => Promise<void> {
-  let told = 'served';
+export function quorumChangeLogger(client: Client, log: Log): () => Promise<void> {
+  let logged = 'served';
   return async () => {
-    const state = isServed(client) ? 'served' : (await isElsewhere(client)) ? 'elsewhere' : 'alone';
-    if (state === told) return;
-    told = state;
+    const state = isServedByQuorum(client)
+      ? 'served'
+      : (await isWrongCluster(client))
+        ? 'elsewhere'
+        : 'alone';
+    if (state === logged) return;
+    logged = state;
     const missing = describeMissing(client.missing);
     if (state === 'served')
       log('info', 'gateway-quorum', 'a quorum of nodes serves the gateway again');

@@ -2,34 +2,34 @@
  * Caches the newest part of the history. A gateway receives it with each new log entry, so synced watches cause no
  * further queries.
  */
-import type { Answer, State } from '../machine/query.ts';
-import { after, isBefore, type Write, type WriteId } from '../machine/write.ts';
+import type { EtcdAnswer, RevisionState } from '../machine/query.ts';
+import { endOfRevision, isEarlierWrite, type KeyWrite, type WriteId } from '../machine/write.ts';
 
-type History = Extract<Answer, { readonly type: 'history' }>;
+type History = Extract<EtcdAnswer, { readonly type: 'history' }>;
 
 /** The size of the history that is kept for watches that are a little behind. */
 const BYTES_MAX = 4_194_304;
 const WRITE_BYTES = 256;
 
-function bytesOf({ key, value }: Write): number {
+function bytesOf({ key, value }: KeyWrite): number {
   return WRITE_BYTES + key.length + (value?.length ?? 0);
 }
 
 export class RecentHistory {
   /** The first write that is kept. All later ones up to the state are kept, too. */
   #from: WriteId;
-  #state: State;
-  #writes: Write[] = [];
+  #state: RevisionState;
+  #writes: KeyWrite[] = [];
   #bytes = 0;
 
-  constructor(state: State) {
-    this.#from = after(state.revision);
+  constructor(state: RevisionState) {
+    this.#from = endOfRevision(state.revision);
     this.#state = state;
   }
 
   /** The first write that is not known yet. */
   get next(): WriteId {
-    return after(this.#state.revision);
+    return endOfRevision(this.#state.revision);
   }
 
   /** Adds the writes from `next` on, up to a later state. */
@@ -44,22 +44,22 @@ export class RecentHistory {
       this.#writes.push(own);
       this.#bytes += bytesOf(own);
     }
-    while (this.#bytes > BYTES_MAX) this.#forget();
+    while (this.#bytes > BYTES_MAX) this.#evictOldestRevision();
   }
 
-  #forget(): void {
+  #evictOldestRevision(): void {
     const [oldest] = this.#writes;
     if (oldest === undefined) return;
-    this.#from = after(oldest.revision);
-    const kept = this.#writes.findIndex((write) => !isBefore(write, this.#from));
+    this.#from = endOfRevision(oldest.revision);
+    const kept = this.#writes.findIndex((write) => !isEarlierWrite(write, this.#from));
     const forgotten = this.#writes.splice(0, kept === -1 ? this.#writes.length : kept);
     for (const write of forgotten) this.#bytes -= bytesOf(write);
   }
 
   /** Returns the writes from `from` on; null if some of them were evicted. */
   read(from: WriteId): History | null {
-    if (isBefore(from, this.#from) || from.revision < this.#state.compacted) return null;
-    const last = this.#writes.findLastIndex((write) => isBefore(write, from));
+    if (isEarlierWrite(from, this.#from) || from.revision < this.#state.compacted) return null;
+    const last = this.#writes.findLastIndex((write) => isEarlierWrite(write, from));
     const writes = this.#writes.slice(last + 1);
     return { type: 'history', ...this.#state, writes, next: null };
   }

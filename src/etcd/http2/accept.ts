@@ -1,16 +1,16 @@
 /** Serves HTTP/2 on a socket. */
 import type { Socket } from 'node:net';
-import { Connection, type ConnectionOptions } from './connection.ts';
+import { Http2Connection, type Http2ConnectionOptions } from './connection.ts';
 
 /** How long a client may take to close its side, after this side has. */
 const LINGER_MS = 1_000;
 
-export interface AcceptOptions extends ConnectionOptions {
+export interface Http2AcceptOptions extends Http2ConnectionOptions {
   /** Called when a client's protocol error ends the connection. */
   readonly onFailure: (error: Error) => void;
 }
 
-export function accept(socket: Socket, options: AcceptOptions): Connection {
+export function accept(socket: Socket, options: Http2AcceptOptions): Http2Connection {
   let isAwake = false;
   const drained = (): void => connection.drained();
   const flush = (): void => {
@@ -18,7 +18,7 @@ export function accept(socket: Socket, options: AcceptOptions): Connection {
     const bytes = connection.take();
     if (bytes.length > 0 && socket.writable) socket.write(bytes, drained);
   };
-  const connection = new Connection(options, {
+  const connection = new Http2Connection(options, {
     backlog: () => socket.writableLength,
     wake: () => {
       // All answers of one turn of the event loop are sent with one write.

@@ -1,13 +1,21 @@
 /** The server's side of an HTTP/2 connection (RFC 9113). It reads the client's bytes and returns its requests. */
-import { Allowance } from '../../base/allowance.ts';
+import { TokenBucket } from '../../base/token-bucket.ts';
 import { limits } from '../../base/limits.ts';
-import { CODE, Http2Failure } from './failure.ts';
-import { contentOf, FLAG, FrameReader, FrameWriter, SETTING, TYPE, UINT31_MAX } from './frames.ts';
-import type { Frame } from './frames.ts';
-import { HeaderReader, type HeaderBlock } from './hpack.ts';
-import { Outgoing, Sender, WINDOW_BYTES } from './outgoing.ts';
-import { checkTrailers, requestOf, type Headers } from './request.ts';
-import { readSettings } from './settings.ts';
+import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
+import {
+  unpaddedPayload,
+  FRAME_FLAG,
+  FrameReader,
+  FrameWriter,
+  HTTP2_SETTING,
+  FRAME_TYPE,
+  UINT31_MAX,
+} from './frames.ts';
+import type { Http2Frame } from './frames.ts';
+import { HpackDecoder, type HeaderBlock } from './hpack.ts';
+import { OutgoingResponse, StreamScheduler, INITIAL_WINDOW_BYTES } from './outgoing.ts';
+import { checkTrailers, parseRequestHeaders, type Http2Headers } from './request.ts';
+import { parseHttp2Settings } from './settings.ts';
 import { ServerStream } from './stream.ts';
 
 /**
@@ -26,15 +34,15 @@ const WINDOW_STEP_BYTES = 1_024;
 const HEADERS_STEP_BYTES = 1_024;
 const HEADERS_STEP_COST = 16;
 
-export interface ConnectionOptions {
+export interface Http2ConnectionOptions {
   readonly streamsMax: number;
   /** Starts to answer a request. */
-  readonly serve: (stream: ServerStream, headers: Headers) => void;
+  readonly serve: (stream: ServerStream, headers: Http2Headers) => void;
   /** Answers a request with more than `limits.http2HeadersBytesMax` of headers, of which some are missing. */
-  readonly refuse: (stream: ServerStream, headers: Headers) => void;
+  readonly refuse: (stream: ServerStream, headers: Http2Headers) => void;
 }
 
-export interface Transport {
+export interface Http2Transport {
   /** The number of bytes in the transport's write buffer. The transport calls `drained` when the buffer is empty. */
   backlog(): number;
   /** Notifies the transport that `take` has bytes to send. */
@@ -45,20 +53,20 @@ export interface Transport {
   now(): number;
 }
 
-interface Block {
-  readonly first: Frame;
+interface PartialHeaderBlock {
+  readonly first: Http2Frame;
   bytes: number;
 }
 
-export class Connection {
-  readonly #options: ConnectionOptions;
-  readonly #transport: Transport;
+export class Http2Connection {
+  readonly #options: Http2ConnectionOptions;
+  readonly #transport: Http2Transport;
   readonly #reader = new FrameReader();
-  readonly #headers = new HeaderReader();
+  readonly #headers = new HpackDecoder();
   readonly #writer = new FrameWriter();
-  readonly #sender: Sender;
+  readonly #sender: StreamScheduler;
   readonly #streams = new Map<number, ServerStream>();
-  readonly #idle = new Allowance({
+  readonly #controlFrameLimit = new TokenBucket({
     max: limits.http2IdleFramesPerSecond,
     perSecond: limits.http2IdleFramesPerSecond,
   });
@@ -68,24 +76,28 @@ export class Connection {
   #hasSettings = false;
   /** How many bytes the client may still send. */
   #window = CONNECTION_WINDOW_BYTES;
-  #block: Block | null = null;
+  #block: PartialHeaderBlock | null = null;
   /** Whether the client was asked to open no more streams. */
   #isLeaving = false;
   #isClosing = false;
   #isOver = false;
 
-  constructor(options: ConnectionOptions, transport: Transport) {
+  constructor(options: Http2ConnectionOptions, transport: Http2Transport) {
     this.#options = options;
     this.#transport = transport;
-    this.#sender = new Sender(this.#writer, {
+    this.#sender = new StreamScheduler(this.#writer, {
       backlog: () => transport.backlog(),
       onSent: ({ id }) => this.#onSent(id),
     });
     this.#writer.settings([
-      [SETTING.streamsMax, options.streamsMax],
-      [SETTING.headersBytesMax, limits.http2HeadersBytesMax],
+      [HTTP2_SETTING.streamsMax, options.streamsMax],
+      [HTTP2_SETTING.headersBytesMax, limits.http2HeadersBytesMax],
     ]);
-    this.#writer.numbers(TYPE.windowUpdate, 0, CONNECTION_WINDOW_BYTES - WINDOW_BYTES);
+    this.#writer.numbers(
+      FRAME_TYPE.windowUpdate,
+      0,
+      CONNECTION_WINDOW_BYTES - INITIAL_WINDOW_BYTES,
+    );
     transport.wake();
   }
 
@@ -109,7 +121,7 @@ export class Connection {
       }
     } catch (error) {
       if (!(error instanceof Http2Failure)) throw error;
-      this.#writer.numbers(TYPE.goAway, 0, this.#newest, error.code);
+      this.#writer.numbers(FRAME_TYPE.goAway, 0, this.#newest, error.code);
       this.#transport.end();
       this.lost();
       return error;
@@ -131,8 +143,8 @@ export class Connection {
   leave(): void {
     if (this.#isLeaving || this.#isClosing || this.#isOver) return;
     this.#isLeaving = true;
-    this.#writer.numbers(TYPE.goAway, 0, UINT31_MAX, CODE.noError);
-    this.#writer.numbers(TYPE.ping, 0, 0, 0);
+    this.#writer.numbers(FRAME_TYPE.goAway, 0, UINT31_MAX, HTTP2_ERROR_CODE.noError);
+    this.#writer.numbers(FRAME_TYPE.ping, 0, 0, 0);
     this.#wake();
   }
 
@@ -140,7 +152,7 @@ export class Connection {
   close(): void {
     if (this.#isClosing || this.#isOver) return;
     this.#isClosing = true;
-    this.#writer.numbers(TYPE.goAway, 0, this.#newest, CODE.noError);
+    this.#writer.numbers(FRAME_TYPE.goAway, 0, this.#newest, HTTP2_ERROR_CODE.noError);
     this.#wake();
     this.#endIfDone();
   }
@@ -159,8 +171,8 @@ export class Connection {
   }
 
   refill(stream: ServerStream): void {
-    if (stream.isPaused || stream.hasEnded || stream.received < WINDOW_BYTES / 2) return;
-    this.#writer.numbers(TYPE.windowUpdate, stream.id, stream.received);
+    if (stream.isPaused || stream.hasEnded || stream.received < INITIAL_WINDOW_BYTES / 2) return;
+    this.#writer.numbers(FRAME_TYPE.windowUpdate, stream.id, stream.received);
     stream.received = 0;
     this.#wake();
   }
@@ -186,12 +198,12 @@ export class Connection {
   #onSent(id: number): void {
     const stream = this.#streams.get(id) as ServerStream;
     // Notifies the client that the server will not read the rest of the request.
-    if (!stream.hasEnded) this.#abandon(id, CODE.noError);
+    if (!stream.hasEnded) this.#abandon(id, HTTP2_ERROR_CODE.noError);
     this.#close(stream);
   }
 
   #abandon(id: number, code: number, isComplete = false): void {
-    this.#writer.numbers(TYPE.reset, id, code);
+    this.#writer.numbers(FRAME_TYPE.reset, id, code);
     if (isComplete) return;
     this.#abandoned.add(id);
     const [oldest] = this.#abandoned;
@@ -199,7 +211,7 @@ export class Connection {
       this.#abandoned.delete(oldest);
   }
 
-  #accept(frame: Frame): void {
+  #accept(frame: Http2Frame): void {
     try {
       this.#dispatch(frame);
     } catch (error) {
@@ -210,51 +222,60 @@ export class Connection {
     }
   }
 
-  #dispatch(frame: Frame): void {
+  #dispatch(frame: Http2Frame): void {
     const { type, stream: id } = frame;
-    if (!this.#hasSettings && type !== TYPE.settings)
-      throw new Http2Failure(CODE.protocol, 'the first frame has no settings');
+    if (!this.#hasSettings && type !== FRAME_TYPE.settings)
+      throw new Http2Failure(HTTP2_ERROR_CODE.protocol, 'the first frame has no settings');
     const expected = this.#block?.first.stream ?? null;
-    if (expected !== (type === TYPE.continuation ? id : null))
-      throw new Http2Failure(CODE.protocol, 'headers are interrupted, or continue without a start');
+    if (expected !== (type === FRAME_TYPE.continuation ? id : null))
+      throw new Http2Failure(
+        HTTP2_ERROR_CODE.protocol,
+        'headers are interrupted, or continue without a start',
+      );
     switch (type) {
-      case TYPE.data:
-        return this.#onData(frame, this.#present(id));
-      case TYPE.headers:
-        if (id % 2 === 0) throw new Http2Failure(CODE.protocol, `stream ${id} is not a client's`);
+      case FRAME_TYPE.data:
+        return this.#onData(frame, this.#findStream(id));
+      case FRAME_TYPE.headers:
+        if (id % 2 === 0)
+          throw new Http2Failure(HTTP2_ERROR_CODE.protocol, `stream ${id} is not a client's`);
         this.#block = { first: frame, bytes: 0 };
-        return this.#onBlock(frame, contentOf(frame));
-      case TYPE.continuation:
+        return this.#onBlock(frame, unpaddedPayload(frame));
+      case FRAME_TYPE.continuation:
         return this.#onBlock(frame, frame.payload);
-      case TYPE.windowUpdate:
+      case FRAME_TYPE.windowUpdate:
         return this.#onWindowUpdate(frame);
       default:
-        return this.#onIdle(frame);
+        return this.#onControlFrame(frame);
     }
   }
 
   /** The stream; null if it has ended. @throws Http2Failure if it has not begun */
-  #present(id: number): ServerStream | null {
+  #findStream(id: number): ServerStream | null {
     if (id === 0 || id > this.#newest)
-      throw new Http2Failure(CODE.protocol, `stream ${id} has not begun`);
+      throw new Http2Failure(HTTP2_ERROR_CODE.protocol, `stream ${id} has not begun`);
     return this.#streams.get(id) ?? null;
   }
 
-  #onData(frame: Frame, stream: ServerStream | null): void {
+  #onData(frame: Http2Frame, stream: ServerStream | null): void {
     const { length } = frame.payload;
     this.#window -= length;
-    if (this.#window < 0) throw new Http2Failure(CODE.flowControl, 'the window is exceeded');
+    if (this.#window < 0)
+      throw new Http2Failure(HTTP2_ERROR_CODE.flowControl, 'the window is exceeded');
     if (this.#window < CONNECTION_WINDOW_BYTES / 2) {
-      this.#writer.numbers(TYPE.windowUpdate, 0, CONNECTION_WINDOW_BYTES - this.#window);
+      this.#writer.numbers(FRAME_TYPE.windowUpdate, 0, CONNECTION_WINDOW_BYTES - this.#window);
       this.#window = CONNECTION_WINDOW_BYTES;
     }
-    const isLast = (frame.flags & FLAG.endStream) !== 0;
+    const isLast = (frame.flags & FRAME_FLAG.endStream) !== 0;
     if (length === 0 && !isLast) this.#spend(1);
     if (stream === null || stream.hasEnded) return this.#onLate(frame, isLast);
-    const content = contentOf(frame);
+    const content = unpaddedPayload(frame);
     stream.received += length;
-    if (stream.received > WINDOW_BYTES)
-      throw new Http2Failure(CODE.flowControl, 'the window of a stream is exceeded', stream.id);
+    if (stream.received > INITIAL_WINDOW_BYTES)
+      throw new Http2Failure(
+        HTTP2_ERROR_CODE.flowControl,
+        'the window of a stream is exceeded',
+        stream.id,
+      );
     if (stream.promised !== null) stream.promised -= content.length;
     if (content.length > 0) stream.receiver.onData(content);
     if (isLast) this.#onEnd(stream);
@@ -263,16 +284,16 @@ export class Connection {
   }
 
   /** Handles a frame for a stream that has ended. */
-  #onLate({ stream }: Frame, isLast: boolean): void {
+  #onLate({ stream }: Http2Frame, isLast: boolean): void {
     if (!this.#abandoned.has(stream))
-      throw new Http2Failure(CODE.streamClosed, `stream ${stream} has ended`, stream);
+      throw new Http2Failure(HTTP2_ERROR_CODE.streamClosed, `stream ${stream} has ended`, stream);
     if (isLast) this.#abandoned.delete(stream);
   }
 
   #onEnd(stream: ServerStream): void {
     if (stream.promised !== null && stream.promised !== 0)
       throw new Http2Failure(
-        CODE.protocol,
+        HTTP2_ERROR_CODE.protocol,
         'the length of a request differs from its content-length',
         stream.id,
       );
@@ -280,12 +301,15 @@ export class Connection {
     if (!stream.isClosed) stream.receiver.onEnd();
   }
 
-  #onBlock({ flags }: Frame, part: Buffer): void {
-    const block = this.#block as Block;
+  #onBlock({ flags }: Http2Frame, part: Buffer): void {
+    const block = this.#block as PartialHeaderBlock;
     block.bytes += part.length;
     if (block.bytes > limits.http2BlockBytesMax)
-      throw new Http2Failure(CODE.enhanceYourCalm, 'the headers of a request have no end');
-    const isLast = (flags & FLAG.endHeaders) !== 0;
+      throw new Http2Failure(
+        HTTP2_ERROR_CODE.enhanceYourCalm,
+        'the headers of a request have no end',
+      );
+    const isLast = (flags & FRAME_FLAG.endHeaders) !== 0;
     if (!isLast && part.length < HEADERS_STEP_BYTES) this.#spend(HEADERS_STEP_COST);
     const read = this.#headers.read(part, isLast);
     if (read === null) return;
@@ -293,22 +317,28 @@ export class Connection {
     this.#onHeaders(block.first, read);
   }
 
-  #onHeaders(first: Frame, { headers, isTooLong }: HeaderBlock): void {
+  #onHeaders(first: Http2Frame, { headers, isTooLong }: HeaderBlock): void {
     const { stream: id, flags } = first;
-    const isLast = (flags & FLAG.endStream) !== 0;
+    const isLast = (flags & FRAME_FLAG.endStream) !== 0;
     const present = this.#streams.get(id);
     if (present !== undefined && !present.hasEnded) {
-      if (!isLast) throw new Http2Failure(CODE.protocol, 'a request has two beginnings', id);
+      if (!isLast)
+        throw new Http2Failure(HTTP2_ERROR_CODE.protocol, 'a request has two beginnings', id);
       checkTrailers(headers, id);
       return this.#onEnd(present);
     }
     if (id <= this.#newest && this.#abandoned.has(id)) return this.#onLate(first, isLast);
-    if (id <= this.#newest) throw new Http2Failure(CODE.streamClosed, `stream ${id} has ended`);
+    if (id <= this.#newest)
+      throw new Http2Failure(HTTP2_ERROR_CODE.streamClosed, `stream ${id} has ended`);
     this.#newest = id;
     if (this.#isClosing || this.#streams.size >= this.#options.streamsMax)
-      throw new Http2Failure(CODE.refusedStream, 'the server takes no more requests', id);
-    const request = isTooLong ? new Map(headers) : requestOf(headers, id);
-    const stream = new ServerStream(new Outgoing(id), this);
+      throw new Http2Failure(
+        HTTP2_ERROR_CODE.refusedStream,
+        'the server takes no more requests',
+        id,
+      );
+    const request = isTooLong ? new Map(headers) : parseRequestHeaders(headers, id);
+    const stream = new ServerStream(new OutgoingResponse(id), this);
     const length = request.get('content-length');
     if (length !== undefined) stream.promised = Number(length);
     this.#streams.set(id, stream);
@@ -317,76 +347,85 @@ export class Connection {
     return undefined;
   }
 
-  #onWindowUpdate({ stream: id, payload }: Frame): void {
-    if (payload.length !== 4) throw new Http2Failure(CODE.frameSize, 'a window has no size');
+  #onWindowUpdate({ stream: id, payload }: Http2Frame): void {
+    if (payload.length !== 4)
+      throw new Http2Failure(HTTP2_ERROR_CODE.frameSize, 'a window has no size');
     const more = payload.readUInt32BE() & UINT31_MAX;
     if (more < WINDOW_STEP_BYTES) this.#spend(1);
-    const stream = id === 0 ? null : this.#present(id);
-    if (more === 0) throw new Http2Failure(CODE.protocol, 'a window grows by nothing', id);
+    const stream = id === 0 ? null : this.#findStream(id);
+    if (more === 0)
+      throw new Http2Failure(HTTP2_ERROR_CODE.protocol, 'a window grows by nothing', id);
     if (id === 0) this.#sender.window += more;
     else if (stream !== null) stream.outgoing.windowChange += more;
     if (this.#sender.windowOf(stream?.outgoing) > UINT31_MAX)
-      throw new Http2Failure(CODE.flowControl, 'a window is too large', id);
+      throw new Http2Failure(HTTP2_ERROR_CODE.flowControl, 'a window is too large', id);
     if (stream?.outgoing.hasContent === true) this.#sender.send(stream.outgoing);
     else this.#sender.advance();
   }
 
   /** Handles control frames, which carry neither a request nor data. */
-  #onIdle({ type, flags, stream: id, payload }: Frame): void {
+  #onControlFrame({ type, flags, stream: id, payload }: Http2Frame): void {
     this.#spend(1);
-    const isAck = (flags & FLAG.ack) !== 0;
+    const isAck = (flags & FRAME_FLAG.ack) !== 0;
     const mustHave = (isRight: boolean, code: number): void => {
       if (!isRight) throw new Http2Failure(code, `a frame of type ${type} is malformed`);
     };
-    if (type === TYPE.priority) {
-      mustHave(id !== 0, CODE.protocol);
-      if (payload.length !== 5) throw new Http2Failure(CODE.frameSize, 'no priority', id);
-    } else if (type === TYPE.reset) {
-      mustHave(payload.length === 4, CODE.frameSize);
-      const stream = this.#present(id);
+    if (type === FRAME_TYPE.priority) {
+      mustHave(id !== 0, HTTP2_ERROR_CODE.protocol);
+      if (payload.length !== 5)
+        throw new Http2Failure(HTTP2_ERROR_CODE.frameSize, 'no priority', id);
+    } else if (type === FRAME_TYPE.reset) {
+      mustHave(payload.length === 4, HTTP2_ERROR_CODE.frameSize);
+      const stream = this.#findStream(id);
       this.#abandoned.delete(id);
       if (stream !== null) this.#close(stream);
-    } else if (type === TYPE.settings) {
-      mustHave(id === 0, CODE.protocol);
-      mustHave(payload.length % 6 === 0 && !(isAck && payload.length > 0), CODE.frameSize);
+    } else if (type === FRAME_TYPE.settings) {
+      mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
+      mustHave(
+        payload.length % 6 === 0 && !(isAck && payload.length > 0),
+        HTTP2_ERROR_CODE.frameSize,
+      );
       if (!isAck) this.#onSettings(payload);
-    } else if (type === TYPE.ping) {
-      mustHave(id === 0, CODE.protocol);
-      mustHave(payload.length === 8, CODE.frameSize);
+    } else if (type === FRAME_TYPE.ping) {
+      mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
+      mustHave(payload.length === 8, HTTP2_ERROR_CODE.frameSize);
       // The client has received the GOAWAY, because the server sends no other PING.
       if (isAck && this.#isLeaving) this.close();
       if (isAck) return;
-      this.#writer.begin(TYPE.ping, FLAG.ack, 0, payload.length);
+      this.#writer.begin(FRAME_TYPE.ping, FRAME_FLAG.ack, 0, payload.length);
       this.#writer.put(payload);
-    } else if (type === TYPE.goAway) {
-      mustHave(id === 0, CODE.protocol);
+    } else if (type === FRAME_TYPE.goAway) {
+      mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
     } else {
-      mustHave(type !== TYPE.pushPromise, CODE.protocol);
+      mustHave(type !== FRAME_TYPE.pushPromise, HTTP2_ERROR_CODE.protocol);
     }
   }
 
   #onSettings(payload: Buffer): void {
     this.#hasSettings = true;
-    const settings = readSettings(payload);
-    const window = settings.get(SETTING.initialWindow);
-    this.#writer.begin(TYPE.settings, FLAG.ack, 0, 0);
-    if (settings.has(SETTING.headerTableBytes)) this.#writer.owesTableSize = true;
+    const settings = parseHttp2Settings(payload);
+    const window = settings.get(HTTP2_SETTING.initialWindow);
+    this.#writer.begin(FRAME_TYPE.settings, FRAME_FLAG.ack, 0, 0);
+    if (settings.has(HTTP2_SETTING.headerTableBytes)) this.#writer.owesTableSize = true;
     if (window === undefined) return;
     // This setting changes the window of every stream, so it is charged as one frame per stream.
     this.#spend(this.#streams.size);
     this.#sender.initialWindow = window;
     for (const { outgoing } of this.#streams.values()) {
       if (this.#sender.windowOf(outgoing) > UINT31_MAX)
-        throw new Http2Failure(CODE.flowControl, 'a window is too large');
+        throw new Http2Failure(HTTP2_ERROR_CODE.flowControl, 'a window is too large');
       if (outgoing.hasContent) this.#sender.send(outgoing);
     }
   }
 
   #spend(frames: number): void {
     const nowMs = this.#transport.now();
-    this.#idle.take(frames, nowMs);
+    this.#controlFrameLimit.take(frames, nowMs);
     const waiting = this.#transport.backlog() + this.#writer.length;
-    if (this.#idle.has(nowMs) && waiting <= limits.http2RepliesBytesMax) return;
-    throw new Http2Failure(CODE.enhanceYourCalm, 'a client sends too many frames without content');
+    if (this.#controlFrameLimit.has(nowMs) && waiting <= limits.http2RepliesBytesMax) return;
+    throw new Http2Failure(
+      HTTP2_ERROR_CODE.enhanceYourCalm,
+      'a client sends too many frames without content',
+    );
   }
 }

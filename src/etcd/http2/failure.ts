@@ -1,5 +1,5 @@
 /** Codes of RFC 9113, section 7, that tell a peer why a connection or a stream ends. */
-export const CODE = {
+export const HTTP2_ERROR_CODE = {
   noError: 0,
   protocol: 1,
   internal: 2,

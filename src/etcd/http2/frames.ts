@@ -1,8 +1,8 @@
 /** The frames of HTTP/2 as bytes (RFC 9113, sections 4 and 6). */
-import { CODE, Http2Failure } from './failure.ts';
-import { NO_TABLE } from './hpack.ts';
+import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
+import { ZERO_TABLE_SIZE_UPDATE } from './hpack.ts';
 
-export const TYPE = {
+export const FRAME_TYPE = {
   data: 0,
   headers: 1,
   priority: 2,
@@ -15,9 +15,9 @@ export const TYPE = {
   continuation: 9,
 } as const;
 
-export const FLAG = { ack: 1, endStream: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
+export const FRAME_FLAG = { ack: 1, endStream: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
 
-export const SETTING = {
+export const HTTP2_SETTING = {
   headerTableBytes: 1,
   enablePush: 2,
   streamsMax: 3,
@@ -29,12 +29,12 @@ export const SETTING = {
 export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const HEAD_BYTES = 9;
 /** The largest payload that every peer has to accept. This side accepts no larger one either. */
-export const PAYLOAD_BYTES_MAX = 16_384;
+export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
 /** The first bit of ids and windows is reserved. */
 export const UINT31_MAX = 0x7fff_ffff;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-export interface Frame {
+export interface Http2Frame {
   readonly type: number;
   readonly flags: number;
   readonly stream: number;
@@ -42,15 +42,16 @@ export interface Frame {
 }
 
 /** The payload without its padding, and without the priority, which RFC 9113 has deprecated. @throws Http2Failure */
-export function contentOf({ type, flags, payload }: Frame): Buffer {
+export function unpaddedPayload({ type, flags, payload }: Http2Frame): Buffer {
   let from = 0;
   let end = payload.length;
-  if ((flags & FLAG.padded) !== 0) {
+  if ((flags & FRAME_FLAG.padded) !== 0) {
     from = 1;
     end -= payload[0] ?? 0;
   }
-  if (type === TYPE.headers && (flags & FLAG.priority) !== 0) from += 5;
-  if (end < from) throw new Http2Failure(CODE.protocol, 'a frame has more padding than payload');
+  if (type === FRAME_TYPE.headers && (flags & FRAME_FLAG.priority) !== 0) from += 5;
+  if (end < from)
+    throw new Http2Failure(HTTP2_ERROR_CODE.protocol, 'a frame has more padding than payload');
   return payload.subarray(from, end);
 }
 
@@ -66,20 +67,23 @@ export class FrameReader {
   }
 
   /** @throws Http2Failure */
-  *read(chunk: Buffer): Generator<Frame, void, undefined> {
+  *read(chunk: Buffer): Generator<Http2Frame, void, undefined> {
     const bytes = this.#begun.length === 0 ? chunk : Buffer.concat([this.#begun, chunk]);
     this.#begun = bytes;
     let at = this.#hasPreface ? 0 : PREFACE.length;
     if (!this.#hasPreface) {
       if (!PREFACE.subarray(0, bytes.length).equals(bytes.subarray(0, PREFACE.length)))
-        throw new Http2Failure(CODE.protocol, 'the connection does not begin as HTTP/2 does');
+        throw new Http2Failure(
+          HTTP2_ERROR_CODE.protocol,
+          'the connection does not begin as HTTP/2 does',
+        );
       if (bytes.length < PREFACE.length) return;
       this.#hasPreface = true;
     }
     while (bytes.length - at >= HEAD_BYTES) {
       const length = bytes.readUIntBE(at, 3);
-      if (length > PAYLOAD_BYTES_MAX)
-        throw new Http2Failure(CODE.frameSize, 'a frame is too large');
+      if (length > FRAME_PAYLOAD_BYTES_MAX)
+        throw new Http2Failure(HTTP2_ERROR_CODE.frameSize, 'a frame is too large');
       const from = at + HEAD_BYTES;
       if (bytes.length < from + length) break;
       const [type, flags] = [bytes[at + 3] as number, bytes[at + 4] as number];
@@ -143,7 +147,7 @@ export class FrameWriter {
   }
 
   settings(settings: readonly (readonly [id: number, value: number])[]): void {
-    this.begin(TYPE.settings, 0, 0, 6 * settings.length);
+    this.begin(FRAME_TYPE.settings, 0, 0, 6 * settings.length);
     for (const [id, value] of settings) {
       this.length = this.#bytes.writeUInt16BE(id, this.length);
       this.length = this.#bytes.writeUInt32BE(value, this.length);
@@ -152,13 +156,13 @@ export class FrameWriter {
 
   /** Writes a block of headers, in as many frames as it needs. */
   headers(stream: number, headers: Buffer, flags: number): void {
-    const block = this.owesTableSize ? Buffer.concat([NO_TABLE, headers]) : headers;
+    const block = this.owesTableSize ? Buffer.concat([ZERO_TABLE_SIZE_UPDATE, headers]) : headers;
     this.owesTableSize = false;
-    for (let at = 0; at === 0 || at < block.length; at += PAYLOAD_BYTES_MAX) {
-      const payload = block.subarray(at, at + PAYLOAD_BYTES_MAX);
-      const end = at + PAYLOAD_BYTES_MAX >= block.length ? FLAG.endHeaders : 0;
-      if (at === 0) this.begin(TYPE.headers, flags | end, stream, payload.length);
-      else this.begin(TYPE.continuation, end, stream, payload.length);
+    for (let at = 0; at === 0 || at < block.length; at += FRAME_PAYLOAD_BYTES_MAX) {
+      const payload = block.subarray(at, at + FRAME_PAYLOAD_BYTES_MAX);
+      const end = at + FRAME_PAYLOAD_BYTES_MAX >= block.length ? FRAME_FLAG.endHeaders : 0;
+      if (at === 0) this.begin(FRAME_TYPE.headers, flags | end, stream, payload.length);
+      else this.begin(FRAME_TYPE.continuation, end, stream, payload.length);
       this.put(payload);
     }
   }

@@ -1,7 +1,7 @@
 /** Reads and writes blocks of headers (RFC 7541). */
 import { limits } from '../../base/limits.ts';
-import { CODE, Http2Failure } from './failure.ts';
-import { readHuffman } from './huffman.ts';
+import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
+import { decodeHuffman } from './huffman.ts';
 
 type Header = readonly [name: string, value: string];
 
@@ -34,7 +34,7 @@ const TABLE_BYTES_MAX = 4_096;
 const NUMBER_SCALE_MAX = 2 ** 21;
 
 function corrupt(text: string): Http2Failure {
-  return new Http2Failure(CODE.compression, text);
+  return new Http2Failure(HTTP2_ERROR_CODE.compression, text);
 }
 
 export interface HeaderBlock {
@@ -52,9 +52,9 @@ interface Literal {
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
 /** The rest of a header is in the next part of its block, if there is one. */
-class EndsEarly extends Http2Failure {
+class TruncatedBlockError extends Http2Failure {
   constructor() {
-    super(CODE.compression, 'a block of headers ends early');
+    super(HTTP2_ERROR_CODE.compression, 'a block of headers ends early');
   }
 }
 
@@ -62,7 +62,7 @@ class EndsEarly extends Http2Failure {
  * Decodes header blocks, and maintains the dynamic table. That requires reading every block, in order. So it also reads
  * a block that is too long, but keeps only the headers that fit the limit.
  */
-export class HeaderReader {
+export class HpackDecoder {
   /** The newest entry is the first. */
   readonly #table: Header[] = [];
   #tableBytes = 0;
@@ -78,7 +78,7 @@ export class HeaderReader {
    * How many more bytes of headers this block may have. They are counted after decoding, because a block of one-byte
    * references to a long header would grow four thousand times.
    */
-  #room: number = limits.http2HeadersBytesMax;
+  #bytesLeft: number = limits.http2HeadersBytesMax;
   #hasHeader = false;
   #isTooLong = false;
 
@@ -92,10 +92,10 @@ export class HeaderReader {
     const rest = this.#part.subarray(done);
     this.#part = rest.length === 0 ? NO_BYTES : Buffer.from(rest);
     if (!isLast) return null;
-    if (this.#literal !== null || this.#skipped > 0) throw new EndsEarly();
+    if (this.#literal !== null || this.#skipped > 0) throw new TruncatedBlockError();
     const block = { headers: this.#headers, isTooLong: this.#isTooLong };
     this.#headers = [];
-    this.#room = limits.http2HeadersBytesMax;
+    this.#bytesLeft = limits.http2HeadersBytesMax;
     this.#hasHeader = this.#isTooLong = false;
     return block;
   }
@@ -113,7 +113,7 @@ export class HeaderReader {
       try {
         this.#next();
       } catch (error) {
-        if (isLast || !(error instanceof EndsEarly)) throw error;
+        if (isLast || !(error instanceof TruncatedBlockError)) throw error;
         return done;
       }
     }
@@ -152,11 +152,11 @@ export class HeaderReader {
   #add(header: Header): void {
     this.#hasHeader = true;
     const bytes = sizeOf(header);
-    if (bytes > this.#room) {
+    if (bytes > this.#bytesLeft) {
       this.#isTooLong = true;
       return;
     }
-    this.#room -= bytes;
+    this.#bytesLeft -= bytes;
     this.#headers.push(header);
   }
 
@@ -195,7 +195,7 @@ export class HeaderReader {
 
   #byte(): number {
     const byte = this.#part[this.#at++];
-    if (byte === undefined) throw new EndsEarly();
+    if (byte === undefined) throw new TruncatedBlockError();
     return byte;
   }
 
@@ -209,9 +209,9 @@ export class HeaderReader {
     }
     const from = this.#at;
     this.#at += length;
-    if (this.#at > this.#part.length) throw new EndsEarly();
+    if (this.#at > this.#part.length) throw new TruncatedBlockError();
     return isHuffman
-      ? readHuffman(this.#part, from, this.#at)
+      ? decodeHuffman(this.#part, from, this.#at)
       : this.#part.toString('latin1', from, this.#at);
   }
 }
@@ -221,7 +221,7 @@ function sizeOf([name, value]: Header): number {
 }
 
 /** A dynamic table size update to 0, because this side's encoder uses no table (RFC 7541, section 4.2). */
-export const NO_TABLE: Buffer = Buffer.of(0x20);
+export const ZERO_TABLE_SIZE_UPDATE: Buffer = Buffer.of(0x20);
 
 /** Encodes headers without a dynamic table. So a block can be encoded once and sent on any connection. */
 export function encodeHeaders(headers: Readonly<Record<string, string>>): Buffer {

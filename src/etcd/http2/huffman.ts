@@ -1,5 +1,5 @@
 /** Reads text in the Huffman code of RFC 7541, appendix B. */
-import { CODE, Http2Failure } from './failure.ts';
+import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
 
 /**
  * The number of bits in the code of each byte, as digits of base 36, 32 bytes in a line. The code is canonical: codes
@@ -29,7 +29,7 @@ for (let length = 0, next = 0; length <= BITS_MAX; length++) {
 }
 
 /** @throws Http2Failure */
-export function readHuffman(bytes: Buffer, from: number, end: number): string {
+export function decodeHuffman(bytes: Buffer, from: number, end: number): string {
   const text: number[] = [];
   let code = 0;
   let length = 0;
@@ -41,11 +41,17 @@ export function readHuffman(bytes: Buffer, from: number, end: number): string {
         text.push(byte);
         code = length = 0;
       } else if (length >= BITS_MAX) {
-        throw new Http2Failure(CODE.compression, 'a header has a code that does not exist');
+        throw new Http2Failure(
+          HTTP2_ERROR_CODE.compression,
+          'a header has a code that does not exist',
+        );
       }
     }
   // The last byte is padded with ones.
   if (length > 7 || code !== 2 ** length - 1)
-    throw new Http2Failure(CODE.compression, 'the text of a header ends in the middle of a code');
+    throw new Http2Failure(
+      HTTP2_ERROR_CODE.compression,
+      'the text of a header ends in the middle of a code',
+    );
   return Buffer.from(text).toString('latin1');
 }

@@ -1,12 +1,12 @@
 /** Sends the responses of streams, as far as flow control and the transport allow. */
 import { limits } from '../../base/limits.ts';
-import { FLAG, PAYLOAD_BYTES_MAX, TYPE, type FrameWriter } from './frames.ts';
+import { FRAME_FLAG, FRAME_PAYLOAD_BYTES_MAX, FRAME_TYPE, type FrameWriter } from './frames.ts';
 
 /** The initial window of RFC 9113, section 6.9.2, until a peer sets another one. */
-export const WINDOW_BYTES = 65_535;
+export const INITIAL_WINDOW_BYTES = 65_535;
 
 /** The part of an answer that is still to be sent: headers, a body and trailers. Each of them may be missing. */
-export class Outgoing {
+export class OutgoingResponse {
   readonly id: number;
   headers: Buffer | null = null;
   trailers: Buffer | null = null;
@@ -63,10 +63,10 @@ export class Outgoing {
       this.#pieces.length = 0;
       this.#at = 0;
     }
-    if (this.#taken.length > 0) this.#tell(length);
+    if (this.#taken.length > 0) this.#notifySent(length);
   }
 
-  #tell(length: number): void {
+  #notifySent(length: number): void {
     for (const one of this.#taken) one.left -= length;
     while ((this.#taken[0]?.left ?? 1) <= 0) this.#taken.shift()?.taken();
   }
@@ -78,22 +78,22 @@ export class Outgoing {
   }
 }
 
-export class Sender {
+export class StreamScheduler {
   readonly writer: FrameWriter;
   /** Returns the number of bytes in the transport's write buffer. */
   readonly #backlog: () => number;
-  readonly #onSent: (stream: Outgoing) => void;
+  readonly #onSent: (stream: OutgoingResponse) => void;
   /** How much the peer accepts on all streams together. */
-  window: number = WINDOW_BYTES;
-  initialWindow: number = WINDOW_BYTES;
+  window: number = INITIAL_WINDOW_BYTES;
+  initialWindow: number = INITIAL_WINDOW_BYTES;
   /** Streams that can send now, in round-robin order. */
-  readonly #ready = new Set<Outgoing>();
+  readonly #ready = new Set<OutgoingResponse>();
   /** Streams that are blocked only by the connection's flow control window. */
-  readonly #starved = new Set<Outgoing>();
+  readonly #starved = new Set<OutgoingResponse>();
 
   constructor(
     writer: FrameWriter,
-    deps: { readonly backlog: () => number; readonly onSent: (stream: Outgoing) => void },
+    deps: { readonly backlog: () => number; readonly onSent: (stream: OutgoingResponse) => void },
   ) {
     this.writer = writer;
     this.#backlog = deps.backlog;
@@ -101,18 +101,18 @@ export class Sender {
   }
 
   /** How much the peer accepts on this stream, or on all streams together if `stream` is undefined. */
-  windowOf(stream: Outgoing | undefined): number {
+  windowOf(stream: OutgoingResponse | undefined): number {
     return stream === undefined ? this.window : this.initialWindow + stream.windowChange;
   }
 
   /** Called when a stream has something new to send, or its window has opened. */
-  send(stream: Outgoing): void {
+  send(stream: OutgoingResponse): void {
     this.#starved.delete(stream);
     this.#ready.add(stream);
     this.advance();
   }
 
-  drop(stream: Outgoing): void {
+  drop(stream: OutgoingResponse): void {
     this.#ready.delete(stream);
     this.#starved.delete(stream);
     stream.drop();
@@ -129,18 +129,18 @@ export class Sender {
     }
   }
 
-  #turn(stream: Outgoing): void {
+  #turn(stream: OutgoingResponse): void {
     const { writer } = this;
     const isShort = stream.isLast && stream.trailers === null;
     if (stream.headers !== null) {
       const isAll = isShort && stream.bytes === 0;
-      writer.headers(stream.id, stream.headers, isAll ? FLAG.endStream : 0);
+      writer.headers(stream.id, stream.headers, isAll ? FRAME_FLAG.endStream : 0);
       stream.headers = null;
       if (isAll) return this.#onSent(stream);
     }
     if (stream.bytes > 0) {
       const own = this.windowOf(stream);
-      const length = Math.min(stream.bytes, PAYLOAD_BYTES_MAX, own, this.window);
+      const length = Math.min(stream.bytes, FRAME_PAYLOAD_BYTES_MAX, own, this.window);
       if (length <= 0) {
         if (own > 0) this.#starved.add(stream);
         return undefined;
@@ -148,14 +148,15 @@ export class Sender {
       this.window -= length;
       stream.windowChange -= length;
       const isAll = isShort && length === stream.bytes;
-      writer.begin(TYPE.data, isAll ? FLAG.endStream : 0, stream.id, length);
+      writer.begin(FRAME_TYPE.data, isAll ? FRAME_FLAG.endStream : 0, stream.id, length);
       stream.move(length, writer);
       if (isAll) return this.#onSent(stream);
     }
     if (stream.bytes > 0) this.#ready.add(stream);
     else if (stream.isLast) {
-      if (stream.trailers === null) writer.begin(TYPE.data, FLAG.endStream, stream.id, 0);
-      else writer.headers(stream.id, stream.trailers, FLAG.endStream);
+      if (stream.trailers === null)
+        writer.begin(FRAME_TYPE.data, FRAME_FLAG.endStream, stream.id, 0);
+      else writer.headers(stream.id, stream.trailers, FRAME_FLAG.endStream);
       this.#onSent(stream);
     }
     return undefined;

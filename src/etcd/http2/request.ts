@@ -1,22 +1,23 @@
 /** Checks the headers of a request (RFC 9113, section 8). */
-import { CODE, Http2Failure } from './failure.ts';
+import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
 
-export type Headers = ReadonlyMap<string, string>;
+export type Http2Headers = ReadonlyMap<string, string>;
 
 const NAME = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/u;
 const ENDS_LINE = /[\0\r\n]/u;
 const PSEUDO: ReadonlySet<string> = new Set([':method', ':scheme', ':path', ':authority']);
 /** Connection-specific headers of HTTP/1, which HTTP/2 forbids. */
-const OF_CONNECTIONS: ReadonlySet<string> = new Set([
+const CONNECTION_HEADERS: ReadonlySet<string> = new Set([
   ...['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade'],
 ]);
 
 /** @throws Http2Failure */
-export function requestOf(
+export function parseRequestHeaders(
   headers: readonly (readonly [name: string, value: string])[],
   stream: number,
-): Headers {
-  const malformed = (text: string): Http2Failure => new Http2Failure(CODE.protocol, text, stream);
+): Http2Headers {
+  const malformed = (text: string): Http2Failure =>
+    new Http2Failure(HTTP2_ERROR_CODE.protocol, text, stream);
   const request = new Map<string, string>();
   let isPseudo = true;
   for (const [name, value] of headers) {
@@ -26,7 +27,11 @@ export function requestOf(
         throw malformed(`the header ${name} is in the wrong place`);
     } else {
       isPseudo = false;
-      if (!NAME.test(name) || OF_CONNECTIONS.has(name) || (name === 'te' && value !== 'trailers'))
+      if (
+        !NAME.test(name) ||
+        CONNECTION_HEADERS.has(name) ||
+        (name === 'te' && value !== 'trailers')
+      )
         throw malformed('a request has a header that HTTP/2 forbids');
     }
     if (ENDS_LINE.test(value)) throw malformed(`the header ${name} has more than a line`);
@@ -45,5 +50,9 @@ export function checkTrailers(
   stream: number,
 ): void {
   if (headers.some(([name]) => !NAME.test(name)))
-    throw new Http2Failure(CODE.protocol, 'a request ends with headers that begin one', stream);
+    throw new Http2Failure(
+      HTTP2_ERROR_CODE.protocol,
+      'a request ends with headers that begin one',
+      stream,
+    );
 }

@@ -1,8 +1,8 @@
 /** A request and its answer, as the server sees them. */
-import { CODE } from './failure.ts';
-import type { Outgoing } from './outgoing.ts';
+import { HTTP2_ERROR_CODE } from './failure.ts';
+import type { OutgoingResponse } from './outgoing.ts';
 
-export interface Receiver {
+export interface StreamReceiver {
   onData(chunk: Buffer): void;
   /** The request is complete. */
   onEnd(): void;
@@ -10,14 +10,14 @@ export interface Receiver {
   onClose(): void;
 }
 
-export interface Link {
+export interface StreamConnection {
   send(stream: ServerStream): void;
   reset(stream: ServerStream, code: number): void;
   /** Reopens the client's flow control window by the bytes that it has sent. */
   refill(stream: ServerStream): void;
 }
 
-const DEAF: Receiver = {
+const NO_RECEIVER: StreamReceiver = {
   onData: () => undefined,
   onEnd: () => undefined,
   onClose: () => undefined,
@@ -25,10 +25,10 @@ const DEAF: Receiver = {
 
 export class ServerStream {
   readonly id: number;
-  readonly #link: Link;
+  readonly #link: StreamConnection;
   /** This field and those below are for the connection only. */
-  readonly outgoing: Outgoing;
-  receiver: Receiver = DEAF;
+  readonly outgoing: OutgoingResponse;
+  receiver: StreamReceiver = NO_RECEIVER;
   isClosed = false;
   /** Whether the client has sent its whole request. */
   hasEnded = false;
@@ -38,7 +38,7 @@ export class ServerStream {
   /** How many of the bytes that `content-length` announced are still missing; null without that header. */
   promised: number | null = null;
 
-  constructor(outgoing: Outgoing, link: Link) {
+  constructor(outgoing: OutgoingResponse, link: StreamConnection) {
     this.id = outgoing.id;
     this.outgoing = outgoing;
     this.#link = link;
@@ -66,17 +66,17 @@ export class ServerStream {
       this.outgoing.add(pieces);
       this.#link.send(this);
     }
-    return this.isTaken;
+    return this.isFlushed;
   }
 
   /** Whether everything written so far was sent. The client's windows may hold it back. */
-  get isTaken(): boolean {
+  get isFlushed(): boolean {
     return this.outgoing.bytes === 0;
   }
 
   /** Calls back once everything written so far was sent, or the stream has ended. */
-  whenTaken(taken: () => void): void {
-    if (this.isTaken) taken();
+  whenFlushed(taken: () => void): void {
+    if (this.isFlushed) taken();
     else this.outgoing.onTaken(taken);
   }
 
@@ -90,7 +90,7 @@ export class ServerStream {
   }
 
   /** Ends the stream at once. Data that was not sent is dropped. */
-  reset(code: number = CODE.cancel): void {
+  reset(code: number = HTTP2_ERROR_CODE.cancel): void {
     if (!this.isClosed) this.#link.reset(this, code);
   }
 }

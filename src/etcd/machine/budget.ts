@@ -2,60 +2,73 @@
 import { limits } from '../../base/limits.ts';
 import type { ResultCode } from '../../machine/error-result.ts';
 import type { RawContext, RawQueryContext } from '../../machine/raw.ts';
-import { PIECE_BYTES_MAX, type Command } from './command.ts';
-import { type Transaction, OPERATIONS_MAX, type Edition } from './transaction-layout.ts';
-import type { Query } from './query.ts';
-import { RANGES_MAX, rangesOf, READS_MAX, readsOf } from './ranges.ts';
-import { sizeOf } from './transaction.ts';
+import { PIECE_BYTES_MAX, type EtcdCommand } from './command.ts';
+import {
+  type Transaction,
+  TRANSACTION_OPERATIONS_MAX,
+  type EtcdFormatVersion,
+} from './transaction-layout.ts';
+import type { EtcdQuery } from './query.ts';
+import {
+  TRANSACTION_RANGES_MAX,
+  transactionRanges,
+  RECORD_READS_MAX,
+  valueReadCost,
+} from './ranges.ts';
+import { transactionSize } from './transaction.ts';
 
 /** How many operations of a transaction count as one operation of its request. */
-function operationsPerCount(edition: Edition): number {
-  return edition === 1 ? 1 : OPERATIONS_MAX / limits.operationsPerRequestMax;
+function operationsPerCount(edition: EtcdFormatVersion): number {
+  return edition === 1 ? 1 : TRANSACTION_OPERATIONS_MAX / limits.operationsPerRequestMax;
 }
 
 /**
  * Charges the most that the command can use to the budgets of its request and its entry. Returns null, or the error for
  * the command.
  */
-export function begin(command: Command, context: RawContext, edition: Edition): ResultCode | null {
+export function chargeCommand(
+  command: EtcdCommand,
+  context: RawContext,
+  edition: EtcdFormatVersion,
+): ResultCode | null {
   switch (command.type) {
     case 'transaction':
-      return beginTransaction(command, context, edition);
+      return chargeTransaction(command, context, edition);
     case 'assemble':
-      return context.budget.begin(1, command.pieces * readsOf(PIECE_BYTES_MAX));
+      return context.budget.begin(1, command.pieces * valueReadCost(PIECE_BYTES_MAX));
     case 'delete-some':
     case 'end':
     case 'sweep':
-      return beginReads(1, 1, context);
+      return chargeReads(1, 1, context);
     default:
       return context.budget.begin(1, 1);
   }
 }
 
-export function beginTransaction(
+export function chargeTransaction(
   transaction: Transaction,
   context: RawQueryContext,
-  edition: Edition,
+  edition: EtcdFormatVersion,
 ): ResultCode | null {
-  const size = Math.ceil(sizeOf(transaction) / operationsPerCount(edition));
-  return beginReads(size, rangesOf(transaction).length, context);
+  const size = Math.ceil(transactionSize(transaction) / operationsPerCount(edition));
+  return chargeReads(size, transactionRanges(transaction).length, context);
 }
 
-export function beginQuery(
-  query: Query,
+export function chargeQuery(
+  query: EtcdQuery,
   context: RawQueryContext,
-  edition: Edition,
+  edition: EtcdFormatVersion,
 ): ResultCode | null {
   if (query.type === 'nothing') return context.budget.begin(1, 0);
-  if (query.type !== 'judge') return beginReads(1, scansOf(query, context), context);
-  return beginTransaction(query.transaction, context, edition);
+  if (query.type !== 'judge') return chargeReads(1, scansOf(query, context), context);
+  return chargeTransaction(query.transaction, context, edition);
 }
 
 /**
  * How many scans a query may need. A query that is ordered in the log always counts one, because all releases must
  * charge the same (W7).
  */
-function scansOf(query: Query, { findMark }: RawQueryContext): number {
+function scansOf(query: EtcdQuery, { findMark }: RawQueryContext): number {
   const isLookup =
     query.type === 'state' ||
     query.type === 'writes' ||
@@ -63,15 +76,15 @@ function scansOf(query: Query, { findMark }: RawQueryContext): number {
   return isLookup && findMark !== null ? 0 : 1;
 }
 
-function beginReads(
+function chargeReads(
   operations: number,
   scans: number,
   { budget, scanReads }: RawQueryContext,
 ): ResultCode | null {
-  if (scans > RANGES_MAX) return 'too-many-operations';
+  if (scans > TRANSACTION_RANGES_MAX) return 'too-many-operations';
   const opening = operations + scans * scanReads;
   // The command begins only if the entry has enough reads left for any command, so that the entry's other commands do
   // not determine how far this one gets.
-  if (scans > 0 && budget.reads < opening + READS_MAX) return 'busy';
+  if (scans > 0 && budget.reads < opening + RECORD_READS_MAX) return 'busy';
   return budget.begin(operations, opening);
 }

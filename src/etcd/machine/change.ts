@@ -1,21 +1,28 @@
 /** The writes of one command. They all have the command's revision, and are numbered in their order (W2). */
 import { Rejected } from '../../machine/api.ts';
 import type { RawStore } from '../../machine/raw.ts';
-import { mark } from './past.ts';
-import { checkLease } from './permission.ts';
-import { attachedKey, find, LEASE, leaseKey, NOTHING, type Newest } from './records.ts';
-import { findNewest, keepState, keepWrite } from './stored-writes.ts';
-import type { Put } from './transaction-layout.ts';
-import type { State } from './query.ts';
-import { NO_LEASE, type Write } from './write.ts';
+import { updateWriteMark } from './past.ts';
+import { checkLeaseAccess } from './permission.ts';
+import {
+  leaseAttachmentKey,
+  findEtcdRecord,
+  LEASE_RECORD,
+  leaseKey,
+  EMPTY_RECORD,
+  type NewestWrite,
+} from './records.ts';
+import { findNewestWrite, storeRevisionState, storeWrite } from './stored-writes.ts';
+import type { PutOperation } from './transaction-layout.ts';
+import type { RevisionState } from './query.ts';
+import { NO_LEASE, type KeyWrite } from './write.ts';
 
-export class Change {
+export class RevisionWriter {
   readonly #state: RawStore;
-  readonly #before: State;
+  readonly #before: RevisionState;
   readonly #role: string;
   #place = 0;
 
-  constructor(state: RawStore, before: State, role: string) {
+  constructor(state: RawStore, before: RevisionState, role: string) {
     this.#state = state;
     this.#role = role;
     this.#before = before;
@@ -27,14 +34,17 @@ export class Change {
   }
 
   /** `valueOf` returns the current value of a key, for a put with `ignore_value`. */
-  put({ key, value: given, lease: wanted }: Put, valueOf: (present: Newest) => Uint8Array): void {
-    const before = findNewest(this.#state, key);
+  put(
+    { key, value: given, lease: wanted }: PutOperation,
+    valueOf: (present: NewestWrite) => Uint8Array,
+  ): void {
+    const before = findNewestWrite(this.#state, key);
     const present = before === null || before.isDeleted ? null : before;
     if (present === null && (given === null || wanted === null))
       throw new Rejected('key-not-found');
-    const lease = wanted ?? (present as Newest).lease;
+    const lease = wanted ?? (present as NewestWrite).lease;
     if (wanted !== null && wanted !== NO_LEASE) this.#checkLease(wanted);
-    const value = given ?? valueOf(present as Newest);
+    const value = given ?? valueOf(present as NewestWrite);
     const revision = this.#before.revision + 1;
     const [created, version] =
       present === null ? [revision, 1] : [present.created, present.version + 1];
@@ -50,12 +60,12 @@ export class Change {
     });
     if (present !== null && present.lease !== lease) this.#detach(key, present);
     if (lease !== NO_LEASE && present?.lease !== lease)
-      this.#state.put(attachedKey(lease, key), NOTHING);
+      this.#state.put(leaseAttachmentKey(lease, key), EMPTY_RECORD);
   }
 
   /** Returns false if the key does not exist. */
   delete(key: Uint8Array): boolean {
-    const before = findNewest(this.#state, key);
+    const before = findNewestWrite(this.#state, key);
     if (before === null || before.isDeleted) return false;
     const id = { revision: this.#before.revision + 1, place: this.#place };
     const nothing = { value: null, created: 0, version: 0, lease: NO_LEASE };
@@ -68,22 +78,22 @@ export class Change {
   end(): void {
     if (this.#place === 0) return;
     const { compacted, swept } = this.#before;
-    keepState(this.#state, { revision: this.revision, compacted, swept });
+    storeRevisionState(this.#state, { revision: this.revision, compacted, swept });
   }
 
-  #write(write: Write): void {
+  #write(write: KeyWrite): void {
     this.#place++;
-    keepWrite(this.#state, write);
-    mark(this.#state, write.key, write, true);
+    storeWrite(this.#state, write);
+    updateWriteMark(this.#state, write.key, write, true);
   }
 
-  #detach(key: Uint8Array, { lease }: Newest): void {
-    if (lease !== NO_LEASE) this.#state.delete(attachedKey(lease, key));
+  #detach(key: Uint8Array, { lease }: NewestWrite): void {
+    if (lease !== NO_LEASE) this.#state.delete(leaseAttachmentKey(lease, key));
   }
 
   #checkLease(lease: bigint): void {
-    const found = find(this.#state, leaseKey(lease), LEASE);
+    const found = findEtcdRecord(this.#state, leaseKey(lease), LEASE_RECORD);
     if (found === null || found.hasEnded) throw new Rejected('lease-not-found');
-    checkLease(this.#role, 'write', found);
+    checkLeaseAccess(this.#role, 'write', found);
   }
 }

@@ -1,8 +1,8 @@
 /** Encodings of the etcd machine's commands and results, which travel in the frames of `propose`. */
-import { decode, DecodeError, type Decoded } from '../../base/binary.ts';
+import { decode, DecodeError, type DecodeResult } from '../../base/binary.ts';
 import {
   bytes,
-  checked,
+  withCheck,
   constant,
   encode,
   i64,
@@ -13,19 +13,19 @@ import {
   u8,
   union,
   type Codec,
-  type Members,
+  type UnionCodecs,
 } from '../../base/codec.ts';
-import type { Written } from '../../machine/raw.ts';
+import type { WriteFunction } from '../../machine/raw.ts';
 import {
-  anyTransaction,
-  OPERATIONS_MAX,
-  type Edition,
+  transactionCodec,
+  TRANSACTION_OPERATIONS_MAX,
+  type EtcdFormatVersion,
   type Transaction,
 } from './transaction-layout.ts';
-import { prefix } from './lease.ts';
-import { key, keys, NO_LEASE, type Keys } from './write.ts';
+import { leasePrefixCodec } from './lease.ts';
+import { etcdKeyCodec, keySelectorCodec, NO_LEASE, type KeySelector } from './write.ts';
 
-export interface Grant {
+export interface LeaseGrantCommand {
   readonly type: 'grant';
   readonly lease: bigint;
   /** In seconds. */
@@ -35,11 +35,11 @@ export interface Grant {
 }
 
 /** All commands except the two that carry a large transaction. */
-export type Small =
+export type SingleRequestCommand =
   | Transaction
   /** Deletes as many of the keys as one command may (W5). */
-  | { readonly type: 'delete-some'; readonly keys: Keys }
-  | Grant
+  | { readonly type: 'delete-some'; readonly keys: KeySelector }
+  | LeaseGrantCommand
   | { readonly type: 'renew'; readonly lease: bigint }
   /**
    * Ends a lease, and deletes as many of its keys as one command may. With `renewed`, only if the lease was last
@@ -50,8 +50,8 @@ export type Small =
   /** Deletes a batch of compacted records, if `from` is still where the last sweep ended. */
   | { readonly type: 'sweep'; readonly from: number };
 
-export type Command =
-  | Small
+export type EtcdCommand =
+  | SingleRequestCommand
   /** A part of a transaction that is too large for a request. A client has one such transaction at a time. */
   | {
       readonly type: 'piece';
@@ -76,30 +76,32 @@ const COMMAND_CODE = {
 } as const;
 
 /** How many pieces a transaction may have, and how many bytes each. Etcd accepts transactions of up to 1.5 MiB. */
-export const PIECES_MAX = 2;
+export const TRANSACTION_PIECES_MAX = 2;
 export const PIECE_BYTES_MAX = 1_048_576;
-export const TTL_MAX = 9_000_000_000;
+export const LEASE_TTL_MAX = 9_000_000_000;
 
-const lease: Codec<bigint> = checked(i64, (id) => (id === NO_LEASE ? 'a lease without id' : null));
-const ttl: Codec<number> = checked(u53, (seconds) =>
-  seconds < 1 || seconds > TTL_MAX ? `a TTL of ${seconds} s` : null,
+const lease: Codec<bigint> = withCheck(i64, (id) =>
+  id === NO_LEASE ? 'a lease without id' : null,
+);
+const ttl: Codec<number> = withCheck(u53, (seconds) =>
+  seconds < 1 || seconds > LEASE_TTL_MAX ? `a TTL of ${seconds} s` : null,
 );
 
 /**
  * The prefix of a lease follows the other fields. It is only written if there is one, and edition 1 does not support
  * it.
  */
-const ownedBy: Codec<string | undefined, Edition> = {
-  write: (writer, name) => name && prefix.write(writer, name),
+const optionalPrefix: Codec<string | undefined, EtcdFormatVersion> = {
+  write: (writer, name) => name && leasePrefixCodec.write(writer, name),
   read: (reader, edition) =>
-    edition === 1 || reader.remaining === 0 ? undefined : prefix.read(reader, null),
+    edition === 1 || reader.remaining === 0 ? undefined : leasePrefixCodec.read(reader, null),
 };
 
 /** The codec of a command that edition 1 does not support. */
-function later<T extends object>(
-  fields: Parameters<typeof struct<T, Edition>>[0],
-): Codec<T, Edition> {
-  const layout = struct<T, Edition>(fields);
+function sinceEdition2<T extends object>(
+  fields: Parameters<typeof struct<T, EtcdFormatVersion>>[0],
+): Codec<T, EtcdFormatVersion> {
+  const layout = struct<T, EtcdFormatVersion>(fields);
   return {
     write: layout.write,
     read: (reader, edition) => {
@@ -109,39 +111,54 @@ function later<T extends object>(
   };
 }
 
-const COMMANDS: Members<Command, 'type', Edition> = {
-  transaction: anyTransaction,
-  'delete-some': struct({ type: constant('delete-some'), keys }),
-  grant: struct<Grant, Edition>({ type: constant('grant'), lease, ttl, prefix: ownedBy }),
+const COMMANDS: UnionCodecs<EtcdCommand, 'type', EtcdFormatVersion> = {
+  transaction: transactionCodec,
+  'delete-some': struct({ type: constant('delete-some'), keys: keySelectorCodec }),
+  grant: struct<LeaseGrantCommand, EtcdFormatVersion>({
+    type: constant('grant'),
+    lease,
+    ttl,
+    prefix: optionalPrefix,
+  }),
   renew: struct({ type: constant('renew'), lease }),
   end: struct({ type: constant('end'), lease, renewed: optional(u53) }),
   compact: struct({ type: constant('compact'), revision: u53 }),
   sweep: struct({ type: constant('sweep'), from: u53 }),
-  piece: later({
+  piece: sinceEdition2({
     of: i64,
-    place: checked(u8, (place) => (place < PIECES_MAX ? null : 'too many pieces')),
+    place: withCheck(u8, (place) => (place < TRANSACTION_PIECES_MAX ? null : 'too many pieces')),
     bytes: bytes(PIECE_BYTES_MAX),
     type: constant('piece'),
   }),
-  assemble: later({
+  assemble: sinceEdition2({
     of: i64,
-    pieces: checked(u8, (count) => (count > 0 && count <= PIECES_MAX ? null : `${count} pieces`)),
+    pieces: withCheck(u8, (count) =>
+      count > 0 && count <= TRANSACTION_PIECES_MAX ? null : `${count} pieces`,
+    ),
     type: constant('assemble'),
   }),
 };
 
-const command: Codec<Command, Edition> = union('type', COMMAND_CODE, COMMANDS, 'no command');
+const command: Codec<EtcdCommand, EtcdFormatVersion> = union(
+  'type',
+  COMMAND_CODE,
+  COMMANDS,
+  'no command',
+);
 
-export function encodeCommand(one: Command): Uint8Array {
+export function encodeCommand(one: EtcdCommand): Uint8Array {
   return encode(command, one);
 }
 
 /** The result shares memory with `encoded`. Never throws. */
-export function decodeCommand(encoded: Uint8Array, edition: Edition): Decoded<Command> {
+export function decodeCommand(
+  encoded: Uint8Array,
+  edition: EtcdFormatVersion,
+): DecodeResult<EtcdCommand> {
   return decode(encoded, (reader) => command.read(reader, edition));
 }
 
-export interface Done {
+export interface CommandResult {
   /** The newest revision after the command. If the command wrote anything, this is its own. */
   readonly revision: number;
   /**
@@ -160,23 +177,23 @@ export interface Done {
 }
 
 /** An upper bound for the steps of the largest transaction. */
-const STEPS_MAX = 2 * OPERATIONS_MAX;
-const done: Codec<Done> = struct({
+const STEPS_MAX = 2 * TRANSACTION_OPERATIONS_MAX;
+const done: Codec<CommandResult> = struct({
   revision: u53,
   steps: list(u53, { min: 0, max: STEPS_MAX, what: 'steps' }),
-  next: optional(key),
+  next: optional(etcdKeyCodec),
 });
 
-export function writtenDone(one: Done): Written {
+export function commandResultWriter(one: CommandResult): WriteFunction {
   return (writer) => done.write(writer, one);
 }
 
-export function decodeDone(result: Uint8Array): Decoded<Done> {
+export function decodeCommandResult(result: Uint8Array): DecodeResult<CommandResult> {
   return decode(result, (reader) => done.read(reader, null));
 }
 
 /** Codes of rejected commands, which changed nothing. Some rejections also carry a revision as their text. */
-export type Refusal =
+export type EtcdRejectionCode =
   | 'lease-not-found'
   /** The role does not permit the operation on the lease, or the assembled transaction. */
   | 'forbidden'

@@ -4,56 +4,63 @@
  */
 import { Rejected } from '../../machine/api.ts';
 import type { RawStore } from '../../machine/raw.ts';
-import { mark } from './past.ts';
+import { updateWriteMark } from './past.ts';
 import {
-  idOfWrite,
-  newestKey,
-  read,
-  recordOf,
-  STATE,
+  parseHistoryRecordKey,
+  newestRecordKey,
+  decodeEtcdRecord,
+  encodeEtcdRecord,
+  STATE_RECORD,
   STATE_KEY,
-  upFrom,
-  WRITE,
-  writeKey,
+  recordRangeFrom,
+  WRITE_RECORD,
+  historyRecordKey,
 } from './records.ts';
-import { findNewest } from './stored-writes.ts';
-import type { State } from './query.ts';
-import type { Write, WriteId } from './write.ts';
+import { findNewestWrite } from './stored-writes.ts';
+import type { RevisionState } from './query.ts';
+import type { KeyWrite, WriteId } from './write.ts';
 
-export function compact(revision: number, state: State, store: RawStore): void {
+export function compactHistory(revision: number, state: RevisionState, store: RawStore): void {
   if (revision > state.revision) throw new Rejected('future-revision', String(state.revision));
   if (revision <= state.compacted) throw new Rejected('compacted', String(state.compacted));
-  store.put(STATE_KEY, recordOf(STATE, { ...state, compacted: revision }));
+  store.put(STATE_KEY, encodeEtcdRecord(STATE_RECORD, { ...state, compacted: revision }));
 }
 
 /** After this many writes, a sweep stops at the end of the present revision. */
-const PORTION = 1_024;
+const SWEEP_WRITES_MAX = 1_024;
 /** A sweep also stops after this many bytes of keys and values, because it has to read them. */
-const PORTION_BYTES = 4_194_304;
+const SWEEP_BYTES_MAX = 4_194_304;
 
 /**
  * Deletes a batch, and returns whether there is more to sweep. If `from` is not the end of the last sweep, another
  * server has continued it, and this command deletes nothing.
  */
-export async function sweep(from: number, state: State, store: RawStore): Promise<boolean> {
+export async function sweepCompactedWrites(
+  from: number,
+  state: RevisionState,
+  store: RawStore,
+): Promise<boolean> {
   const { compacted, swept } = state;
   if (from !== swept || swept === compacted) return swept < compacted;
   let reached = swept;
-  let looked = 0;
+  let scanned = 0;
   let bytes = 0;
   let isMore = false;
-  const first = writeKey({ revision: swept, place: 0 });
-  for await (const [at, record] of store.scan(first, upFrom(first).end)) {
-    const { revision, place } = idOfWrite(at);
+  const first = historyRecordKey({ revision: swept, place: 0 });
+  for await (const [at, record] of store.scan(first, recordRangeFrom(first).end)) {
+    const { revision, place } = parseHistoryRecordKey(at);
     if (revision > compacted) break;
-    isMore = (looked >= PORTION || bytes >= PORTION_BYTES) && revision > reached;
+    isMore = (scanned >= SWEEP_WRITES_MAX || bytes >= SWEEP_BYTES_MAX) && revision > reached;
     if (isMore) break;
     reached = revision;
-    looked++;
+    scanned++;
     bytes += record.length;
-    sweepOne({ ...read(at, WRITE, record), revision, place }, state, store);
+    sweepOne({ ...decodeEtcdRecord(at, WRITE_RECORD, record), revision, place }, state, store);
   }
-  store.put(STATE_KEY, recordOf(STATE, { ...state, swept: isMore ? reached : compacted }));
+  store.put(
+    STATE_KEY,
+    encodeEtcdRecord(STATE_RECORD, { ...state, swept: isMore ? reached : compacted }),
+  );
   return isMore;
 }
 
@@ -61,16 +68,16 @@ export async function sweep(from: number, state: State, store: RawStore): Promis
  * Deletes the write that this write replaced, which compaction has made unreadable. Tombstones are deleted as well,
  * except those in the compacted revision, because a watch may begin there. The next sweep begins with those.
  */
-function sweepOne(write: Write, { compacted, swept }: State, store: RawStore): void {
+function sweepOne(write: KeyWrite, { compacted, swept }: RevisionState, store: RawStore): void {
   const { revision, place, previous, key } = write;
-  if (revision > swept && previous !== null) forget(previous, key, store);
+  if (revision > swept && previous !== null) deleteWrite(previous, key, store);
   if (write.value !== null || revision === compacted) return;
-  forget(write, key, store);
-  const newest = findNewest(store, key);
-  if (newest?.revision === revision && newest.place === place) store.delete(newestKey(key));
+  deleteWrite(write, key, store);
+  const newest = findNewestWrite(store, key);
+  if (newest?.revision === revision && newest.place === place) store.delete(newestRecordKey(key));
 }
 
-function forget(id: WriteId, key: Uint8Array, store: RawStore): void {
-  store.delete(writeKey(id));
-  mark(store, key, id, false);
+function deleteWrite(id: WriteId, key: Uint8Array, store: RawStore): void {
+  store.delete(historyRecordKey(id));
+  updateWriteMark(store, key, id, false);
 }

@@ -1,6 +1,6 @@
 /** The encoding of a lease, in its record and in answers. */
 import { DecodeError } from '../../base/binary.ts';
-import { checked, text, type Codec } from '../../base/codec.ts';
+import { withCheck, text, type Codec } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
 
 export interface StoredLease {
@@ -13,7 +13,7 @@ export interface StoredLease {
   readonly prefix?: string | undefined;
 }
 
-export const prefix: Codec<string> = checked(text(limits.roleBytesMax), (name) =>
+export const leasePrefixCodec: Codec<string> = withCheck(text(limits.roleBytesMax), (name) =>
   name === '' ? 'an empty prefix' : null,
 );
 
@@ -21,16 +21,18 @@ const HAS_ENDED = 1;
 const HAS_PREFIX = 2;
 
 /** A lease without a prefix ends with a byte that is 0 or 1, which is the encoding that earlier releases use. */
-export const storedLease: Codec<StoredLease> = {
+export const storedLeaseCodec: Codec<StoredLease> = {
   write: (writer, { ttl, renewed, hasEnded, prefix: name }) => {
     const kind = (hasEnded ? HAS_ENDED : 0) | (name === undefined ? 0 : HAS_PREFIX);
     writer.u53(ttl).u53(renewed).u8(kind);
-    if (name !== undefined) prefix.write(writer, name);
+    if (name !== undefined) leasePrefixCodec.write(writer, name);
   },
   read: (reader, context) => {
     const [ttl, renewed, kind] = [reader.u53(), reader.u53(), reader.u8()];
     if (kind > (HAS_ENDED | HAS_PREFIX)) throw new DecodeError(`${kind} is no kind of lease`);
     const lease = { ttl, renewed, hasEnded: (kind & HAS_ENDED) !== 0 };
-    return (kind & HAS_PREFIX) === 0 ? lease : { ...lease, prefix: prefix.read(reader, context) };
+    return (kind & HAS_PREFIX) === 0
+      ? lease
+      : { ...lease, prefix: leasePrefixCodec.read(reader, context) };
   },
 };

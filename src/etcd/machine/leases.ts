@@ -1,32 +1,42 @@
 /** Leases (W6). The machine has no clock: servers measure time, and a command to end a lease names its last renewal. */
 import { Rejected } from '../../machine/api.ts';
 import type { RawContext } from '../../machine/raw.ts';
-import type { Change } from './change.ts';
-import type { Command } from './command.ts';
-import { checkLease } from './permission.ts';
-import { CHANGED_BYTES_MAX, CHANGES_MAX } from './ranges.ts';
-import { attachedRange, find, keyOfAttached, LEASE, leaseKey, recordOf } from './records.ts';
-import { findNewest } from './stored-writes.ts';
+import type { RevisionWriter } from './change.ts';
+import type { EtcdCommand } from './command.ts';
+import { checkLeaseAccess } from './permission.ts';
+import { CHANGED_BYTES_MAX, CHANGED_KEYS_MAX } from './ranges.ts';
+import {
+  leaseAttachmentRange,
+  findEtcdRecord,
+  parseLeaseAttachmentKey,
+  LEASE_RECORD,
+  leaseKey,
+  encodeEtcdRecord,
+} from './records.ts';
+import { findNewestWrite } from './stored-writes.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { readonly type: T }>;
+type Of<T extends EtcdCommand['type']> = Extract<EtcdCommand, { readonly type: T }>;
 
-export function grant(
+export function applyLeaseGrant(
   { lease, ttl, prefix }: Of<'grant'>,
   { state, index, client }: RawContext,
 ): void {
-  checkLease(client.role, 'write', { prefix });
+  checkLeaseAccess(client.role, 'write', { prefix });
   const at = leaseKey(lease);
   if (state.get(at) !== null) throw new Rejected('lease-exists');
-  state.put(at, recordOf(LEASE, { ttl, renewed: index, hasEnded: false, prefix }));
+  state.put(at, encodeEtcdRecord(LEASE_RECORD, { ttl, renewed: index, hasEnded: false, prefix }));
 }
 
 /** Returns the lease's TTL. */
-export function renew({ lease }: Of<'renew'>, { state, index, client }: RawContext): number {
+export function applyLeaseRenewal(
+  { lease }: Of<'renew'>,
+  { state, index, client }: RawContext,
+): number {
   const at = leaseKey(lease);
-  const found = find(state, at, LEASE);
+  const found = findEtcdRecord(state, at, LEASE_RECORD);
   if (found === null || found.hasEnded) throw new Rejected('lease-not-found');
-  checkLease(client.role, 'write', found);
-  state.put(at, recordOf(LEASE, { ...found, renewed: index }));
+  checkLeaseAccess(client.role, 'write', found);
+  state.put(at, encodeEtcdRecord(LEASE_RECORD, { ...found, renewed: index }));
   return found.ttl;
 }
 
@@ -34,17 +44,17 @@ export function renew({ lease }: Of<'renew'>, { state, index, client }: RawConte
 export async function endLease(
   { lease, renewed }: Of<'end'>,
   { state, client }: RawContext,
-  change: Change,
+  change: RevisionWriter,
 ): Promise<readonly number[]> {
   const at = leaseKey(lease);
-  const found = find(state, at, LEASE);
+  const found = findEtcdRecord(state, at, LEASE_RECORD);
   if (found === null && renewed === null) throw new Rejected('lease-not-found');
-  if (found !== null) checkLease(client.role, 'write', found);
+  if (found !== null) checkLeaseAccess(client.role, 'write', found);
   if (found === null || (renewed !== null && renewed !== found.renewed)) return [];
   const { keys, isMore } = await keysOf(lease, state);
   for (const key of keys) change.delete(key);
   // The keys are deleted in batches, and the lease accepts no new keys meanwhile.
-  if (isMore) state.put(at, recordOf(LEASE, { ...found, hasEnded: true }));
+  if (isMore) state.put(at, encodeEtcdRecord(LEASE_RECORD, { ...found, hasEnded: true }));
   else state.delete(at);
   return [keys.length, isMore ? 1 : 0];
 }
@@ -56,11 +66,11 @@ async function keysOf(
 ): Promise<{ readonly keys: readonly Uint8Array[]; readonly isMore: boolean }> {
   const keys: Uint8Array[] = [];
   let bytes = 0;
-  const { start, end } = attachedRange(lease);
+  const { start, end } = leaseAttachmentRange(lease);
   for await (const [at] of state.scan(start, end)) {
-    const key = keyOfAttached(at);
-    bytes += findNewest(state, key)?.bytes ?? 0;
-    if (keys.length === CHANGES_MAX || (bytes > CHANGED_BYTES_MAX && keys.length > 0))
+    const key = parseLeaseAttachmentKey(at);
+    bytes += findNewestWrite(state, key)?.bytes ?? 0;
+    if (keys.length === CHANGED_KEYS_MAX || (bytes > CHANGED_BYTES_MAX && keys.length > 0))
       return { keys, isMore: true };
     keys.push(key);
   }

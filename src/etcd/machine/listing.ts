@@ -1,27 +1,33 @@
 /** Lists one page of the keys in a range, at the current or an earlier revision (W3). */
 import type { RawQueryContext, RawReader } from '../../machine/raw.ts';
-import { findBefore, type Past } from './past.ts';
-import { Portion } from './portion.ts';
-import type { Answer, RangeQuery, State } from './query.ts';
-import { keyOfNewest, NEWEST, newestRange, read, type Newest } from './records.ts';
-import { presentWrite } from './stored-writes.ts';
-import type { Keys, Write, WriteId } from './write.ts';
+import { findVersionBefore, type PastVersion } from './past.ts';
+import { PageBudget } from './page-budget.ts';
+import type { EtcdAnswer, RangeQuery, RevisionState } from './query.ts';
+import {
+  parseNewestRecordKey,
+  NEWEST_WRITE_RECORD,
+  newestRecordRange,
+  decodeEtcdRecord,
+  type NewestWrite,
+} from './records.ts';
+import { readLiveWrite } from './stored-writes.ts';
+import type { KeySelector, KeyWrite, WriteId } from './write.ts';
 
 type Result<T> = T | Promise<T>;
-type RangeAnswer = Extract<Answer, { readonly type: 'range' }>;
+type RangeAnswer = Extract<EtcdAnswer, { readonly type: 'range' }>;
 
 /** Where the next page begins. */
-interface End {
+interface PageEnd {
   readonly next: Uint8Array;
   readonly resume: WriteId | null;
 }
 
-export class Listing {
+export class RangePageBuilder {
   readonly #query: RangeQuery;
   readonly #at: WriteId;
   readonly #context: RawQueryContext;
-  readonly #portion: Portion;
-  readonly #writes: Write[] = [];
+  readonly #budget: PageBudget;
+  readonly #writes: KeyWrite[] = [];
   #count = 0;
   #resume: WriteId | null;
 
@@ -29,11 +35,11 @@ export class Listing {
     this.#query = query;
     this.#at = at;
     this.#context = context;
-    this.#portion = new Portion(context);
+    this.#budget = new PageBudget(context);
     this.#resume = query.resume;
   }
 
-  answer({ revision, compacted, swept }: State, end: End | null): RangeAnswer {
+  answer({ revision, compacted, swept }: RevisionState, end: PageEnd | null): RangeAnswer {
     const { next, resume } = end ?? { next: null, resume: null };
     const writes = this.#writes;
     return {
@@ -48,16 +54,22 @@ export class Listing {
     };
   }
 
-  async readRange({ start, end }: Keys & { readonly isRange: true }): Promise<End | null> {
-    const range = newestRange(start, end);
+  async readRange({
+    start,
+    end,
+  }: KeySelector & { readonly isRange: true }): Promise<PageEnd | null> {
+    const range = newestRecordRange(start, end);
     /** Searches for old versions run concurrently, because each of them waits for a storage thread. */
-    const searching: Searching[] = [];
+    const searching: VersionSearch[] = [];
     try {
       for await (const [at, record] of this.#context.state.scan(range.start, range.end)) {
-        const [key, newest] = [keyOfNewest(at), read(at, NEWEST, record)];
+        const [key, newest] = [
+          parseNewestRecordKey(at),
+          decodeEtcdRecord(at, NEWEST_WRITE_RECORD, record),
+        ];
         if (this.#isFull) return (await this.#addAll(searching)) ?? { next: key, resume: null };
         const past = this.#findBefore(key, newest);
-        let ended: End | null = null;
+        let ended: PageEnd | null = null;
         if (past instanceof Promise || searching.length > 0) {
           searching.push({ key, newest, past: Promise.resolve(past) });
           if (searching.length === SEARCHES_MAX) ended = await this.#addAll(searching);
@@ -71,7 +83,7 @@ export class Listing {
     }
   }
 
-  readOne(key: Uint8Array, newest: Newest): Result<End | null> {
+  readOne(key: Uint8Array, newest: NewestWrite): Result<PageEnd | null> {
     if (this.#isFull) return { next: key, resume: null };
     const past = this.#findBefore(key, newest);
     return past instanceof Promise
@@ -84,21 +96,21 @@ export class Listing {
   }
 
   get #isFull(): boolean {
-    return this.#portion.isRead || !(this.#isWanted || this.#query.isCounting);
+    return this.#budget.isExhausted || !(this.#isWanted || this.#query.isCounting);
   }
 
-  #findBefore(key: Uint8Array, newest: Newest): Result<Past> {
-    const search = { context: this.#context, portion: this.#portion };
-    const past = findBefore(this.#at, key, newest, this.#resume, search);
+  #findBefore(key: Uint8Array, newest: NewestWrite): Result<PastVersion> {
+    const search = { context: this.#context, portion: this.#budget };
+    const past = findVersionBefore(this.#at, key, newest, this.#resume, search);
     this.#resume = null;
     return past;
   }
 
   /** Adds the keys whose searches have ended, in their order, and removes them from the list. */
-  async #addAll(searching: Searching[]): Promise<End | null> {
+  async #addAll(searching: VersionSearch[]): Promise<PageEnd | null> {
     const found = await Promise.allSettled(searching.map(({ past }) => past));
     for (const [at, { key, newest }] of searching.splice(0).entries()) {
-      const past = found[at] as PromiseSettledResult<Past>;
+      const past = found[at] as PromiseSettledResult<PastVersion>;
       if (past.status === 'rejected') throw past.reason;
       const ended = this.#add(key, newest, past.value);
       if (ended !== null) return ended;
@@ -107,16 +119,16 @@ export class Listing {
   }
 
   /** Adds a key. Returns where to continue if the page is full, and otherwise null. */
-  #add(key: Uint8Array, newest: Newest, past: Past): End | null {
+  #add(key: Uint8Array, newest: NewestWrite, past: PastVersion): PageEnd | null {
     if (!this.#isWanted && !this.#query.isCounting) return { next: key, resume: null };
     if (past.type === 'more') return { next: key, resume: past.from };
     if (past.type === 'none') return null;
     if (this.#isWanted) {
       const { withValues } = this.#query;
       const { state } = this.#context;
-      const write = past.write ?? writeOf(key, newest, withValues, state, this.#portion);
+      const write = past.write ?? writeOf(key, newest, withValues, state, this.#budget);
       const shown = withValues ? write : { ...write, value: NO_VALUE };
-      if (!this.#portion.takeWrite(shown)) return { next: key, resume: null };
+      if (!this.#budget.takeWrite(shown)) return { next: key, resume: null };
       this.#writes.push(shown);
     }
     this.#count++;
@@ -124,10 +136,10 @@ export class Listing {
   }
 }
 
-interface Searching {
+interface VersionSearch {
   readonly key: Uint8Array;
-  readonly newest: Newest;
-  readonly past: Promise<Past>;
+  readonly newest: NewestWrite;
+  readonly past: Promise<PastVersion>;
 }
 
 /** How many searches run at once. Each is a few reads in a row, and other work waits for the same threads. */
@@ -137,14 +149,14 @@ const NO_VALUE = new Uint8Array();
 
 function writeOf(
   key: Uint8Array,
-  newest: Newest,
+  newest: NewestWrite,
   withValue: boolean,
   state: RawReader,
-  portion: Portion,
-): Write {
+  portion: PageBudget,
+): KeyWrite {
   const { revision, place, created, version, lease } = newest;
   if (!withValue)
     return { revision, place, key, value: NO_VALUE, created, version, lease, previous: null };
   portion.lookUp(newest.bytes);
-  return presentWrite(state, newest);
+  return readLiveWrite(state, newest);
 }

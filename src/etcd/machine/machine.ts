@@ -5,109 +5,132 @@
 import { concatBytes, utf8 } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
 import { encodeError } from '../../machine/error-result.ts';
-import { decodeFramed, encodeFramedAnswer, encodeFramedResult } from '../../machine/frame.ts';
 import {
-  Exhausted,
-  RECORD_BYTES,
+  decodeFramedCommand,
+  encodeFramedAnswer,
+  encodeFramedResult,
+} from '../../machine/frame.ts';
+import {
+  ReadBudgetExhausted,
+  RECORD_OVERHEAD_BYTES,
   type RawContext,
   type RawMachine,
   type RawQueryContext,
   type RecordSize,
-  type Written,
+  type WriteFunction,
 } from '../../machine/raw.ts';
-import { begin, beginQuery, beginTransaction } from './budget.ts';
-import { Change } from './change.ts';
-import { decodeCommand, writtenDone, type Command, type Done } from './command.ts';
-import type { Transaction, Edition } from './transaction-layout.ts';
-import { compact, sweep } from './compaction.ts';
-import { endLease, grant, renew } from './leases.ts';
-import { writesTwice } from './overlap.ts';
-import { hasPlain, mayAsk, mayOrder } from './permission.ts';
-import { decodeQuery, writtenAnswer, type Answer, type Question, type State } from './query.ts';
-import { Ranges, rangesOf, readRange, READS_MAX } from './ranges.ts';
+import { chargeCommand, chargeQuery, chargeTransaction } from './budget.ts';
+import { RevisionWriter } from './change.ts';
+import {
+  decodeCommand,
+  commandResultWriter,
+  type EtcdCommand,
+  type CommandResult,
+} from './command.ts';
+import type { Transaction, EtcdFormatVersion } from './transaction-layout.ts';
+import { compactHistory, sweepCompactedWrites } from './compaction.ts';
+import { endLease, applyLeaseGrant, applyLeaseRenewal } from './leases.ts';
+import { writesKeyTwice } from './overlap.ts';
+import { writesUnsealedValue, permitsQuery, permitsCommand } from './permission.ts';
+import {
+  decodeQuery,
+  etcdAnswerWriter,
+  type EtcdAnswer,
+  type EtcdDataQuery,
+  type RevisionState,
+} from './query.ts';
+import {
+  PrefetchedRanges,
+  transactionRanges,
+  scanExistingKeys,
+  RECORD_READS_MAX,
+} from './ranges.ts';
 import { readHistory, readKeys, readLease, readLeases, readWrites } from './reads.ts';
 import {
-  atState,
-  EMPTY,
-  ETCD_RECORDS,
-  find,
-  LEASE,
-  PIECE,
+  stateKeyWriter,
+  INITIAL_REVISION_STATE,
+  ETCD_FORMAT_NAME,
+  findEtcdRecord,
+  LEASE_RECORD,
+  PIECE_RECORD,
   pieceKey,
-  read,
-  recordOf,
-  SPACE,
-  STATE,
+  decodeEtcdRecord,
+  encodeEtcdRecord,
+  RECORD_PREFIX,
+  STATE_RECORD,
   STATE_KEY,
-  WRITE,
+  WRITE_RECORD,
 } from './records.ts';
-import { branchesOf, judge, run } from './transaction.ts';
-import type { Keys } from './write.ts';
+import { branchOutcomes, resolveBranches, runTransaction } from './transaction.ts';
+import type { KeySelector } from './write.ts';
 
 type Result<T> = T | Promise<T>;
 
 class EtcdMachine implements RawMachine {
   readonly raw = true;
-  readonly name = ETCD_RECORDS;
+  readonly name = ETCD_FORMAT_NAME;
   readonly sizeOf = sizeOf;
-  readonly #edition: Edition;
+  readonly #edition: EtcdFormatVersion;
   /** Caches the last decoded state record, because the next command of an entry usually reads the same record. */
   #record: Uint8Array | null = null;
-  #state: State = EMPTY;
+  #state: RevisionState = INITIAL_REVISION_STATE;
 
-  constructor(edition: Edition) {
+  constructor(edition: EtcdFormatVersion) {
     this.#edition = edition;
   }
 
-  #stateOf({ state }: RawQueryContext): State {
-    const record = state.find(atState);
+  #stateOf({ state }: RawQueryContext): RevisionState {
+    const record = state.find(stateKeyWriter);
     if (record !== this.#record) this.#state = stateFrom(record);
     this.#record = record;
     return this.#state;
   }
 
   apply(bytes: Uint8Array, context: RawContext): Result<Uint8Array> {
-    const framed = decodeFramed(bytes);
+    const framed = decodeFramedCommand(bytes);
     if (framed.ok && framed.value.type === 'query') return this.query(bytes, context);
     const command = framed.ok ? decodeCommand(framed.value.body, this.#edition) : framed;
     if (!command.ok) return encodeError('invalid-command');
     // P2: the client's role must permit the command.
-    if (!mayOrder(context.client.role, command.value)) return encodeError('forbidden');
-    const refusal = begin(command.value, context, this.#edition);
+    if (!permitsCommand(context.client.role, command.value)) return encodeError('forbidden');
+    const refusal = chargeCommand(command.value, context, this.#edition);
     if (refusal !== null) return encodeError(refusal);
-    return answered(
+    return encodeOutcome(
       () => execute(command.value, this.#stateOf(context), context, this.#edition),
-      writtenDone,
+      commandResultWriter,
       () => context.undo(),
     );
   }
 
   query(bytes: Uint8Array, context: RawQueryContext): Result<Uint8Array> {
-    const framed = decodeFramed(bytes);
+    const framed = decodeFramedCommand(bytes);
     const query = framed.ok ? decodeQuery(framed.value.body, this.#edition) : framed;
     if (!query.ok) return encodeError('invalid-query');
     const isOrdered = context.findMark === null;
-    if (!mayAsk(context.client.role, query.value, isOrdered)) return encodeError('forbidden');
-    const refusal = beginQuery(query.value, context, this.#edition);
+    if (!permitsQuery(context.client.role, query.value, isOrdered)) return encodeError('forbidden');
+    const refusal = chargeQuery(query.value, context, this.#edition);
     if (refusal !== null) return encodeError(refusal);
-    return answered(
-      () => (query.value.type === 'nothing' ? null : ask(query.value, context, stateIn(context))),
-      writtenAnswer,
+    return encodeOutcome(
+      () =>
+        query.value.type === 'nothing'
+          ? null
+          : ask(query.value, context, readRevisionState(context)),
+      etcdAnswerWriter,
       () => undefined,
     );
   }
 }
 
 /** Returns the result of `work`, directly if it is synchronous, or the code with which it was refused. */
-function answered<T>(
+function encodeOutcome<T>(
   work: () => Result<T>,
-  written: (done: T) => Written,
+  written: (done: T) => WriteFunction,
   undo: () => void,
 ): Result<Uint8Array> {
   const answer = (done: T): Uint8Array => encodeFramedAnswer(written(done));
   const refuse = (error: unknown): Uint8Array => {
     undo();
-    if (error instanceof Exhausted) return encodeError('busy');
+    if (error instanceof ReadBudgetExhausted) return encodeError('busy');
     if (!(error instanceof Rejected)) throw error;
     return encodeFramedResult({ type: 'rejected', code: error.code, text: error.message });
   };
@@ -120,50 +143,54 @@ function answered<T>(
 }
 
 function execute(
-  command: Command,
-  state: State,
+  command: EtcdCommand,
+  state: RevisionState,
   context: RawContext,
-  edition: Edition,
-): Result<Done> {
-  const change = new Change(context.state, state, context.client.role);
+  edition: EtcdFormatVersion,
+): Result<CommandResult> {
+  const change = new RevisionWriter(context.state, state, context.client.role);
   switch (command.type) {
     case 'piece':
-      keep(command, context);
-      return doneBy(change, []);
+      storeTransactionPiece(command, context);
+      return finishCommand(change, []);
     case 'assemble': {
-      const whole = assemble(command, context);
-      if (!mayOrder(context.client.role, whole)) throw new Rejected('forbidden');
-      const refusal = beginTransaction(whole, context, edition);
-      if (refusal === 'busy') throw new Exhausted(STATE_KEY);
+      const whole = assembleTransaction(command, context);
+      if (!permitsCommand(context.client.role, whole)) throw new Rejected('forbidden');
+      const refusal = chargeTransaction(whole, context, edition);
+      if (refusal === 'busy') throw new ReadBudgetExhausted(STATE_KEY);
       if (refusal !== null) throw new Rejected(refusal);
       return execute(whole, state, context, edition);
     }
     case 'transaction':
-      if (writesTwice([command.then, command.else], edition)) throw new Rejected('duplicate-key');
-      if (hasPlain(command, context.sealed)) throw new Rejected('not-sealed');
+      if (writesKeyTwice([command.then, command.else], edition))
+        throw new Rejected('duplicate-key');
+      if (writesUnsealedValue(command, context.sealed)) throw new Rejected('not-sealed');
       return withRanges(command, context, (ranges) =>
-        doneBy(change, run(judge(command, ranges), ranges, change, edition)),
+        finishCommand(
+          change,
+          runTransaction(resolveBranches(command, ranges), ranges, change, edition),
+        ),
       );
     case 'grant':
-      grant(command, context);
-      return doneBy(change, []);
+      applyLeaseGrant(command, context);
+      return finishCommand(change, []);
     case 'renew':
-      return doneBy(change, [renew(command, context)]);
+      return finishCommand(change, [applyLeaseRenewal(command, context)]);
     case 'compact':
-      compact(command.revision, state, context.state);
-      return doneBy(change, []);
+      compactHistory(command.revision, state, context.state);
+      return finishCommand(change, []);
     case 'delete-some':
       return deleteSome(command.keys, context, change);
     case 'end':
-      return endLease(command, context, change).then((steps) => doneBy(change, steps));
+      return endLease(command, context, change).then((steps) => finishCommand(change, steps));
     case 'sweep':
-      return sweep(command.from, state, context.state).then((isMore) =>
-        doneBy(change, [isMore ? 1 : 0]),
+      return sweepCompactedWrites(command.from, state, context.state).then((isMore) =>
+        finishCommand(change, [isMore ? 1 : 0]),
       );
   }
 }
 
-function doneBy(change: Change, steps: readonly number[]): Done {
+function finishCommand(change: RevisionWriter, steps: readonly number[]): CommandResult {
   change.end();
   return { revision: change.revision, steps, next: null };
 }
@@ -171,45 +198,57 @@ function doneBy(change: Change, steps: readonly number[]): Done {
 function withRanges<T>(
   transaction: Transaction,
   context: RawQueryContext,
-  work: (ranges: Ranges) => T,
+  work: (ranges: PrefetchedRanges) => T,
 ): Result<T> {
-  const ranges = rangesOf(transaction);
+  const ranges = transactionRanges(transaction);
   // A transaction without ranges runs synchronously.
-  return ranges.length === 0 ? work(new Ranges(context)) : Ranges.read(ranges, context).then(work);
+  return ranges.length === 0
+    ? work(new PrefetchedRanges(context))
+    : PrefetchedRanges.read(ranges, context).then(work);
 }
 
 /** W5: deletes as many keys as one command may. */
-async function deleteSome(keys: Keys, context: RawContext, change: Change): Promise<Done> {
-  if (!keys.isRange) return doneBy(change, [change.delete(keys.key) ? 1 : 0]);
-  const { found, next } = await readRange(keys, context, READS_MAX);
+async function deleteSome(
+  keys: KeySelector,
+  context: RawContext,
+  change: RevisionWriter,
+): Promise<CommandResult> {
+  if (!keys.isRange) return finishCommand(change, [change.delete(keys.key) ? 1 : 0]);
+  const { found, next } = await scanExistingKeys(keys, context, RECORD_READS_MAX);
   for (const { key } of found) change.delete(key);
-  return { ...doneBy(change, [found.length]), next };
+  return { ...finishCommand(change, [found.length]), next };
 }
 
-function stateFrom(record: Uint8Array | null): State {
-  return record === null ? EMPTY : read(STATE_KEY, STATE, record);
+function stateFrom(record: Uint8Array | null): RevisionState {
+  return record === null
+    ? INITIAL_REVISION_STATE
+    : decodeEtcdRecord(STATE_KEY, STATE_RECORD, record);
 }
 
-export function stateIn({ state }: Pick<RawQueryContext, 'state'>): State {
-  return stateFrom(state.find(atState));
+export function readRevisionState({ state }: Pick<RawQueryContext, 'state'>): RevisionState {
+  return stateFrom(state.find(stateKeyWriter));
 }
 
 /**
  * Answers a query from this process, without encoding. `state` comes from `readRevisionState`. @throws Rejected,
  * Exhausted
  */
-export function answerTo(
-  query: Question,
+export function answerLocalQuery(
+  query: EtcdDataQuery,
   context: RawQueryContext,
-  edition: Edition,
-  state: State,
-): Result<Answer> {
-  const refusal = beginQuery(query, context, edition);
+  edition: EtcdFormatVersion,
+  state: RevisionState,
+): Result<EtcdAnswer> {
+  const refusal = chargeQuery(query, context, edition);
   if (refusal !== null) throw new Rejected(refusal);
   return ask(query, context, state);
 }
 
-function ask(query: Question, context: RawQueryContext, state: State): Result<Answer> {
+function ask(
+  query: EtcdDataQuery,
+  context: RawQueryContext,
+  state: RevisionState,
+): Result<EtcdAnswer> {
   switch (query.type) {
     case 'state':
       return { type: 'state', ...state };
@@ -221,7 +260,7 @@ function ask(query: Question, context: RawQueryContext, state: State): Result<An
       return readWrites(query, context, state);
     case 'judge':
       return withRanges(query.transaction, context, (ranges) => {
-        const steps = branchesOf(judge(query.transaction, ranges));
+        const steps = branchOutcomes(resolveBranches(query.transaction, ranges));
         return { type: 'judge', ...state, steps };
       });
     case 'leases':
@@ -231,7 +270,7 @@ function ask(query: Question, context: RawQueryContext, state: State): Result<An
   }
 }
 
-export function etcdMachine(edition: Edition): RawMachine {
+export function etcdMachine(edition: EtcdFormatVersion): RawMachine {
   return new EtcdMachine(edition);
 }
 
@@ -241,30 +280,38 @@ export function etcdMachine(edition: Edition): RawMachine {
  * each client (W5).
  */
 function sizeOf(at: Uint8Array, record: Uint8Array): RecordSize | null {
-  if (at[0] === SPACE.write) {
-    const { key, value } = read(at, WRITE, record);
-    return value === null ? null : { key, bytes: key.length + value.length + RECORD_BYTES };
+  if (at[0] === RECORD_PREFIX.write) {
+    const { key, value } = decodeEtcdRecord(at, WRITE_RECORD, record);
+    return value === null
+      ? null
+      : { key, bytes: key.length + value.length + RECORD_OVERHEAD_BYTES };
   }
-  if (at[0] !== SPACE.lease) return null;
-  const { prefix = '' } = read(at, LEASE, record);
-  return { key: utf8(prefix), bytes: RECORD_BYTES };
+  if (at[0] !== RECORD_PREFIX.lease) return null;
+  const { prefix = '' } = decodeEtcdRecord(at, LEASE_RECORD, record);
+  return { key: utf8(prefix), bytes: RECORD_OVERHEAD_BYTES };
 }
 
-type Of<T extends Command['type']> = Extract<Command, { readonly type: T }>;
+type Of<T extends EtcdCommand['type']> = Extract<EtcdCommand, { readonly type: T }>;
 
 /**
  * Stores the pieces of transactions that are larger than a request. Each client can store the pieces of only one
  * transaction, which bounds what crashed senders leave behind.
  */
-function keep({ of, place, bytes }: Of<'piece'>, { state, client }: RawContext): void {
-  state.put(pieceKey(client.id, place), recordOf(PIECE, { of, bytes }));
+function storeTransactionPiece(
+  { of, place, bytes }: Of<'piece'>,
+  { state, client }: RawContext,
+): void {
+  state.put(pieceKey(client.id, place), encodeEtcdRecord(PIECE_RECORD, { of, bytes }));
 }
 
-function assemble({ of, pieces }: Of<'assemble'>, { state, client }: RawContext): Transaction {
+function assembleTransaction(
+  { of, pieces }: Of<'assemble'>,
+  { state, client }: RawContext,
+): Transaction {
   const parts: Uint8Array[] = [];
   for (let place = 0; place < pieces; place++) {
     const at = pieceKey(client.id, place);
-    const piece = find(state, at, PIECE);
+    const piece = findEtcdRecord(state, at, PIECE_RECORD);
     // Another process with the same client key has sent a piece of its own in the meantime.
     if (piece?.of !== of) throw new Rejected('pieces-missing');
     parts.push(piece.bytes);

@@ -4,9 +4,9 @@
  * Etcd has two exceptions, in which the last write to the key counts: a deletion of all keys from a certain one on
  * (since edition 2), and a nested transaction that deletes keys which an earlier one has put (since edition 3).
  */
-import { byteText } from '../../base/bytes.ts';
-import type { Operation, Edition } from './transaction-layout.ts';
-import type { Keys } from './write.ts';
+import { toBinaryString } from '../../base/bytes.ts';
+import type { EtcdOperation, EtcdFormatVersion } from './transaction-layout.ts';
+import type { KeySelector } from './write.ts';
 
 interface Range {
   readonly start: string;
@@ -14,7 +14,7 @@ interface Range {
 }
 
 /** The keys that a branch writes, as texts that sort like the bytes. */
-class Named {
+class WrittenKeys {
   readonly #puts = new Set<string>();
   readonly #deletes = new Set<string>();
   readonly #ranges: Range[] = [];
@@ -27,13 +27,13 @@ class Named {
   }
 
   /** Returns false if the branch puts one of the keys. Two deletions may name the same key. */
-  delete(keys: Keys): boolean {
+  delete(keys: KeySelector): boolean {
     if (!keys.isRange) {
-      const key = byteText(keys.key);
+      const key = toBinaryString(keys.key);
       this.#deletes.add(key);
       return !this.#puts.has(key);
     }
-    const range = { start: byteText(keys.start), end: keys.end && byteText(keys.end) };
+    const range = { start: toBinaryString(keys.start), end: keys.end && toBinaryString(keys.end) };
     this.#ranges.push(range);
     return ![...this.#puts].some((key) => isIn(key, range));
   }
@@ -42,7 +42,7 @@ class Named {
    * Adds the keys that a nested transaction writes. Returns false if the nested transaction puts a key that is written
    * already. Before edition 3 it may not delete a key that was put, either.
    */
-  join(branches: readonly Named[], edition: Edition): boolean {
+  join(branches: readonly WrittenKeys[], edition: EtcdFormatVersion): boolean {
     const isFree = branches.every(
       (branch) =>
         ![...branch.#puts].some((key) => this.#isWritten(key)) &&
@@ -76,16 +76,21 @@ function isIn(key: string, { start, end }: Range): boolean {
 const ORDER = { delete: 0, transaction: 1, put: 2 } as const;
 
 /** The keys that the operations write, or null if a key is put twice, or both put and deleted. */
-function namedIn(operations: readonly Operation[], edition: Edition): Named | null {
-  const named = new Named();
-  const isFree = (operation: Operation): boolean => {
-    if (operation.type === 'put') return named.put(byteText(operation.key));
+function collectWrittenKeys(
+  operations: readonly EtcdOperation[],
+  edition: EtcdFormatVersion,
+): WrittenKeys | null {
+  const named = new WrittenKeys();
+  const isFree = (operation: EtcdOperation): boolean => {
+    if (operation.type === 'put') return named.put(toBinaryString(operation.key));
     if (operation.type === 'delete') {
       const { keys } = operation;
       return (edition > 1 && keys.isRange && keys.end === null) || named.delete(keys);
     }
     // Only one of the branches runs, so both may name the same key.
-    const branches = [operation.then, operation.else].map((branch) => namedIn(branch, edition));
+    const branches = [operation.then, operation.else].map((branch) =>
+      collectWrittenKeys(branch, edition),
+    );
     return branches.every((branch) => branch !== null) && named.join(branches, edition);
   };
   const ordered =
@@ -93,12 +98,14 @@ function namedIn(operations: readonly Operation[], edition: Edition): Named | nu
   return ordered.every(isFree) ? named : null;
 }
 
-export function writesTwice(
-  branches: readonly (readonly Operation[])[],
-  edition: Edition,
+export function writesKeyTwice(
+  branches: readonly (readonly EtcdOperation[])[],
+  edition: EtcdFormatVersion,
 ): boolean {
   // Edition 1 does not look into a branch with a single operation, even if that operation is a transaction.
-  const isSimple = ([first, second]: readonly Operation[]): boolean =>
+  const isSimple = ([first, second]: readonly EtcdOperation[]): boolean =>
     second === undefined && (edition === 1 || first?.type !== 'transaction');
-  return branches.some((branch) => !isSimple(branch) && namedIn(branch, edition) === null);
+  return branches.some(
+    (branch) => !isSimple(branch) && collectWrittenKeys(branch, edition) === null,
+  );
 }

@@ -4,12 +4,12 @@
  * revision.
  */
 import { equalBytes } from '../../base/bytes.ts';
-import { Writer } from '../../base/writer.ts';
+import { ByteWriter } from '../../base/writer.ts';
 import type { RawQueryContext, RawStore } from '../../machine/raw.ts';
-import type { Portion } from './portion.ts';
-import { idOfWrite, writeKey, type Newest } from './records.ts';
+import type { PageBudget } from './page-budget.ts';
+import { parseHistoryRecordKey, historyRecordKey, type NewestWrite } from './records.ts';
 import { findWrite } from './stored-writes.ts';
-import { isBefore, type Write, type WriteId } from './write.ts';
+import { isEarlierWrite, type KeyWrite, type WriteId } from './write.ts';
 
 /** On average, one write in this many is marked. */
 const SPACING = 8;
@@ -25,43 +25,48 @@ function isMarked({ revision, place }: WriteId): boolean {
 
 /** A mark consists of the key's length, the key, and the record key of the write. */
 function markOf(key: Uint8Array, id: WriteId): Uint8Array {
-  const named = writeKey(id);
-  return new Writer(2 + key.length + named.length).u16(key.length).raw(key).raw(named).finish();
+  const named = historyRecordKey(id);
+  return new ByteWriter(2 + key.length + named.length).u16(key.length).raw(key).raw(named).finish();
 }
 
 /** Sets or deletes the mark of a write. Called when a write is made, and when its record is deleted. */
-export function mark(state: RawStore, key: Uint8Array, id: WriteId, isSet: boolean): void {
+export function updateWriteMark(
+  state: RawStore,
+  key: Uint8Array,
+  id: WriteId,
+  isSet: boolean,
+): void {
   if (isMarked(id)) state.mark(markOf(key, id), isSet);
 }
 
-export type Past =
+export type PastVersion =
   | { readonly type: 'none' }
   /** `write` is null if the newest write to the key is the answer. */
-  | { readonly type: 'found'; readonly write: Write | null }
+  | { readonly type: 'found'; readonly write: KeyWrite | null }
   /** The page's read budget is used up. The next page continues at the write `from`. */
   | { readonly type: 'more'; readonly from: WriteId };
 
 interface Search {
   readonly context: RawQueryContext;
-  readonly portion: Portion;
+  readonly portion: PageBudget;
 }
 
 /** Finds a key as it was before `at`. `resume` is the write at which the previous page stopped. */
-export function findBefore(
+export function findVersionBefore(
   at: WriteId,
   key: Uint8Array,
-  newest: Newest,
+  newest: NewestWrite,
   resume: WriteId | null,
   search: Search,
-): Past | Promise<Past> {
+): PastVersion | Promise<PastVersion> {
   const { context, portion } = search;
   portion.read();
-  if (isBefore(newest, at))
+  if (isEarlierWrite(newest, at))
     return newest.isDeleted ? { type: 'none' } : { type: 'found', write: null };
   const from = resume ?? newest;
   if (context.findMark === null) return goBack(at, from, Infinity, search);
   const past = goBack(at, from, STEPS, search);
-  if (past.type !== 'more' || portion.isRead) return past;
+  if (past.type !== 'more' || portion.isExhausted) return past;
   return nearest(at, key, past.from, search).then((near) => goBack(at, near, Infinity, search));
 }
 
@@ -79,21 +84,26 @@ async function nearest(
   const range = { start: markOf(key, at), end: markOf(key, from) };
   const found = (await context.findMark?.(range)) ?? null;
   if (found === null) return from;
-  const near = idOfWrite(found.subarray(2 + key.length));
+  const near = parseHistoryRecordKey(found.subarray(2 + key.length));
   const write = findWrite(context.state, near);
   portion.lookUp(write?.value?.length ?? 0);
   return write !== null && equalBytes(write.key, key) ? near : from;
 }
 
 /** Follows the chain back. If a write is missing, it was compacted, so the key did not exist at that time. */
-function goBack(at: WriteId, from: WriteId, steps: number, { context, portion }: Search): Past {
+function goBack(
+  at: WriteId,
+  from: WriteId,
+  steps: number,
+  { context, portion }: Search,
+): PastVersion {
   let id: WriteId | null = from;
   for (let step = 0; id !== null; step++) {
-    if (portion.isRead || step === steps) return { type: 'more', from: id };
+    if (portion.isExhausted || step === steps) return { type: 'more', from: id };
     const write = findWrite(context.state, id);
     portion.lookUp(write?.value?.length ?? 0);
     if (write === null) return { type: 'none' };
-    if (isBefore(write, at))
+    if (isEarlierWrite(write, at))
       return write.value === null ? { type: 'none' } : { type: 'found', write };
     id = write.previous;
   }

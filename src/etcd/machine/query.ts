@@ -1,5 +1,5 @@
 /** Encodings of the etcd machine's queries and answers, which travel in the frames of `read`. */
-import { decode, type Decoded } from '../../base/binary.ts';
+import { decode, type DecodeResult } from '../../base/binary.ts';
 import {
   constant,
   encode,
@@ -12,16 +12,28 @@ import {
   u53,
   union,
   type Codec,
-  type Members,
+  type UnionCodecs,
 } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
-import type { Written } from '../../machine/raw.ts';
-import { type Transaction, anyTransaction, type Edition } from './transaction-layout.ts';
-import { storedLease, type StoredLease } from './lease.ts';
-import { key, keys, write, writeId, type Keys, type Write, type WriteId } from './write.ts';
+import type { WriteFunction } from '../../machine/raw.ts';
+import {
+  type Transaction,
+  transactionCodec,
+  type EtcdFormatVersion,
+} from './transaction-layout.ts';
+import { storedLeaseCodec, type StoredLease } from './lease.ts';
+import {
+  etcdKeyCodec,
+  keySelectorCodec,
+  keyWriteCodec,
+  writeIdCodec,
+  type KeySelector,
+  type KeyWrite,
+  type WriteId,
+} from './write.ts';
 
 /** Long answers are paginated. Each page says where the next one begins. */
-export type Query =
+export type EtcdQuery =
   /** Asks only for the index up to which a quorum has applied the log (W11). */
   | { readonly type: 'nothing' }
   | { readonly type: 'state' }
@@ -38,7 +50,7 @@ export type Query =
 
 export interface RangeQuery {
   readonly type: 'range';
-  readonly keys: Keys;
+  readonly keys: KeySelector;
   /** Reads the state before this write; null for the newest state. Every page after the first sets it. */
   readonly at: WriteId | null;
   /** The most writes in the answer. Further keys are only counted. */
@@ -50,7 +62,7 @@ export interface RangeQuery {
   readonly resume: WriteId | null;
 }
 
-export interface State {
+export interface RevisionState {
   readonly revision: number;
   readonly compacted: number;
   /** The end of the last sweep. If it is below `compacted`, there is more to sweep. */
@@ -62,28 +74,32 @@ export interface Lease extends StoredLease {
 }
 
 /** Every query except `nothing`. */
-export type Question = Exclude<Query, { readonly type: 'nothing' }>;
+export type EtcdDataQuery = Exclude<EtcdQuery, { readonly type: 'nothing' }>;
 
 /** The answer to `nothing` is empty, so that it is equal on all nodes, however much they have applied. */
-export type Answer = State &
+export type EtcdAnswer = RevisionState &
   (
     | { readonly type: 'state' }
     | {
         readonly type: 'range';
         /** The writes in the order of their keys. Without `withValues` their values are empty. */
-        readonly writes: readonly Write[];
+        readonly writes: readonly KeyWrite[];
         /** How many keys were found, including those in `writes`. */
         readonly count: number;
         /** The next key, or null at the end. */
         readonly next: Uint8Array | null;
         readonly resume: WriteId | null;
       }
-    | { readonly type: 'history'; readonly writes: readonly Write[]; readonly next: WriteId | null }
+    | {
+        readonly type: 'history';
+        readonly writes: readonly KeyWrite[];
+        readonly next: WriteId | null;
+      }
     /**
      * The writes in the order of the query, with null for compacted ones. There are fewer if not all fit into the
      * answer.
      */
-    | { readonly type: 'writes'; readonly writes: readonly (Write | null)[] }
+    | { readonly type: 'writes'; readonly writes: readonly (KeyWrite | null)[] }
     | { readonly type: 'judge'; readonly steps: readonly number[] }
     | { readonly type: 'leases'; readonly leases: readonly Lease[]; readonly next: bigint | null }
     | {
@@ -105,9 +121,9 @@ const QUERY_CODE = {
   lease: 7,
 } as const;
 
-export const IDS_MAX = 1_024;
+export const QUERY_WRITE_IDS_MAX = 1_024;
 
-const query: Codec<Query, Edition> = union<Query, 'type', Edition>(
+const query: Codec<EtcdQuery, EtcdFormatVersion> = union<EtcdQuery, 'type', EtcdFormatVersion>(
   'type',
   QUERY_CODE,
   {
@@ -115,31 +131,31 @@ const query: Codec<Query, Edition> = union<Query, 'type', Edition>(
     state: struct({ type: constant('state') }),
     range: struct({
       type: constant('range'),
-      keys,
-      at: optional(writeId),
+      keys: keySelectorCodec,
+      at: optional(writeIdCodec),
       limit: u32,
       withValues: flag,
       isCounting: flag,
-      resume: optional(writeId),
+      resume: optional(writeIdCodec),
     }),
-    history: struct({ type: constant('history'), from: writeId }),
+    history: struct({ type: constant('history'), from: writeIdCodec }),
     writes: struct({
       type: constant('writes'),
-      ids: list(writeId, { min: 0, max: IDS_MAX, what: 'writes' }),
+      ids: list(writeIdCodec, { min: 0, max: QUERY_WRITE_IDS_MAX, what: 'writes' }),
     }),
-    judge: struct({ type: constant('judge'), transaction: anyTransaction }),
+    judge: struct({ type: constant('judge'), transaction: transactionCodec }),
     leases: struct({ type: constant('leases'), from: i64 }),
-    lease: struct({ type: constant('lease'), lease: i64, from: optional(key) }),
+    lease: struct({ type: constant('lease'), lease: i64, from: optional(etcdKeyCodec) }),
   },
   'no query',
 );
 
-export function encodeQuery(one: Query): Uint8Array {
+export function encodeQuery(one: EtcdQuery): Uint8Array {
   return encode(query, one);
 }
 
 /** The result shares memory with `body`. Never throws. */
-export function decodeQuery(body: Uint8Array, edition: Edition): Decoded<Query> {
+export function decodeQuery(body: Uint8Array, edition: EtcdFormatVersion): DecodeResult<EtcdQuery> {
   return decode(body, (reader) => query.read(reader, edition));
 }
 
@@ -150,30 +166,30 @@ function many<T>(item: Codec<T>, what: string): Codec<readonly T[]> {
 
 const stateFields = { revision: u53, compacted: u53, swept: u53 };
 const leaseLayout: Codec<Lease> = {
-  write: (writer, one) => storedLease.write(writer.i64(one.lease), one),
-  read: (reader, context) => ({ lease: reader.i64(), ...storedLease.read(reader, context) }),
+  write: (writer, one) => storedLeaseCodec.write(writer.i64(one.lease), one),
+  read: (reader, context) => ({ lease: reader.i64(), ...storedLeaseCodec.read(reader, context) }),
 };
 
-const ANSWERS: Members<Answer, 'type'> = {
+const ANSWERS: UnionCodecs<EtcdAnswer, 'type'> = {
   state: struct({ type: constant('state'), ...stateFields }),
   range: struct({
     type: constant('range'),
     ...stateFields,
-    writes: many(write, 'writes'),
+    writes: many(keyWriteCodec, 'writes'),
     count: u53,
-    next: optional(key),
-    resume: optional(writeId),
+    next: optional(etcdKeyCodec),
+    resume: optional(writeIdCodec),
   }),
   history: struct({
     type: constant('history'),
     ...stateFields,
-    writes: many(write, 'writes'),
-    next: optional(writeId),
+    writes: many(keyWriteCodec, 'writes'),
+    next: optional(writeIdCodec),
   }),
   writes: struct({
     type: constant('writes'),
     ...stateFields,
-    writes: many(optional(write), 'writes'),
+    writes: many(optional(keyWriteCodec), 'writes'),
   }),
   judge: struct({ type: constant('judge'), ...stateFields, steps: many(u53, 'steps') }),
   leases: struct({
@@ -186,32 +202,32 @@ const ANSWERS: Members<Answer, 'type'> = {
     type: constant('lease'),
     ...stateFields,
     found: optional(leaseLayout),
-    keys: many(key, 'keys'),
-    next: optional(key),
+    keys: many(etcdKeyCodec, 'keys'),
+    next: optional(etcdKeyCodec),
   }),
 };
 
-const answer: Codec<Answer> = union('type', QUERY_CODE, ANSWERS, 'no answer');
+const answer: Codec<EtcdAnswer> = union('type', QUERY_CODE, ANSWERS, 'no answer');
 
-/** All answers begin with a code and the fields of `State`. */
+/** All answers begin with a code and the fields of `RevisionState`. */
 const STATE_BYTES = 1 + 3 * 8;
-const stateLayout: Codec<State> = struct(stateFields);
+const stateLayout: Codec<RevisionState> = struct(stateFields);
 
 /** The state to which an encoded answer belongs; never throws. */
-export function decodeState(encoded: Uint8Array): Decoded<State> {
+export function decodeRevisionState(encoded: Uint8Array): DecodeResult<RevisionState> {
   return decode(encoded.subarray(1, STATE_BYTES), (reader) => stateLayout.read(reader, null));
 }
 
-export function contentOf(encoded: Uint8Array): Uint8Array {
+export function answerBytesAfterState(encoded: Uint8Array): Uint8Array {
   return encoded.subarray(STATE_BYTES);
 }
 
 /** Writes an answer. Null is the answer to `nothing`. */
-export function writtenAnswer(one: Answer | null): Written {
+export function etcdAnswerWriter(one: EtcdAnswer | null): WriteFunction {
   return (writer) => (one === null ? writer : answer.write(writer, one));
 }
 
 /** The result shares memory with `bytes`. Never throws. */
-export function decodeAnswer(bytes: Uint8Array): Decoded<Answer> {
+export function decodeAnswer(bytes: Uint8Array): DecodeResult<EtcdAnswer> {
   return decode(bytes, (reader) => answer.read(reader, null));
 }

@@ -4,61 +4,68 @@
  * itself.
  */
 import { Rejected } from '../../machine/api.ts';
-import { Exhausted, type RawQueryContext } from '../../machine/raw.ts';
+import { ReadBudgetExhausted, type RawQueryContext } from '../../machine/raw.ts';
 import type { Transaction } from './transaction-layout.ts';
-import { keyOfNewest, NEWEST, newestRange, read, STATE_KEY, type Newest } from './records.ts';
-import { findNewest, presentWrite } from './stored-writes.ts';
-import type { Keys } from './write.ts';
+import {
+  parseNewestRecordKey,
+  NEWEST_WRITE_RECORD,
+  newestRecordRange,
+  decodeEtcdRecord,
+  STATE_KEY,
+  type NewestWrite,
+} from './records.ts';
+import { findNewestWrite, readLiveWrite } from './stored-writes.ts';
+import type { KeySelector } from './write.ts';
 
 /**
  * W5: the most keys that a command may change, and the most bytes of their values. Watches send all of them at once.
  */
-export const CHANGES_MAX = 1_024;
+export const CHANGED_KEYS_MAX = 1_024;
 export const CHANGED_BYTES_MAX = 16_777_216;
 /** The most records that a command or a query reads, so that other clients do not wait long for it. */
-export const READS_MAX = 16_384;
+export const RECORD_READS_MAX = 16_384;
 /**
- * The most ranges in a transaction. An empty entry has enough reads to begin them all and then read `READS_MAX`
+ * The most ranges in a transaction. An empty entry has enough reads to begin them all and then read `RECORD_READS_MAX`
  * records.
  */
-export const RANGES_MAX = 192;
+export const TRANSACTION_RANGES_MAX = 192;
 /** Reading a large value counts as one more read for each of this many bytes. */
 const READ_BYTES = 1_024;
 
-export function readsOf(valueBytes: number): number {
+export function valueReadCost(valueBytes: number): number {
   return 1 + Math.floor(valueBytes / READ_BYTES);
 }
 
 /** Counts a lookup as reads of the entry. The store itself counts the rows of scans. @throws Exhausted */
-export function countLookup(reads: number, { budget }: Pick<RawQueryContext, 'budget'>): void {
-  if (budget.begin(0, reads) !== null) throw new Exhausted(STATE_KEY);
+export function chargeLookup(reads: number, { budget }: Pick<RawQueryContext, 'budget'>): void {
+  if (budget.begin(0, reads) !== null) throw new ReadBudgetExhausted(STATE_KEY);
 }
 
-export interface Found {
+export interface ExistingKey {
   readonly key: Uint8Array;
-  readonly newest: Newest;
+  readonly newest: NewestWrite;
 }
 
-export interface Portion {
-  readonly found: readonly Found[];
+export interface KeyPage {
+  readonly found: readonly ExistingKey[];
   /** The key to continue from, or null at the end. */
   readonly next: Uint8Array | null;
 }
 
 /** Existing keys, at most as many as a command may change. */
-export async function readRange(
-  range: Keys & { readonly isRange: true },
+export async function scanExistingKeys(
+  range: KeySelector & { readonly isRange: true },
   context: Pick<RawQueryContext, 'state'>,
   readsMax: number,
-  changesMax: number = CHANGES_MAX,
-): Promise<Portion & { readonly reads: number }> {
-  const { start, end } = newestRange(range.start, range.end);
-  const found: Found[] = [];
+  changesMax: number = CHANGED_KEYS_MAX,
+): Promise<KeyPage & { readonly reads: number }> {
+  const { start, end } = newestRecordRange(range.start, range.end);
+  const found: ExistingKey[] = [];
   let reads = 0;
   let bytes = 0;
   for await (const [at, record] of context.state.scan(start, end)) {
-    const key = keyOfNewest(at);
-    const newest = read(at, NEWEST, record);
+    const key = parseNewestRecordKey(at);
+    const newest = decodeEtcdRecord(at, NEWEST_WRITE_RECORD, record);
     bytes += newest.bytes;
     const isFull = found.length === changesMax || (bytes > CHANGED_BYTES_MAX && found.length > 0);
     if (isFull || reads === readsMax) return { found, next: key, reads };
@@ -68,60 +75,66 @@ export async function readRange(
   return { found, next: null, reads };
 }
 
-export class Ranges {
+export class PrefetchedRanges {
   readonly #context: RawQueryContext;
-  readonly #portions: ReadonlyMap<Keys, Portion>;
-  /** How many of the `READS_MAX` reads are left. */
+  readonly #pages: ReadonlyMap<KeySelector, KeyPage>;
+  /** How many of the `RECORD_READS_MAX` reads are left. */
   #left: number;
 
   constructor(
     context: RawQueryContext,
-    portions: ReadonlyMap<Keys, Portion> = new Map(),
-    left: number = READS_MAX,
+    pages: ReadonlyMap<KeySelector, KeyPage> = new Map(),
+    left: number = RECORD_READS_MAX,
   ) {
     this.#context = context;
-    this.#portions = portions;
+    this.#pages = pages;
     this.#left = left;
   }
 
-  static async read(ranges: readonly Keys[], context: RawQueryContext): Promise<Ranges> {
-    const portions = new Map<Keys, Portion>();
-    let left = READS_MAX;
+  static async read(
+    ranges: readonly KeySelector[],
+    context: RawQueryContext,
+  ): Promise<PrefetchedRanges> {
+    const pages = new Map<KeySelector, KeyPage>();
+    let left = RECORD_READS_MAX;
     for (const range of ranges) {
       if (!range.isRange) continue;
-      const portion = await readRange(range, context, left, READS_MAX);
-      left -= portion.reads;
-      portions.set(range, portion);
+      const page = await scanExistingKeys(range, context, left, RECORD_READS_MAX);
+      left -= page.reads;
+      pages.set(range, page);
     }
-    return new Ranges(context, portions, left);
+    return new PrefetchedRanges(context, pages, left);
   }
 
   /** All existing keys of a range. Throws if there are too many, because an incomplete list would be wrong. */
-  all(named: Keys): readonly Found[] {
+  all(named: KeySelector): readonly ExistingKey[] {
     if (!named.isRange) {
-      const newest = findNewest(this.#context.state, named.key);
+      const newest = findNewestWrite(this.#context.state, named.key);
       return newest === null || newest.isDeleted ? [] : [{ key: named.key, newest }];
     }
-    const portion = this.#portions.get(named);
-    if (portion === undefined || portion.next !== null) throw new Rejected('too-many-operations');
-    return portion.found;
+    const page = this.#pages.get(named);
+    if (page === undefined || page.next !== null) throw new Rejected('too-many-operations');
+    return page.found;
   }
 
-  value(newest: Newest): Uint8Array {
-    const reads = readsOf(newest.bytes);
+  value(newest: NewestWrite): Uint8Array {
+    const reads = valueReadCost(newest.bytes);
     this.#left -= reads;
     if (this.#left < 0) throw new Rejected('too-many-operations');
-    countLookup(reads, this.#context);
-    return presentWrite(this.#context.state, newest).value;
+    chargeLookup(reads, this.#context);
+    return readLiveWrite(this.#context.state, newest).value;
   }
 }
 
 /** All ranges in a transaction, including those of nested transactions and of both branches. */
-export function rangesOf(transaction: Transaction, found: Keys[] = []): readonly Keys[] {
+export function transactionRanges(
+  transaction: Transaction,
+  found: KeySelector[] = [],
+): readonly KeySelector[] {
   for (const { keys } of transaction.compares) if (keys.isRange) found.push(keys);
   for (const branch of [transaction.then, transaction.else])
     for (const operation of branch)
-      if (operation.type === 'transaction') rangesOf(operation, found);
+      if (operation.type === 'transaction') transactionRanges(operation, found);
       else if (operation.type === 'delete' && operation.keys.isRange) found.push(operation.keys);
   return found;
 }

@@ -1,34 +1,34 @@
 /**
  * Answers queries from the keys and their history. Long answers are paginated, so that other clients do not wait long.
  */
-import { mayAccess, onlyKey } from '../../base/role.ts';
+import { mayAccess, singleKeyRange } from '../../base/role.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { RawQueryContext } from '../../machine/raw.ts';
-import { Listing } from './listing.ts';
-import { checkLease, mayUseLease, readableBy } from './permission.ts';
-import { Portion, WRITE_BYTES } from './portion.ts';
-import type { Answer, Query, RangeQuery, State } from './query.ts';
+import { RangePageBuilder } from './listing.ts';
+import { checkLeaseAccess, mayUseLease, readableKeyFilter } from './permission.ts';
+import { PageBudget, WRITE_OVERHEAD_BYTES } from './page-budget.ts';
+import type { EtcdAnswer, EtcdQuery, RangeQuery, RevisionState } from './query.ts';
 import {
-  attachedRange,
-  find,
-  idOfWrite,
-  keyOfAttached,
-  LEASE,
+  leaseAttachmentRange,
+  findEtcdRecord,
+  parseHistoryRecordKey,
+  parseLeaseAttachmentKey,
+  LEASE_RECORD,
   leaseKey,
-  leaseOf,
-  read,
-  upFrom,
-  WRITE,
-  writeKey,
+  parseLeaseKey,
+  decodeEtcdRecord,
+  recordRangeFrom,
+  WRITE_RECORD,
+  historyRecordKey,
 } from './records.ts';
-import { findNewest, findWrite } from './stored-writes.ts';
-import { after, type Write } from './write.ts';
+import { findNewestWrite, findWrite } from './stored-writes.ts';
+import { endOfRevision, type KeyWrite } from './write.ts';
 
-type Of<T extends Query['type']> = Extract<Query, { readonly type: T }>;
-type AnswerOf<T extends Answer['type']> = Extract<Answer, { readonly type: T }>;
+type Of<T extends EtcdQuery['type']> = Extract<EtcdQuery, { readonly type: T }>;
+type AnswerOf<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
 /** Checks that the state contains this revision. Below `compacted`, parts of the history may be missing. */
-function checkReadable(revision: number, { revision: newest, compacted }: State): void {
+function checkReadable(revision: number, { revision: newest, compacted }: RevisionState): void {
   if (revision > newest) throw new Rejected('future-revision', String(newest));
   if (revision < compacted) throw new Rejected('compacted', String(compacted));
 }
@@ -36,15 +36,15 @@ function checkReadable(revision: number, { revision: newest, compacted }: State)
 export function readKeys(
   query: RangeQuery,
   context: RawQueryContext,
-  state: State,
+  state: RevisionState,
 ): Result<AnswerOf<'range'>> {
-  const at = query.at ?? after(state.revision);
+  const at = query.at ?? endOfRevision(state.revision);
   checkReadable(at.revision - 1, state);
   const { keys } = query;
-  const listing = new Listing(query, at, context);
+  const listing = new RangePageBuilder(query, at, context);
   if (keys.isRange) return listing.readRange(keys).then((end) => listing.answer(state, end));
   // A single key is read synchronously, so no database snapshot is needed.
-  const newest = findNewest(context.state, keys.key);
+  const newest = findNewestWrite(context.state, keys.key);
   const end = newest === null ? null : listing.readOne(keys.key, newest);
   return end instanceof Promise
     ? end.then((found) => listing.answer(state, found))
@@ -56,20 +56,24 @@ type Result<T> = T | Promise<T>;
 export async function readHistory(
   { from }: Of<'history'>,
   context: RawQueryContext,
-  state: State,
+  state: RevisionState,
 ): Promise<AnswerOf<'history'>> {
   if (from.revision < state.compacted) throw new Rejected('compacted', String(state.compacted));
-  const portion = new Portion(context);
-  const writes: Write[] = [];
-  const isShown = readableBy(context.client.role);
-  const first = writeKey(from);
-  for await (const [at, record] of context.state.scan(first, upFrom(first).end)) {
-    const id = idOfWrite(at);
-    const write: Write = { ...read(at, WRITE, record), revision: id.revision, place: id.place };
+  const budget = new PageBudget(context);
+  const writes: KeyWrite[] = [];
+  const isShown = readableKeyFilter(context.client.role);
+  const first = historyRecordKey(from);
+  for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
+    const id = parseHistoryRecordKey(at);
+    const write: KeyWrite = {
+      ...decodeEtcdRecord(at, WRITE_RECORD, record),
+      revision: id.revision,
+      place: id.place,
+    };
     const isHidden = !isShown(write.key);
-    if (portion.isRead || !(isHidden || portion.takeWrite(write)))
+    if (budget.isExhausted || !(isHidden || budget.takeWrite(write)))
       return { type: 'history', ...state, writes, next: id };
-    portion.read();
+    budget.read();
     if (!isHidden) writes.push(write);
   }
   return { type: 'history', ...state, writes, next: null };
@@ -78,16 +82,16 @@ export async function readHistory(
 export function readWrites(
   { ids }: Of<'writes'>,
   context: RawQueryContext,
-  state: State,
+  state: RevisionState,
 ): AnswerOf<'writes'> {
-  const portion = new Portion(context);
-  const writes: (Write | null)[] = [];
-  const isShown = readableBy(context.client.role);
+  const budget = new PageBudget(context);
+  const writes: (KeyWrite | null)[] = [];
+  const isShown = readableKeyFilter(context.client.role);
   for (const id of ids) {
     const found = findWrite(context.state, id);
     const write = found !== null && isShown(found.key) ? found : null;
-    portion.lookUp(write?.value?.length ?? 0);
-    if (write === null ? !portion.take(1) : !portion.takeWrite(write)) break;
+    budget.lookUp(write?.value?.length ?? 0);
+    if (write === null ? !budget.take(1) : !budget.takeWrite(write)) break;
     writes.push(write);
   }
   return { type: 'writes', ...state, writes };
@@ -96,17 +100,17 @@ export function readWrites(
 export async function readLeases(
   { from }: Of<'leases'>,
   context: RawQueryContext,
-  state: State,
+  state: RevisionState,
 ): Promise<AnswerOf<'leases'>> {
-  const portion = new Portion(context);
+  const budget = new PageBudget(context);
   const leases: AnswerOf<'leases'>['leases'][number][] = [];
   const first = leaseKey(from);
-  for await (const [at, record] of context.state.scan(first, upFrom(first).end)) {
-    const lease = leaseOf(at);
-    if (portion.isRead || !portion.take(WRITE_BYTES))
+  for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
+    const lease = parseLeaseKey(at);
+    if (budget.isExhausted || !budget.take(WRITE_OVERHEAD_BYTES))
       return { type: 'leases', ...state, leases, next: lease };
-    portion.read();
-    const stored = read(at, LEASE, record);
+    budget.read();
+    const stored = decodeEtcdRecord(at, LEASE_RECORD, record);
     if (mayUseLease(context.client.role, 'read', stored)) leases.push({ lease, ...stored });
   }
   return { type: 'leases', ...state, leases, next: null };
@@ -115,21 +119,21 @@ export async function readLeases(
 export async function readLease(
   { lease, from }: Of<'lease'>,
   context: RawQueryContext,
-  state: State,
+  state: RevisionState,
 ): Promise<AnswerOf<'lease'>> {
-  const stored = find(context.state, leaseKey(lease), LEASE);
+  const stored = findEtcdRecord(context.state, leaseKey(lease), LEASE_RECORD);
   const found = stored && { lease, ...stored };
   const { role } = context.client;
-  if (found !== null) checkLease(role, 'read', found);
-  const portion = new Portion(context);
+  if (found !== null) checkLeaseAccess(role, 'read', found);
+  const budget = new PageBudget(context);
   const keys: Uint8Array[] = [];
-  const { start, end } = attachedRange(lease, from ?? undefined);
+  const { start, end } = leaseAttachmentRange(lease, from ?? undefined);
   for await (const [at] of context.state.scan(start, end)) {
-    const key = keyOfAttached(at);
-    if (!mayAccess(role, 'read', onlyKey(key))) throw new Rejected('forbidden');
-    if (portion.isRead || !portion.take(key.length + WRITE_BYTES))
+    const key = parseLeaseAttachmentKey(at);
+    if (!mayAccess(role, 'read', singleKeyRange(key))) throw new Rejected('forbidden');
+    if (budget.isExhausted || !budget.take(key.length + WRITE_OVERHEAD_BYTES))
       return { type: 'lease', ...state, found, keys, next: key };
-    portion.read();
+    budget.read();
     keys.push(key);
   }
   return { type: 'lease', ...state, found, keys, next: null };

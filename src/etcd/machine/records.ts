@@ -12,17 +12,29 @@ import {
   u53,
   type Codec,
 } from '../../base/codec.ts';
-import { Writer } from '../../base/writer.ts';
-import { DamagedState, type KeyRange, type RawReader, type Written } from '../../machine/raw.ts';
+import { ByteWriter } from '../../base/writer.ts';
+import {
+  DamagedState,
+  type KeyRange,
+  type RawReader,
+  type WriteFunction,
+} from '../../machine/raw.ts';
 import { PIECE_BYTES_MAX } from './command.ts';
-import { storedLease, type StoredLease } from './lease.ts';
-import type { State } from './query.ts';
-import { FIRST_REVISION, key, value, writeId, type Write, type WriteId } from './write.ts';
+import { storedLeaseCodec, type StoredLease } from './lease.ts';
+import type { RevisionState } from './query.ts';
+import {
+  FIRST_REVISION,
+  etcdKeyCodec,
+  etcdValueCodec,
+  writeIdCodec,
+  type KeyWrite,
+  type WriteId,
+} from './write.ts';
 
 /** The name of the machine and of this format in a data directory. */
-export const ETCD_RECORDS = 'etcd-1';
+export const ETCD_FORMAT_NAME = 'etcd-1';
 
-export const SPACE = {
+export const RECORD_PREFIX = {
   state: 0x73,
   key: 0x6b,
   write: 0x76,
@@ -37,15 +49,19 @@ interface Layout<T> {
   readonly codec: Codec<T>;
 }
 
-export const STATE: Layout<State> = {
+export const STATE_RECORD: Layout<RevisionState> = {
   name: 'revision',
   codec: struct({ revision: u53, compacted: u53, swept: u53 }),
 };
 
-export const EMPTY: State = { revision: FIRST_REVISION, compacted: 0, swept: 0 };
+export const INITIAL_REVISION_STATE: RevisionState = {
+  revision: FIRST_REVISION,
+  compacted: 0,
+  swept: 0,
+};
 
 /** The newest write to a key, without its value. */
-export interface Newest extends WriteId {
+export interface NewestWrite extends WriteId {
   readonly isDeleted: boolean;
   readonly created: number;
   readonly version: number;
@@ -54,7 +70,7 @@ export interface Newest extends WriteId {
   readonly bytes: number;
 }
 
-export const NEWEST: Layout<Newest> = {
+export const NEWEST_WRITE_RECORD: Layout<NewestWrite> = {
   name: 'key',
   codec: struct({
     revision: u53,
@@ -68,119 +84,121 @@ export const NEWEST: Layout<Newest> = {
 };
 
 /** The fields of a write's record. Its id is in the record's key. */
-type Stored = Omit<Write, keyof WriteId>;
+type StoredWrite = Omit<KeyWrite, keyof WriteId>;
 
-export const WRITE: Layout<Stored> = {
+export const WRITE_RECORD: Layout<StoredWrite> = {
   name: 'write',
   codec: struct({
-    key,
-    value: optional(value),
+    key: etcdKeyCodec,
+    value: optional(etcdValueCodec),
     created: u53,
     version: u53,
     lease: i64,
-    previous: optional(writeId),
+    previous: optional(writeIdCodec),
   }),
 };
 
-export const LEASE: Layout<StoredLease> = { name: 'lease', codec: storedLease };
+export const LEASE_RECORD: Layout<StoredLease> = { name: 'lease', codec: storedLeaseCodec };
 
 /** A part of the transaction `of`. */
-export interface Piece {
+export interface TransactionPiece {
   readonly of: bigint;
   readonly bytes: Uint8Array;
 }
 
-export const PIECE: Layout<Piece> = {
+export const PIECE_RECORD: Layout<TransactionPiece> = {
   name: 'piece of a transaction',
   codec: struct({ of: i64, bytes: bytes(PIECE_BYTES_MAX) }),
 };
 
 export function pieceKey(client: string, place: number): Uint8Array {
-  return new Writer(34).u8(SPACE.piece).hex(client).u8(place).finish();
+  return new ByteWriter(34).u8(RECORD_PREFIX.piece).hex(client).u8(place).finish();
 }
 
 /** The record of an attached key has an empty value, because its record key contains everything. */
-export const NOTHING: Uint8Array = new Uint8Array();
+export const EMPTY_RECORD: Uint8Array = new Uint8Array();
 
-export const STATE_KEY: Uint8Array = Uint8Array.of(SPACE.state);
+export const STATE_KEY: Uint8Array = Uint8Array.of(RECORD_PREFIX.state);
 
-export const atState: Written = (writer) => writer.u8(SPACE.state);
-export const atNewest =
-  (of: Uint8Array): Written =>
+export const stateKeyWriter: WriteFunction = (writer) => writer.u8(RECORD_PREFIX.state);
+export const newestKeyWriter =
+  (of: Uint8Array): WriteFunction =>
   (writer) =>
-    writer.u8(SPACE.key).raw(of);
-export const atWrite =
-  ({ revision, place }: WriteId): Written =>
+    writer.u8(RECORD_PREFIX.key).raw(of);
+export const historyKeyWriter =
+  ({ revision, place }: WriteId): WriteFunction =>
   (writer) =>
-    writer.u8(SPACE.write).u53(revision).u32(place);
+    writer.u8(RECORD_PREFIX.write).u53(revision).u32(place);
 
 /** The record key for the newest write to `of`. The empty key gives the start of these records. */
-export function newestKey(of: Uint8Array): Uint8Array {
-  return Writer.written(atNewest(of));
+export function newestRecordKey(of: Uint8Array): Uint8Array {
+  return ByteWriter.toBytes(newestKeyWriter(of));
 }
 
-export function writeKey(id: WriteId): Uint8Array {
-  return Writer.written(atWrite(id));
+export function historyRecordKey(id: WriteId): Uint8Array {
+  return ByteWriter.toBytes(historyKeyWriter(id));
 }
 
 export function leaseKey(lease: bigint): Uint8Array {
-  return new Writer(9).u8(SPACE.lease).i64(lease).finish();
+  return new ByteWriter(9).u8(RECORD_PREFIX.lease).i64(lease).finish();
 }
 
-export function attachedKey(lease: bigint, of: Uint8Array): Uint8Array {
-  return new Writer(9 + of.length).u8(SPACE.attached).i64(lease).raw(of).finish();
+export function leaseAttachmentKey(lease: bigint, of: Uint8Array): Uint8Array {
+  return new ByteWriter(9 + of.length).u8(RECORD_PREFIX.attached).i64(lease).raw(of).finish();
 }
 
 /** The range of all keys of a lease, or of those from `from` on. */
-export function attachedRange(lease: bigint, from: Uint8Array = new Uint8Array()): KeyRange {
-  const { end } = prefixRange(attachedKey(lease, new Uint8Array()));
-  return { start: attachedKey(lease, from), end };
+export function leaseAttachmentRange(lease: bigint, from: Uint8Array = new Uint8Array()): KeyRange {
+  const { end } = prefixRange(leaseAttachmentKey(lease, new Uint8Array()));
+  return { start: leaseAttachmentKey(lease, from), end };
 }
 
 /** The range of all records of one kind, from `record` on. */
-export function upFrom(record: Uint8Array): KeyRange {
+export function recordRangeFrom(record: Uint8Array): KeyRange {
   return { start: record, end: Uint8Array.of((record[0] as number) + 1) };
 }
 
-export function newestRange(start: Uint8Array, end: Uint8Array | null): KeyRange {
-  return end === null ? upFrom(newestKey(start)) : { start: newestKey(start), end: newestKey(end) };
+export function newestRecordRange(start: Uint8Array, end: Uint8Array | null): KeyRange {
+  return end === null
+    ? recordRangeFrom(newestRecordKey(start))
+    : { start: newestRecordKey(start), end: newestRecordKey(end) };
 }
 
-/** The key that a record of the newest write belongs to; the inverse of `newestKey`. */
-export function keyOfNewest(record: Uint8Array): Uint8Array {
+/** The key that a record of the newest write belongs to; the inverse of `newestRecordKey`. */
+export function parseNewestRecordKey(record: Uint8Array): Uint8Array {
   return record.subarray(1);
 }
 
-export function idOfWrite(record: Uint8Array): WriteId {
-  return read(record, { name: 'write', codec: writeId }, record.subarray(1));
+export function parseHistoryRecordKey(record: Uint8Array): WriteId {
+  return decodeEtcdRecord(record, { name: 'write', codec: writeIdCodec }, record.subarray(1));
 }
 
-export function leaseOf(record: Uint8Array): bigint {
-  return read(record, { name: 'lease', codec: i64 }, record.subarray(1, 9));
+export function parseLeaseKey(record: Uint8Array): bigint {
+  return decodeEtcdRecord(record, { name: 'lease', codec: i64 }, record.subarray(1, 9));
 }
 
-export function keyOfAttached(record: Uint8Array): Uint8Array {
+export function parseLeaseAttachmentKey(record: Uint8Array): Uint8Array {
   return record.subarray(9);
 }
 
 /** @throws DamagedState */
-export function read<T>(
-  at: Uint8Array | Written,
+export function decodeEtcdRecord<T>(
+  at: Uint8Array | WriteFunction,
   { name, codec }: Layout<T>,
   record: Uint8Array,
 ): T {
   const decoded = decode(record, (reader) => codec.read(reader, null));
   if (decoded.ok) return decoded.value;
-  const named = typeof at === 'function' ? Writer.written(at) : at;
+  const named = typeof at === 'function' ? ByteWriter.toBytes(at) : at;
   throw new DamagedState(`record of a ${name} (${toHex(named)})`, decoded.reason);
 }
 
-export function find<T>(state: RawReader, at: Uint8Array, layout: Layout<T>): T | null {
+export function findEtcdRecord<T>(state: RawReader, at: Uint8Array, layout: Layout<T>): T | null {
   const record = state.get(at);
-  return record === null ? null : read(at, layout, record);
+  return record === null ? null : decodeEtcdRecord(at, layout, record);
 }
 
 /** Encodes a record into an array of its own, because the state keeps the array. */
-export function recordOf<T>({ codec }: Layout<T>, content: T): Uint8Array {
+export function encodeEtcdRecord<T>({ codec }: Layout<T>, content: T): Uint8Array {
   return encode(codec, content);
 }

@@ -3,46 +3,59 @@
  * spreads, which take a microsecond each.
  */
 import { DamagedState, type RawReader, type RawStore } from '../../machine/raw.ts';
-import type { State } from './query.ts';
-import { atNewest, atState, atWrite, NEWEST, read, STATE, WRITE, type Newest } from './records.ts';
-import type { Write, WriteId } from './write.ts';
+import type { RevisionState } from './query.ts';
+import {
+  newestKeyWriter,
+  stateKeyWriter,
+  historyKeyWriter,
+  NEWEST_WRITE_RECORD,
+  decodeEtcdRecord,
+  STATE_RECORD,
+  WRITE_RECORD,
+  type NewestWrite,
+} from './records.ts';
+import type { KeyWrite, WriteId } from './write.ts';
 
 /** The newest write to a key; null if there never was one, or if the key's deletion was compacted. */
-export function findNewest(state: RawReader, key: Uint8Array): Newest | null {
-  const at = atNewest(key);
+export function findNewestWrite(state: RawReader, key: Uint8Array): NewestWrite | null {
+  const at = newestKeyWriter(key);
   const record = state.find(at);
-  return record === null ? null : read(at, NEWEST, record);
+  return record === null ? null : decodeEtcdRecord(at, NEWEST_WRITE_RECORD, record);
 }
 
-type PresentWrite = Write & { readonly value: Uint8Array };
+type PresentWrite = KeyWrite & { readonly value: Uint8Array };
 
 /** The newest write to an existing key. @throws DamagedState if it has no value */
-export function presentWrite(state: RawReader, id: WriteId): PresentWrite {
+export function readLiveWrite(state: RawReader, id: WriteId): PresentWrite {
   const write = findWrite(state, id);
   if (write !== null && write.value !== null) return write as PresentWrite;
   throw new DamagedState(`write ${id.revision}.${id.place}`, 'its key exists, and it has no value');
 }
 
 /** The write with this id, or null if it was compacted. */
-export function findWrite(state: RawReader, id: WriteId): Write | null {
-  const at = atWrite(id);
+export function findWrite(state: RawReader, id: WriteId): KeyWrite | null {
+  const at = historyKeyWriter(id);
   const record = state.find(at);
   if (record === null) return null;
   const { revision, place } = id;
-  const { key, value, created, version, lease, previous } = read(at, WRITE, record);
+  const { key, value, created, version, lease, previous } = decodeEtcdRecord(
+    at,
+    WRITE_RECORD,
+    record,
+  );
   return { revision, place, key, value, created, version, lease, previous };
 }
 
-export function keepState(store: RawStore, state: State): void {
-  store.write(atState, (writer) => STATE.codec.write(writer, state));
+export function storeRevisionState(store: RawStore, state: RevisionState): void {
+  store.write(stateKeyWriter, (writer) => STATE_RECORD.codec.write(writer, state));
 }
 
 /** Writes the record of a write, and that of the newest write to its key. */
-export function keepWrite(store: RawStore, write: Write): void {
+export function storeWrite(store: RawStore, write: KeyWrite): void {
   const { revision, place, key, value, created, version, lease } = write;
   const isDeleted = value === null;
   const bytes = isDeleted ? 0 : value.length;
-  const newest: Newest = { revision, place, isDeleted, created, version, lease, bytes };
-  store.write(atWrite(write), (writer) => WRITE.codec.write(writer, write));
-  store.write(atNewest(key), (writer) => NEWEST.codec.write(writer, newest));
+  const newest: NewestWrite = { revision, place, isDeleted, created, version, lease, bytes };
+  store.write(historyKeyWriter(write), (writer) => WRITE_RECORD.codec.write(writer, write));
+  store.write(newestKeyWriter(key), (writer) => NEWEST_WRITE_RECORD.codec.write(writer, newest));
 }

@@ -11,28 +11,28 @@ import {
   type Codec,
 } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
-import { key, keys, value, type Keys } from './write.ts';
+import { etcdKeyCodec, keySelectorCodec, etcdValueCodec, type KeySelector } from './write.ts';
 
-export type Relation = 'equal' | 'not-equal' | 'greater' | 'less';
+export type CompareRelation = 'equal' | 'not-equal' | 'greater' | 'less';
 
 /**
  * A compare holds if it holds for all of its keys. A key that does not exist has no value, and all its numbers are 0.
  */
-export type Compare =
+export type EtcdCompare =
   | {
       readonly target: 'value';
-      readonly keys: Keys;
-      readonly relation: Relation;
+      readonly keys: KeySelector;
+      readonly relation: CompareRelation;
       readonly value: Uint8Array;
     }
   | {
       readonly target: 'version' | 'created' | 'modified' | 'lease';
-      readonly keys: Keys;
-      readonly relation: Relation;
+      readonly keys: KeySelector;
+      readonly relation: CompareRelation;
       readonly number: bigint;
     };
 
-export interface Put {
+export interface PutOperation {
   readonly type: 'put';
   readonly key: Uint8Array;
   /** Null keeps the current value, and fails if the key does not exist. A null lease works in the same way. */
@@ -40,9 +40,9 @@ export interface Put {
   readonly lease: bigint | null;
 }
 
-export interface Delete {
+export interface DeleteOperation {
   readonly type: 'delete';
-  readonly keys: Keys;
+  readonly keys: KeySelector;
 }
 
 /**
@@ -52,36 +52,41 @@ export interface Delete {
  */
 export interface Transaction {
   readonly type: 'transaction';
-  readonly compares: readonly Compare[];
-  readonly then: readonly Operation[];
-  readonly else: readonly Operation[];
+  readonly compares: readonly EtcdCompare[];
+  readonly then: readonly EtcdOperation[];
+  readonly else: readonly EtcdOperation[];
 }
 
-export type Operation = Put | Delete | Transaction;
+export type EtcdOperation = PutOperation | DeleteOperation | Transaction;
 
 /**
  * The format version, or edition, determines which commands a machine executes. The genesis names it, because all nodes
  * must execute the same commands, and nodes of the first release know only edition 1. Edition 3 differs from 2 in which
  * of its own puts a transaction may delete (`overlap.ts`).
  */
-export type Edition = 1 | 2 | 3;
+export type EtcdFormatVersion = 1 | 2 | 3;
 
 /** How deep transactions may be nested. Since edition 2 this is as deep as in etcd. */
-const DEPTH_MAX: Readonly<Record<Edition, number>> = {
+const DEPTH_MAX: Readonly<Record<EtcdFormatVersion, number>> = {
   1: 8,
   2: limits.operationsPerTransactionMax,
   3: limits.operationsPerTransactionMax,
 };
 /** The most compares and operations of a transaction together. Etcd accepts this many in two levels. */
-export const OPERATIONS_MAX = 4_096;
-const relation = oneOf<Relation>(['equal', 'not-equal', 'greater', 'less'], 'relation');
-const compared = { keys, relation, number: i64 };
+export const TRANSACTION_OPERATIONS_MAX = 4_096;
+const relation = oneOf<CompareRelation>(['equal', 'not-equal', 'greater', 'less'], 'relation');
+const compared = { keys: keySelectorCodec, relation, number: i64 };
 
-const compare: Codec<Compare> = union(
+const compare: Codec<EtcdCompare> = union(
   'target',
   { value: 1, version: 2, created: 3, modified: 4, lease: 5 },
   {
-    value: struct({ target: constant('value'), keys, relation, value }),
+    value: struct({
+      target: constant('value'),
+      keys: keySelectorCodec,
+      relation,
+      value: etcdValueCodec,
+    }),
     version: struct({ target: constant('version'), ...compared }),
     created: struct({ target: constant('created'), ...compared }),
     modified: struct({ target: constant('modified'), ...compared }),
@@ -103,13 +108,18 @@ const transaction: Codec<Transaction, number> = {
   },
 };
 
-const operations: Codec<readonly Operation[], number> = some(
-  union<Operation, 'type', number>(
+const operations: Codec<readonly EtcdOperation[], number> = some(
+  union<EtcdOperation, 'type', number>(
     'type',
     { put: 1, delete: 2, transaction: 3 },
     {
-      put: struct({ type: constant('put'), key, value: optional(value), lease: optional(i64) }),
-      delete: struct({ type: constant('delete'), keys }),
+      put: struct({
+        type: constant('put'),
+        key: etcdKeyCodec,
+        value: optional(etcdValueCodec),
+        lease: optional(i64),
+      }),
+      delete: struct({ type: constant('delete'), keys: keySelectorCodec }),
       transaction,
     },
     'no operation',
@@ -125,7 +135,7 @@ const body: Codec<Transaction, number> = struct<Transaction, number>({
 });
 
 /** The codec of a top-level transaction. */
-export const anyTransaction: Codec<Transaction, Edition> = {
+export const transactionCodec: Codec<Transaction, EtcdFormatVersion> = {
   write: (writer, one) => transaction.write(writer, one),
   read: (reader, edition) => transaction.read(reader, DEPTH_MAX[edition]),
 };

@@ -6,7 +6,7 @@ import { DecodeError } from '../../base/binary.ts';
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import {
   bytes,
-  checked,
+  withCheck,
   flag,
   i64,
   optional,
@@ -24,7 +24,7 @@ export interface WriteId {
 }
 
 /** A key with its value, which etcd calls a KeyValue, and the previous write to the key. */
-export interface Write extends WriteId {
+export interface KeyWrite extends WriteId {
   readonly key: Uint8Array;
   /** Null if the key was deleted. */
   readonly value: Uint8Array | null;
@@ -41,19 +41,19 @@ export interface Write extends WriteId {
 export const FIRST_REVISION = 1;
 export const NO_LEASE = 0n;
 
-export const writeId: Codec<WriteId> = struct({ revision: u53, place: u32 });
+export const writeIdCodec: Codec<WriteId> = struct({ revision: u53, place: u32 });
 
-export function isBefore(a: WriteId, b: WriteId): boolean {
+export function isEarlierWrite(a: WriteId, b: WriteId): boolean {
   return a.revision === b.revision ? a.place < b.place : a.revision < b.revision;
 }
 
 /** The bound that stands for the state after all writes of a revision. */
-export function after(revision: number): WriteId {
+export function endOfRevision(revision: number): WriteId {
   return { revision: revision + 1, place: 0 };
 }
 
 /** The revision that a state must have reached to contain everything before this write. */
-export function revisionAt({ revision, place }: WriteId): number {
+export function requiredRevision({ revision, place }: WriteId): number {
   return place === 0 ? revision - 1 : revision;
 }
 
@@ -66,42 +66,42 @@ const anyKey: Codec<Uint8Array> = {
   },
 };
 
-export const key: Codec<Uint8Array> = checked(anyKey, ({ length }) =>
+export const etcdKeyCodec: Codec<Uint8Array> = withCheck(anyKey, ({ length }) =>
   length === 0 ? 'an empty key' : null,
 );
-export const value: Codec<Uint8Array> = bytes(limits.valueBytesMax);
+export const etcdValueCodec: Codec<Uint8Array> = bytes(limits.valueBytesMax);
 
-export const write: Codec<Write> = struct({
+export const keyWriteCodec: Codec<KeyWrite> = struct({
   revision: u53,
   place: u32,
-  key,
-  value: optional(value),
+  key: etcdKeyCodec,
+  value: optional(etcdValueCodec),
   created: u53,
   version: u53,
   lease: i64,
-  previous: optional(writeId),
+  previous: optional(writeIdCodec),
 });
 
 /** One key, or a range from `start` up to but not including `end`. A null `end` means no upper bound. */
-export type Keys =
+export type KeySelector =
   | { readonly isRange: false; readonly key: Uint8Array }
   | { readonly isRange: true; readonly start: Uint8Array; readonly end: Uint8Array | null };
 
 const range = struct({ start: anyKey, end: optional(anyKey) });
 
-export const keys: Codec<Keys> = {
+export const keySelectorCodec: Codec<KeySelector> = {
   write: (writer, named) => {
     flag.write(writer, named.isRange);
     if (named.isRange) range.write(writer, named);
-    else key.write(writer, named.key);
+    else etcdKeyCodec.write(writer, named.key);
   },
   read: (reader, context) =>
     flag.read(reader, context)
       ? { isRange: true, ...range.read(reader, context) }
-      : { isRange: false, key: key.read(reader, context) },
+      : { isRange: false, key: etcdKeyCodec.read(reader, context) },
 };
 
-export function includes(named: Keys, one: Uint8Array): boolean {
+export function selectsKey(named: KeySelector, one: Uint8Array): boolean {
   if (!named.isRange) return equalBytes(named.key, one);
   const { start, end } = named;
   return compareBytes(start, one) <= 0 && (end === null || compareBytes(one, end) < 0);

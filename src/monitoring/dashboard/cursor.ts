@@ -2,34 +2,34 @@
  * A vertical cursor across all plots, which the pointer or the arrow keys move. It shows the values of the sample under
  * it.
  */
-import { grouped } from '../../base/text.ts';
-import type { Sample } from '../health/history.ts';
-import { place } from './elements.ts';
-import { clock, shareAt } from './time-axis.ts';
+import { groupDigits } from '../../base/text.ts';
+import type { PerformanceSample } from '../health/history.ts';
+import { elementById } from './elements.ts';
+import { formatTimeOfDay, positionOnAxis } from './time-axis.ts';
 import type { TimeAxis } from './time-axis.ts';
 
-interface Drawn {
+interface PlotData {
   readonly axis: TimeAxis;
-  readonly samples: readonly Sample[];
+  readonly samples: readonly PerformanceSample[];
 }
 
-let drawn: Drawn = { axis: { fromMs: 0, toMs: 1 }, samples: [] };
+let drawn: PlotData = { axis: { fromMs: 0, toMs: 1 }, samples: [] };
 /** The sample under the cursor. */
-let shown: Sample | undefined;
+let shown: PerformanceSample | undefined;
 
 /** Called when the plots have been redrawn. */
-export function follow(next: Drawn): void {
+export function updateCursor(next: PlotData): void {
   drawn = next;
   show(shown);
 }
 
-export function listen(): void {
-  const plots = place('plots');
+export function installCursor(): void {
+  const plots = elementById('plots');
   plots.addEventListener('pointermove', ({ clientX }) => {
     const { left, width } = plots.getBoundingClientRect();
     const { fromMs, toMs } = drawn.axis;
     const timeMs = fromMs + ((clientX - left) / width) * (toMs - fromMs);
-    const distance = (sample: Sample): number => Math.abs(sample.timeMs - timeMs);
+    const distance = (sample: PerformanceSample): number => Math.abs(sample.timeMs - timeMs);
     show(drawn.samples.toSorted((a, b) => distance(a) - distance(b))[0]);
   });
   plots.addEventListener('pointerleave', () => show(undefined));
@@ -44,18 +44,18 @@ export function listen(): void {
   });
 }
 
-function show(sample: Sample | undefined): void {
+function show(sample: PerformanceSample | undefined): void {
   shown = sample && drawn.samples.includes(sample) ? sample : undefined;
-  const line = place('cursor');
+  const line = elementById('cursor');
   line.hidden = shown === undefined;
-  if (shown !== undefined) line.style.left = `${100 * shareAt(drawn.axis, shown.timeMs)}%`;
-  place('readout').textContent = shown === undefined ? '' : textOf(shown);
+  if (shown !== undefined) line.style.left = `${100 * positionOnAxis(drawn.axis, shown.timeMs)}%`;
+  elementById('readout').textContent = shown === undefined ? '' : textOf(shown);
 }
 
-function textOf({ timeMs, commandsPerSecond, medianMs, slowMs }: Sample): string {
+function textOf({ timeMs, commandsPerSecond, medianMs, slowMs }: PerformanceSample): string {
   const took =
     medianMs === null || slowMs === null
       ? ''
-      : `, median ${grouped(medianMs)} ms, p99 ${grouped(slowMs)} ms`;
-  return `${clock(timeMs)}: ${grouped(commandsPerSecond)} commands${took}`;
+      : `, median ${groupDigits(medianMs)} ms, p99 ${groupDigits(slowMs)} ms`;
+  return `${formatTimeOfDay(timeMs)}: ${groupDigits(commandsPerSecond)} commands${took}`;
 }

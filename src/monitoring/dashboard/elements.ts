@@ -1,12 +1,12 @@
 /** Creates elements of the page. Names from nodes and users are inserted as text, never as markup. */
 
-export type Attributes = Readonly<Record<string, string>>;
+export type ElementAttributes = Readonly<Record<string, string>>;
 
 const SVG = 'http://www.w3.org/2000/svg';
 
 export function el<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
-  attributes: Attributes = {},
+  attributes: ElementAttributes = {},
   ...children: readonly (Node | string)[]
 ): HTMLElementTagNameMap[Tag] {
   const element = document.createElement(tag);
@@ -15,9 +15,9 @@ export function el<Tag extends keyof HTMLElementTagNameMap>(
   return element;
 }
 
-export function svg(
+export function svgElement(
   tag: string,
-  attributes: Attributes = {},
+  attributes: ElementAttributes = {},
   ...children: readonly Node[]
 ): SVGElement {
   const element = document.createElementNS(SVG, tag);
@@ -26,7 +26,7 @@ export function svg(
   return element;
 }
 
-export function place(id: string): HTMLElement {
+export function elementById(id: string): HTMLElement {
   const element = document.getElementById(id);
   if (element === null) throw new Error(`the page has no #${id}`);
   return element;
@@ -35,9 +35,13 @@ export function place(id: string): HTMLElement {
 const shown = new Map<string, string>();
 
 /** Rebuilds an element only if `of` has changed, so that text selections and open details survive a refresh. */
-export function show(id: string, of: unknown, make: () => readonly (Node | string)[]): void {
+export function renderIfChanged(
+  id: string,
+  of: unknown,
+  make: () => readonly (Node | string)[],
+): void {
   const key = JSON.stringify(of);
   if (shown.get(id) === key) return;
   shown.set(id, key);
-  place(id).replaceChildren(...make());
+  elementById(id).replaceChildren(...make());
 }

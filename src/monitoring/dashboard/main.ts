@@ -1,47 +1,47 @@
 /**
  * The dashboard's script. It polls its node every two seconds, or less often in a hidden tab, and renders the answer.
  */
-import { grouped, inBytes } from '../../base/text.ts';
-import type { Overview } from '../health/overview.ts';
-import { follow, listen } from './cursor.ts';
-import { el, place, show } from './elements.ts';
-import { evidenceOf } from './evidence.ts';
-import { clientsOf, eventsOf } from './events.ts';
-import { membersOf } from './members.ts';
-import { plotsOf } from './plot.ts';
-import type { Past } from './reigns.ts';
-import { termsOf } from './terms.ts';
-import { axisFor, clock } from './time-axis.ts';
-import { moodOf, titleOf, verdictOf, votersOf } from './verdict.ts';
+import { groupDigits, formatBytes } from '../../base/text.ts';
+import type { ClusterOverview } from '../health/overview.ts';
+import { updateCursor, installCursor } from './cursor.ts';
+import { el, elementById, renderIfChanged } from './elements.ts';
+import { renderEvidence } from './evidence.ts';
+import { renderClients, renderEvents } from './events.ts';
+import { renderMembers } from './members.ts';
+import { renderPlots } from './plot.ts';
+import type { NodeHistory } from './reigns.ts';
+import { renderLeaderTimeline } from './terms.ts';
+import { timeAxisFor, formatTimeOfDay } from './time-axis.ts';
+import { healthLevelOf, healthHeadline, describeHealth, renderVoters } from './verdict.ts';
 
-const ASK_MS = 2_000;
+const POLL_MS = 2_000;
 /** A hidden tab still polls, because its title shows the cluster's health. */
-const ASK_HIDDEN_MS = 10_000;
+const POLL_HIDDEN_MS = 10_000;
 const ANSWER_MS = 5_000;
 const SAMPLES_MAX = 900;
 const EVENTS_MAX = 1_000;
 
 /** The node's history from before the page was opened, and everything that it has reported since. */
-let known: Past = { samples: [], events: [] };
+let known: NodeHistory = { samples: [], events: [] };
 /** When the node last answered, by its own clock. */
 let answeredMs: number | null = null;
-let dashboards: Overview['dashboards'] = [];
+let dashboards: ClusterOverview['dashboards'] = [];
 
-interface Answer extends Past {
-  readonly status: Overview | { readonly state: 'opening'; readonly node: string };
+interface HistoryResponse extends NodeHistory {
+  readonly status: ClusterOverview | { readonly state: 'opening'; readonly node: string };
 }
 
-async function ask(afterMs: number): Promise<Answer> {
+async function ask(afterMs: number): Promise<HistoryResponse> {
   const signal = AbortSignal.timeout(ANSWER_MS);
   const response = await fetch(`history?after=${afterMs}`, { signal });
   if (!response.ok) throw new Error(await response.text());
-  return (await response.json()) as Answer;
+  return (await response.json()) as HistoryResponse;
 }
 
-function tellConnection(text: string): void {
-  if (text !== '') document.title = `No answer · ${place('cluster').textContent}`;
+function showConnectionStatus(text: string): void {
+  if (text !== '') document.title = `No answer · ${elementById('cluster').textContent}`;
   const links = text === '' ? [] : dashboards;
-  show('connection', [text, links], () => [
+  renderIfChanged('connection', [text, links], () => [
     text,
     ...links.flatMap(({ node, url }) => [' ', el('a', { href: url }, node)]),
   ]);
@@ -49,7 +49,7 @@ function tellConnection(text: string): void {
 }
 
 /** `past` contains the reports after the last known sample. */
-function remember(past: Past): void {
+function remember(past: NodeHistory): void {
   const lastMs = known.samples.at(-1)?.timeMs ?? 0;
   const events = known.events.filter(({ timeMs }) => timeMs <= lastMs);
   known = {
@@ -58,37 +58,42 @@ function remember(past: Past): void {
   };
 }
 
-function draw(overview: Overview): void {
+function draw(overview: ClusterOverview): void {
   const { samples, events } = known;
   const { cluster, node, timeMs, committed, pending, members } = overview;
-  document.body.dataset['mood'] = moodOf(overview);
+  document.body.dataset['mood'] = healthLevelOf(overview);
   const names = members.map(({ id }) => id);
-  const axis = axisFor(samples[0]?.timeMs ?? events[0]?.timeMs, timeMs);
-  show('cluster', cluster, () => [cluster]);
-  show('seen-by', node, () => [`as ${node} sees it`]);
-  const [title, verdict] = [titleOf(overview), verdictOf(overview)];
+  const axis = timeAxisFor(samples[0]?.timeMs ?? events[0]?.timeMs, timeMs);
+  renderIfChanged('cluster', cluster, () => [cluster]);
+  renderIfChanged('seen-by', node, () => [`as ${node} sees it`]);
+  const [title, verdict] = [healthHeadline(overview), describeHealth(overview)];
   document.title = `${title} · ${cluster}`;
-  show('mood', title, () => [title]);
-  show('verdict', verdict, () => [verdict]);
-  show('voters', [members.map(({ state }) => state), overview.reserve], () => [votersOf(overview)]);
+  renderIfChanged('mood', title, () => [title]);
+  renderIfChanged('verdict', verdict, () => [verdict]);
+  renderIfChanged('voters', [members.map(({ state }) => state), overview.reserve], () => [
+    renderVoters(overview),
+  ]);
   const { disk } = overview;
   const facts = [
-    `Term ${grouped(overview.term)}`,
-    `log entries committed: ${grouped(committed)}`,
-    `requests waiting: ${grouped(pending)}`,
-    ...(disk === null ? [] : [`on disk: ${inBytes(disk.log + disk.state + disk.snapshots)}`]),
+    `Term ${groupDigits(overview.term)}`,
+    `log entries committed: ${groupDigits(committed)}`,
+    `requests waiting: ${groupDigits(pending)}`,
+    ...(disk === null ? [] : [`on disk: ${formatBytes(disk.log + disk.state + disk.snapshots)}`]),
   ].join(', ');
-  show('facts', facts, () => [facts]);
-  const table = membersOf(overview);
-  show('members', table.textContent, () => [table]);
-  show('time', timeMs, () => [termsOf(known, axis, names), ...plotsOf(samples, axis)]);
-  follow({ axis, samples });
-  const [from, to] = [clock(axis.fromMs), clock(axis.toMs)];
-  show('from', from, () => [from]);
-  show('to', to, () => [to]);
-  show('evidence', overview.evidence, () => evidenceOf(overview));
-  show('events', events.at(-1), () => [eventsOf(events)]);
-  show('clients', overview.clients, () => [clientsOf(overview)]);
+  renderIfChanged('facts', facts, () => [facts]);
+  const table = renderMembers(overview);
+  renderIfChanged('members', table.textContent, () => [table]);
+  renderIfChanged('time', timeMs, () => [
+    renderLeaderTimeline(known, axis, names),
+    ...renderPlots(samples, axis),
+  ]);
+  updateCursor({ axis, samples });
+  const [from, to] = [formatTimeOfDay(axis.fromMs), formatTimeOfDay(axis.toMs)];
+  renderIfChanged('from', from, () => [from]);
+  renderIfChanged('to', to, () => [to]);
+  renderIfChanged('evidence', overview.evidence, () => renderEvidence(overview));
+  renderIfChanged('events', events.at(-1), () => [renderEvents(events)]);
+  renderIfChanged('clients', overview.clients, () => [renderClients(overview)]);
 }
 
 async function refresh(): Promise<void> {
@@ -96,10 +101,12 @@ async function refresh(): Promise<void> {
     const after = known.samples.at(-1)?.timeMs ?? 0;
     const { status: answer, ...past } = await ask(after);
     if (answer.state === 'opening')
-      return tellConnection(`${answer.node} opens its log, or repairs it. This may take a while.`);
+      return showConnectionStatus(
+        `${answer.node} opens its log, or repairs it. This may take a while.`,
+      );
     answeredMs = answer.timeMs;
     ({ dashboards } = answer);
-    tellConnection('');
+    showConnectionStatus('');
     remember(past);
     draw(answer);
   } catch {
@@ -107,8 +114,8 @@ async function refresh(): Promise<void> {
     const text =
       answeredMs === null
         ? 'This node does not answer.'
-        : `This node has not answered since ${clock(answeredMs)}, so this page shows the state at that time. Every node has its own dashboard.`;
-    tellConnection(text);
+        : `This node has not answered since ${formatTimeOfDay(answeredMs)}, so this page shows the state at that time. Every node has its own dashboard.`;
+    showConnectionStatus(text);
   }
 }
 
@@ -119,16 +126,16 @@ async function run(): Promise<void> {
   clearTimeout(next);
   next = undefined;
   await refresh();
-  next = setTimeout(() => void run(), document.hidden ? ASK_HIDDEN_MS : ASK_MS);
+  next = setTimeout(() => void run(), document.hidden ? POLL_HIDDEN_MS : POLL_MS);
 }
 
-place('starting').remove();
-listen();
+elementById('starting').remove();
+installCursor();
 document.addEventListener('visibilitychange', () => {
   if (!document.hidden && next !== undefined) void run();
 });
 // A frozen page cannot poll, so its title must not keep showing an outdated health.
 document.addEventListener('freeze', () => {
-  document.title = place('cluster').textContent;
+  document.title = elementById('cluster').textContent;
 });
 void run();

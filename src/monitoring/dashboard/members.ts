@@ -1,6 +1,6 @@
 /** The table of the cluster's nodes. */
-import { age, grouped } from '../../base/text.ts';
-import type { MemberOverview, Overview } from '../health/overview.ts';
+import { formatAge, groupDigits } from '../../base/text.ts';
+import type { MemberOverview, ClusterOverview } from '../health/overview.ts';
 import { el } from './elements.ts';
 
 const COLUMNS = ['Node', 'State', 'Log', 'Behind', 'Heard', 'Address', 'Key'] as const;
@@ -8,7 +8,7 @@ const COLUMNS = ['Node', 'State', 'Log', 'Behind', 'Heard', 'Address', 'Key'] as
 /** Shorter ages are shown as `now`, because they change constantly. */
 const RECENT_MS = 5_000;
 
-export function membersOf(overview: Overview): HTMLElement {
+export function renderMembers(overview: ClusterOverview): HTMLElement {
   const highest = Math.max(
     overview.committed,
     ...overview.members.map((each) => each.prepared ?? 0),
@@ -16,7 +16,7 @@ export function membersOf(overview: Overview): HTMLElement {
   const titles = COLUMNS.map((title) =>
     el('th', { scope: 'col', class: title.toLowerCase() }, title),
   );
-  const rows = overview.members.map((member) => rowOf(member, overview, highest));
+  const rows = overview.members.map((member) => renderRow(member, overview, highest));
   return el(
     'table',
     { class: 'members' },
@@ -25,7 +25,11 @@ export function membersOf(overview: Overview): HTMLElement {
   );
 }
 
-function rowOf(member: MemberOverview, overview: Overview, highest: number): HTMLElement {
+function renderRow(
+  member: MemberOverview,
+  overview: ClusterOverview,
+  highest: number,
+): HTMLElement {
   const { leader, node, stalled } = overview;
   const { id, address, key, accepted, standing, state } = member;
   const notes = [
@@ -37,10 +41,10 @@ function rowOf(member: MemberOverview, overview: Overview, highest: number): HTM
   const behind = accepted === null ? null : Math.max(0, highest - accepted);
   const cells: readonly (readonly (Node | string)[])[] = [
     [id, ...tags],
-    stateOf(member),
-    [accepted === null ? '–' : grouped(accepted)],
-    [behind === null ? '–' : grouped(behind)],
-    [heardOf(member)],
+    renderState(member),
+    [accepted === null ? '–' : groupDigits(accepted)],
+    [behind === null ? '–' : groupDigits(behind)],
+    [formatLastHeard(member)],
     [address],
     [el('code', {}, key.slice(0, 16))],
   ];
@@ -55,12 +59,12 @@ function rowOf(member: MemberOverview, overview: Overview, highest: number): HTM
 }
 
 /** Shows the state as a shape, a colour and a word, so that it does not depend on colour alone. */
-function stateOf({ state, fault }: MemberOverview): readonly (Node | string)[] {
+function renderState({ state, fault }: MemberOverview): readonly (Node | string)[] {
   const mark = el('span', { class: `mark ${state}`, 'aria-hidden': 'true' });
   return [mark, el('span', {}, fault ?? 'up')];
 }
 
-function heardOf({ heardAgoMs, fault }: MemberOverview): string {
+function formatLastHeard({ heardAgoMs, fault }: MemberOverview): string {
   if (heardAgoMs === null) return 'never';
-  return heardAgoMs < RECENT_MS && fault === null ? 'now' : `${age(heardAgoMs)} ago`;
+  return heardAgoMs < RECENT_MS && fault === null ? 'now' : `${formatAge(heardAgoMs)} ago`;
 }

@@ -1,8 +1,8 @@
 /** A plot over time: lines that stretch with the page, and a labelled scale. */
-import { grouped } from '../../base/text.ts';
-import type { Sample } from '../health/history.ts';
-import { el, svg } from './elements.ts';
-import { shareAt } from './time-axis.ts';
+import { groupDigits } from '../../base/text.ts';
+import type { PerformanceSample } from '../health/history.ts';
+import { el, svgElement } from './elements.ts';
+import { positionOnAxis } from './time-axis.ts';
 import type { TimeAxis } from './time-axis.ts';
 
 interface Line {
@@ -22,8 +22,11 @@ const [WIDTH, HEIGHT] = [1_000, 100];
 /** Samples come every second. A longer gap means that the node was not running. */
 const GAP_MS = 3_000;
 
-export function plotsOf(samples: readonly Sample[], axis: TimeAxis): readonly HTMLElement[] {
-  const points = (read: (sample: Sample) => number | null): Line['points'] =>
+export function renderPlots(
+  samples: readonly PerformanceSample[],
+  axis: TimeAxis,
+): readonly HTMLElement[] {
+  const points = (read: (sample: PerformanceSample) => number | null): Line['points'] =>
     samples.map((sample) => ({ timeMs: sample.timeMs, value: read(sample) }));
   const commands = points(({ commandsPerSecond }) => commandsPerSecond);
   const [slow, median] = [points(({ slowMs }) => slowMs), points(({ medianMs }) => medianMs)];
@@ -42,27 +45,27 @@ export function plotsOf(samples: readonly Sample[], axis: TimeAxis): readonly HT
       ],
     },
   ];
-  return plots.map((plot) => plotOf(plot, axis));
+  return plots.map((plot) => renderPlot(plot, axis));
 }
 
-function plotOf({ title, unit, lines }: Plot, axis: TimeAxis): HTMLElement {
+function renderPlot({ title, unit, lines }: Plot, axis: TimeAxis): HTMLElement {
   const values = lines.flatMap(({ points }) => points.flatMap(({ value }) => value ?? []));
   const top = roundUp(Math.max(1, ...values));
   const paths = lines.map((line) =>
-    svg('path', {
+    svgElement('path', {
       class: line.style,
       d: pathOf(line, axis, top),
       'vector-effect': 'non-scaling-stroke',
     }),
   );
-  const picture = svg(
+  const picture = svgElement(
     'svg',
     { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
     ...paths,
   );
   const legend = lines.map((line) => {
     const newest = line.points.at(-1)?.value ?? null;
-    const text = newest === null ? '–' : `${grouped(newest)} ${unit}`;
+    const text = newest === null ? '–' : `${groupDigits(newest)} ${unit}`;
     return el('span', { class: line.style }, `${line.name} `, el('b', {}, text));
   });
   return el(
@@ -73,7 +76,7 @@ function plotOf({ title, unit, lines }: Plot, axis: TimeAxis): HTMLElement {
       'div',
       { class: 'canvas' },
       picture,
-      el('span', { class: 'top' }, `${grouped(top)} ${unit}`),
+      el('span', { class: 'top' }, `${groupDigits(top)} ${unit}`),
     ),
   );
 }
@@ -83,7 +86,7 @@ function pathOf({ points }: Line, axis: TimeAxis, top: number): string {
   let lastMs = -Infinity;
   for (const { timeMs, value } of points) {
     if (value === null || timeMs < axis.fromMs) continue;
-    const x = (WIDTH * shareAt(axis, timeMs)).toFixed(1);
+    const x = (WIDTH * positionOnAxis(axis, timeMs)).toFixed(1);
     const y = (HEIGHT * (1 - value / top)).toFixed(1);
     // Each segment starts with a short stroke, so that an isolated sample is visible.
     path += timeMs - lastMs > GAP_MS ? `M${x} ${y}m-1 0h2h-1` : `L${x} ${y}`;

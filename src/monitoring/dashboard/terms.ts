@@ -1,21 +1,29 @@
 /** The timeline of leaders: a band for each term, and a gap where there was no leader or no write succeeded. */
-import { grouped } from '../../base/text.ts';
+import { groupDigits } from '../../base/text.ts';
 import { el } from './elements.ts';
-import { bandsIn } from './reigns.ts';
-import type { Band, Past } from './reigns.ts';
-import { clock, shareAt } from './time-axis.ts';
+import { findLeaderPeriods } from './reigns.ts';
+import type { LeaderPeriod, NodeHistory } from './reigns.ts';
+import { formatTimeOfDay, positionOnAxis } from './time-axis.ts';
 import type { TimeAxis } from './time-axis.ts';
 
 /** A band shows its leader's name only if it is wider than this fraction of the axis. */
 const NAMED_SHARE = 0.12;
 
 /** `members` are in the order that determines their colours. */
-export function termsOf(past: Past, axis: TimeAxis, members: readonly string[]): HTMLElement {
-  const bands = bandsIn(past, axis);
+export function renderLeaderTimeline(
+  past: NodeHistory,
+  axis: TimeAxis,
+  members: readonly string[],
+): HTMLElement {
+  const bands = findLeaderPeriods(past, axis);
   const elections = new Set(bands.map(({ term }) => term)).size - 1;
   const changes =
     elections === 1 ? 'one change of term' : `${Math.max(0, elections)} changes of term`;
-  const strip = el('ol', { class: 'bands' }, ...bands.map((band) => bandOf(band, axis, members)));
+  const strip = el(
+    'ol',
+    { class: 'bands' },
+    ...bands.map((band) => renderBand(band, axis, members)),
+  );
   return el(
     'figure',
     {},
@@ -24,14 +32,14 @@ export function termsOf(past: Past, axis: TimeAxis, members: readonly string[]):
   );
 }
 
-function bandOf(band: Band, axis: TimeAxis, members: readonly string[]): HTMLElement {
+function renderBand(band: LeaderPeriod, axis: TimeAxis, members: readonly string[]): HTMLElement {
   const { term, fromMs, toMs, serves } = band;
   const leader = serves ? band.leader : null;
-  const [from, to] = [shareAt(axis, fromMs), shareAt(axis, toMs)];
+  const [from, to] = [positionOnAxis(axis, fromMs), positionOnAxis(axis, toMs)];
   const nobody = serves ? 'no leader' : 'no writes';
   const who = leader === null ? nobody : `${leader} leads`;
-  const text = `${who}, term ${grouped(term)}, ${clock(fromMs)} to ${clock(toMs)}`;
-  const name = to - from < NAMED_SHARE ? '' : `${leader ?? nobody} · term ${grouped(term)}`;
+  const text = `${who}, term ${groupDigits(term)}, ${formatTimeOfDay(fromMs)} to ${formatTimeOfDay(toMs)}`;
+  const name = to - from < NAMED_SHARE ? '' : `${leader ?? nobody} · term ${groupDigits(term)}`;
   const colour = leader === null ? 'none' : String(members.indexOf(leader) % 6);
   const item = el(
     'li',

@@ -8,19 +8,19 @@ export interface TimeAxis {
 const SHORTEST_MS = 120_000;
 const LONGEST_MS = 900_000;
 
-export function axisFor(firstMs: number | undefined, nowMs: number): TimeAxis {
+export function timeAxisFor(firstMs: number | undefined, nowMs: number): TimeAxis {
   const spanMs = Math.min(LONGEST_MS, Math.max(SHORTEST_MS, nowMs - (firstMs ?? nowMs)));
   return { fromMs: nowMs - spanMs, toMs: nowMs };
 }
 
 /** The position of a time on the axis, from 0 to 1. Earlier times are at 0. */
-export function shareAt({ fromMs, toMs }: TimeAxis, timeMs: number): number {
+export function positionOnAxis({ fromMs, toMs }: TimeAxis, timeMs: number): number {
   return Math.min(1, Math.max(0, (timeMs - fromMs) / (toMs - fromMs)));
 }
 
 const CLOCK = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 
 /** A time such as 14:02:07, in the reader's time zone. */
-export function clock(timeMs: number): string {
+export function formatTimeOfDay(timeMs: number): string {
   return CLOCK.format(timeMs);
 }

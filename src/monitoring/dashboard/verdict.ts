@@ -1,11 +1,11 @@
 /** Summarizes the health of the cluster in a headline, a few sentences, and a row of markers. */
-import { list, usedOf } from '../../base/text.ts';
-import type { Overview } from '../health/overview.ts';
+import { formatList, formatUsedSpace } from '../../base/text.ts';
+import type { ClusterOverview } from '../health/overview.ts';
 import { el } from './elements.ts';
 
-export type Mood = 'well' | 'worn' | 'lost';
+export type HealthLevel = 'well' | 'worn' | 'lost';
 
-export function moodOf(overview: Overview): Mood {
+export function healthLevelOf(overview: ClusterOverview): HealthLevel {
   const { stalled, reserve, notReady, leader, diverged } = overview;
   if (stalled !== null) return 'lost';
   const isShort = reserve.mayStop <= 0 || reserve.healthy < reserve.voters;
@@ -14,7 +14,7 @@ export function moodOf(overview: Overview): Mood {
     overview.logAhead !== null ||
     diverged.length > 0 ||
     faultyIn(overview).length > 0;
-  const isTight = tightIn(overview).length > 0;
+  const isTight = nearlyFullLimits(overview).length > 0;
   return isShort || isOdd || isTight || notReady.length > 0 ? 'worn' : 'well';
 }
 
@@ -22,16 +22,16 @@ export function moodOf(overview: Overview): Mood {
  * The page's title. A node without links to a quorum may be cut off while the others still have one. So the title then
  * says that this is the node's own view.
  */
-export function titleOf(overview: Overview): string {
+export function healthHeadline(overview: ClusterOverview): string {
   const { node, leader, members, stalled, diverged } = overview;
-  const mood = moodOf(overview);
+  const mood = healthLevelOf(overview);
   if (mood === 'well') return 'All is well';
   if (stalled?.code === 'no-quorum') return `No quorum, as ${node} sees it`;
   if (mood === 'lost') return `${node} sees no write succeed`;
   const faulty = faultyIn(overview);
-  if (faulty.length > 0) return `Available, but ${list(faulty)} signed contradictions`;
+  if (faulty.length > 0) return `Available, but ${formatList(faulty)} signed contradictions`;
   const isCutOff = members.some(({ id, state }) => id === leader && state === 'silent');
-  const [tight] = tightIn(overview);
+  const [tight] = nearlyFullLimits(overview);
   if (tight !== undefined) return `Available, but ${tight.prefix || 'the cluster'} is nearly full`;
   if (isCutOff) return `${node} does not reach ${leader}`;
   if (leader === null) return `${node} knows no leader yet`;
@@ -43,18 +43,18 @@ export function titleOf(overview: Overview): string {
 }
 
 /** Q1: the limits that are nearly full, so that operators are warned before any write is refused. */
-function tightIn({ space }: Overview): Overview['space'] {
+function nearlyFullLimits({ space }: ClusterOverview): ClusterOverview['space'] {
   return space.filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
 }
 
 /** Evidence against a former key does not count against a node that returned with a new one. */
-function faultyIn({ members, evidence }: Overview): readonly string[] {
+function faultyIn({ members, evidence }: ClusterOverview): readonly string[] {
   const isCulprit = (id: string): boolean => evidence.some(({ culprit }) => culprit === id);
   return members.filter(({ id, state }) => state === 'faulty' && isCulprit(id)).map(({ id }) => id);
 }
 
 /** Describes the cluster in sentences, the most important first. */
-export function verdictOf(overview: Overview): string {
+export function describeHealth(overview: ClusterOverview): string {
   const { stalled, leader, members, diverged, notReady } = overview;
   const troubled = members.filter((member) => member.fault !== null);
   const differing = diverged.map(({ node }) => node);
@@ -65,13 +65,13 @@ export function verdictOf(overview: Overview): string {
           ...troubled.map(({ id, fault }) => `${id} ${fault}`),
         ]
       : [stalled.text]),
-    reserveText(overview),
+    describeTolerance(overview),
     ...(differing.length === 0
       ? []
-      : [`The state of ${list(differing)} is not the one that a quorum has`]),
-    ...tightIn(overview).map(
+      : [`The state of ${formatList(differing)} is not the one that a quorum has`]),
+    ...nearlyFullLimits(overview).map(
       ({ prefix, used, bytes }) =>
-        `${prefix || 'The cluster'} is nearly full: ${usedOf(used, bytes)}`,
+        `${prefix || 'The cluster'} is nearly full: ${formatUsedSpace(used, bytes)}`,
     ),
     ...(overview.logAhead === null ? [] : [`Here, ${overview.logAhead.text}`]),
     ...sealedTexts(overview),
@@ -82,9 +82,9 @@ export function verdictOf(overview: Overview): string {
 }
 
 /** A lost sealing key cannot be replaced, so operators should know that one is in use. */
-function sealedTexts({ sealed, lacksKeysFor }: Overview): readonly string[] {
+function sealedTexts({ sealed, lacksKeysFor }: ClusterOverview): readonly string[] {
   const named = (prefixes: readonly string[]): string =>
-    prefixes.includes('') ? 'of all keys' : `below ${list(prefixes)}`;
+    prefixes.includes('') ? 'of all keys' : `below ${formatList(prefixes)}`;
   return [
     ...(sealed.length > 0
       ? [`Values ${named(sealed)} are sealed, and lost without the sealing key of their owner`]
@@ -104,7 +104,7 @@ function certificateTexts({
   clientCertificateEndMs,
   timeMs,
   node,
-}: Overview): readonly string[] {
+}: ClusterOverview): readonly string[] {
   const ends = [
     [node, certificateEndMs],
     [`the client of ${node}`, clientCertificateEndMs],
@@ -118,7 +118,7 @@ function certificateTexts({
 }
 
 /** Says how many more faults the cluster can tolerate. */
-function reserveText({ node, reserve, protocol }: Overview): string {
+function describeTolerance({ node, reserve, protocol }: ClusterOverview): string {
   const { mayStop, mayLie, healthy } = reserve;
   if (mayStop < 0) return `${mayStop === -1 ? 'One' : -mayStop} of them must come back`;
   if (mayStop === 0)
@@ -133,7 +133,7 @@ function reserveText({ node, reserve, protocol }: Overview): string {
 }
 
 /** A marker for each voter, working ones first, and the size of a quorum. */
-export function votersOf({ members, reserve }: Overview): HTMLElement {
+export function renderVoters({ members, reserve }: ClusterOverview): HTMLElement {
   const voters = members.filter(({ standing }) => standing === 'voter' || standing === 'leaving');
   const order = ['up', 'silent', 'faulty'];
   const sorted = voters.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));

@@ -4,18 +4,24 @@
  * within one epoch.
  */
 import { limits } from '../../base/limits.ts';
-import { age, grouped, list, networkFault, UNEQUAL } from '../../base/text.ts';
+import {
+  formatAge,
+  groupDigits,
+  formatList,
+  describeNetworkError,
+  DIVERGENCE_CAUSES,
+} from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
-import { blockingSize, quorumSize } from '../../consensus/model/quorum.ts';
-import type { Faults } from '../../consensus/model/quorum.ts';
-import type { Link, Report } from '../../wire/report.ts';
+import { blockingSetSize, quorumSize } from '../../consensus/model/quorum.ts';
+import type { FaultModel } from '../../consensus/model/quorum.ts';
+import type { LinkStatus, StatusReport } from '../../wire/report.ts';
 
 /** The nodes of a cluster, and how many may be faulty. */
 export interface Membership {
   /** The newest configuration. */
   readonly configuration: Configuration;
-  readonly faults: Faults;
+  readonly faults: FaultModel;
   /** V1: the epoch since which a member has had its present key. */
   readonly keySince: (id: NodeId) => Epoch;
   /** G9, G10: the standby that has replaced a node as voter; null if none has. */
@@ -23,19 +29,19 @@ export interface Membership {
 }
 
 export interface ClusterView extends Membership {
-  readonly reports: ReadonlyMap<NodeId, Report>;
+  readonly reports: ReadonlyMap<NodeId, StatusReport>;
   /** Nodes that were asked and did not answer. */
-  readonly unanswered: ReadonlyMap<NodeId, Unanswered>;
+  readonly unanswered: ReadonlyMap<NodeId, NoAnswerReason>;
 }
 
 /** The cluster as one of its nodes sees it. */
-export function ownView(report: Report, membership: Membership): ClusterView {
+export function singleNodeView(report: StatusReport, membership: Membership): ClusterView {
   const reports = new Map([[report.core.id as NodeId, report]]);
   return { ...membership, reports, unanswered: new Map() };
 }
 
 /** Why a node did not answer. `missing` has the known faults of the link to the node. */
-export interface Unanswered {
+export interface NoAnswerReason {
   readonly message: string;
   readonly missing: readonly { readonly reason: string }[];
 }
@@ -56,7 +62,7 @@ export interface NodeHealth {
 
 const ID_CHARACTERS = 4;
 
-export function healthOf(view: ClusterView, id: NodeId): NodeHealth {
+export function nodeHealth(view: ClusterView, id: NodeId): NodeHealth {
   const proofs = evidenceAgainst(view, id);
   const { deadAfterMs, suspended } = view.configuration;
   const isSuspended = suspended.includes(id);
@@ -67,14 +73,14 @@ export function healthOf(view: ClusterView, id: NodeId): NodeHealth {
       : '';
     return { state: 'faulty', fault: `is convicted${ids === '' ? '' : ` (${ids})`}${by}` };
   }
-  const epoch = epochIn(view);
+  const epoch = confirmedEpoch(view);
   const isDead =
     deadAfterMs !== null &&
-    isSaid(view, id, ({ core }) => core.epoch === epoch && core.dead.includes(id));
+    isConfirmed(view, id, ({ core }) => core.epoch === epoch && core.dead.includes(id));
   // The statements of a quorum about a silent node remain valid for a while after the node's return (G9).
-  if (isDead && !isHeard(view, id))
-    return { state: 'faulty', fault: `is dead: it has been silent for ${age(deadAfterMs)}` };
-  if (!isUp(view, id)) return { state: 'silent', fault: silenceOf(view, id) };
+  if (isDead && !hasRecentContact(view, id))
+    return { state: 'faulty', fault: `is dead: it has been silent for ${formatAge(deadAfterMs)}` };
+  if (!isNodeUp(view, id)) return { state: 'silent', fault: describeSilence(view, id) };
   if (isRepairing(view, id)) return { state: 'up', fault: 'is repairing its log' };
   if (!view.unanswered.has(id)) return { state: 'up', fault: null };
   const fault = `does not answer this client${because(whyMissing(view, id))}, though other nodes reach it`;
@@ -82,9 +88,9 @@ export function healthOf(view: ClusterView, id: NodeId): NodeHealth {
 }
 
 /** Describes the faults of these nodes, such as `node3 is convicted (7f3a)`. G10: adds advice for a suspended node. */
-export function faultsIn(view: ClusterView, ids: readonly NodeId[]): readonly string[] {
+export function describeNodeFaults(view: ClusterView, ids: readonly NodeId[]): readonly string[] {
   return ids.flatMap((id) => {
-    const { fault } = healthOf(view, id);
+    const { fault } = nodeHealth(view, id);
     if (fault === null) return [];
     return [
       `${id} ${fault}${view.configuration.suspended.includes(id) ? releaseText(view, id) : ''}`,
@@ -97,7 +103,7 @@ export function faultsIn(view: ClusterView, ids: readonly NodeId[]): readonly st
  * (B6).
  */
 function releaseText(view: ClusterView, id: NodeId): string {
-  const how = isUp(view, id) ? `rotate-key ${id}` : `replace ${id} REQUEST`;
+  const how = isNodeUp(view, id) ? `rotate-key ${id}` : `replace ${id} REQUEST`;
   return (
     `; find out why, then let ${id} stand by under another key: tangaroa member ${how}; ` +
     `or remove it: tangaroa member remove ${id}`
@@ -110,45 +116,45 @@ export function isRepairing({ reports }: ClusterView, id: NodeId): boolean {
 }
 
 /** The reports that count. Learners count only if too few voters answer, because any number of them may be faulty. */
-function witnessesIn({ configuration, faults, reports }: ClusterView): ClusterView['reports'] {
+function countedReports({ configuration, faults, reports }: ClusterView): ClusterView['reports'] {
   const { voters } = configuration;
   const ofVoters = [...reports].filter(([id]) => voters.includes(id));
-  return ofVoters.length < blockingSize(voters.length, faults) ? reports : new Map(ofVoters);
+  return ofVoters.length < blockingSetSize(voters.length, faults) ? reports : new Map(ofVoters);
 }
 
 /** Whether enough reports confirm a claim about a node. Its own report counts only if there is no other. */
-export function isSaid(
+export function isConfirmed(
   view: ClusterView,
   about: NodeId,
-  says: (report: Report) => boolean,
+  says: (report: StatusReport) => boolean,
 ): boolean {
-  const witnesses = witnessesIn(view);
-  const others = [...witnesses].filter(([id]) => id !== about || witnesses.size === 1);
-  const enough = enoughOf(view, others.length);
+  const counted = countedReports(view);
+  const others = [...counted].filter(([id]) => id !== about || counted.size === 1);
+  const enough = confirmationsNeeded(view, others.length);
   return enough > 0 && others.filter(([, report]) => says(report)).length >= enough;
 }
 
 /** The number of reports that must agree: f+1, or all if there are fewer. */
-function enoughOf({ configuration, faults }: ClusterView, answers: number): number {
-  return Math.min(blockingSize(configuration.voters.length, faults), answers);
+function confirmationsNeeded({ configuration, faults }: ClusterView, answers: number): number {
+  return Math.min(blockingSetSize(configuration.voters.length, faults), answers);
 }
 
 /**
  * V1: the node's evidence against members with their present keys. Evidence against a former key does not count,
  * because a thief may have used that key, or the member may have been replaced.
  */
-export function evidenceIn(
+export function currentEvidence(
   { keySince }: Pick<Membership, 'keySince'>,
-  { core }: Report,
-): Report['core']['evidence'] {
+  { core }: StatusReport,
+): StatusReport['core']['evidence'] {
   return core.evidence.filter(({ culprit, epoch }) => epoch >= keySince(culprit));
 }
 
 /** Ids of evidence against a node, if enough nodes hold any. */
 export function evidenceAgainst(view: ClusterView, id: NodeId): readonly string[] {
-  const heldBy = (report: Report): Report['core']['evidence'] =>
-    evidenceIn(view, report).filter(({ culprit }) => culprit === id);
-  if (!isSaid(view, id, (report) => heldBy(report).length > 0)) return [];
+  const heldBy = (report: StatusReport): StatusReport['core']['evidence'] =>
+    currentEvidence(view, report).filter(({ culprit }) => culprit === id);
+  if (!isConfirmed(view, id, (report) => heldBy(report).length > 0)) return [];
   const all = [...view.reports.values()].flatMap(heldBy);
   return [...new Set(all.map((each) => each.id))].sort();
 }
@@ -157,25 +163,25 @@ export function evidenceAgainst(view: ClusterView, id: NodeId): readonly string[
 const GONE_MS = 1_500;
 
 /** Whether a node answers, or other nodes receive its messages. */
-export function isUp(view: ClusterView, id: NodeId): boolean {
-  if (view.reports.has(id) || isHeard(view, id)) return true;
-  const isRecent = (report: Report): boolean =>
-    (missingLink(report, id)?.forMs ?? Infinity) < GONE_MS;
-  return !view.unanswered.has(id) && isSaid(view, id, isRecent);
+export function isNodeUp(view: ClusterView, id: NodeId): boolean {
+  if (view.reports.has(id) || hasRecentContact(view, id)) return true;
+  const isRecent = (report: StatusReport): boolean =>
+    (linkOutage(report, id)?.forMs ?? Infinity) < GONE_MS;
+  return !view.unanswered.has(id) && isConfirmed(view, id, isRecent);
 }
 
 /** Whether other nodes have recently received a message from the node. */
-function isHeard(view: ClusterView, id: NodeId): boolean {
-  return isSaid(view, id, (report) => hears(report, id));
+function hasRecentContact(view: ClusterView, id: NodeId): boolean {
+  return isConfirmed(view, id, (report) => hasLiveLink(report, id));
 }
 
-export function hears({ links }: Report, id: NodeId): boolean {
+export function hasLiveLink({ links }: StatusReport, id: NodeId): boolean {
   const link = links.find(({ peer }) => peer === id);
   return link?.connected === true && (link.lastHeardAgoMs ?? 0) <= limits.peerSilenceMs;
 }
 
 /** For how long a node has had no link to another, and why; undefined if it has one, or does not report it. */
-export function missingLink({ links }: Report, id: NodeId): Link['missing'] {
+export function linkOutage({ links }: StatusReport, id: NodeId): LinkStatus['missing'] {
   return links.find(({ peer, connected }) => peer === id && !connected)?.missing;
 }
 
@@ -184,14 +190,14 @@ function whyMissing({ unanswered }: ClusterView, id: NodeId): string {
   return known === undefined ? '' : (known.missing[0]?.reason ?? 'no answer in time');
 }
 
-function silenceOf(view: ClusterView, id: NodeId): string {
+function describeSilence(view: ClusterView, id: NodeId): string {
   const { reports, unanswered } = view;
-  const missing = [...reports.values()].flatMap((report) => missingLink(report, id) ?? []);
+  const missing = [...reports.values()].flatMap((report) => linkOutage(report, id) ?? []);
   // A reason is shown only if it is a known network error or enough nodes report it. A single faulty node could
   // otherwise insert false advice.
   const isAgreed = (text: string): boolean =>
-    networkFault(text) !== null ||
-    isSaid(view, id, (report) => missingLink(report, id)?.reason === text);
+    describeNetworkError(text) !== null ||
+    isConfirmed(view, id, (report) => linkOutage(report, id)?.reason === text);
   const reason =
     missing.flatMap((each) => each.reason ?? []).find(isAgreed) ?? whyMissing(view, id);
   // The node that lost its link last has the most recent information.
@@ -200,14 +206,14 @@ function silenceOf(view: ClusterView, id: NodeId): string {
   // A single node cannot distinguish a failed peer from a failed link.
   const [witness] = reports.keys();
   const from = reports.size === 1 && !unanswered.has(id) ? ` from ${witness}` : '';
-  return `has been unreachable${from} for ${age(forMs)}${because(reason)}`;
+  return `has been unreachable${from} for ${formatAge(forMs)}${because(reason)}`;
 }
 
 function because(reason: string): string {
-  return reason === '' ? '' : ` (${networkFault(reason) ?? reason})`;
+  return reason === '' ? '' : ` (${describeNetworkError(reason) ?? reason})`;
 }
 
-export interface Reserve {
+export interface FaultTolerance {
   readonly voters: number;
   readonly quorum: number;
   /** How many voters run and are not known to be faulty. */
@@ -218,17 +224,17 @@ export interface Reserve {
   readonly mayLie: number;
 }
 
-export function reserveOf(view: ClusterView): Reserve {
+export function remainingTolerance(view: ClusterView): FaultTolerance {
   const { voters } = view.configuration;
-  const quorum = quorumIn(view);
-  const healthy = voters.filter((id) => healthOf(view, id).state === 'up').length;
+  const quorum = quorumSizeOfView(view);
+  const healthy = voters.filter((id) => nodeHealth(view, id).state === 'up').length;
   const faulty = voters.filter((id) => evidenceAgainst(view, id).length > 0).length;
   const mayStop = healthy - quorum;
   const mayLie = Math.max(0, Math.min(view.faults(voters.length) - faulty, mayStop));
   return { voters: voters.length, quorum, healthy, mayStop, mayLie };
 }
 
-export function quorumIn({ configuration, faults }: ClusterView): number {
+export function quorumSizeOfView({ configuration, faults }: ClusterView): number {
   return quorumSize(configuration.voters.length, faults);
 }
 
@@ -240,49 +246,52 @@ export interface Leadership {
 }
 
 /** The newest epoch that f+1 nodes have entered. */
-export function epochIn(view: ClusterView): number {
-  return reachedBy(view, ({ core }) => core.epoch);
+export function confirmedEpoch(view: ClusterView): number {
+  return highestConfirmed(view, ({ core }) => core.epoch);
 }
 
 /** The leader of the newest term that f+1 nodes report. */
-export function leadershipIn(view: ClusterView): Leadership {
-  const epoch = epochIn(view);
-  const term = reachedBy(view, ({ core }) => (core.epoch < epoch ? 0 : core.term));
-  const witnesses = witnessesIn(view);
-  const named = [...witnesses.values()].flatMap(({ core }) =>
+export function confirmedLeadership(view: ClusterView): Leadership {
+  const epoch = confirmedEpoch(view);
+  const term = highestConfirmed(view, ({ core }) => (core.epoch < epoch ? 0 : core.term));
+  const counted = countedReports(view);
+  const named = [...counted.values()].flatMap(({ core }) =>
     core.epoch === epoch && core.term === term && core.leader !== null ? [core.leader] : [],
   );
-  const enough = enoughOf(view, witnesses.size);
+  const enough = confirmationsNeeded(view, counted.size);
   const leader = named.find((id) => named.filter((other) => other === id).length >= enough) ?? null;
   if (leader === null) return { epoch, term, leader };
   // A single report does not show that the leader has stopped: other nodes may still reach it, and would otherwise
   // replace it.
   const asked = view.reports.size + Number(view.unanswered.has(leader));
-  return { epoch, term, leader: asked > 1 && !isUp(view, leader) ? null : leader };
+  return { epoch, term, leader: asked > 1 && !isNodeUp(view, leader) ? null : leader };
 }
 
 /**
  * The highest value that f+1 nodes have reached, or all nodes that answered if these are fewer. So one faulty node
  * cannot inflate it.
  */
-export function reachedBy(view: ClusterView, valueOf: (report: Report) => number): number {
-  const values = [...witnessesIn(view).values()].map(valueOf).sort((a, b) => b - a);
-  return values[enoughOf(view, values.length) - 1] ?? 0;
+export function highestConfirmed(
+  view: ClusterView,
+  valueOf: (report: StatusReport) => number,
+): number {
+  const values = [...countedReports(view).values()].map(valueOf).sort((a, b) => b - a);
+  return values[confirmationsNeeded(view, values.length) - 1] ?? 0;
 }
 
 /**
  * How long ago f+1 nodes last received a message from a node, or all that ever did if these are fewer; null if none
  * did.
  */
-export function lastHeardOf(view: ClusterView, id: NodeId): number | null {
-  const ages = [...witnessesIn(view).values()]
+export function lastContactAgoMs(view: ClusterView, id: NodeId): number | null {
+  const ages = [...countedReports(view).values()]
     .flatMap(({ links }) => links.find(({ peer }) => peer === id)?.lastHeardAgoMs ?? [])
     .sort((a, b) => a - b);
-  return ages[enoughOf(view, ages.length) - 1] ?? null;
+  return ages[confirmationsNeeded(view, ages.length) - 1] ?? null;
 }
 
-export function committedIn(view: ClusterView): number {
-  return reachedBy(view, ({ core }) => core.committed.index);
+export function confirmedCommitIndex(view: ClusterView): number {
+  return highestConfirmed(view, ({ core }) => core.committed.index);
 }
 
 /** Nodes that report the same state after the same entry. */
@@ -315,7 +324,7 @@ function disputesIn({ reports, configuration }: ClusterView): readonly (readonly
  * Nodes whose states differ at the same index, if more than f voters dissent, so that false reports cannot explain it.
  * The cause may be a nondeterministic state machine, or corruption.
  */
-export function divergedIn(view: ClusterView): readonly NodeId[] {
+export function findDivergedNodes(view: ClusterView): readonly NodeId[] {
   const disputes = disputesIn(view);
   const dissenting = disputes.flatMap((groups) => groups.slice(1));
   const voters = dissenting.reduce((sum, group) => sum + group.voters, 0);
@@ -325,50 +334,52 @@ export function divergedIn(view: ClusterView): readonly NodeId[] {
 }
 
 /** Nodes that report another state than f+1 voters do at the same index. Each of them is corrupt or faulty. */
-export function outliersIn(view: ClusterView): readonly NodeId[] {
-  if (divergedIn(view).length > 0) return [];
-  const enough = blockingSize(view.configuration.voters.length, view.faults);
+export function findStateOutliers(view: ClusterView): readonly NodeId[] {
+  if (findDivergedNodes(view).length > 0) return [];
+  const enough = blockingSetSize(view.configuration.voters.length, view.faults);
   return disputesIn(view).flatMap(([most, ...others]) =>
     (most?.voters ?? 0) < enough ? [] : others.flatMap(({ nodes }) => nodes),
   );
 }
 
 /** Describes all states that differ. Empty if there are none. */
-export function stateDifferences(view: ClusterView): readonly string[] {
-  const diverged = divergedIn(view);
-  if (diverged.length > 0) return [divergedText(view, diverged)];
+export function describeStateDifferences(view: ClusterView): readonly string[] {
+  const diverged = findDivergedNodes(view);
+  if (diverged.length > 0) return [describeDivergence(view, diverged)];
   return disputesIn(view).map(([most, ...others]) => {
     const nodes = others.flatMap((group) => group.nodes);
     const verb = nodes.length === 1 ? 'reports' : 'report';
-    return `${list(nodes)} ${verb} another state at index ${grouped(most?.index ?? 0)} than ${list(most?.nodes ?? [])}: a state is damaged, or a report is false`;
+    return `${formatList(nodes)} ${verb} another state at index ${groupDigits(most?.index ?? 0)} than ${formatList(most?.nodes ?? [])}: a state is damaged, or a report is false`;
   });
 }
 
-export function divergedText({ reports }: ClusterView, nodes: readonly NodeId[]): string {
+export function describeDivergence({ reports }: ClusterView, nodes: readonly NodeId[]): string {
   const index = Math.max(...nodes.map((id) => reports.get(id)?.applied.index ?? 0));
-  return `${list(nodes)} executed the same log up to index ${grouped(index)}, and their states differ: ${UNEQUAL}`;
+  return `${formatList(nodes)} executed the same log up to index ${groupDigits(index)}, and their states differ: ${DIVERGENCE_CAUSES}`;
 }
 
 /**
  * Describes pairs of running nodes that do not reach each other, for example because of a firewall. If both nodes
  * answer, both must say so, because one of them may be faulty.
  */
-export function cutLinksIn(view: ClusterView): readonly string[] {
+export function describeBrokenLinks(view: ClusterView): readonly string[] {
   const { configuration, reports } = view;
-  const ids = configuration.members.map(({ id }) => id).filter((id) => isUp(view, id));
+  const ids = configuration.members.map(({ id }) => id).filter((id) => isNodeUp(view, id));
   return ids.flatMap((one, at) =>
     ids
       .slice(at + 1)
       .filter((other) => reports.has(one) || reports.has(other))
-      .filter((other) => isCut(view, one, other) && isCut(view, other, one))
+      .filter((other) => isLinkBroken(view, one, other) && isLinkBroken(view, other, one))
       .map((other) => `${one} and ${other} do not reach each other`),
   );
 }
 
-function isCut({ reports }: ClusterView, from: NodeId, to: NodeId): boolean {
+function isLinkBroken({ reports }: ClusterView, from: NodeId, to: NodeId): boolean {
   const report = reports.get(from);
   // A node that does not answer cannot contradict the other one.
   if (report === undefined) return true;
   const isListed = report.links.some(({ peer }) => peer === to);
-  return isListed && !hears(report, to) && (missingLink(report, to)?.forMs ?? Infinity) >= GONE_MS;
+  return (
+    isListed && !hasLiveLink(report, to) && (linkOutage(report, to)?.forMs ?? Infinity) >= GONE_MS
+  );
 }

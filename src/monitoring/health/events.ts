@@ -1,7 +1,7 @@
 /** The events between two views of a cluster. Each is reported once. */
-import { grouped } from '../../base/text.ts';
-import type { Cause } from './cause.ts';
-import type { Overview } from './overview.ts';
+import { groupDigits } from '../../base/text.ts';
+import type { Diagnosis } from './diagnosis.ts';
+import type { ClusterOverview } from './overview.ts';
 
 /**
  * `term` and `leader` events may also say that there is no leader. `member`: a node is up again, silent or faulty.
@@ -27,7 +27,10 @@ export interface NumberedEvent extends ClusterEvent {
 }
 
 /** `before` is null for the first view, whose events are the leader and all present problems. */
-export function eventsBetween(now: Overview, before: Overview | null): readonly ClusterEvent[] {
+export function eventsBetween(
+  now: ClusterOverview,
+  before: ClusterOverview | null,
+): readonly ClusterEvent[] {
   const members = now.members.flatMap(({ id, state, fault }): readonly ClusterEvent[] => {
     const was = before?.members.find((member) => member.id === id)?.state ?? 'up';
     if (state === was) return [];
@@ -48,7 +51,7 @@ export function eventsBetween(now: Overview, before: Overview | null): readonly 
   const diverged = now.diverged
     .filter(({ node }) => before?.diverged.some((known) => known.node === node) !== true)
     .map(({ node, index }): ClusterEvent => {
-      const text = `${node} has another state than a quorum at index ${grouped(index)}`;
+      const text = `${node} has another state than a quorum at index ${groupDigits(index)}`;
       return { type: 'divergence', text, detail: { node, index } };
     });
   return [
@@ -61,13 +64,13 @@ export function eventsBetween(now: Overview, before: Overview | null): readonly 
   ];
 }
 
-function writeEvents(now: Cause | null, before: Cause | null): readonly ClusterEvent[] {
+function writeEvents(now: Diagnosis | null, before: Diagnosis | null): readonly ClusterEvent[] {
   if ((now === null) === (before === null)) return [];
   const text = now === null ? 'writes succeed again' : `no write succeeds: ${now.text}`;
   return [{ type: 'writes', text, detail: { cause: now?.code ?? null } }];
 }
 
-function termEvents(now: Overview, before: Overview | null): readonly ClusterEvent[] {
+function termEvents(now: ClusterOverview, before: ClusterOverview | null): readonly ClusterEvent[] {
   const { epoch, term, leader } = now;
   const isNew = term !== before?.term || epoch !== before.epoch;
   const detail = { epoch, term, leader };
@@ -77,13 +80,13 @@ function termEvents(now: Overview, before: Overview | null): readonly ClusterEve
       type: 'term',
       text:
         before === null
-          ? `${now.node} starts in term ${grouped(term)}`
-          : `term ${grouped(term)} began`,
+          ? `${now.node} starts in term ${groupDigits(term)}`
+          : `term ${groupDigits(term)} began`,
       detail,
     });
   if (!isNew && leader === before.leader) return events;
   if (leader !== null)
-    events.push({ type: 'leader', text: `${leader} leads term ${grouped(term)}`, detail });
+    events.push({ type: 'leader', text: `${leader} leads term ${groupDigits(term)}`, detail });
   else if (before !== null && before.leader !== null)
     events.push({ type: 'leader', text: `${before.leader} no longer leads`, detail });
   return events;

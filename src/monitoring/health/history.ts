@@ -1,10 +1,10 @@
 /** A node's recent throughput and latency, second by second, for the dashboard. Prometheus covers longer periods. */
-import { countedBetween, quantileMs } from '../../base/durations.ts';
+import { histogramDelta, quantileMs } from '../../base/durations.ts';
 import { limits } from '../../base/limits.ts';
-import type { Report } from '../../wire/report.ts';
+import type { StatusReport } from '../../wire/report.ts';
 
 /** The measurements of the second that ended at `timeMs`. Latencies are null if nothing was executed. */
-export interface Sample {
+export interface PerformanceSample {
   /** Milliseconds since 1970. */
   readonly timeMs: number;
   readonly commandsPerSecond: number;
@@ -15,27 +15,27 @@ export interface Sample {
 const SLOW = 0.99;
 const SAMPLE_MS = 1_000;
 
-type Counted = Pick<Report, 'clockMs' | 'timings' | 'counters'>;
+type SampledReport = Pick<StatusReport, 'clockMs' | 'timings' | 'counters'>;
 
-export class History {
-  readonly #samples: Sample[] = [];
-  #last: Counted | null = null;
+export class PerformanceHistory {
+  readonly #samples: PerformanceSample[] = [];
+  #last: SampledReport | null = null;
 
   /** Samples after that time, the newest last. */
-  after(timeMs: number): readonly Sample[] {
+  after(timeMs: number): readonly PerformanceSample[] {
     const at = this.#samples.findLastIndex((sample) => sample.timeMs <= timeMs);
     return this.#samples.slice(at + 1);
   }
 
   /** Adds a sample if a second has passed. It may be called at any time. */
-  look(report: Counted): void {
+  record(report: SampledReport): void {
     const before = this.#last;
     const tookMs = before === null ? Infinity : report.clockMs - before.clockMs;
     // If the clock was set back, counting starts again.
     if (before !== null && tookMs >= 0 && tookMs < SAMPLE_MS) return;
     this.#last = report;
     if (before === null || tookMs < 0) return;
-    const commits = countedBetween(report.timings.commits, before.timings.commits);
+    const commits = histogramDelta(report.timings.commits, before.timings.commits);
     const commands = report.counters.commands - before.counters.commands;
     this.#samples.push({
       timeMs: report.clockMs,

@@ -1,24 +1,35 @@
 /** Everything that one node knows about its cluster, for programs and for the dashboard. Every number is below 2^53. */
 import { toHex } from '../../base/bytes.ts';
-import { grouped } from '../../base/text.ts';
-import { standingOf } from '../../consensus/model/configuration.ts';
-import type { Standing } from '../../consensus/model/configuration.ts';
+import { groupDigits } from '../../base/text.ts';
+import { memberStatusOf } from '../../consensus/model/configuration.ts';
+import type { MemberStatus } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { blockingValue } from '../../consensus/model/quorum.ts';
+import { blockingSetValue } from '../../consensus/model/quorum.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import type { DiskUse, Evidence, Report, Snapshots } from '../../wire/report.ts';
-import type { Cause } from './cause.ts';
-import { evidenceIn, healthOf, isUp, leadershipIn, reserveOf } from './cluster-view.ts';
-import type { ClusterView, NodeHealth, Reserve } from './cluster-view.ts';
-import { contradictionSentence } from './evidence.ts';
-import { logAheadIn, logAheadText, type LogAhead } from './log-time.ts';
-import { spaceIn, type Space } from './space.ts';
-import { whyStalled } from './stalled.ts';
+import type {
+  DiskUsage,
+  EvidenceSummary,
+  StatusReport,
+  SnapshotStatus,
+} from '../../wire/report.ts';
+import type { Diagnosis } from './diagnosis.ts';
+import {
+  currentEvidence,
+  nodeHealth,
+  isNodeUp,
+  confirmedLeadership,
+  remainingTolerance,
+} from './cluster-view.ts';
+import type { ClusterView, NodeHealth, FaultTolerance } from './cluster-view.ts';
+import { describeEquivocation } from './evidence.ts';
+import { findLogClockSkew, describeLogClockSkew, type LogClockSkew } from './log-time.ts';
+import { spaceByPrefix, type PrefixSpace } from './space.ts';
+import { diagnoseStall } from './stalled.ts';
 
 export interface MemberOverview extends NodeHealth {
   readonly id: NodeId;
   readonly address: string;
-  readonly standing: Standing;
+  readonly standing: MemberStatus;
   /** G9, G10: the standby that has replaced this member as voter; null if none has. */
   readonly replacedBy: NodeId | null;
   /** The first half of its public key, hexadecimal. */
@@ -33,14 +44,14 @@ export interface MemberOverview extends NodeHealth {
   readonly heardAgoMs: number | null;
 }
 
-export interface EvidenceOverview extends Evidence {
+export interface EvidenceOverview extends EvidenceSummary {
   readonly text: string;
 }
 
-type Told = Pick<Report, 'state' | 'stateDigest' | 'counters' | 'queues'> &
-  Pick<Report['core'], 'role' | 'epoch' | 'term' | 'pending' | 'suspicions'>;
+type ReportedFields = Pick<StatusReport, 'state' | 'stateDigest' | 'counters' | 'queues'> &
+  Pick<StatusReport['core'], 'role' | 'epoch' | 'term' | 'pending' | 'suspicions'>;
 
-export interface Overview extends Told {
+export interface ClusterOverview extends ReportedFields {
   /** The name in the genesis document. */
   readonly cluster: string;
   readonly node: string;
@@ -60,10 +71,10 @@ export interface Overview extends Told {
   /** The same for the certificate of the node's own client, which forwards the writes of its etcd API. */
   readonly clientCertificateEndMs: number | null;
   /** N1: null unless the log's time is ahead of this node's clock. */
-  readonly logAhead: (LogAhead & { readonly text: string }) | null;
-  readonly reserve: Reserve;
+  readonly logAhead: (LogClockSkew & { readonly text: string }) | null;
+  readonly reserve: FaultTolerance;
   /** Q1: the limit and the used space of each limited prefix. */
-  readonly space: readonly Space[];
+  readonly space: readonly PrefixSpace[];
   /** Q4: the prefixes below which nodes accept only sealed values. */
   readonly sealed: readonly string[];
   /** The sealed prefixes under which this node's etcd API cannot write, because the node has no sealing key. */
@@ -71,18 +82,18 @@ export interface Overview extends Told {
   /** The dashboards that other members have announced. */
   readonly dashboards: readonly { readonly node: NodeId; readonly url: string }[];
   /** Explains why nothing is committed. Null if entries are committed, or can be. */
-  readonly stalled: Cause | null;
+  readonly stalled: Diagnosis | null;
   /** Reasons why clients should not use this node. Empty if it is ready. */
   readonly notReady: readonly string[];
   readonly members: readonly MemberOverview[];
   readonly evidence: readonly EvidenceOverview[];
   /** V2: voters that signed another state than a quorum did. */
-  readonly diverged: NonNullable<Report['diverged']>;
+  readonly diverged: NonNullable<StatusReport['diverged']>;
   readonly clients: readonly Readonly<Record<'name' | 'role' | 'key', string>>[];
   /** Null for a node in memory, and before the first measurement. */
-  readonly disk: DiskUse | null;
+  readonly disk: DiskUsage | null;
   /** Null in plain Raft, whose logs keep all entries. */
-  readonly snapshots: Snapshots | null;
+  readonly snapshots: SnapshotStatus | null;
 }
 
 const KEY_CHARACTERS = 32;
@@ -92,16 +103,16 @@ const CLIENTS_SHOWN = 100;
 const READY_LAG_MAX = 1_024;
 
 /** `view` contains only this node's report. `earlier` is a view that is at least half a second older. */
-export function overviewOf(
-  report: Report,
+export function buildOverview(
+  report: StatusReport,
   view: ClusterView,
   earlier: ClusterView,
-  names: Pick<Overview, 'cluster' | 'protocol'>,
-): Overview {
+  names: Pick<ClusterOverview, 'cluster' | 'protocol'>,
+): ClusterOverview {
   const { core } = report;
   const { members, clients } = view.configuration;
-  const stalled = whyStalled(view, earlier);
-  const ahead = logAheadIn(view);
+  const stalled = diagnoseStall(view, earlier);
+  const ahead = findLogClockSkew(view);
   return {
     cluster: names.cluster,
     node: core.id,
@@ -112,7 +123,7 @@ export function overviewOf(
     role: core.role,
     epoch: core.epoch,
     term: core.term,
-    leader: leadershipIn(view).leader,
+    leader: confirmedLeadership(view).leader,
     accepted: core.accepted.index,
     prepared: core.prepared.index,
     committed: core.committed.index,
@@ -121,26 +132,26 @@ export function overviewOf(
     certificateEndMs: report.certificateEndMs ?? null,
     clientCertificateEndMs: report.ownClient?.certificateEndMs ?? null,
     pending: core.pending,
-    logAhead: ahead && { ...ahead, text: logAheadText(ahead) },
-    reserve: reserveOf(view),
-    space: spaceIn(view),
+    logAhead: ahead && { ...ahead, text: describeLogClockSkew(ahead) },
+    reserve: remainingTolerance(view),
+    space: spaceByPrefix(view),
     sealed: view.configuration.sealed,
     lacksKeysFor: [],
     dashboards: [],
     stalled,
-    notReady: reasonsOf(report, view, stalled),
+    notReady: notReadyReasons(report, view, stalled),
     members: members.map(({ id, address, publicKey }) => ({
       id,
       address,
-      standing: standingOf(view.configuration, id),
+      standing: memberStatusOf(view.configuration, id),
       replacedBy: view.replacementOf(id),
       key: toHex(publicKey).slice(0, KEY_CHARACTERS),
-      ...healthOf(view, id),
+      ...nodeHealth(view, id),
       ...positionsOf(report, id),
     })),
-    evidence: evidenceIn(view, report).map((each) => ({
+    evidence: currentEvidence(view, report).map((each) => ({
       ...each,
-      text: contradictionSentence(each),
+      text: describeEquivocation(each),
     })),
     diverged: report.diverged ?? [],
     suspicions: core.suspicions,
@@ -156,12 +167,15 @@ export function overviewOf(
   };
 }
 
-export function fetchingText({ index, percent }: Snapshots['fetching'] & object): string {
-  return `is downloading the state after entry ${grouped(index)} from its peers: ${percent} % is here`;
+export function describeSnapshotDownload({
+  index,
+  percent,
+}: SnapshotStatus['fetching'] & object): string {
+  return `is downloading the state after entry ${groupDigits(index)} from its peers: ${percent} % is here`;
 }
 
 /** Explains why a node's etcd API cannot answer (W1); null if it can. */
-export function unservedText({ ownClient }: Report): string | null {
+export function describeEtcdOutage({ ownClient }: StatusReport): string | null {
   const { cutOff = null } = ownClient ?? {};
   return (
     cutOff && `answers no programs that speak etcd, because other nodes refuse it: "${cutOff}"`
@@ -169,7 +183,7 @@ export function unservedText({ ownClient }: Report): string | null {
 }
 
 function positionsOf(
-  { core, links }: Report,
+  { core, links }: StatusReport,
   id: NodeId,
 ): Pick<MemberOverview, 'accepted' | 'prepared' | 'heardAgoMs'> {
   if (id === core.id)
@@ -183,27 +197,33 @@ function positionsOf(
   };
 }
 
-function reasonsOf(report: Report, view: ClusterView, stalled: Cause | null): readonly string[] {
+function notReadyReasons(
+  report: StatusReport,
+  view: ClusterView,
+  stalled: Diagnosis | null,
+): readonly string[] {
   const { state, core, applied, snapshots } = report;
-  const unserved = unservedText(report);
-  const { leader } = leadershipIn(view);
+  const unserved = describeEtcdOutage(report);
+  const { leader } = confirmedLeadership(view);
   const preparedBy = (id: NodeId): number =>
     core.progress.find(({ node }) => node === id)?.prepared ?? 0;
   // At least one of f+1 signers is honest, and holds the certificate.
   const certified = Math.max(
     core.committed.index,
-    blockingValue(view.configuration.voters, preparedBy),
+    blockingSetValue(view.configuration.voters, preparedBy),
   );
   const lag = certified - applied.index;
   return [
     ...(state === 'running' ? [] : [`the node is ${state}`]),
     ...(stalled === null ? [] : [stalled.text]),
-    ...(stalled !== null || leader === null || isUp(view, leader)
+    ...(stalled !== null || leader === null || isNodeUp(view, leader)
       ? []
       : [`the node has no link to ${leader}, which leads`]),
-    ...(snapshots?.fetching ? [`the node ${fetchingText(snapshots.fetching)}`] : []),
+    ...(snapshots?.fetching ? [`the node ${describeSnapshotDownload(snapshots.fetching)}`] : []),
     // A stalled cluster already explains why the node's own client gets no answers.
     ...(unserved === null || stalled !== null ? [] : [`the node ${unserved}`]),
-    ...(lag <= READY_LAG_MAX ? [] : [`the node has ${grouped(lag)} committed entries to apply`]),
+    ...(lag <= READY_LAG_MAX
+      ? []
+      : [`the node has ${groupDigits(lag)} committed entries to apply`]),
   ];
 }

@@ -1,19 +1,19 @@
 /** Explains why nodes refuse a client's requests. C3: each refusal comes from a single node, with a reason. */
-import { patternDoubt } from '../../base/prefix.ts';
-import { prefixesIn } from '../../base/role.ts';
-import { age, grouped } from '../../base/text.ts';
+import { patternWarning } from '../../base/prefix.ts';
+import { permittedPrefixes } from '../../base/role.ts';
+import { formatAge, groupDigits } from '../../base/text.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
-import type { Refusal } from '../../wire/report.ts';
-import type { Cause } from './cause.ts';
-import { reachedBy } from './cluster-view.ts';
+import type { RefusalSummary } from '../../wire/report.ts';
+import type { Diagnosis } from './diagnosis.ts';
+import { highestConfirmed } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { spaceIn, usedText, whyNoSpace } from './space.ts';
+import { spaceByPrefix, describeSpaceUsed, diagnoseNoSpace } from './space.ts';
 
 /** Older refusals do not explain present problems. */
 const RECENT_MS = 600_000;
 
 function roleText({ name, role }: ClientRecord): readonly string[] {
-  const doubts = prefixesIn(role, 'read').flatMap((prefix) => patternDoubt(prefix) ?? []);
+  const doubts = permittedPrefixes(role, 'read').flatMap((prefix) => patternWarning(prefix) ?? []);
   return [`${name} is ${role}`, ...doubts];
 }
 
@@ -21,11 +21,11 @@ function roleText({ name, role }: ClientRecord): readonly string[] {
  * Returns null if no answering node remembers a refusal, which does not prove that there was none. `client` is the
  * client that asks. `keepsHistory` says that the service keeps old values, as the etcd service does.
  */
-export function whyRefused(
+export function diagnoseRefusals(
   view: ClusterView,
   client: ClientRecord,
   keepsHistory = false,
-): Cause | null {
+): Diagnosis | null {
   if (client.role === 'reader')
     return {
       code: 'forbidden',
@@ -37,22 +37,22 @@ export function whyRefused(
   refusals.sort((a, b) => a.agoMs - b.agoMs);
   const own = refusals.filter((refusal) => refusal.client === client.id);
   const [last] = own.length === 0 ? refusals : own;
-  const noSpace = whyNoSpace(view, keepsHistory);
+  const noSpace = diagnoseNoSpace(view, keepsHistory);
   if (noSpace !== null && (own.length === 0 || last?.code === noSpace.code)) return noSpace;
   if (last === undefined) return null;
   const { node, code, detail, agoMs, count } = last;
-  const isSame = (other: Refusal): boolean => other.code === code && other.detail === detail;
+  const isSame = (other: RefusalSummary): boolean => other.code === code && other.detail === detail;
   const listed = view.configuration.clients.find(({ id }) => id === last.client);
   // If the client is no longer listed, only its id is known.
   const name = listed?.name ?? last.client;
-  const often = count === 1 ? '' : `, the last of ${grouped(count)} such refusals`;
+  const often = count === 1 ? '' : `, the last of ${groupDigits(count)} such refusals`;
   // The detail is shown only if enough nodes report it. A single faulty node could otherwise insert false advice.
-  const isAgreed = reachedBy(view, ({ refused }) => Number(refused.some(isSame))) > 0;
+  const isAgreed = highestConfirmed(view, ({ refused }) => Number(refused.some(isSame))) > 0;
   const why = isAgreed ? `: ${detail}${often}` : `${often}; --json shows the reason that it gives`;
-  const text = `${node} refused a request of ${name} ${age(agoMs)} ago (${code})${why}`;
+  const text = `${node} refused a request of ${name} ${formatAge(agoMs)} ago (${code})${why}`;
   const context = [
     ...(code === 'forbidden' && listed !== undefined ? roleText(listed) : []),
-    ...(code === 'no-space' ? spaceIn(view).map(usedText) : []),
+    ...(code === 'no-space' ? spaceByPrefix(view).map(describeSpaceUsed) : []),
   ];
   return { code, text: [text, ...context].join('; '), detail: { refusals } };
 }

@@ -1,12 +1,17 @@
 /** Explains why requests take long: which nodes spent the time between two views, and on what. */
-import { countedBetween, meanMs, sumOf } from '../../base/durations.ts';
+import { histogramDelta, meanMs, sampleCount } from '../../base/durations.ts';
 import type { DurationCounts } from '../../base/durations.ts';
-import { grouped, list } from '../../base/text.ts';
+import { groupDigits, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
-import { describeSlowness } from '../../consensus/model/slowness.ts';
-import type { Cause, CAUSES } from './cause.ts';
-import { faultsIn, isUp, leadershipIn, quorumIn } from './cluster-view.ts';
+import { describeSlowLeader } from '../../consensus/model/slowness.ts';
+import type { Diagnosis, DIAGNOSIS_CODES } from './diagnosis.ts';
+import {
+  describeNodeFaults,
+  isNodeUp,
+  confirmedLeadership,
+  quorumSizeOfView,
+} from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 /** Requests that take less than this are not slow. */
@@ -22,7 +27,7 @@ const SYNCS_PER_COMMIT = 2;
 const RECENT_MS = 600_000;
 
 /** A node's disk and processor measurements between two views. */
-interface Pace {
+interface NodeLoad {
   readonly node: NodeId;
   readonly syncMs: number | null;
   readonly busy: number | null;
@@ -31,23 +36,23 @@ interface Pace {
 }
 
 /** Returns null if nothing is slow. */
-export function whySlow(view: ClusterView, earlier: ClusterView): Cause | null {
-  const { epoch, term, leader } = leadershipIn(view);
-  const before = leadershipIn(earlier);
+export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Diagnosis | null {
+  const { epoch, term, leader } = confirmedLeadership(view);
+  const before = confirmedLeadership(earlier);
   if (epoch === before.epoch && term > before.term) {
     const replaced = lastSlowLeader(view);
     if (replaced !== null && replaced.detail.term >= before.term) return replaced;
-    const text = `leaders change: term ${grouped(before.term)} became term ${grouped(term)} while this command ran`;
+    const text = `leaders change: term ${groupDigits(before.term)} became term ${groupDigits(term)} while this command ran`;
     return { code: 'elections', text, detail: { term } };
   }
-  const all = pacesOf(view, earlier);
+  const all = measureNodes(view, earlier);
   const means = all.flatMap(({ commits }) => meanMs(commits) ?? []);
   // Measured by the leader's clock if the leader answers. Otherwise this is the shortest time that any node reports.
   const led = all.find(({ pace }) => pace.node === leader);
   const commitMs = (led && meanMs(led.commits)) ?? Math.min(...means);
   if (means.length === 0 || commitMs < FAST_MS) return null;
   const paces = all.map(({ pace }) => pace);
-  const because = (code: keyof typeof CAUSES, why: string): Cause => ({
+  const because = (code: keyof typeof DIAGNOSIS_CODES, why: string): Diagnosis => ({
     code,
     text: `a request takes ${Math.round(commitMs)} ms${why}`,
     detail: { commitMs: Math.round(commitMs), nodes: paces },
@@ -61,7 +66,7 @@ export function whySlow(view: ClusterView, earlier: ClusterView): Cause | null {
   const loaded = paces.filter(({ load }) => load >= HIGH_LOAD);
   if (loaded.length > 0) {
     const who = loaded.map(({ node, load }) => `${node} (${Math.round(load)} for each)`);
-    return because('load', `: too many programs compete for the processors of ${list(who)}`);
+    return because('load', `: too many programs compete for the processors of ${formatList(who)}`);
   }
   const disk = slowestNeeded(view, paces);
   if (disk !== null && SYNCS_PER_COMMIT * disk.syncMs >= commitMs / 2) {
@@ -71,7 +76,7 @@ export function whySlow(view: ClusterView, earlier: ClusterView): Cause | null {
   }
   if (busy.length > 0) {
     const who = busy.map(({ node, busy: share }) => `${node} (${percent(share)})`);
-    return because('busy', `: these threads are busy: ${list(who)}`);
+    return because('busy', `: these threads are busy: ${formatList(who)}`);
   }
   const where = `look at the network between the nodes${spareText(view)}`;
   return because('network', `, and neither disks nor processors explain it: ${where}`);
@@ -82,7 +87,7 @@ export function lastSlowLeader({
   reports,
   configuration,
   faults,
-}: ClusterView): (Cause & { readonly detail: { readonly term: number } }) | null {
+}: ClusterView): (Diagnosis & { readonly detail: { readonly term: number } }) | null {
   const recent = [...reports].flatMap(([voter, { slowLeaders = [] }]) =>
     slowLeaders.flatMap((last) => (last.agoMs < RECENT_MS ? [{ voter, ...last }] : [])),
   );
@@ -92,7 +97,7 @@ export function lastSlowLeader({
     if (!isBlockingSet(configuration.voters, new Set(agreeing.map((other) => other.voter)), faults))
       continue;
     const when = `${Math.round(agoMs / 1_000)} s ago`;
-    const text = `leader ${leader} was replaced for being slow ${when}. As ${voter} measured, ${describeSlowness(slowness)}`;
+    const text = `leader ${leader} was replaced for being slow ${when}. As ${voter} measured, ${describeSlowLeader(slowness)}`;
     return {
       code: 'slow-leader',
       text,
@@ -103,24 +108,24 @@ export function lastSlowLeader({
 }
 
 /** The measurements of each node that is in both views. */
-function pacesOf(
+function measureNodes(
   view: ClusterView,
   earlier: ClusterView,
-): readonly { readonly pace: Pace; readonly commits: DurationCounts }[] {
+): readonly { readonly pace: NodeLoad; readonly commits: DurationCounts }[] {
   return [...view.reports].flatMap(([node, { timings, thread }]) => {
     const before = earlier.reports.get(node);
     if (before === undefined) return [];
     const busyMs = (thread?.busyMs ?? 0) - (before.thread?.busyMs ?? 0);
     const idleMs = (thread?.idleMs ?? 0) - (before.thread?.idleMs ?? 0);
     const busy = busyMs + idleMs > 0 ? busyMs / (busyMs + idleMs) : null;
-    const syncMs = meanMs(countedBetween(timings.syncs, before.timings.syncs));
-    const commits = countedBetween(timings.commits, before.timings.commits);
+    const syncMs = meanMs(histogramDelta(timings.syncs, before.timings.syncs));
+    const commits = histogramDelta(timings.commits, before.timings.commits);
     return [{ pace: { node, syncMs, busy, load: thread?.load ?? 0 }, commits }];
   });
 }
 
-export function executedBetween(view: ClusterView, earlier: ClusterView): number {
-  return Math.max(0, ...pacesOf(view, earlier).map(({ commits }) => sumOf(commits)));
+export function requestsExecutedBetween(view: ClusterView, earlier: ClusterView): number {
+  return Math.max(0, ...measureNodes(view, earlier).map(({ commits }) => sampleCount(commits)));
 }
 
 /**
@@ -128,22 +133,22 @@ export function executedBetween(view: ClusterView, earlier: ClusterView): number
  */
 function slowestNeeded(
   view: ClusterView,
-  paces: readonly Pace[],
+  paces: readonly NodeLoad[],
 ): { readonly node: NodeId; readonly syncMs: number } | null {
   const { voters } = view.configuration;
   const ofVoters = paces.flatMap(({ node, syncMs }) =>
     syncMs !== null && voters.includes(node) ? [{ node, syncMs }] : [],
   );
   ofVoters.sort((a, b) => a.syncMs - b.syncMs);
-  return ofVoters[quorumIn(view) - 1] ?? ofVoters.at(-1) ?? null;
+  return ofVoters[quorumSizeOfView(view) - 1] ?? ofVoters.at(-1) ?? null;
 }
 
 /** Names the missing voters if a quorum needs all others, because then the slowest voter determines the latency. */
 function spareText(view: ClusterView): string {
   const { voters } = view.configuration;
-  const gone = voters.filter((id) => !isUp(view, id));
-  if (gone.length === 0 || voters.length - gone.length > quorumIn(view)) return '';
-  return `; no voter can be spared, since ${list(faultsIn(view, gone))}`;
+  const gone = voters.filter((id) => !isNodeUp(view, id));
+  if (gone.length === 0 || voters.length - gone.length > quorumSizeOfView(view)) return '';
+  return `; no voter can be spared, since ${formatList(describeNodeFaults(view, gone))}`;
 }
 
 function percent(share: number | null): string {

@@ -1,12 +1,12 @@
 /** Q1: how much space is used under each limited prefix. */
 import { limits } from '../../base/limits.ts';
-import { forShell, typedSize, usedOf } from '../../base/text.ts';
-import { isFull, type SpaceLimit } from '../../base/space-limit.ts';
-import type { Cause } from './cause.ts';
-import { reachedBy } from './cluster-view.ts';
+import { shellQuote, formatExactSize, formatUsedSpace } from '../../base/text.ts';
+import { isSpaceLimitFull, type SpaceLimit } from '../../base/space-limit.ts';
+import type { Diagnosis } from './diagnosis.ts';
+import { highestConfirmed } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
-export interface Space extends SpaceLimit {
+export interface PrefixSpace extends SpaceLimit {
   /** The highest number that f+1 nodes report. */
   readonly used: number;
 }
@@ -16,41 +16,41 @@ const NEARLY_FULL = 0.8;
 /** From this used fraction on, a limit may explain refused writes, if the largest value no longer fits. */
 const TIGHT = 0.5;
 
-export function spaceIn(view: ClusterView): readonly Space[] {
+export function spaceByPrefix(view: ClusterView): readonly PrefixSpace[] {
   return view.configuration.limits.map((limit) => ({
     ...limit,
-    used: reachedBy(
+    used: highestConfirmed(
       view,
       ({ space = [] }) => space.find(({ prefix }) => prefix === limit.prefix)?.used ?? 0,
     ),
   }));
 }
 
-export function nearlyFull(view: ClusterView): readonly Space[] {
-  return spaceIn(view).filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
+export function findNearlyFullPrefixes(view: ClusterView): readonly PrefixSpace[] {
+  return spaceByPrefix(view).filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
 }
 
-function nameOf({ prefix }: Space): string {
+function nameOf({ prefix }: PrefixSpace): string {
   return prefix === '' ? 'the cluster' : prefix;
 }
 
 /** For example `acme/ uses 0.2 of 1 KiB`. */
-export function usedText(space: Space): string {
-  return `${nameOf(space)} uses ${usedOf(space.used, space.bytes)}`;
+export function describeSpaceUsed(space: PrefixSpace): string {
+  return `${nameOf(space)} uses ${formatUsedSpace(space.used, space.bytes)}`;
 }
 
 /** For example `acme/ is full: 2.0 of 2 GiB`, or `is nearly full`. */
-export function spaceText(space: Space): string {
+export function describeFullPrefix(space: PrefixSpace): string {
   const { used, bytes } = space;
-  return `${nameOf(space)} is ${isFull(used, bytes) ? 'full' : 'nearly full'}: ${usedOf(used, bytes)}`;
+  return `${nameOf(space)} is ${isSpaceLimitFull(used, bytes) ? 'full' : 'nearly full'}: ${formatUsedSpace(used, bytes)}`;
 }
 
 /**
  * Explains that writes are refused because a limit is full, and what to do. Null if no limit is close to full.
  * `keepsHistory` says that the service keeps old values, as the etcd service does.
  */
-export function whyNoSpace(view: ClusterView, keepsHistory: boolean): Cause | null {
-  const full = spaceIn(view).filter(
+export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): Diagnosis | null {
+  const full = spaceByPrefix(view).filter(
     ({ used, bytes }) =>
       used >= NEARLY_FULL * bytes || (used >= TIGHT * bytes && bytes - used < limits.valueBytesMax),
   );
@@ -58,11 +58,11 @@ export function whyNoSpace(view: ClusterView, keepsHistory: boolean): Cause | nu
   const texts = full.map((space) => {
     const { prefix, used, bytes } = space;
     // The current limit may be far below the usage, so doubling it once may not suffice.
-    let room = 2 * bytes;
-    while (used >= NEARLY_FULL * room) room *= 2;
-    const limit = `${prefix === '' ? '' : `${prefix}=`}${typedSize(room)}`;
+    let suggested = 2 * bytes;
+    while (used >= NEARLY_FULL * suggested) suggested *= 2;
+    const limit = `${prefix === '' ? '' : `${prefix}=`}${formatExactSize(suggested)}`;
     const way = keepsHistory ? 'Delete keys there and compact' : 'Delete keys there';
-    return `${spaceText(space)}. ${way}, or: tangaroa change set --limit ${forShell(limit)}`;
+    return `${describeFullPrefix(space)}. ${way}, or: tangaroa change set --limit ${shellQuote(limit)}`;
   });
   return { code: 'no-space', text: texts.join('; '), detail: { limits: full } };
 }

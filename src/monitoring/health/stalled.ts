@@ -2,30 +2,30 @@
  * Explains why nothing is committed, by naming the missing signatures and their causes. Also explains why clients
  * accept no answers.
  */
-import { grouped, list } from '../../base/text.ts';
+import { groupDigits, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
-import type { Report } from '../../wire/report.ts';
-import type { Cause } from './cause.ts';
+import type { StatusReport } from '../../wire/report.ts';
+import type { Diagnosis } from './diagnosis.ts';
 import {
-  committedIn,
-  divergedIn,
-  divergedText,
-  epochIn,
-  faultsIn,
-  healthOf,
+  confirmedCommitIndex,
+  findDivergedNodes,
+  describeDivergence,
+  confirmedEpoch,
+  describeNodeFaults,
+  nodeHealth,
   isRepairing,
-  isSaid,
-  isUp,
-  leadershipIn,
-  missingLink,
-  quorumIn,
-  reachedBy,
+  isConfirmed,
+  isNodeUp,
+  confirmedLeadership,
+  linkOutage,
+  quorumSizeOfView,
+  highestConfirmed,
 } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 /** A voter's signature for the waiting entry, or the reason why it is missing. */
-interface Part {
+interface VoterSignature {
   readonly node: NodeId;
   readonly signed: boolean;
   /**
@@ -35,104 +35,103 @@ interface Part {
 }
 
 /** `earlier` is a view that is at least half a second older. Returns null if nothing is stalled. */
-export function whyStalled(view: ClusterView, earlier: ClusterView): Cause | null {
+export function diagnoseStall(view: ClusterView, earlier: ClusterView): Diagnosis | null {
   const { voters } = view.configuration;
   if (view.reports.size === 0) {
-    const text = `no node answers: ${faultsIn(view, voters).join(', ')}`;
+    const text = `no node answers: ${describeNodeFaults(view, voters).join(', ')}`;
     return { code: 'no-answer', text };
   }
-  const disagreeing = whyDisagreeing(view);
+  const disagreeing = diagnoseDivergence(view);
   if (disagreeing !== null) return disagreeing;
-  const committed = committedIn(view);
-  if (committedIn(earlier) < committed) return null;
-  const needed = quorumIn(view);
-  if (voters.filter((id) => isUp(view, id) && !isRepairing(view, id)).length < needed)
-    return { code: 'no-quorum', ...lackOf(view, committed) };
-  const { term, leader } = leadershipIn(view);
+  const committed = confirmedCommitIndex(view);
+  if (confirmedCommitIndex(earlier) < committed) return null;
+  const needed = quorumSizeOfView(view);
+  if (voters.filter((id) => isNodeUp(view, id) && !isRepairing(view, id)).length < needed)
+    return { code: 'no-quorum', ...describeMissingSignatures(view, committed) };
+  const { term, leader } = confirmedLeadership(view);
   if (leader === null) {
-    const { text, detail } = lackOf(view, committed);
-    const election = `term ${grouped(term)} has no leader yet`;
+    const { text, detail } = describeMissingSignatures(view, committed);
+    const election = `term ${groupDigits(term)} has no leader yet`;
     return { code: 'no-leader', text: `${election}: ${text}`, detail: { ...detail, term } };
   }
   const isStill = isWaiting(view, committed) && isWaiting(earlier, committed);
-  return isStill ? { code: 'not-signed', ...lackOf(view, committed) } : null;
+  return isStill ? { code: 'not-signed', ...describeMissingSignatures(view, committed) } : null;
 }
 
 /** C3: explains why clients accept no answer although commands are executed. Null if f+1 nodes agree, or may agree. */
-function whyDisagreeing(view: ClusterView): Cause | null {
+function diagnoseDivergence(view: ClusterView): Diagnosis | null {
   const { configuration, faults, reports } = view;
-  const nodes = divergedIn(view);
+  const nodes = findDivergedNodes(view);
   const digestOf = (id: NodeId): string | undefined => reports.get(id)?.stateDigest;
   const isShared = (id: NodeId): boolean => {
     const same = nodes.filter((other) => digestOf(other) === digestOf(id));
     return isBlockingSet(configuration.voters, new Set(same), faults);
   };
   if (nodes.length < reports.size || nodes.length === 0 || nodes.some(isShared)) return null;
-  return { code: 'diverged', text: divergedText(view, nodes), detail: { nodes } };
+  return { code: 'diverged', text: describeDivergence(view, nodes), detail: { nodes } };
 }
 
 /** Describes the missing signatures for the entry after `committed`. */
-function lackOf(view: ClusterView, committed: number): Omit<Cause, 'code'> {
+function describeMissingSignatures(view: ClusterView, committed: number): Omit<Diagnosis, 'code'> {
   const { voters } = view.configuration;
   const index = committed + 1;
-  const needed = quorumIn(view);
-  const parts = partsOf(view, index);
-  const text = `${needed} of ${voters.length} signatures are needed at index ${grouped(index)}: ${tell(parts)}`;
+  const needed = quorumSizeOfView(view);
+  const parts = signaturesAt(view, index);
+  const text = `${needed} of ${voters.length} signatures are needed at index ${groupDigits(index)}: ${describeSignatures(parts)}`;
   return { text, detail: { index, needed, voters: parts } };
 }
 
 /** Whether enough nodes have pending requests or an uncommitted entry. */
 function isWaiting(view: ClusterView, committed: number): boolean {
-  const hasRequests = reachedBy(view, ({ core }) => core.pending) > 0;
-  return hasRequests || reachedBy(view, ({ core }) => core.accepted.index) > committed;
+  const hasRequests = highestConfirmed(view, ({ core }) => core.pending) > 0;
+  return hasRequests || highestConfirmed(view, ({ core }) => core.accepted.index) > committed;
 }
 
 /**
  * The voters' signatures at an index. Voters sign each entry twice (N4): when they hold it, and when they know that a
  * quorum does.
  */
-function partsOf(view: ClusterView, index: number): readonly Part[] {
+function signaturesAt(view: ClusterView, index: number): readonly VoterSignature[] {
   const { configuration, reports } = view;
   const { voters } = configuration;
-  const epoch = epochIn(view);
-  const isOf = ({ core }: Report): boolean => core.epoch === epoch;
+  const epoch = confirmedEpoch(view);
+  const isOf = ({ core }: StatusReport): boolean => core.epoch === epoch;
   const hasSigned = (phase: 'accepted' | 'prepared') => (id: NodeId) => {
     const own = reports.get(id);
     if (own !== undefined && isOf(own) && own.core[phase].index >= index) return true;
-    const tells = ({ core }: Report): boolean =>
+    const tells = ({ core }: StatusReport): boolean =>
       core.progress.some((held) => held.node === id && held[phase] >= index);
-    return isSaid(view, id, (report) => isOf(report) && tells(report));
+    return isConfirmed(view, id, (report) => isOf(report) && tells(report));
   };
   const accepted = voters.filter(hasSigned('accepted'));
-  const isHeld = accepted.length >= quorumIn(view);
+  const isHeld = accepted.length >= quorumSizeOfView(view);
   const signed = isHeld ? voters.filter(hasSigned('prepared')) : accepted;
   const isProposed = accepted.length > 0;
   return voters.map((node) => {
     if (signed.includes(node)) return { node, signed: true, reason: null };
-    const { fault } = healthOf(view, node);
+    const { fault } = nodeHealth(view, node);
     return { node, signed: false, reason: fault ?? (isProposed ? whyUnsigned(view, node) : null) };
   });
 }
 
 function whyUnsigned(view: ClusterView, id: NodeId): string {
   const report = view.reports.get(id);
-  const { epoch, term, leader } = leadershipIn(view);
+  const { epoch, term, leader } = confirmedLeadership(view);
   if (report === undefined) return 'has not signed yet';
-  if (report.core.epoch < epoch) return `is still in epoch ${grouped(report.core.epoch)}`;
-  if (report.core.term < term) return `is still in term ${grouped(report.core.term)}`;
-  if (leader !== null && missingLink(report, leader))
-    return `has no link to ${leader}, which leads`;
+  if (report.core.epoch < epoch) return `is still in epoch ${groupDigits(report.core.epoch)}`;
+  if (report.core.term < term) return `is still in term ${groupDigits(report.core.term)}`;
+  if (leader !== null && linkOutage(report, leader)) return `has no link to ${leader}, which leads`;
   const held = Math.max(report.core.accepted.index, report.core.committed.index);
-  return `has not signed yet: it holds the log up to ${grouped(held)}`;
+  return `has not signed yet: it holds the log up to ${groupDigits(held)}`;
 }
 
 /** For example `node1 and node2 signed, node3 has been unreachable for 41 s, node4 is convicted (7f3a)`. */
-function tell(parts: readonly Part[]): string {
+function describeSignatures(parts: readonly VoterSignature[]): string {
   const signed = parts.filter((part) => part.signed).map(({ node }) => node);
   const idle = parts.filter((part) => !part.signed && part.reason === null).map(({ node }) => node);
   return [
-    ...(signed.length === 0 ? [] : [`${list(signed)} signed`]),
-    ...(idle.length === 0 ? [] : [`${list(idle)} ${idle.length === 1 ? 'is' : 'are'} up`]),
+    ...(signed.length === 0 ? [] : [`${formatList(signed)} signed`]),
+    ...(idle.length === 0 ? [] : [`${formatList(idle)} ${idle.length === 1 ? 'is' : 'are'} up`]),
     ...parts.flatMap(({ node, reason }) => (reason === null ? [] : [`${node} ${reason}`])),
   ].join(', ');
 }

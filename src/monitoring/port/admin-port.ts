@@ -6,31 +6,31 @@ import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { limits } from '../../base/limits.ts';
-import { messageOf } from '../../base/text.ts';
-import type { Overview } from '../health/overview.ts';
+import { errorText } from '../../base/text.ts';
+import type { ClusterOverview } from '../health/overview.ts';
 import type { Log } from '../../replica/ports.ts';
-import { formatAddress, listenError, ListenError, parseAddress } from '../../network/address.ts';
+import { formatAddress, toListenError, ListenError, parseAddress } from '../../network/address.ts';
 import type { Address } from '../../network/address.ts';
-import { listenAt } from '../../network/listen.ts';
-import { isLoopback } from '../../network/typed-address.ts';
+import { listenOnAllAddresses } from '../../network/listen.ts';
+import { isLoopback } from '../../network/user-address.ts';
 import type { EventStreams } from './event-streams.ts';
-import { denialOf, HEADERS } from './guard.ts';
-import { EXPOSITION_TYPE } from './exposition.ts';
-import { Metrics } from './metrics.ts';
-import type { Page } from './page.ts';
-import { Watch } from './watch.ts';
-import type { Watched, WatchOptions } from './watch.ts';
+import { checkAdminRequest, SECURITY_HEADERS } from './guard.ts';
+import { METRICS_CONTENT_TYPE } from './exposition.ts';
+import { PrometheusMetrics } from './metrics.ts';
+import type { DashboardFileLoader } from './page.ts';
+import { NodeMonitor } from './node-monitor.ts';
+import type { MonitoredNode, NodeMonitorOptions } from './node-monitor.ts';
 
-export interface AdminOptions extends WatchOptions {
+export interface AdminPortOptions extends NodeMonitorOptions {
   readonly listen: Address;
   readonly node: string;
   /** The node's `host:port` when it started; null if unknown. */
   readonly address: string | null;
 }
 
-export interface AdminDeps {
+export interface AdminPortDeps {
   readonly log: Log;
-  readonly page: Page;
+  readonly page: DashboardFileLoader;
 }
 
 /** An idle socket is closed after this time. Event streams are never idle. */
@@ -41,19 +41,19 @@ const TEXT = 'text/plain; charset=utf-8';
 const JSON_TYPE = 'application/json; charset=utf-8';
 
 export class AdminPort {
-  readonly #options: AdminOptions;
-  readonly #deps: AdminDeps;
+  readonly #options: AdminPortOptions;
+  readonly #deps: AdminPortDeps;
   readonly #server: Server;
-  readonly #watch: Watch;
+  readonly #monitor: NodeMonitor;
   /** Created at the first scrape, because its observer of garbage collections starts running at once. */
-  #metrics: Metrics | null = null;
+  #metrics: PrometheusMetrics | null = null;
   /** What the node is doing before it is open. */
   #opening = 'the node checks its log and its state';
 
-  constructor(options: AdminOptions, deps: AdminDeps) {
+  constructor(options: AdminPortOptions, deps: AdminPortDeps) {
     this.#options = options;
     this.#deps = deps;
-    this.#watch = new Watch(options);
+    this.#monitor = new NodeMonitor(options);
     this.#server = createServer(
       {
         maxHeaderSize: limits.adminRequestBytesMax,
@@ -68,7 +68,7 @@ export class AdminPort {
   }
 
   get events(): EventStreams {
-    return this.#watch.events;
+    return this.#monitor.events;
   }
 
   /** The port, if browsers can reach it at this node's host in the configuration; otherwise null. */
@@ -89,11 +89,11 @@ export class AdminPort {
   async listen(): Promise<void> {
     const { log } = this.#deps;
     const { host } = this.#options.listen;
-    await listenAt(this.#server, this.#options.listen).catch((error: Error) => {
-      const { code, address, message } = listenError(formatAddress(this.#options.listen), error);
+    await listenOnAllAddresses(this.#server, this.#options.listen).catch((error: Error) => {
+      const { code, address, message } = toListenError(formatAddress(this.#options.listen), error);
       throw new ListenError(code, address, `the admin port: ${message}`, error);
     });
-    this.#server.on('error', (error) => this.#tellError(error));
+    this.#server.on('error', (error) => this.#logError(error));
     const address = formatAddress({ host, port: (this.#server.address() as AddressInfo).port });
     const readers = isLoopback(host) ? 'this machine' : 'every program that reaches it';
     const text = `admin port and dashboard at http://${address}/, for ${readers}`;
@@ -106,12 +106,12 @@ export class AdminPort {
   }
 
   /** Starts to report about the node, which is open now. */
-  watch(watched: Watched): void {
-    this.#watch.begin(watched, (error) => this.#tellError(error));
+  watch(watched: MonitoredNode): void {
+    this.#monitor.begin(watched, (error) => this.#logError(error));
   }
 
   async close(): Promise<void> {
-    this.#watch.end();
+    this.#monitor.end();
     this.#metrics?.close();
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#server.closeIdleConnections();
@@ -120,16 +120,16 @@ export class AdminPort {
     clearTimeout(timer);
   }
 
-  #tellError(error: unknown): void {
-    this.#deps.log('error', 'admin-port', messageOf(error));
+  #logError(error: unknown): void {
+    this.#deps.log('error', 'admin-port', errorText(error));
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { node, address, listen } = this.#options;
-    const own = this.#watch.seen?.overview.members.find(({ id }) => id === node)?.address;
+    const own = this.#monitor.seen?.overview.members.find(({ id }) => id === node)?.address;
     const listed = parseAddress(own ?? address ?? '')?.host;
     const names = [listen.host, ...(listed === undefined ? [] : [listed])];
-    const denial = denialOf(request, names);
+    const denial = checkAdminRequest(request, names);
     if (denial !== null) {
       response.setHeader('connection', 'close');
       return send(response, denial.status, TEXT, `${denial.reason}\n`);
@@ -137,21 +137,21 @@ export class AdminPort {
     try {
       await this.#route(request, response);
     } catch (error) {
-      this.#tellError(error);
+      this.#logError(error);
       if (!response.headersSent) send(response, 500, TEXT, 'this is a bug; the log says more\n');
       else response.destroy();
     }
   }
 
-  get #status(): Overview | object {
+  get #status(): ClusterOverview | object {
     const { node, cluster } = this.#options;
     const opening = { cluster, node, state: 'opening', reason: this.#opening };
-    return this.#watch.seen?.overview ?? opening;
+    return this.#monitor.seen?.overview ?? opening;
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [path = '', query = ''] = (request.url ?? '').split('?', 2);
-    const { seen, events, history } = this.#watch;
+    const { seen, events, history } = this.#monitor;
     switch (path) {
       case '/livez':
         return send(response, 200, TEXT, 'live\n');
@@ -161,9 +161,9 @@ export class AdminPort {
         return send(response, reasons.length === 0 ? 200 : 503, TEXT, `${text.join('\n')}\n`);
       }
       case '/metrics': {
-        const metrics = (this.#metrics ??= new Metrics(this.#options));
+        const metrics = (this.#metrics ??= new PrometheusMetrics(this.#options));
         const text = await metrics.scrape(seen);
-        return send(response, 200, EXPOSITION_TYPE, text);
+        return send(response, 200, METRICS_CONTENT_TYPE, text);
       }
       case '/status':
         return send(response, 200, JSON_TYPE, `${JSON.stringify(this.#status)}\n`);
@@ -195,6 +195,6 @@ const PATHS = 'this path; there are /, /livez, /readyz, /metrics, /status, /hist
 
 function send(response: ServerResponse, status: number, type: string, content: string): void {
   const length = Buffer.byteLength(content);
-  const headers = { ...HEADERS, 'content-type': type, 'content-length': length };
+  const headers = { ...SECURITY_HEADERS, 'content-type': type, 'content-length': length };
   response.writeHead(status, headers).end(content);
 }

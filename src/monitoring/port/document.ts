@@ -2,7 +2,7 @@
  * The dashboard's page. Its scripts (`src/monitoring/dashboard/`) fill the elements with ids. All links are relative, so
  * that a proxy may serve it below a path.
  */
-export const DOCUMENT = `<!doctype html>
+export const DASHBOARD_HTML = `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">

@@ -5,10 +5,10 @@
 import type { ServerResponse } from 'node:http';
 import { limits } from '../../base/limits.ts';
 import type { ClusterEvent, NumberedEvent } from '../health/events.ts';
-import { HEADERS } from './guard.ts';
+import { SECURITY_HEADERS } from './guard.ts';
 
 /** The interval of keep-alive comments, through which both ends detect a broken connection. */
-const PULSE_MS = 10_000;
+const KEEP_ALIVE_MS = 10_000;
 /** How long browsers wait before they reconnect. */
 const RETRY_MS = 1_000;
 
@@ -19,18 +19,18 @@ export class EventStreams {
   readonly kept: NumberedEvent[] = [];
   #count = 0;
   readonly #streams = new Set<ServerResponse>();
-  readonly #pulse: NodeJS.Timeout;
+  readonly #keepAlive: NodeJS.Timeout;
 
   constructor(startedMs: number) {
     this.#run = startedMs.toString(36);
-    this.#pulse = setInterval(() => this.#sendAll(':\n\n'), PULSE_MS).unref();
+    this.#keepAlive = setInterval(() => this.#sendAll(':\n\n'), KEEP_ALIVE_MS).unref();
   }
 
   get isFull(): boolean {
     return this.#streams.size >= limits.adminStreamsMax;
   }
 
-  tell(news: ClusterEvent, timeMs: number): void {
+  publish(news: ClusterEvent, timeMs: number): void {
     const event = { ...news, number: ++this.#count, timeMs };
     this.kept.push(event);
     if (this.kept.length > limits.adminEventsMax) this.kept.shift();
@@ -39,7 +39,10 @@ export class EventStreams {
 
   /** `lastId` is the id of the last event that the listener got. Null if it only wants new events. */
   open(response: ServerResponse, lastId: string | null): void {
-    response.writeHead(200, { ...HEADERS, 'content-type': 'text/event-stream; charset=utf-8' });
+    response.writeHead(200, {
+      ...SECURITY_HEADERS,
+      'content-type': 'text/event-stream; charset=utf-8',
+    });
     if (response.req.method === 'HEAD') return void response.end();
     const seen = lastId === null ? this.#count : this.#numberIn(lastId);
     // An id without data triggers no event. It gives the listener a position to resume from before its first event.
@@ -52,7 +55,7 @@ export class EventStreams {
   }
 
   close(): void {
-    clearInterval(this.#pulse);
+    clearInterval(this.#keepAlive);
     for (const stream of this.#streams) stream.end();
   }
 

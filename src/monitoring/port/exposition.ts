@@ -1,31 +1,31 @@
 /** The text format in which Prometheus reads metrics. */
 
-export const EXPOSITION_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-export type Labels = Readonly<Record<string, string>>;
+export type MetricLabels = Readonly<Record<string, string>>;
 
 /** `suffix` is appended to the metric's name, as `_sum` in a histogram. */
-export type Sample = readonly [labels: Labels, value: number, suffix?: string];
+export type MetricSample = readonly [labels: MetricLabels, value: number, suffix?: string];
 
 export interface Metric {
   readonly name: string;
   readonly help: string;
   readonly type: 'gauge' | 'counter' | 'histogram';
-  readonly samples: readonly Sample[];
+  readonly samples: readonly MetricSample[];
 }
 
-export function one(value: number): readonly Sample[] {
+export function singleSample(value: number): readonly MetricSample[] {
   return [[{}, value]];
 }
 
 /** `counts` has the observations of each bucket, not cumulated. Its last item counts those above all bounds. */
-export function histogram(
+export function histogramSamples(
   bounds: readonly number[],
   { counts, sum }: { readonly counts: readonly number[]; readonly sum: number },
-  labels: Labels = {},
-): readonly Sample[] {
+  labels: MetricLabels = {},
+): readonly MetricSample[] {
   let total = 0;
-  const buckets = counts.map((count, at): Sample => {
+  const buckets = counts.map((count, at): MetricSample => {
     total += count;
     return [{ le: String(bounds[at] ?? '+Inf'), ...labels }, total, '_bucket'];
   });
@@ -33,7 +33,7 @@ export function histogram(
 }
 
 /** `common`: the labels that every sample gets. */
-export function formatMetrics(metrics: readonly Metric[], common: Labels): string {
+export function formatMetrics(metrics: readonly Metric[], common: MetricLabels): string {
   const blocks = metrics.map(({ name, help, type, samples }) => {
     const lines = samples.map(([labels, value, suffix = '']) => {
       const pairs = Object.entries({ ...labels, ...common }).map(

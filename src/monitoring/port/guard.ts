@@ -7,16 +7,16 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 
-export interface Denial {
+export interface RequestDenial {
   readonly status: number;
   readonly reason: string;
 }
 
 /** Returns null if the request is allowed. `names` are the node's host names. */
-export function denialOf(
+export function checkAdminRequest(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
   names: readonly string[],
-): Denial | null {
+): RequestDenial | null {
   if (method !== 'GET' && method !== 'HEAD')
     return { status: 405, reason: 'the admin port cannot change anything: use GET' };
   if (Number(headers['content-length'] ?? 0) > 0 || headers['transfer-encoding'] !== undefined)
@@ -63,7 +63,7 @@ function isCrossSite(headers: IncomingHttpHeaders): boolean {
 }
 
 /** The headers of every response. */
-export const HEADERS: Readonly<Record<string, string>> = {
+export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   'cache-control': 'no-store',
   'content-security-policy': [
     "default-src 'none'",

@@ -1,25 +1,27 @@
 /** The metrics for Prometheus, read from the node at each scrape. Each metric's help text is its documentation. */
-import type { Overview } from '../health/overview.ts';
+import type { ClusterOverview } from '../health/overview.ts';
 import { DURATION_BOUNDS_MS } from '../../base/durations.ts';
-import { SLOW_CAUSES } from '../../consensus/model/slowness.ts';
-import type { Counters, Report } from '../../wire/report.ts';
-import { formatMetrics, histogram, one } from './exposition.ts';
-import type { Labels, Metric, Sample } from './exposition.ts';
+import { SLOW_LEADER_CAUSES } from '../../consensus/model/slowness.ts';
+import type { ReportCounters, StatusReport } from '../../wire/report.ts';
+import { formatMetrics, histogramSamples, singleSample } from './exposition.ts';
+import type { MetricLabels, Metric, MetricSample } from './exposition.ts';
 import { ProcessMetrics } from './process-metrics.ts';
 
-export interface Scraped {
-  readonly report: Report;
-  readonly overview: Overview;
+export interface MetricsInput {
+  readonly report: StatusReport;
+  readonly overview: ClusterOverview;
   readonly connections: { readonly clients: number; readonly unauthenticated: number };
 }
 
-type Values = readonly Sample[];
+type Values = readonly MetricSample[];
 
 /** The help text of each gauge, and its values. Times are in seconds, as usual for Prometheus. */
-const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped) => Values]>> = {
+const GAUGES: Readonly<
+  Record<string, readonly [help: string, read: (of: MetricsInput) => Values]>
+> = {
   ready: [
     'Whether clients are served here (/readyz): 1 or 0',
-    ({ overview }) => one(Number(overview.notReady.length === 0)),
+    ({ overview }) => singleSample(Number(overview.notReady.length === 0)),
   ],
   build_info: [
     'The release that this node runs, as a label; always 1',
@@ -27,15 +29,15 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
   ],
   leader: [
     'Whether this node leads: 1 or 0',
-    ({ report }) => one(Number(report.core.role === 'leader')),
+    ({ report }) => singleSample(Number(report.core.role === 'leader')),
   ],
   has_leader: [
     'Whether this node knows a leader that is up: 1 or 0',
     ({ overview: { leader, members } }) =>
-      one(Number(members.some(({ id, state }) => id === leader && state === 'up'))),
+      singleSample(Number(members.some(({ id, state }) => id === leader && state === 'up'))),
   ],
-  epoch: ['Number of the configuration in force', ({ report }) => one(report.core.epoch)],
-  term: ['Term of this node', ({ report }) => one(report.core.term)],
+  epoch: ['Number of the configuration in force', ({ report }) => singleSample(report.core.epoch)],
+  term: ['Term of this node', ({ report }) => singleSample(report.core.term)],
   log_index: [
     'How far the log is accepted, prepared, committed and applied here',
     ({ overview: { accepted, prepared, committed, applied } }) =>
@@ -89,7 +91,7 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
   ],
   diverged: [
     'Voters that signed another state than a quorum did',
-    ({ overview }) => one(overview.diverged.length),
+    ({ overview }) => singleSample(overview.diverged.length),
   ],
   certificate_end_timestamp_seconds: [
     'When this node\'s certificate expires, and that of its client (owner="client"), in seconds since 1970; only with TLS',
@@ -100,12 +102,15 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
   ],
   log_ahead_seconds: [
     "How far the log's time is ahead of this node's clock; 0 within the allowed drift",
-    ({ overview: { logAhead } }) => one((logAhead?.aheadMs ?? 0) / 1_000),
+    ({ overview: { logAhead } }) => singleSample((logAhead?.aheadMs ?? 0) / 1_000),
   ],
-  pending_requests: ['Requests that wait to be executed', ({ report }) => one(report.core.pending)],
+  pending_requests: [
+    'Requests that wait to be executed',
+    ({ report }) => singleSample(report.core.pending),
+  ],
   pending_bytes: [
     'Bytes of the requests that wait to be executed',
-    ({ report }) => one(report.core.pendingBytes),
+    ({ report }) => singleSample(report.core.pendingBytes),
   ],
   queue: [
     'Work that waits inside the node, by queue: frames, records, entries, or their bytes',
@@ -126,19 +131,19 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
   ],
   log_first_index: [
     'The lowest entry that the log still has',
-    ({ overview: { snapshots } }) => one(snapshots?.logFrom ?? 1),
+    ({ overview: { snapshots } }) => singleSample(snapshots?.logFrom ?? 1),
   ],
   snapshot_index: [
     'Log index of the newest snapshot that a quorum signed; 0 if there is none',
-    ({ overview: { snapshots } }) => one(snapshots?.stable?.index ?? 0),
+    ({ overview: { snapshots } }) => singleSample(snapshots?.stable?.index ?? 0),
   ],
   snapshot_bytes: [
     'Bytes of the state in that snapshot',
-    ({ overview: { snapshots } }) => one(snapshots?.stable?.bytes ?? 0),
+    ({ overview: { snapshots } }) => singleSample(snapshots?.stable?.bytes ?? 0),
   ],
   state_fetched_ratio: [
     'Progress of a snapshot download, from 0 to 1; 1 if there is none',
-    ({ overview: { snapshots } }) => one((snapshots?.fetching?.percent ?? 100) / 100),
+    ({ overview: { snapshots } }) => singleSample((snapshots?.fetching?.percent ?? 100) / 100),
   ],
   connections: [
     'Connections of clients, and of those that have not authenticated',
@@ -147,7 +152,7 @@ const GAUGES: Readonly<Record<string, readonly [help: string, read: (of: Scraped
 };
 
 /** The name and help text for each counter. */
-const COUNTERS: Readonly<Record<keyof Counters, readonly [string, string]>> = {
+const COUNTERS: Readonly<Record<keyof ReportCounters, readonly [string, string]>> = {
   framesIn: ['frames_received', 'Frames that came from peers and clients'],
   framesOut: ['frames_sent', 'Frames that were sent to peers and clients'],
   framesDropped: ['frames_dropped', 'Frames that were dropped because their queue was full'],
@@ -179,12 +184,12 @@ const DURATIONS = {
 
 const PREFIX = 'tangaroa_';
 
-function endOf(labels: Labels, endMs: number | null): Values {
+function endOf(labels: MetricLabels, endMs: number | null): Values {
   return endMs === null ? [] : [[labels, endMs / 1_000]];
 }
 
-export class Metrics {
-  readonly #labels: Labels;
+export class PrometheusMetrics {
+  readonly #labels: MetricLabels;
   readonly #process = new ProcessMetrics();
 
   constructor({ node, cluster }: { readonly node: string; readonly cluster: string }) {
@@ -192,7 +197,7 @@ export class Metrics {
   }
 
   /** `scraped` is null while the node is not open. Then only the metrics of the process have values. */
-  async scrape(scraped: Scraped | null): Promise<string> {
+  async scrape(scraped: MetricsInput | null): Promise<string> {
     return formatMetrics(
       [...(await this.#process.read()), ...metricsOfNode(scraped)],
       this.#labels,
@@ -204,12 +209,12 @@ export class Metrics {
   }
 }
 
-function metricsOfNode(scraped: Scraped | null): readonly Metric[] {
+function metricsOfNode(scraped: MetricsInput | null): readonly Metric[] {
   const metric = (
     name: string,
     help: string,
     type: Metric['type'],
-    read: (of: Scraped) => Values,
+    read: (of: MetricsInput) => Values,
   ): Metric => ({
     name: PREFIX + name,
     help,
@@ -224,14 +229,14 @@ function metricsOfNode(scraped: Scraped | null): readonly Metric[] {
     ...Object.entries(GAUGES).map(([name, [help, read]]) => metric(name, help, 'gauge', read)),
     ...Object.entries(COUNTERS).map(([key, [name, help]]) =>
       metric(`${name}_total`, help, 'counter', ({ report }) =>
-        one(report.counters[key as keyof typeof COUNTERS]),
+        singleSample(report.counters[key as keyof typeof COUNTERS]),
       ),
     ),
     metric('thread_busy_seconds_total', busy, 'counter', ({ report }) =>
-      one((report.thread?.busyMs ?? 0) / 1_000),
+      singleSample((report.thread?.busyMs ?? 0) / 1_000),
     ),
     metric('slow_leaders_replaced_total', slow, 'counter', ({ report: { slowLeaders = [] } }) =>
-      SLOW_CAUSES.map((cause) => [
+      SLOW_LEADER_CAUSES.map((cause) => [
         { cause },
         slowLeaders.find((last) => last.cause === cause)?.count ?? 0,
       ]),
@@ -239,7 +244,7 @@ function metricsOfNode(scraped: Scraped | null): readonly Metric[] {
     ...Object.entries(DURATIONS).map(([key, [name, help]]) =>
       metric(name, help, 'histogram', ({ report }) => {
         const { counts, sumMs } = report.timings[key as keyof typeof DURATIONS];
-        return histogram(bounds, { counts, sum: sumMs / 1_000 });
+        return histogramSamples(bounds, { counts, sum: sumMs / 1_000 });
       }),
     ),
   ];

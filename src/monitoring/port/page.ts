@@ -3,25 +3,25 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { errorCodes } from '../../platform/error-code.ts';
-import { DOCUMENT } from './document.ts';
-import { STYLE } from './style.ts';
+import { DASHBOARD_HTML } from './document.ts';
+import { DASHBOARD_CSS } from './style.ts';
 
-export interface PageFile {
+export interface DashboardFile {
   readonly type: string;
   readonly content: string;
 }
 
 /** Returns null if there is no such file. */
-export type Page = (path: string) => Promise<PageFile | null>;
+export type DashboardFileLoader = (path: string) => Promise<DashboardFile | null>;
 
 /** Compiled scripts keep their paths below `dist`, so that their imports work. */
 const SCRIPT = /^\/(?:monitoring\/dashboard\/[a-z-]+|base\/text)\.js$/u;
 // Avoids a relative `new URL`, which bundlers would treat as an asset to bundle.
 const DIST = join(dirname(fileURLToPath(import.meta.url)), '../..');
 
-export const page: Page = async (path) => {
-  if (path === '/') return { type: 'text/html; charset=utf-8', content: DOCUMENT };
-  if (path === '/dashboard.css') return { type: 'text/css; charset=utf-8', content: STYLE };
+export const loadDashboardFile: DashboardFileLoader = async (path) => {
+  if (path === '/') return { type: 'text/html; charset=utf-8', content: DASHBOARD_HTML };
+  if (path === '/dashboard.css') return { type: 'text/css; charset=utf-8', content: DASHBOARD_CSS };
   if (!SCRIPT.test(path)) return null;
   try {
     const content = await readFile(join(DIST, path), 'utf8');

@@ -4,7 +4,7 @@ import { constants, PerformanceObserver, type PerformanceEntry } from 'node:perf
 import process from 'node:process';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { histogram, one, type Metric, type Sample } from './exposition.ts';
+import { histogramSamples, singleSample, type Metric, type MetricSample } from './exposition.ts';
 
 const GC_BOUNDS_S = [0.001, 0.01, 0.1, 1, 2, 5];
 const GC_KINDS: Readonly<Record<number, string>> = {
@@ -17,10 +17,15 @@ const GC_KINDS: Readonly<Record<number, string>> = {
 type GcEntry = PerformanceEntry & { readonly detail: { readonly kind: number } };
 
 /** Node.js has these functions, but does not document them. */
-type Undocumented = Partial<Record<'_getActiveHandles' | '_getActiveRequests', () => object[]>>;
+type ProcessInternals = Partial<Record<'_getActiveHandles' | '_getActiveRequests', () => object[]>>;
 
-function gauge(name: string, help: string, value: number | readonly Sample[]): Metric {
-  return { name, help, type: 'gauge', samples: typeof value === 'number' ? one(value) : value };
+function gauge(name: string, help: string, value: number | readonly MetricSample[]): Metric {
+  return {
+    name,
+    help,
+    type: 'gauge',
+    samples: typeof value === 'number' ? singleSample(value) : value,
+  };
 }
 
 export class ProcessMetrics {
@@ -61,7 +66,7 @@ export class ProcessMetrics {
         help: 'How long garbage collections took, by kind',
         type: 'histogram',
         samples: [...this.#collections].flatMap(([kind, of]) =>
-          histogram(GC_BOUNDS_S, of, { kind }),
+          histogramSamples(GC_BOUNDS_S, of, { kind }),
         ),
       },
     ];
@@ -82,7 +87,7 @@ function processorMetrics(): readonly Metric[] {
     name: `process_cpu_${infix}seconds_total`,
     help,
     type: 'counter',
-    samples: one(us / 1_000_000),
+    samples: singleSample(us / 1_000_000),
   });
   return [
     counter('user_', 'Processor time in user mode', user),
@@ -135,7 +140,7 @@ function linuxMetrics(): readonly Metric[] {
 }
 
 function activityMetrics(): readonly Metric[] {
-  const { _getActiveHandles: handles, _getActiveRequests: requests } = process as Undocumented;
+  const { _getActiveHandles: handles, _getActiveRequests: requests } = process as ProcessInternals;
   const classesOf = (objects: readonly object[] = []): readonly string[] =>
     objects.map(({ constructor }) => constructor.name);
   return Object.entries({

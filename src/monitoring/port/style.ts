@@ -27,7 +27,7 @@ const BANDS = [0, 1, 2, 3, 4, 5]
   .map((at) => `.bands [data-leader="${at}"]{background:var(--band${at})}`)
   .join('\n');
 
-export const STYLE: string = `:root{color-scheme:light dark;${variables(0)}}
+export const DASHBOARD_CSS: string = `:root{color-scheme:light dark;${variables(0)}}
 @media (prefers-color-scheme:dark){:root{${variables(1)}}}
 *{box-sizing:border-box}
 html{font:15px/1.5 system-ui,-apple-system,'Segoe UI',Roboto,'Helvetica Neue',sans-serif;-webkit-text-size-adjust:100%}

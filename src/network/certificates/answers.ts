@@ -7,22 +7,27 @@ import { createPrivateKey, sign, verify, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { quoted } from '../../base/text.ts';
-import { readIfThere } from '../../storage/disk-error.ts';
+import { quoteValue } from '../../base/text.ts';
+import { readFileIfExists } from '../../storage/disk-error.ts';
 import { TlsError } from '../tls/credentials.ts';
-import { isIssuer, isOfNode } from '../tls/owner.ts';
-import { certificatesIn, derOf, pemBlocks, pemOf } from '../tls/pem.ts';
-import { clientCertificateFile, readParts, ROOT, writePem } from './files.ts';
+import { isIssuer, isNodeAuthority } from '../tls/owner.ts';
+import { parseCertificates, pemToDer, pemBlocks, derToPem } from '../tls/pem.ts';
+import {
+  clientCertificateFile,
+  readCertificateAndKey,
+  ROOT_CERTIFICATE_FILE,
+  writePem,
+} from './files.ts';
 
 /** The files in which the certificates of an answer are installed. */
-export interface AnswerFiles {
+export interface CertificateDestinations {
   /** The authorities that the node or client trusts. */
   readonly ca: string;
   /** The owner's certificate file. The request has already stored the owner's key there. */
   readonly own: string;
 }
 
-export function answerFile(directory: string, name: string): string {
+export function certificateAnswerPath(directory: string, name: string): string {
   return join(directory, `${name}.answer`);
 }
 
@@ -32,19 +37,19 @@ export function answerFile(directory: string, name: string): string {
  *
  * @throws TlsError
  */
-export async function takeAnswer(
+export async function installPendingCertificate(
   directory: string,
   name: string,
-  { ca, own }: AnswerFiles,
+  { ca, own }: CertificateDestinations,
 ): Promise<void> {
-  const path = answerFile(directory, name);
-  const answer = await readIfThere(path);
+  const path = certificateAnswerPath(directory, name);
+  const answer = await readFileIfExists(path);
   if (answer === null) return;
   const ofClient = clientCertificateFile(directory, name);
-  const isForClient = certificateFor((await readParts(ofClient)).key, answer) !== null;
-  const isForOwn = certificateFor((await readParts(own)).key, answer) !== null;
-  if (isForClient) await acceptAnswer(answer, path, { ca, own: ofClient });
-  if (isForOwn || !isForClient) await acceptAnswer(answer, path, { ca, own });
+  const isForClient = certificateFor((await readCertificateAndKey(ofClient)).key, answer) !== null;
+  const isForOwn = certificateFor((await readCertificateAndKey(own)).key, answer) !== null;
+  if (isForClient) await installCertificate(answer, path, { ca, own: ofClient });
+  if (isForOwn || !isForClient) await installCertificate(answer, path, { ca, own });
   await rm(path, { force: true });
 }
 
@@ -52,17 +57,17 @@ export async function takeAnswer(
  * The certificate files of a client in the cluster's folder. Installs a pending answer first. `own` is null if the
  * client has no certificate yet. @throws TlsError
  */
-export async function clientFiles(
+export async function findClientTlsFiles(
   directory: string,
   name: string,
   own: string,
 ): Promise<{ readonly ca: string | null; readonly own: string | null }> {
-  const ca = join(directory, ROOT);
-  const { key } = await readParts(own);
+  const ca = join(directory, ROOT_CERTIFICATE_FILE);
+  const { key } = await readCertificateAndKey(own);
   // An administrator's folder contains answers for other machines, and maybe a copy of the client's key. Only the
   // client itself has the key of the request.
-  if (key !== '' || !existsSync(ca)) await takeAnswer(directory, name, { ca, own });
-  const { certificate } = await readParts(own);
+  if (key !== '' || !existsSync(ca)) await installPendingCertificate(directory, name, { ca, own });
+  const { certificate } = await readCertificateAndKey(own);
   return { ca: existsSync(ca) ? ca : null, own: certificate === '' ? null : own };
 }
 
@@ -71,62 +76,62 @@ export async function clientFiles(
  *
  * @throws TlsError
  */
-export async function acceptAnswer(
+export async function installCertificate(
   answer: Uint8Array,
   path: string,
-  { ca, own }: AnswerFiles,
+  { ca, own }: CertificateDestinations,
 ): Promise<readonly string[]> {
   const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
-  const { key } = await readParts(own);
-  const all = certificatesIn(answer);
+  const { key } = await readCertificateAndKey(own);
+  const all = parseCertificates(answer);
   // Shell redirection creates the file even if `cert issue` fails.
   if (all.length === 0) throw invalid('holds no certificate: run cert issue again');
   const certificate = certificateFor(key, answer);
   if (certificate === null)
     throw invalid(`does not answer the request whose key is in ${own}: make a new request`);
-  const { certificate: text } = await readParts(ca);
-  const trusted = certificatesIn(Buffer.from(text));
-  const offered = all.filter((each) => each.ca && !isOfNode(each));
+  const { certificate: text } = await readCertificateAndKey(ca);
+  const trusted = parseCertificates(Buffer.from(text));
+  const offered = all.filter((each) => each.ca && !isNodeAuthority(each));
   // A new node or client trusts no root yet. A forged root gets it no links, because the nodes refuse its certificate.
   const root = (trusted.length > 0 ? trusted : offered).find((each) => isIssuer(each, certificate));
   if (root === undefined)
     throw invalid(
       `is not signed by an authority in ${trusted.length > 0 ? ca : 'it'}. If the cluster has a new root, get its certificate from an administrator, and append it to ${ca}`,
     );
-  const signatures = pemBlocks(answer).filter(({ label }) => label === VOUCHER);
-  const isVouched = (other: X509Certificate): boolean =>
+  const signatures = pemBlocks(answer).filter(({ label }) => label === ENDORSEMENT_LABEL);
+  const isEndorsed = (other: X509Certificate): boolean =>
     signatures.some(({ pem }) =>
-      verify('sha256', vouchedBytes(other, certificate), root.publicKey, derOf(pem)),
+      verify('sha256', endorsedBytes(other, certificate), root.publicKey, pemToDer(pem)),
     );
-  const wanted = new Set([root, ...offered.filter(isVouched)].map(String));
+  const wanted = new Set([root, ...offered.filter(isEndorsed)].map(String));
   const missing = [...wanted].filter((pem) => !text.includes(pem));
   if (missing.length > 0) await writePem(ca, text, ...missing);
   await writePem(own, String(certificate), key);
   return offered
     .filter((each) => !wanted.has(String(each)) && !text.includes(String(each)))
-    .map(({ subject }) => quoted(subject));
+    .map(({ subject }) => quoteValue(subject));
 }
 
 /** The PEM label of one root's signature over another root. Earlier releases ignore such blocks. */
-const VOUCHER = 'TANGAROA TRUSTED ROOT';
+const ENDORSEMENT_LABEL = 'TANGAROA TRUSTED ROOT';
 
 /** Signs, with the root key `key`, that the owner of `certificate` should also trust the root `other`. */
-export function vouchFor(other: string, certificate: string, key: string): string {
-  const bytes = vouchedBytes(new X509Certificate(other), new X509Certificate(certificate));
-  return pemOf(VOUCHER, sign('sha256', bytes, key));
+export function endorseRoot(other: string, certificate: string, key: string): string {
+  const bytes = endorsedBytes(new X509Certificate(other), new X509Certificate(certificate));
+  return derToPem(ENDORSEMENT_LABEL, sign('sha256', bytes, key));
 }
 
 /**
  * The bytes begin with a letter, so they cannot be parsed as a certificate. They include the issued certificate, so the
  * signature cannot be replayed in another answer.
  */
-function vouchedBytes(other: X509Certificate, certificate: X509Certificate): Uint8Array {
-  return Buffer.concat([Buffer.from(VOUCHER), certificate.raw, other.raw]);
+function endorsedBytes(other: X509Certificate, certificate: X509Certificate): Uint8Array {
+  return Buffer.concat([Buffer.from(ENDORSEMENT_LABEL), certificate.raw, other.raw]);
 }
 
 /** The certificate for a key. Null if the answer belongs to another request. */
 function certificateFor(key: string, answer: Uint8Array): X509Certificate | null {
   if (key === '') return null;
   const secret = createPrivateKey(key);
-  return certificatesIn(answer).find((each) => each.checkPrivateKey(secret)) ?? null;
+  return parseCertificates(answer).find((each) => each.checkPrivateKey(secret)) ?? null;
 }

@@ -3,15 +3,20 @@
  * intermediate authority for each node. With its intermediate authority, a node makes and renews its own certificate.
  */
 import { X509Certificate } from 'node:crypto';
-import { clientSubject, namesIn, NODE_AUTHORITY, withoutDot } from '../tls/owner.ts';
-import type { Owner } from '../tls/owner.ts';
-import { issue, newKey } from './x509.ts';
-import type { Holder } from './x509.ts';
+import {
+  clientSubject,
+  subjectAltNamesOf,
+  NODE_AUTHORITY_PREFIX,
+  stripTrailingDot,
+} from '../tls/owner.ts';
+import type { CertificateOwner } from '../tls/owner.ts';
+import { issueCertificate, generateTlsKeyPair } from './x509.ts';
+import type { CertificateAndKey } from './x509.ts';
 
 const DAYS = { root: 7_300, intermediate: 3_650, client: 3_650, node: 90 } as const;
 
 /** The owner of a new certificate. `hosts` are the names and addresses at which a node is reached. */
-export interface CertificateSubject extends Pick<Owner, 'kind' | 'name'> {
+export interface CertificateSubject extends Pick<CertificateOwner, 'kind' | 'name'> {
   readonly hosts: readonly string[];
   readonly publicKey: string;
   /**
@@ -22,50 +27,54 @@ export interface CertificateSubject extends Pick<Owner, 'kind' | 'name'> {
 }
 
 /** Creates a root. `domain` is a SPIFFE trust domain. */
-export async function makeRoot(domain: string): Promise<Holder> {
-  const { key, publicKey } = newKey();
+export async function createRootAuthority(domain: string): Promise<CertificateAndKey> {
+  const { key, publicKey } = generateTlsKeyPair();
   const subject = `Root of ${domain}`;
   const order = { subject, publicKey, uri: `spiffe://${domain}`, hosts: [], days: DAYS.root };
-  return { certificate: await issue({ type: 'root', ...order }, { key }), key };
+  return { certificate: await issueCertificate({ type: 'root', ...order }, { key }), key };
 }
 
 /** Makes a client's certificate, or a node's intermediate authority. */
-export function certify(candidate: CertificateSubject, root: Holder): Promise<string> {
+export function issueFromRoot(
+  candidate: CertificateSubject,
+  root: CertificateAndKey,
+): Promise<string> {
   const { kind, name, hosts, publicKey, clientKey } = candidate;
   const domain = domainOf(root);
-  const order = { publicKey, hosts: hosts.map(withoutDot) };
+  const order = { publicKey, hosts: hosts.map(stripTrailingDot) };
   if (kind === 'client') {
     const uri = `${domain}/client/${name}`;
-    return issue(
+    return issueCertificate(
       { type: 'end', subject: clientSubject(name, clientKey), uri, days: DAYS.client, ...order },
       root,
     );
   }
-  const subject = `${NODE_AUTHORITY} ${name}`;
+  const subject = `${NODE_AUTHORITY_PREFIX} ${name}`;
   const type = 'intermediate';
-  return issue({ type, subject, uri: domain, days: DAYS.intermediate, ...order }, root);
+  return issueCertificate({ type, subject, uri: domain, days: DAYS.intermediate, ...order }, root);
 }
 
 /**
  * Issues a node's own certificate, for the hosts of its intermediate authority. With `kind` 'client', issues that of
  * the node's client, which has the same name (W1).
  */
-export async function certifySelf(
+export async function issueOwnCertificate(
   name: string,
-  issuer: Holder,
-  kind: Owner['kind'] = 'node',
-): Promise<Holder> {
-  const { key, publicKey } = newKey();
-  const hosts = kind === 'node' ? namesIn(new X509Certificate(issuer.certificate)).hosts : [];
+  issuer: CertificateAndKey,
+  kind: CertificateOwner['kind'] = 'node',
+): Promise<CertificateAndKey> {
+  const { key, publicKey } = generateTlsKeyPair();
+  const hosts =
+    kind === 'node' ? subjectAltNamesOf(new X509Certificate(issuer.certificate)).hosts : [];
   const uri = `${domainOf(issuer)}/${kind}/${name}`;
   const subject = `${kind === 'node' ? 'Node' : 'Client'} ${name}`;
   const order = { subject, publicKey, uri, hosts, days: DAYS.node };
-  const certificate = await issue({ type: 'end', ...order }, issuer);
+  const certificate = await issueCertificate({ type: 'end', ...order }, issuer);
   return { certificate: certificate + issuer.certificate, key };
 }
 
 /** In SPIFFE, an authority has one URI, which names its trust domain. */
-function domainOf({ certificate }: Holder): string {
-  const [uri = ''] = namesIn(new X509Certificate(certificate)).uris;
+function domainOf({ certificate }: CertificateAndKey): string {
+  const [uri = ''] = subjectAltNamesOf(new X509Certificate(certificate)).uris;
   return uri;
 }

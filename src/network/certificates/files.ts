@@ -16,15 +16,15 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../../platform/error-code.ts';
 import { replaceFile } from '../../platform/replace-file.ts';
-import { fullDiskOr } from '../../storage/disk-error.ts';
+import { diskFullErrorOr } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
-import { readKey, TlsError } from '../tls/credentials.ts';
-import { namesIn } from '../tls/owner.ts';
+import { readPemKey, TlsError } from '../tls/credentials.ts';
+import { subjectAltNamesOf } from '../tls/owner.ts';
 import { pemBlocks } from '../tls/pem.ts';
-import type { Holder } from './x509.ts';
+import type { CertificateAndKey } from './x509.ts';
 
-export const ROOT = 'ca.pem';
-export const ROOT_KEY = 'ca.key';
+export const ROOT_CERTIFICATE_FILE = 'ca.pem';
+export const ROOT_KEY_FILE = 'ca.key';
 
 export function nodeTlsFiles(
   directory: string,
@@ -44,12 +44,12 @@ export async function writePem(path: string, ...parts: readonly string[]): Promi
   const mode = text.includes('PRIVATE KEY') ? 0o600 : 0o644;
   await replaceFile(path, text, mode).catch((error: unknown) => {
     const reason = `cannot be written (${errorCode(error)})`;
-    throw fullDiskOr(path, error, new TlsError('certificate-unsaved', path, reason, error));
+    throw diskFullErrorOr(path, error, new TlsError('certificate-unsaved', path, reason, error));
   });
 }
 
 /** The certificates and the secret key in a file. A missing part is an empty string. */
-export async function readParts(path: string): Promise<Holder> {
+export async function readCertificateAndKey(path: string): Promise<CertificateAndKey> {
   const blocks = await readFile(path).then(pemBlocks, (error: unknown) => {
     if (errorCode(error) === 'ENOENT') return [];
     throw new TlsError('certificate-missing', path, `cannot be read (${errorCode(error)})`, error);
@@ -60,23 +60,26 @@ export async function readParts(path: string): Promise<Holder> {
 }
 
 /** Writes the files of a new root. @throws TlsError */
-export async function writeRoot(directory: string, { certificate, key }: Holder): Promise<void> {
-  await writePem(join(directory, ROOT_KEY), key);
-  await writePem(join(directory, ROOT), certificate);
+export async function writeRootAuthority(
+  directory: string,
+  { certificate, key }: CertificateAndKey,
+): Promise<void> {
+  await writePem(join(directory, ROOT_KEY_FILE), key);
+  await writePem(join(directory, ROOT_CERTIFICATE_FILE), certificate);
 }
 
 /** Reads the root of a cluster; null if the cluster has none. @throws TlsError if the root's key is not here */
-export async function readRoot(directory: string): Promise<Holder | null> {
-  const { certificate: all } = await readParts(join(directory, ROOT));
+export async function readRootAuthority(directory: string): Promise<CertificateAndKey | null> {
+  const { certificate: all } = await readCertificateAndKey(join(directory, ROOT_CERTIFICATE_FILE));
   if (all === '') return null;
-  const path = join(directory, ROOT_KEY);
+  const path = join(directory, ROOT_KEY_FILE);
   if (!existsSync(path))
     throw new TlsError(
       'certificate-missing',
       path,
       'does not exist: the key of the root has to be here to certify others',
     );
-  const key = await readKey(path);
+  const key = await readPemKey(path);
   // While a new root replaces an old one, the file contains both certificates.
   const certificates = pemBlocks(Buffer.from(all)).map(({ pem }) => pem);
   const certificate = certificates.find((pem) =>
@@ -86,9 +89,9 @@ export async function readRoot(directory: string): Promise<Holder | null> {
     throw new TlsError(
       'certificate-invalid',
       path,
-      `is not the key of a root in ${ROOT}: append the certificate of that root to ${ROOT} again; or, if another authority certifies nodes and clients now, move ${ROOT_KEY} out of this directory, and let that one certify newcomers`,
+      `is not the key of a root in ${ROOT_CERTIFICATE_FILE}: append the certificate of that root to ${ROOT_CERTIFICATE_FILE} again; or, if another authority certifies nodes and clients now, move ${ROOT_KEY_FILE} out of this directory, and let that one certify newcomers`,
     );
-  const { uris } = namesIn(new X509Certificate(certificate));
+  const { uris } = subjectAltNamesOf(new X509Certificate(certificate));
   if (uris.length === 1 && uris[0]?.startsWith('spiffe://')) return { certificate, key };
   const reason =
     'its certificate must have exactly one URI, the trust domain, such as spiffe://example.org';
@@ -99,22 +102,22 @@ export async function readRoot(directory: string): Promise<Holder | null> {
  * Renews the certificates of a node and of its client if half of their validity period has passed, if it has not begun,
  * or if the node's authority has changed. Does nothing if the node has no authority of its own.
  */
-export async function renewNode(directory: string, name: string): Promise<void> {
+export async function renewNodeCertificates(directory: string, name: string): Promise<void> {
   const files = nodeTlsFiles(directory);
-  const issuer = await readParts(files.issuer);
+  const issuer = await readCertificateAndKey(files.issuer);
   if (issuer.certificate === '') return;
   const hasClient = existsSync(clientKeyFile(directory, name));
   for (const kind of hasClient ? (['node', 'client'] as const) : (['node'] as const)) {
-    const present = await readParts(files[kind]);
+    const present = await readCertificateAndKey(files[kind]);
     if (present.certificate.endsWith(issuer.certificate) && !isDue(present, issuer)) continue;
     // Loaded on demand, because most nodes never make certificates.
-    const { certifySelf } = await import('./authority.ts');
-    const { certificate, key } = await certifySelf(name, issuer, kind);
+    const { issueOwnCertificate } = await import('./authority.ts');
+    const { certificate, key } = await issueOwnCertificate(name, issuer, kind);
     await writePem(files[kind], certificate, key);
   }
 }
 
-function isDue(present: Holder, issuer: Holder): boolean {
+function isDue(present: CertificateAndKey, issuer: CertificateAndKey): boolean {
   const [from, to] = datesOf(present);
   // The clock must have been ahead when the certificate was made.
   if (from > Date.now()) return true;
@@ -122,7 +125,7 @@ function isDue(present: Holder, issuer: Holder): boolean {
   return Date.now() > (from + to) / 2 && to < datesOf(issuer)[1];
 }
 
-function datesOf({ certificate }: Holder): readonly [number, number] {
+function datesOf({ certificate }: CertificateAndKey): readonly [number, number] {
   const { validFrom, validTo } = new X509Certificate(certificate);
   return [Date.parse(validFrom), Date.parse(validTo)];
 }

@@ -5,29 +5,29 @@
 import { isIP, isIPv6 } from 'node:net';
 import { OctetString } from 'asn1js';
 import { GeneralName, GeneralSubtree, NameConstraints } from 'pkijs';
-import { groupsOf } from '../address.ts';
-import { readHost } from '../typed-address.ts';
+import { ipv6Groups } from '../address.ts';
+import { normalizeHost } from '../user-address.ts';
 
 const DNS_NAME = 2;
 const IP_ADDRESS = 7;
 
-export function hostName(host: string): GeneralName {
+export function hostToGeneralName(host: string): GeneralName {
   return isIP(host) === 0
     ? new GeneralName({ type: DNS_NAME, value: host })
     : addressName(addressBytes(host));
 }
 
-export function hostOf({ type, value }: GeneralName): string | null {
+export function generalNameToHost({ type, value }: GeneralName): string | null {
   if (type === DNS_NAME) return String(value);
   if (type !== IP_ADDRESS) return null;
   const bytes = new Uint8Array((value as OctetString).valueBlock.valueHexView);
   if (bytes.length === 4) return bytes.join('.');
   const groups = Buffer.from(bytes).toString('hex').match(/.{4}/gu) ?? [];
-  return readHost(`[${groups.join(':')}]`);
+  return normalizeHost(`[${groups.join(':')}]`);
 }
 
 /** Permits only these hosts. If they include no DNS name, or no IP address, all names of that type are excluded. */
-export function onlyHosts(hosts: readonly string[]): NameConstraints {
+export function hostNameConstraints(hosts: readonly string[]): NameConstraints {
   const addresses = hosts.filter((host) => isIP(host) !== 0).map(addressBytes);
   const names = hosts.filter((host) => isIP(host) === 0);
   const permitted = [
@@ -53,7 +53,7 @@ function addressName(bytes: readonly number[]): GeneralName {
 
 function addressBytes(address: string): readonly number[] {
   if (!isIPv6(address)) return address.split('.').map(Number);
-  return groupsOf(readHost(address.replace(/%.*$/u, ''))).flatMap((group) => {
+  return ipv6Groups(normalizeHost(address.replace(/%.*$/u, ''))).flatMap((group) => {
     const value = Number.parseInt(group, 16);
     return [value >> 8, value & 255];
   });

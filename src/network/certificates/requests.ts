@@ -4,18 +4,23 @@
  */
 import { createPublicKey } from 'node:crypto';
 import { dirname, join } from 'node:path';
-import { quoted } from '../../base/text.ts';
+import { quoteValue } from '../../base/text.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
-import { makePath } from '../../platform/make-directory.ts';
+import { makeDirectories } from '../../platform/make-directory.ts';
 import { TlsError } from '../tls/credentials.ts';
 import { pemBlocks } from '../tls/pem.ts';
-import { AddressError, readHost } from '../typed-address.ts';
-import { vouchFor } from './answers.ts';
-import { certify } from './authority.ts';
+import { AddressError, normalizeHost } from '../user-address.ts';
+import { endorseRoot } from './answers.ts';
+import { issueFromRoot } from './authority.ts';
 import type { CertificateSubject } from './authority.ts';
-import { readParts, readRoot, ROOT, writePem } from './files.ts';
-import { makeRequest, newKey, readRequest } from './x509.ts';
-import type { Holder } from './x509.ts';
+import {
+  readCertificateAndKey,
+  readRootAuthority,
+  ROOT_CERTIFICATE_FILE,
+  writePem,
+} from './files.ts';
+import { createCertificateRequest, generateTlsKeyPair, parseCertificateRequest } from './x509.ts';
+import type { CertificateAndKey } from './x509.ts';
 
 /**
  * Creates a request. `own` is the file that contains the key from now on, and later also the certificate. A repeated
@@ -26,18 +31,18 @@ export async function requestCertificate(
   name: string,
   hosts: readonly string[],
 ): Promise<string> {
-  const { key: present } = await readParts(own);
-  const key = present === '' ? newKey().key : present;
-  await makePath(dirname(own), 0o700);
+  const { key: present } = await readCertificateAndKey(own);
+  const key = present === '' ? generateTlsKeyPair().key : present;
+  await makeDirectories(dirname(own), 0o700);
   if (present === '') await writePem(own, key);
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'pem' }) as string;
-  return makeRequest({ subject: name, hosts, publicKey }, key);
+  return createCertificateRequest({ subject: name, hosts, publicKey }, key);
 }
 
 /** A validated certificate request, and the root that will sign it. */
-export interface CertificateOrder {
+export interface PendingCertificate {
   readonly candidate: CertificateSubject;
-  readonly root: Holder;
+  readonly root: CertificateAndKey;
   /** The other trusted roots. Nodes may present certificates that these have issued. */
   readonly others: readonly string[];
 }
@@ -46,38 +51,38 @@ export interface CertificateOrder {
  * Reads and validates a request. `directory` is the cluster's folder, which has the root's key. `listed` overrides the
  * subject that the request names. Without it, the subject is the node in the request. @throws TlsError
  */
-export async function readOrder(
+export async function readPendingCertificate(
   directory: string,
   request: string,
   path: string,
   listed?: Omit<CertificateSubject, 'publicKey'>,
-): Promise<CertificateOrder> {
+): Promise<PendingCertificate> {
   const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
-  const wish = await readRequest(request);
-  if (wish === null) throw invalid('holds no request for a certificate');
-  const root = await readRoot(directory);
+  const requested = await parseCertificateRequest(request);
+  if (requested === null) throw invalid('holds no request for a certificate');
+  const root = await readRootAuthority(directory);
   if (root === null)
     throw new TlsError('certificate-missing', directory, 'this cluster has no certificates');
-  const { subject: name, hosts, publicKey } = wish;
+  const { subject: name, hosts, publicKey } = requested;
   const candidate = { ...(listed ?? { kind: 'node', name, hosts }), publicKey };
   const fault = candidate.kind === 'node' ? nodeFault(candidate) : null;
   if (fault !== null) throw invalid(`${fault}: make it with tangaroa cert request`);
-  const { certificate: all } = await readParts(join(directory, ROOT));
+  const { certificate: all } = await readCertificateAndKey(join(directory, ROOT_CERTIFICATE_FILE));
   const roots = pemBlocks(Buffer.from(all)).map(({ pem }) => pem);
   return { candidate, root, others: roots.filter((pem) => pem !== root.certificate) };
 }
 
 /** A node's authority is constrained to its hosts. Without a host, or with an empty one, it could certify any name. */
 function nodeFault({ name, hosts }: CertificateSubject): string | null {
-  if (!isNodeId(name)) return `has an invalid node name: ${quoted(name)}`;
+  if (!isNodeId(name)) return `has an invalid node name: ${quoteValue(name)}`;
   if (hosts.length === 0) return 'names no host';
   const bad = hosts.find((host) => !isHost(host));
-  return bad === undefined ? null : `names ${quoted(bad)}, which is not a valid host`;
+  return bad === undefined ? null : `names ${quoteValue(bad)}, which is not a valid host`;
 }
 
 function isHost(text: string): boolean {
   try {
-    return readHost(text) === text;
+    return normalizeHost(text) === text;
   } catch (error) {
     if (error instanceof AddressError) return false;
     throw error;
@@ -85,8 +90,12 @@ function isHost(text: string): boolean {
 }
 
 /** Issues the certificate, and returns the answer. */
-export async function answerOrder({ candidate, root, others }: CertificateOrder): Promise<string> {
-  const certificate = await certify(candidate, root);
-  const vouched = others.map((other) => other + vouchFor(other, certificate, root.key));
-  return [certificate, root.certificate, ...vouched].join('');
+export async function issuePendingCertificate({
+  candidate,
+  root,
+  others,
+}: PendingCertificate): Promise<string> {
+  const certificate = await issueFromRoot(candidate, root);
+  const endorsed = others.map((other) => other + endorseRoot(other, certificate, root.key));
+  return [certificate, root.certificate, ...endorsed].join('');
 }

@@ -12,12 +12,12 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { fromHex, toHex, utf8 } from '../../base/bytes.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
-import { makePath } from '../../platform/make-directory.ts';
-import { nodeEd25519, pairOf } from '../../platform/native-crypto.ts';
+import { makeDirectories } from '../../platform/make-directory.ts';
+import { nodeEd25519, deriveKeyPair } from '../../platform/native-crypto.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
-import { namesIn, withoutDot } from '../tls/owner.ts';
-import { readParts, writePem } from './files.ts';
-import type { Holder } from './x509.ts';
+import { subjectAltNamesOf, stripTrailingDot } from '../tls/owner.ts';
+import { readCertificateAndKey, writePem } from './files.ts';
+import type { CertificateAndKey } from './x509.ts';
 
 const DAYS = 20 * 365;
 const CLIENT_URI = /^tangaroa:client:([0-9a-f]{128})$/u;
@@ -29,12 +29,12 @@ function signedBytes(name: string, key: KeyObject): Uint8Array {
 }
 
 /** The client whose key has signed this certificate; undefined if none of these has. */
-export function signerOf<C extends Pick<ClientRecord, 'name' | 'publicKey'>>(
+export function findCertificateSigner<C extends Pick<ClientRecord, 'name' | 'publicKey'>>(
   certificate: X509Certificate,
   clients: readonly C[],
 ): C | undefined {
   const client = clients.find(({ name }) => certificate.subject === `CN=${name}`);
-  const [, hex] = CLIENT_URI.exec(namesIn(certificate).uris[0] ?? '') ?? [];
+  const [, hex] = CLIENT_URI.exec(subjectAltNamesOf(certificate).uris[0] ?? '') ?? [];
   const signature = hex === undefined ? null : fromHex(hex);
   if (client === undefined || signature === null) return undefined;
   const signed = signedBytes(client.name, certificate.publicKey);
@@ -52,9 +52,10 @@ export async function certifyEtcdClient(
   secretKey: Uint8Array,
 ): Promise<string> {
   const file = etcdCertificateFile(cluster, name);
-  const present = parsed(await readParts(file));
-  const { publicKey } = pairOf(secretKey);
-  if (present !== null && signerOf(present, [{ name, publicKey }]) !== undefined) return file;
+  const present = parsed(await readCertificateAndKey(file));
+  const { publicKey } = deriveKeyPair(secretKey);
+  if (present !== null && findCertificateSigner(present, [{ name, publicKey }]) !== undefined)
+    return file;
   const sign = (key: KeyObject): Uint8Array =>
     nodeEd25519().sign(signedBytes(name, key), secretKey);
   const { certificate, key } = await selfSigned(
@@ -71,14 +72,15 @@ export async function certifyEtcdNode(
   directory: string,
   name: string,
   host: string,
-): Promise<Holder> {
+): Promise<CertificateAndKey> {
   const file = join(directory, 'tls', 'etcd.pem');
-  let holder = await readParts(file);
+  let holder = await readCertificateAndKey(file);
   const present = parsed(holder);
-  const named = isIP(host) === 0 ? present?.checkHost(withoutDot(host)) : present?.checkIP(host);
+  const named =
+    isIP(host) === 0 ? present?.checkHost(stripTrailingDot(host)) : present?.checkIP(host);
   if (named === undefined) {
     holder = await selfSigned(`Node ${name}`, [host], () => `tangaroa:node:${name}`);
-    await makePath(dirname(file), 0o700);
+    await makeDirectories(dirname(file), 0o700);
     await writePem(file, holder.certificate, holder.key);
   }
   await writePem(join(directory, 'tls', 'etcd.crt'), holder.certificate);
@@ -86,7 +88,7 @@ export async function certifyEtcdNode(
 }
 
 /** Null if the file is missing or damaged. */
-function parsed({ certificate, key }: Holder): X509Certificate | null {
+function parsed({ certificate, key }: CertificateAndKey): X509Certificate | null {
   try {
     return key === '' ? null : new X509Certificate(certificate);
   } catch {
@@ -98,10 +100,10 @@ async function selfSigned(
   subject: string,
   hosts: readonly string[],
   uriOf: (publicKey: KeyObject) => string,
-): Promise<Holder> {
+): Promise<CertificateAndKey> {
   // Loaded on demand, because most starts make no certificate.
-  const { issue, newKey } = await import('./x509.ts');
-  const { key, publicKey } = newKey();
+  const { issueCertificate, generateTlsKeyPair } = await import('./x509.ts');
+  const { key, publicKey } = generateTlsKeyPair();
   const order = { subject, hosts, publicKey, uri: uriOf(createPublicKey(publicKey)), days: DAYS };
-  return { certificate: await issue({ type: 'end', ...order }, { key }), key };
+  return { certificate: await issueCertificate({ type: 'end', ...order }, { key }), key };
 }

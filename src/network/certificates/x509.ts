@@ -24,10 +24,10 @@ import {
   RelativeDistinguishedNames,
   Time,
 } from 'pkijs';
-import { DAY_MS } from '../tls/ending.ts';
-import { LEEWAY_MS } from '../tls/owner.ts';
-import { derOf, pemOf } from '../tls/pem.ts';
-import { hostName, hostOf, onlyHosts } from './host-names.ts';
+import { DAY_MS } from '../tls/expiry.ts';
+import { CERTIFICATE_BACKDATE_MS } from '../tls/owner.ts';
+import { pemToDer, derToPem } from '../tls/pem.ts';
+import { hostToGeneralName, generalNameToHost, hostNameConstraints } from './host-names.ts';
 
 const CURVE = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const HASH = 'SHA-256';
@@ -50,13 +50,13 @@ const OID = {
 const URI = 6;
 
 /** A certificate and its secret key, each in PEM. */
-export interface Holder {
+export interface CertificateAndKey {
   readonly certificate: string;
   readonly key: string;
 }
 
 /** The data that the owner of a new key asks an authority to certify. */
-export interface Wish {
+export interface CertificateRequestFields {
   /** A display name, not a host name. */
   readonly subject: string;
   readonly hosts: readonly string[];
@@ -64,14 +64,14 @@ export interface Wish {
 }
 
 /** The fields of a new certificate. It expires no later than its issuer's. */
-export interface Order extends Wish {
+export interface CertificateTemplate extends CertificateRequestFields {
   readonly days: number;
   readonly uri: string;
   /** An intermediate authority can only certify its own hosts. */
   readonly type: 'root' | 'intermediate' | 'end';
 }
 
-export function newKey(): { readonly key: string; readonly publicKey: string } {
+export function generateTlsKeyPair(): { readonly key: string; readonly publicKey: string } {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: CURVE.namedCurve });
   return {
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
@@ -80,8 +80,11 @@ export function newKey(): { readonly key: string; readonly publicKey: string } {
 }
 
 /** Issues a certificate. If `signer` has no certificate, the new one is signed by its own key. */
-export async function issue(order: Order, signer: Holder | Pick<Holder, 'key'>): Promise<string> {
-  const issuer = 'certificate' in signer ? Certificate.fromBER(derOf(signer.certificate)) : null;
+export async function issueCertificate(
+  order: CertificateTemplate,
+  signer: CertificateAndKey | Pick<CertificateAndKey, 'key'>,
+): Promise<string> {
+  const issuer = 'certificate' in signer ? Certificate.fromBER(pemToDer(signer.certificate)) : null;
   const subject = nameOf(order.subject);
   const certificate = new Certificate({
     version: 2,
@@ -92,11 +95,11 @@ export async function issue(order: Order, signer: Holder | Pick<Holder, 'key'>):
   });
   const endMs = Date.now() + order.days * DAY_MS;
   const issuerEndMs = issuer?.notAfter.value.getTime() ?? Infinity;
-  certificate.notBefore = timeOf(Date.now() - LEEWAY_MS);
+  certificate.notBefore = timeOf(Date.now() - CERTIFICATE_BACKDATE_MS);
   certificate.notAfter = timeOf(Math.min(endMs, issuerEndMs));
   await certificate.subjectPublicKeyInfo.importKey(await publicKeyOf(order.publicKey));
   await certificate.sign(await secretKeyOf(signer.key), HASH);
-  return pemOf('CERTIFICATE', certificate.toSchema(true).toBER());
+  return derToPem('CERTIFICATE', certificate.toSchema(true).toBER());
 }
 
 /** RFC 5280, 4.1.2.5: times have two-digit years until 2049 and then four-digit ones, and no fractions of a second. */
@@ -105,31 +108,36 @@ function timeOf(ms: number): Time {
   return new Time({ type: value.getUTCFullYear() < 2050 ? 0 : 1, value });
 }
 
-export async function makeRequest(wish: Wish, key: string): Promise<string> {
-  const request = new CertificationRequest({ subject: nameOf(wish.subject) });
-  await request.subjectPublicKeyInfo.importKey(await publicKeyOf(wish.publicKey));
-  const extensions = new Extensions({ extensions: [namesOf(wish.hosts.map(hostName))] });
+export async function createCertificateRequest(
+  fields: CertificateRequestFields,
+  key: string,
+): Promise<string> {
+  const request = new CertificationRequest({ subject: nameOf(fields.subject) });
+  await request.subjectPublicKeyInfo.importKey(await publicKeyOf(fields.publicKey));
+  const extensions = new Extensions({ extensions: [namesOf(fields.hosts.map(hostToGeneralName))] });
   request.attributes = [
     new Attribute({ type: OID.extensionRequest, values: [extensions.toSchema()] }),
   ];
   await request.sign(await secretKeyOf(key), HASH);
-  return pemOf('CERTIFICATE REQUEST', request.toSchema(true).toBER());
+  return derToPem('CERTIFICATE REQUEST', request.toSchema(true).toBER());
 }
 
 /** Reads a request. Returns null if it is invalid, or not signed by the key that it names. */
-export async function readRequest(pem: string): Promise<Wish | null> {
+export async function parseCertificateRequest(
+  pem: string,
+): Promise<CertificateRequestFields | null> {
   try {
-    const request = CertificationRequest.fromBER(derOf(pem));
+    const request = CertificationRequest.fromBER(pemToDer(pem));
     if (!(await request.verify())) return null;
     const [subject] = request.subject.typesAndValues;
     const [extensions] = request.attributes?.flatMap(({ values }) => values as object[]) ?? [];
     const [names] = new Extensions({ schema: extensions }).extensions;
     if (subject === undefined || names === undefined) return null;
-    const hosts = (names.parsedValue as AltName).altNames.map(hostOf);
+    const hosts = (names.parsedValue as AltName).altNames.map(generalNameToHost);
     return {
       subject: String((subject.value as Utf8String).valueBlock.value),
       hosts: hosts.filter((host) => host !== null),
-      publicKey: pemOf('PUBLIC KEY', request.subjectPublicKeyInfo.toSchema().toBER()),
+      publicKey: derToPem('PUBLIC KEY', request.subjectPublicKeyInfo.toSchema().toBER()),
     };
   } catch {
     return null;
@@ -137,8 +145,8 @@ export async function readRequest(pem: string): Promise<Wish | null> {
 }
 
 /** `issuerKey` is null if the certificate is its own issuer. */
-function extensionsOf(order: Order, issuerKey: OctetString | null): Extension[] {
-  const ownKey = keyId(derOf(order.publicKey));
+function extensionsOf(order: CertificateTemplate, issuerKey: OctetString | null): Extension[] {
+  const ownKey = keyId(pemToDer(order.publicKey));
   const isEnd = order.type === 'end';
   // The first byte of the key usage extension, and its number of unused bits. An end entity signs data, and an
   // authority signs certificates.
@@ -148,7 +156,10 @@ function extensionsOf(order: Order, issuerKey: OctetString | null): Extension[] 
     ...(isEnd ? {} : { cA: true }),
     ...(order.type === 'intermediate' ? { pathLenConstraint: 0 } : {}),
   });
-  const names = [new GeneralName({ type: URI, value: order.uri }), ...order.hosts.map(hostName)];
+  const names = [
+    new GeneralName({ type: URI, value: order.uri }),
+    ...order.hosts.map(hostToGeneralName),
+  ];
   const keyPurposes = [OID.serverAuthentication, OID.clientAuthentication];
   return [
     new Extension({ extnID: OID.subjectKey, extnValue: ownKey.toBER() }),
@@ -157,7 +168,7 @@ function extensionsOf(order: Order, issuerKey: OctetString | null): Extension[] 
     new Extension({ extnID: OID.keyUsage, critical: true, extnValue: usage.toBER() }),
     namesOf(names),
     ...(order.type === 'intermediate'
-      ? [extension(OID.nameConstraints, onlyHosts(order.hosts), true)]
+      ? [extension(OID.nameConstraints, hostNameConstraints(order.hosts), true)]
       : []),
     ...(isEnd ? [extension(OID.extendedKeyUsage, new ExtKeyUsage({ keyPurposes }))] : []),
   ];

@@ -1,14 +1,14 @@
 /** Finds a node's TLS settings: from its options, or from the certificates in its data directory. */
 import { existsSync } from 'node:fs';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type { Epochs } from '../../crypto/epochs.ts';
-import { answerFile, takeAnswer } from '../certificates/answers.ts';
-import { nodeTlsFiles, renewNode } from '../certificates/files.ts';
+import type { EpochHistory } from '../../crypto/epochs.ts';
+import { certificateAnswerPath, installPendingCertificate } from '../certificates/answers.ts';
+import { nodeTlsFiles, renewNodeCertificates } from '../certificates/files.ts';
 import type { TlsFiles } from './credentials.ts';
-import type { NodeTls } from './door.ts';
-import { LiveCredentials } from './live-credentials.ts';
-import type { LiveCredentialsDeps } from './live-credentials.ts';
-import { nodeOwner } from './owner.ts';
+import type { NodeTls } from './demultiplexer.ts';
+import { ReloadingCredentials } from './reloading-credentials.ts';
+import type { ReloadingCredentialsDeps } from './reloading-credentials.ts';
+import { nodeCertificateOwner } from './owner.ts';
 
 export interface NodeTlsOptions {
   /** Certificates from another authority than the cluster's own. */
@@ -23,24 +23,26 @@ interface TlsOwner {
   readonly path: string;
   readonly self: NodeId;
   /** The newest epochs, which contain the node's address. */
-  readonly known: Epochs;
+  readonly known: EpochHistory;
 }
 
 /** Opens a node's TLS settings. Returns null if the node has no certificates. @throws TlsError */
 export async function openNodeTls(
   { path, self, known }: TlsOwner,
   { files, plain = false, wantsCertificates = false }: NodeTlsOptions,
-  { log, clock }: Omit<LiveCredentialsDeps, 'renew'>,
+  { log, clock }: Omit<ReloadingCredentialsDeps, 'renew'>,
 ): Promise<NodeTls | null> {
   const own = nodeTlsFiles(path);
-  const renew = files === undefined ? () => renewNode(path, self) : () => Promise.resolve();
-  if (files === undefined) await takeAnswer(path, self, { ca: own.ca, own: own.issuer });
+  const renew =
+    files === undefined ? () => renewNodeCertificates(path, self) : () => Promise.resolve();
+  if (files === undefined)
+    await installPendingCertificate(path, self, { ca: own.ca, own: own.issuer });
   await renew();
   // If only one of the files exists, the other one is missing, and `open` reports that.
   if (files === undefined && !existsSync(own.node) && !existsSync(own.ca)) return null;
-  const credentials = await LiveCredentials.open(
+  const credentials = await ReloadingCredentials.open(
     files ?? { ca: own.ca, own: { cert: own.node, key: own.node } },
-    () => nodeOwner(known, self),
+    () => nodeCertificateOwner(known, self),
     { log, clock, renew },
   );
   return { credentials, plain, wantsCertificates };
@@ -50,11 +52,11 @@ export async function openNodeTls(
  * Opens the TLS settings of a node that was started before it had a certificate. The certificate comes as the answer to
  * the request of `join`. Returns null until then. @throws TlsError
  */
-export async function lateNodeTls(
+export async function openNodeTlsIfIssued(
   ...args: Parameters<typeof openNodeTls>
 ): ReturnType<typeof openNodeTls> {
   const [{ path, self }, , { log }] = args;
-  if (!existsSync(answerFile(path, self))) return null;
+  if (!existsSync(certificateAnswerPath(path, self))) return null;
   const tls = await openNodeTls(...args);
   log('info', 'certificate-loaded', 'links use TLS from now on');
   return tls;

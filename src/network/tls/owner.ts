@@ -7,26 +7,29 @@ import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { toHex } from '../../base/bytes.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
-import type { Hello } from '../../consensus/model/handshake.ts';
+import type { HelloFrame } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type { Epochs, KeyChange } from '../../crypto/epochs.ts';
+import type { EpochHistory, ClientKeyRotation } from '../../crypto/epochs.ts';
 import { parseAddress } from '../address.ts';
 
-export interface Owner {
+export interface CertificateOwner {
   readonly kind: 'node' | 'client';
   readonly name: string;
   /** The host at which the node is reached. */
   readonly host: string | null;
 }
 
-export function nodeOwner(epochs: Epochs, id: NodeId): Owner {
+export function nodeCertificateOwner(epochs: EpochHistory, id: NodeId): CertificateOwner {
   const address = parseAddress(epochs.addressOf(id) ?? '');
   return { kind: 'node', name: id, host: address?.host ?? null };
 }
 
 /** The listed node or client with the name that the other end of a link claims; null if there is none. */
-export function ownerOf(epochs: Epochs, { role, id }: Pick<Hello, 'role' | 'id'>): Owner | null {
-  if (role === 'peer') return nodeOwner(epochs, id as NodeId);
+export function findClaimedOwner(
+  epochs: EpochHistory,
+  { role, id }: Pick<HelloFrame, 'role' | 'id'>,
+): CertificateOwner | null {
+  if (role === 'peer') return nodeCertificateOwner(epochs, id as NodeId);
   const client = epochs.configuration.clients.find((each) => each.id === id);
   return client === undefined ? null : { kind: 'client', name: client.name, host: null };
 }
@@ -38,7 +41,7 @@ const NAME = /^(spiffe:\/\/[\w.-]+(?:\/[\w.-]+)*)\/(node|client)\/([\w.-]+)$/u;
  */
 const ALTERNATIVE_NAME = /([^:]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
 
-export function namesIn({ subjectAltName = '' }: X509Certificate): {
+export function subjectAltNamesOf({ subjectAltName = '' }: X509Certificate): {
   readonly uris: readonly string[];
   /** Host names and addresses. */
   readonly hosts: readonly string[];
@@ -50,8 +53,8 @@ export function namesIn({ subjectAltName = '' }: X509Certificate): {
 }
 
 /** The SPIFFE URI prefix that all certificates of a cluster share; null if this certificate has no such URI. */
-export function familyOf(certificate: X509Certificate): string | null {
-  return NAME.exec(namesIn(certificate).uris[0] ?? '')?.[1] ?? null;
+export function spiffePrefixOf(certificate: X509Certificate): string | null {
+  return NAME.exec(subjectAltNamesOf(certificate).uris[0] ?? '')?.[1] ?? null;
 }
 
 /**
@@ -59,21 +62,21 @@ export function familyOf(certificate: X509Certificate): string | null {
  * authority must not certify clients, or the node could impersonate them. So every authority in the chain up to a
  * `trusted` one is checked. A socket returns the chain that it received only on the first call.
  */
-export function clientIn(
+export function findCertifiedClient(
   certificate: X509Certificate,
   family: string | null,
   trusted: readonly X509Certificate[] | null = [],
 ): string | null {
-  const [uri = '', ...others] = namesIn(certificate).uris;
+  const [uri = '', ...others] = subjectAltNamesOf(certificate).uris;
   const [, prefix = null, kind, name = null] = NAME.exec(uri) ?? [];
   if (kind !== 'client' || prefix !== family || others.length > 0) return null;
-  const sent = sentWith(certificate);
-  if (sent.some(isOfNode)) return null;
+  const sent = receivedChain(certificate);
+  if (sent.some(isNodeAuthority)) return null;
   // Node.js does not list its built-in authorities. None of them is a node's authority, so such an authority would be
   // in the received chain.
   if (trusted === null) return name;
   return leadsTo(
-    trusted.filter((each) => !isOfNode(each)),
+    trusted.filter((each) => !isNodeAuthority(each)),
     certificate,
     sent,
   )
@@ -82,8 +85,8 @@ export function clientIn(
 }
 
 /** The authorities that the other end of a link has sent with its certificate, in the order that it chose. */
-function sentWith({ issuerCertificate: next }: X509Certificate): readonly X509Certificate[] {
-  return next === undefined ? [] : [next, ...sentWith(next)];
+function receivedChain({ issuerCertificate: next }: X509Certificate): readonly X509Certificate[] {
+  return next === undefined ? [] : [next, ...receivedChain(next)];
 }
 
 function leadsTo(
@@ -102,14 +105,15 @@ export function isIssuer(authority: X509Certificate, certificate: X509Certificat
 }
 
 /** The prefix of the subject of a node's authority. */
-export const NODE_AUTHORITY = 'Authority of node';
+export const NODE_AUTHORITY_PREFIX = 'Authority of node';
 
 /**
  * Only the authority of a node names hosts. Release 0.3.0 also issued some without hosts, which the subject identifies.
  */
-export function isOfNode(authority: X509Certificate): boolean {
+export function isNodeAuthority(authority: X509Certificate): boolean {
   return (
-    namesIn(authority).hosts.length > 0 || authority.subject.startsWith(`CN=${NODE_AUTHORITY} `)
+    subjectAltNamesOf(authority).hosts.length > 0 ||
+    authority.subject.startsWith(`CN=${NODE_AUTHORITY_PREFIX} `)
   );
 }
 
@@ -119,12 +123,12 @@ export function clientSubject(name: string, key: string | undefined): string {
 }
 
 /** The key prefix in the subject of a client's certificate; null if there is none. */
-export function clientKeyIn({ subject }: X509Certificate): string | null {
+export function clientKeyPrefixOf({ subject }: X509Certificate): string | null {
   return /^CN=Client \S+ key ([0-9a-f]{16})$/u.exec(subject)?.[1] ?? null;
 }
 
 /** Certificates are backdated by this much, so that machines whose clocks are behind can use them at once. */
-export const LEEWAY_MS = 3_600_000;
+export const CERTIFICATE_BACKDATE_MS = 3_600_000;
 /** Release 0.3.0 issued the certificate for a new key just before it changed the configuration. */
 const BEFORE_CHANGE_MS = 60_000;
 
@@ -132,37 +136,40 @@ const BEFORE_CHANGE_MS = 60_000;
  * W14: whether a certificate belongs to the current key of its client. A certificate of release 0.3.0 or of another
  * authority names no key. It becomes invalid when the client's key is replaced.
  */
-export function isOfPresentKey(
+export function matchesCurrentKey(
   certificate: X509Certificate,
   { name, publicKey }: ClientRecord,
-  change: KeyChange | undefined,
+  change: ClientKeyRotation | undefined,
 ): boolean {
-  const named = clientKeyIn(certificate);
+  const named = clientKeyPrefixOf(certificate);
   if (named !== null) return toHex(publicKey).startsWith(named);
   if (change === undefined) return true;
   const { formerMs, sinceMs } = change;
   const fromMs = Date.parse(certificate.validFrom);
   if (certificate.subject !== `CN=${clientSubject(name, undefined)}`) return fromMs >= sinceMs;
-  return fromMs + LEEWAY_MS >= Math.max(sinceMs - BEFORE_CHANGE_MS, (formerMs + sinceMs) / 2);
+  return (
+    fromMs + CERTIFICATE_BACKDATE_MS >=
+    Math.max(sinceMs - BEFORE_CHANGE_MS, (formerMs + sinceMs) / 2)
+  );
 }
 
 /** Removes the final dot of an absolute name, which TLS and certificates omit (RFC 6066, 3). */
-export function withoutDot(host: string): string {
+export function stripTrailingDot(host: string): string {
   return host.replace(/\.$/u, '');
 }
 
 /** Explains why a certificate does not belong to an owner, as the end of a sentence; null if it does. */
-export function ownerFault(
+export function describeOwnerMismatch(
   certificate: X509Certificate,
-  { kind, name, host }: Owner,
+  { kind, name, host }: CertificateOwner,
   family: string | null,
 ): string | null {
-  const [uri, ...others] = namesIn(certificate).uris;
+  const [uri, ...others] = subjectAltNamesOf(certificate).uris;
   if (others.length > 0) return 'has more than one URI';
   if (uri === undefined) {
     if (host === null) return `does not name the ${kind} ${name}`;
     const named =
-      isIP(host) === 0 ? certificate.checkHost(withoutDot(host)) : certificate.checkIP(host);
+      isIP(host) === 0 ? certificate.checkHost(stripTrailingDot(host)) : certificate.checkIP(host);
     return named === undefined ? `names neither ${name} nor its host ${host}` : null;
   }
   const [, prefix, ...owner] = NAME.exec(uri) ?? [];

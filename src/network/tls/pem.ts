@@ -16,7 +16,7 @@ const SEQUENCE = 0x30;
 /** The blocks in their order. A file of bare DER counts as one certificate. */
 export function pemBlocks(file: Uint8Array): readonly PemBlock[] {
   if (file[0] === SEQUENCE && file[1] !== undefined && file[1] >= 0x80)
-    return [{ label: 'CERTIFICATE', pem: pemOf('CERTIFICATE', file) }];
+    return [{ label: 'CERTIFICATE', pem: derToPem('CERTIFICATE', file) }];
   const decoded = decodeText(file);
   // The blocks are ASCII, and the text around them may be in any encoding.
   const text = decoded.ok ? decoded.text : Buffer.from(file).toString('latin1');
@@ -25,12 +25,12 @@ export function pemBlocks(file: Uint8Array): readonly PemBlock[] {
     // Older key formats have headers before the data, and are kept as they are.
     pem: body.includes(':')
       ? `-----BEGIN ${label}-----\n${body.trim().replaceAll(/\r\n?/gu, '\n')}\n-----END ${label}-----\n`
-      : pemOf(label, Buffer.from(body, 'base64')),
+      : derToPem(label, Buffer.from(body, 'base64')),
   }));
 }
 
 /** The certificates that can be read, in their order. */
-export function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
+export function parseCertificates(file: Uint8Array): readonly X509Certificate[] {
   return pemBlocks(file).flatMap(({ label, pem }) => {
     try {
       return label === 'CERTIFICATE' ? [new X509Certificate(pem)] : [];
@@ -40,13 +40,13 @@ export function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
   });
 }
 
-export function pemOf(label: string, der: ArrayBuffer | Uint8Array): string {
+export function derToPem(label: string, der: ArrayBuffer | Uint8Array): string {
   const text = Buffer.from(der as Uint8Array).toString('base64');
   return `-----BEGIN ${label}-----\n${text.match(LINE)?.join('\n') ?? ''}\n-----END ${label}-----\n`;
 }
 
 /** The content of the first block. */
-export function derOf(pem: string): Uint8Array<ArrayBuffer> {
+export function pemToDer(pem: string): Uint8Array<ArrayBuffer> {
   const [, , body = ''] = new RegExp(BLOCK, 'u').exec(pem) ?? [];
   return new Uint8Array(Buffer.from(body, 'base64'));
 }

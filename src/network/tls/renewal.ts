@@ -2,10 +2,10 @@
 import type { ClientDeps } from '../../client/ports.ts';
 import type { ClientTls } from '../client-transport.ts';
 import { certificateEndMs } from './credentials.ts';
-import { DAY_MS, endingOf } from './ending.ts';
+import { DAY_MS, expiryWarning } from './expiry.ts';
 import type { Log } from '../../replica/ports.ts';
 
-export interface RenewingTls {
+export interface ClientTlsReloader {
   /** Whether links used TLS at the start. */
   readonly isSecure: boolean;
   readonly deps: ClientDeps;
@@ -17,12 +17,12 @@ export interface RenewingTls {
  * `first` holds the current certificates, and `readTls` reloads them. `depsWith` creates the client's dependencies for
  * given certificates.
  */
-export function renewingTls(
+export function createClientTlsReloader(
   first: ClientTls | undefined,
   readTls: () => Promise<ClientTls | undefined>,
   depsWith: (tls: ClientTls | undefined) => ClientDeps,
   log: Log,
-): RenewingTls {
+): ClientTlsReloader {
   const textOf = (tls: ClientTls | undefined): string =>
     [tls?.ca, tls?.cert, tls?.key].map((pem) => Buffer.from(pem ?? '').toString()).join('\n');
   let known = textOf(first);
@@ -31,7 +31,7 @@ export function renewingTls(
   let warnedMs = -Infinity;
   const warn = (tls: ClientTls | undefined): void => {
     const [now, endMs] = [Date.now(), certificateEndMs(tls)];
-    const ending = endMs === null ? null : endingOf(endMs, now);
+    const ending = endMs === null ? null : expiryWarning(endMs, now);
     if (endMs === null || ending === null || now - warnedMs < DAY_MS) return;
     warnedMs = now;
     const text = `the client's certificate ${ending}; docs/tls.md says how to renew it, without a restart`;

@@ -6,48 +6,48 @@ import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import { checkCheckpoints } from '../../crypto/certificates.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
-import { knowing } from '../features.ts';
-import { stableOf } from './checkpoints.ts';
-import type { Checkpoints, Stable } from './checkpoints.ts';
-import type { SnapshotsDeps } from './ports.ts';
+import { linkedPeersWith } from '../features.ts';
+import { certifiedSnapshotOf } from './checkpoints.ts';
+import type { CheckpointTracker, CertifiedSnapshot } from './checkpoints.ts';
+import type { SnapshotManagerDeps } from './ports.ts';
 import { UpgradeGate } from './upgrade-gate.ts';
 
 /** A snapshot whose checkpoint entry is committed. */
-export interface Checkpointed extends Stable {
+export interface CheckpointedSnapshot extends CertifiedSnapshot {
   readonly entryIndex: LogIndex;
 }
 
-type CheckpointEntriesDeps = Pick<
-  SnapshotsDeps,
+type CheckpointEntryTrackerDeps = Pick<
+  SnapshotManagerDeps,
   'self' | 'epochs' | 'store' | 'links' | 'clock' | 'log' | 'applied' | 'onCheckpointDue'
 >;
 
-export class CheckpointEntries {
-  readonly #deps: CheckpointEntriesDeps;
-  readonly #checkpoints: Checkpoints;
+export class CheckpointEntryTracker {
+  readonly #deps: CheckpointEntryTrackerDeps;
+  readonly #checkpoints: CheckpointTracker;
   readonly #gate: UpgradeGate;
-  #committed: readonly Checkpointed[] = [];
+  #committed: readonly CheckpointedSnapshot[] = [];
   /** The indexes of the newest snapshots that this process has taken. It has seen every entry above them. */
   #taken: readonly LogIndex[] = [];
   /** The last applied entry that is neither a backup request nor a needed checkpoint entry. */
   #lastWrite: number | null = null;
   /** The newest snapshot that a peer has forwarded. */
-  #forwarded: Stable | null = null;
+  #forwarded: CertifiedSnapshot | null = null;
   /** The peers that have forwarded a snapshot. An honest peer does so only after its upgrade gate has opened. */
   readonly #forwarders = new Set<NodeId>();
   /**
    * The snapshot that was reported to the core as due, and whether the core suspects a leader that delays its entry.
    */
-  #due: (Stable & { readonly isTimed: boolean }) | null = null;
+  #due: (CertifiedSnapshot & { readonly isTimed: boolean }) | null = null;
 
-  constructor(deps: CheckpointEntriesDeps, checkpoints: Checkpoints) {
+  constructor(deps: CheckpointEntryTrackerDeps, checkpoints: CheckpointTracker) {
     this.#deps = deps;
     this.#checkpoints = checkpoints;
     this.#gate = new UpgradeGate(deps);
   }
 
   /** The snapshots of the last checkpoint entries that this process has applied, the newest first. */
-  get committed(): readonly Checkpointed[] {
+  get committed(): readonly CheckpointedSnapshot[] {
     return this.#committed;
   }
 
@@ -70,7 +70,7 @@ export class CheckpointEntries {
 
   /** Returns whether the entry is the checkpoint entry of a newer snapshot. `isOrdered`: it requests a backup (B1). */
   onApplied({ header, content }: Entry, isOrdered: boolean): boolean {
-    const stable = content.kind === 'checkpoint' ? stableOf(content) : null;
+    const stable = content.kind === 'checkpoint' ? certifiedSnapshotOf(content) : null;
     if (stable === null || stable.index <= this.#checkpointed) {
       if (!isOrdered) this.#lastWrite = header.index;
       return false;
@@ -82,7 +82,7 @@ export class CheckpointEntries {
 
   onForwarded(from: NodeId, checkpoints: CheckpointCertificate): void {
     this.#forwarders.add(from);
-    const stable = stableOf({ checkpoints });
+    const stable = certifiedSnapshotOf({ checkpoints });
     if (stable.index <= Math.max(this.#checkpointed, this.#due?.index ?? 0)) return;
     if (checkCheckpoints(checkpoints, this.#checkpoints.signatures) === null)
       this.#forwarded = stable;
@@ -115,12 +115,12 @@ export class CheckpointEntries {
     if (this.#due?.isTimed !== true) return;
     const { checkpoints } = this.#due;
     const frame = encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints });
-    for (const peer of knowing('checkpoint-entries', this.#deps))
+    for (const peer of linkedPeersWith('checkpoint-entries', this.#deps))
       this.#deps.links.sendToPeer(peer, frame);
   }
 
   /** The stable snapshots of the newest epoch that lack a checkpoint entry, the newest first. */
-  #candidates(): readonly Stable[] {
+  #candidates(): readonly CertifiedSnapshot[] {
     const { epochs, applied } = this.#deps;
     // B2: the entry waits for a later write, so that an idle cluster stays at the entry of its last backup.
     const lastWrite = this.#lastWrite ?? applied();

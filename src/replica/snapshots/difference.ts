@@ -1,15 +1,15 @@
 /** K7: finds the first difference between two states. */
 import { compareBytes, equalBytes, toHex } from '../../base/bytes.ts';
 import type { Hash } from '../../consensus/model/ids.ts';
-import { RecordReader } from './parts.ts';
+import { SnapshotRecordReader } from './parts.ts';
 import type { StateRecord } from './parts.ts';
-import type { PartStore } from './ports.ts';
+import type { SnapshotPartStore } from './ports.ts';
 
 async function* recordsOf(
   parts: readonly Hash[],
-  store: Pick<PartStore, 'read'>,
+  store: Pick<SnapshotPartStore, 'read'>,
 ): AsyncGenerator<StateRecord, void, undefined> {
-  const reader = new RecordReader();
+  const reader = new SnapshotRecordReader();
   for (const part of parts) {
     const bytes = await store.read(part);
     if (bytes === null) return;
@@ -18,10 +18,10 @@ async function* recordsOf(
 }
 
 /** The first key whose record differs, in hexadecimal; empty if there is none. */
-export async function firstDifference(
+export async function firstDifferingKey(
   ours: readonly Hash[],
   theirs: readonly Hash[],
-  store: Pick<PartStore, 'read'>,
+  store: Pick<SnapshotPartStore, 'read'>,
 ): Promise<string> {
   const [mine, others] = [recordsOf(ours, store), recordsOf(theirs, store)];
   for (;;) {

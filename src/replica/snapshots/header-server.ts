@@ -3,10 +3,10 @@ import { limits } from '../../base/limits.ts';
 import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import type { Position } from '../../consensus/model/position.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
-import { WORK_US } from '../work.ts';
-import type { SnapshotsDeps } from './ports.ts';
+import { WORK_COST_US } from '../work.ts';
+import type { SnapshotManagerDeps } from './ports.ts';
 
-type HeaderServerDeps = Pick<SnapshotsDeps, 'store' | 'links' | 'charge'>;
+type HeaderServerDeps = Pick<SnapshotManagerDeps, 'store' | 'links' | 'charge'>;
 
 export class HeaderServer {
   readonly #deps: HeaderServerDeps;
@@ -37,7 +37,11 @@ export class HeaderServer {
     const last = headers.at(-1);
     if (last !== undefined && to.index < (this.#lowest.get(peer) ?? Infinity))
       this.#lowest.set(peer, last.index);
-    else charge(peer, (headers.length + 1) * WORK_US.recordServed + bytes * WORK_US.byteAnswered);
+    else
+      charge(
+        peer,
+        (headers.length + 1) * WORK_COST_US.recordServed + bytes * WORK_COST_US.byteAnswered,
+      );
     if (last !== undefined)
       links.sendToPeer(peer, encodeSnapshotFrame({ kind: 'headers', headers }));
   }

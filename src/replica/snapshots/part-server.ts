@@ -1,13 +1,13 @@
 /** K5: sends peers the snapshot parts that they request, round-robin, one part per turn of the event loop. */
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
-import { WORK_US } from '../work.ts';
-import { PARTS_IN_FLIGHT } from './ports.ts';
-import type { SnapshotsDeps } from './ports.ts';
+import { WORK_COST_US } from '../work.ts';
+import { SNAPSHOT_PARTS_IN_FLIGHT } from './ports.ts';
+import type { SnapshotManagerDeps } from './ports.ts';
 
-type PartServerDeps = Pick<SnapshotsDeps, 'parts' | 'links' | 'clock' | 'charge'>;
+type PartServerDeps = Pick<SnapshotManagerDeps, 'parts' | 'links' | 'clock' | 'charge'>;
 
-export class PartServer {
+export class SnapshotPartServer {
   readonly #deps: PartServerDeps;
   /** The parts that each peer has requested, the oldest first. */
   readonly #asked = new Map<NodeId, Set<Hash>>();
@@ -29,7 +29,7 @@ export class PartServer {
   ask(from: NodeId, digest: Hash): void {
     const waiting = this.#asked.get(from) ?? new Set();
     // An honest peer never has more open requests.
-    if (waiting.size >= PARTS_IN_FLIGHT) return;
+    if (waiting.size >= SNAPSHOT_PARTS_IN_FLIGHT) return;
     this.#asked.set(from, waiting.add(digest));
     if (this.#isServing) return;
     this.#isServing = true;
@@ -56,7 +56,7 @@ export class PartServer {
     const { links, charge } = this.#deps;
     const given = (this.#given.get(peer) ?? 0) + bytes.length;
     this.#given.set(peer, given);
-    if (given > this.#stateBytes) charge(peer, bytes.length * WORK_US.byteAnswered);
+    if (given > this.#stateBytes) charge(peer, bytes.length * WORK_COST_US.byteAnswered);
     links.sendToPeer(peer, encodeSnapshotFrame({ kind: 'part', digest, bytes }));
   }
 }

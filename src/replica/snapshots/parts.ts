@@ -5,29 +5,29 @@
  */
 import { compareBytes, concatBytes } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
-import { Writer } from '../../base/writer.ts';
-import type { Digest, Hash } from '../../consensus/model/ids.ts';
-import { RECORDS } from '../../machine/layout.ts';
+import { ByteWriter } from '../../base/writer.ts';
+import type { HashFunction, Hash } from '../../consensus/model/ids.ts';
+import { STATE_RECORDS_RANGE } from '../../machine/layout.ts';
 import { encodeManifest } from '../../wire/snapshot.ts';
-import type { Manifest } from '../../wire/snapshot.ts';
-import type { Stretch } from './last-cut.ts';
+import type { SnapshotManifest } from '../../wire/snapshot.ts';
+import type { SnapshotRange } from './snapshot-layout.ts';
 import { SNAPSHOT_SIZES } from './ports.ts';
-import type { PartStore, SnapshotSizes } from './ports.ts';
+import type { SnapshotPartStore, SnapshotSizes } from './ports.ts';
 
 export type StateRecord = readonly [key: Uint8Array, value: Uint8Array];
 
 /** A part that is long enough ends with the next key whose hash is divisible by this number. */
-const CUTS_ONE_IN = 512;
+const BOUNDARY_MODULUS = 512;
 
-export class Cutter {
+export class SnapshotChunker {
   readonly #min: number;
   readonly #max: number;
-  #writer: Writer;
+  #writer: ByteWriter;
 
   constructor({ partBytesMin, partBytesMax }: SnapshotSizes = SNAPSHOT_SIZES) {
     this.#min = partBytesMin;
     this.#max = partBytesMax;
-    this.#writer = new Writer(2 * partBytesMin);
+    this.#writer = new ByteWriter(2 * partBytesMin);
   }
 
   /** Returns the parts that this record completes: at most one, unless the record is larger than a part. */
@@ -35,7 +35,7 @@ export class Cutter {
     const [key, value] = record;
     this.#writer.u32(key.length).raw(key).u32(value.length).raw(value);
     const { length } = this.#writer;
-    return length >= this.#max || (length >= this.#min && cutsAfter(key)) ? this.end() : [];
+    return length >= this.#max || (length >= this.#min && isBoundaryKey(key)) ? this.end() : [];
   }
 
   /** Whether the last record has ended a part. */
@@ -46,7 +46,7 @@ export class Cutter {
   /** Returns the remaining bytes as a last part. */
   end(): readonly Uint8Array[] {
     const bytes = this.#writer.finish();
-    this.#writer = new Writer(2 * this.#min);
+    this.#writer = new ByteWriter(2 * this.#min);
     const parts: Uint8Array[] = [];
     for (let at = 0; at < bytes.length; at += this.#max)
       parts.push(bytes.subarray(at, at + this.#max));
@@ -60,28 +60,33 @@ export class Cutter {
 const WRITES_MAX = 4;
 
 /** Divides records into parts, and stores the new ones. */
-export class PartWriter {
+export class SnapshotPartWriter {
   /** The digests of all parts so far, in their order. */
   readonly parts: Hash[] = [];
   bytes = 0;
   /** Ranges of keys whose parts are complete. Together they cover all keys up to the last one that ended a part. */
-  readonly stretches: Stretch[] = [];
-  readonly #cutter: Cutter;
-  readonly #store: Pick<PartStore, 'has' | 'write'>;
-  readonly #digest: Digest;
+  readonly ranges: SnapshotRange[] = [];
+  readonly #chunker: SnapshotChunker;
+  readonly #store: Pick<SnapshotPartStore, 'has' | 'write'>;
+  readonly #digest: HashFunction;
   /** Writes that are under way or have failed. */
   readonly #writes = new Set<Promise<void>>();
 
-  constructor(store: Pick<PartStore, 'has' | 'write'>, digest: Digest, sizes?: SnapshotSizes) {
-    this.#cutter = new Cutter(sizes);
+  constructor(
+    store: Pick<SnapshotPartStore, 'has' | 'write'>,
+    digest: HashFunction,
+    sizes?: SnapshotSizes,
+  ) {
+    this.#chunker = new SnapshotChunker(sizes);
     this.#store = store;
     this.#digest = digest;
   }
 
   async add(records: readonly StateRecord[]): Promise<void> {
     for (const record of records) {
-      const cut = this.#cutter.add(record);
-      if (cut.length > 0) await this.#keep(cut, concatBytes(record[0], Uint8Array.of(0)));
+      const chunks = this.#chunker.add(record);
+      if (chunks.length > 0)
+        await this.#storeRange(chunks, concatBytes(record[0], Uint8Array.of(0)));
     }
   }
 
@@ -89,29 +94,30 @@ export class PartWriter {
    * Reuses the parts of a range, which is possible only at a part boundary. Returns false if the caller has to add the
    * range's records.
    */
-  take(stretch: Stretch): boolean {
-    const { parts, bytes } = stretch;
-    if (parts === null || !this.#cutter.isBetweenParts) return false;
+  reuse(range: SnapshotRange): boolean {
+    const { parts, bytes } = range;
+    if (parts === null || !this.#chunker.isBetweenParts) return false;
     if (!parts.every((part) => this.#store.has(part))) return false;
     this.parts.push(...parts);
     this.bytes += bytes;
     // The range begins where the last one ended, so that it also covers keys that are later written into the gap.
-    this.stretches.push({ ...stretch, gte: this.#next });
+    this.ranges.push({ ...range, gte: this.#next });
     return true;
   }
 
   /** The key at which the next range begins. */
   get #next(): Uint8Array {
-    return this.stretches.at(-1)?.lt ?? RECORDS.gte;
+    return this.ranges.at(-1)?.lt ?? STATE_RECORDS_RANGE.gte;
   }
 
   /** Ends the last part, and returns the snapshot. */
-  async end(of: Pick<Manifest, 'header' | 'stateDigest'>): Promise<Written> {
-    if (compareBytes(this.#next, RECORDS.lt) < 0) await this.#keep(this.#cutter.end(), RECORDS.lt);
+  async end(of: Pick<SnapshotManifest, 'header' | 'stateDigest'>): Promise<WrittenSnapshot> {
+    if (compareBytes(this.#next, STATE_RECORDS_RANGE.lt) < 0)
+      await this.#storeRange(this.#chunker.end(), STATE_RECORDS_RANGE.lt);
     await Promise.all(this.#writes);
     if (this.parts.length > limits.snapshotPartsMax)
       throw new Error(`it has more than ${limits.snapshotPartsMax} parts`);
-    const manifest: Manifest = { ...of, bytes: this.bytes, parts: [...this.parts] };
+    const manifest: SnapshotManifest = { ...of, bytes: this.bytes, parts: [...this.parts] };
     const encoded = encodeManifest(manifest);
     const snapshot = this.#digest(encoded);
     this.parts.push(snapshot);
@@ -120,9 +126,9 @@ export class PartWriter {
   }
 
   /** Stores the parts of a range that ends below the key `lt`. */
-  async #keep(cut: readonly Uint8Array[], lt: Uint8Array): Promise<void> {
+  async #storeRange(chunks: readonly Uint8Array[], lt: Uint8Array): Promise<void> {
     const [before, bytesBefore] = [this.parts.length, this.bytes];
-    for (const part of cut) {
+    for (const part of chunks) {
       const name = this.#digest(part);
       this.parts.push(name);
       this.bytes += part.length;
@@ -136,27 +142,27 @@ export class PartWriter {
       write.catch(() => undefined);
     }
     const [parts, bytes] = [this.parts.slice(before), this.bytes - bytesBefore];
-    this.stretches.push({ gte: this.#next, lt, parts, bytes });
+    this.ranges.push({ gte: this.#next, lt, parts, bytes });
   }
 }
 
-export interface Written {
+export interface WrittenSnapshot {
   readonly snapshot: Hash;
-  readonly manifest: Manifest;
+  readonly manifest: SnapshotManifest;
 }
 
 /**
  * Whether a part may end after this key, by its FNV-1a hash. A client that chooses its keys can influence where parts
  * end, but only within the bounds for their size.
  */
-function cutsAfter(key: Uint8Array): boolean {
+function isBoundaryKey(key: Uint8Array): boolean {
   let hash = 0x811c9dc5;
   for (const byte of key) hash = Math.imul(hash ^ byte, 0x01000193);
-  return (hash >>> 0) % CUTS_ONE_IN === 0;
+  return (hash >>> 0) % BOUNDARY_MODULUS === 0;
 }
 
 /** Reads the records of a snapshot from its parts, in their order. */
-export class RecordReader {
+export class SnapshotRecordReader {
   /** The beginning of a record that continues in the next part. */
   #rest: Uint8Array = new Uint8Array();
 

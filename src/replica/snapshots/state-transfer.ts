@@ -2,25 +2,25 @@
 import { backoffMs } from '../../base/backoff.ts';
 import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
-import type { Manifest } from '../../wire/snapshot.ts';
-import type { Stable } from './checkpoints.ts';
-import { Download } from './download.ts';
-import type { DownloadDeps } from './download.ts';
-import type { SnapshotsDeps } from './ports.ts';
+import type { SnapshotManifest } from '../../wire/snapshot.ts';
+import type { CertifiedSnapshot } from './checkpoints.ts';
+import { SnapshotDownload } from './download.ts';
+import type { SnapshotDownloadDeps } from './download.ts';
+import type { SnapshotManagerDeps } from './ports.ts';
 
 /** How long the log or a download may make no progress before the node accepts an offer, or switches to another one. */
-const PATIENCE_MS = 2_000;
+const STALL_TIMEOUT_MS = 2_000;
 /** A download's timeout doubles with each failure of its source, because the network link may be slow. */
-const STALL_TIMEOUT = { minMs: PATIENCE_MS, maxMs: 256_000 } as const;
+const STALL_TIMEOUT = { minMs: STALL_TIMEOUT_MS, maxMs: 256_000 } as const;
 /** The timeout once the source has answered that it lacks a part. */
-const LACKING_MS = 250;
+const MISSING_PART_TIMEOUT_MS = 250;
 
 /** The peer that offers a snapshot; null for a snapshot that this node requires without an offer (K4, K7). */
 type Source = NodeId | null;
-type Candidate = readonly [Source, Stable];
+type Candidate = readonly [Source, CertifiedSnapshot];
 
 interface Attempt {
-  readonly download: Download;
+  readonly download: SnapshotDownload;
   readonly source: Source;
   /** The newest epoch that this node knew when it took the offer. */
   readonly epoch: Epoch;
@@ -28,17 +28,20 @@ interface Attempt {
 
 export interface StateTransferDeps
   extends
-    Pick<SnapshotsDeps, 'epochs' | 'parts' | 'links' | 'digest' | 'clock' | 'log' | 'applied'>,
-    Pick<DownloadDeps, 'onBegun' | 'onFailure'> {
+    Pick<
+      SnapshotManagerDeps,
+      'epochs' | 'parts' | 'links' | 'digest' | 'clock' | 'log' | 'applied'
+    >,
+    Pick<SnapshotDownloadDeps, 'onBegun' | 'onFailure'> {
   /** The verified offers of peers that have deleted the entry which this node needs next. */
-  readonly offers: () => ReadonlyMap<NodeId, Stable>;
-  readonly onDone: (stable: Stable, manifest: Manifest) => void;
+  readonly offers: () => ReadonlyMap<NodeId, CertifiedSnapshot>;
+  readonly onDone: (stable: CertifiedSnapshot, manifest: SnapshotManifest) => void;
 }
 
 export class StateTransfer {
   readonly #deps: StateTransferDeps;
   #present: Attempt | null = null;
-  #required: Stable | null = null;
+  #required: CertifiedSnapshot | null = null;
   /** How often the download of each source's snapshot has stalled. */
   readonly #failures = new Map<Source, number>();
   /** The last applied entry, and since when it has been the last. */
@@ -48,12 +51,12 @@ export class StateTransfer {
     this.#deps = deps;
   }
 
-  get download(): Download | null {
+  get download(): SnapshotDownload | null {
     return this.#present?.download ?? null;
   }
 
   /** K4, K7: this node's state is lost or wrong, so it needs this snapshot, or an offered one. */
-  require(stable: Stable): void {
+  require(stable: CertifiedSnapshot): void {
     this.#required = stable;
   }
 
@@ -104,7 +107,9 @@ export class StateTransfer {
 
   #hasStalled({ download, source }: Attempt, nowMs: number): boolean {
     const isLacking = source === null ? download.lacking.size > 0 : download.lacking.has(source);
-    const timeoutMs = isLacking ? LACKING_MS : backoffMs(STALL_TIMEOUT, this.#failuresOf(source));
+    const timeoutMs = isLacking
+      ? MISSING_PART_TIMEOUT_MS
+      : backoffMs(STALL_TIMEOUT, this.#failuresOf(source));
     return nowMs - download.progressMs > timeoutMs;
   }
 
@@ -113,14 +118,14 @@ export class StateTransfer {
     // A single peer may lie about the entries that it keeps. So its offer counts only while the log makes no progress.
     const isLogGone =
       isBlockingSet(this.#deps.epochs.configuration.voters, new Set(offers.keys())) ||
-      nowMs - this.#applied.sinceMs >= PATIENCE_MS;
+      nowMs - this.#applied.sinceMs >= STALL_TIMEOUT_MS;
     const candidates: Candidate[] = isLogGone ? [...offers] : [];
     if (this.#required !== null) candidates.push([null, this.#required]);
     return candidates;
   }
 
   /** Continues the current download if it is for this snapshot, so that the parts in flight are not lost. */
-  #downloadOf(stable: Stable): Download {
+  #downloadOf(stable: CertifiedSnapshot): SnapshotDownload {
     const { log, clock, applied, onDone } = this.#deps;
     const present = this.download;
     if (present?.of.snapshot === stable.snapshot) {
@@ -131,7 +136,7 @@ export class StateTransfer {
     const { index } = stable;
     const text = `downloading the state after entry ${index} from peers; this node is at ${applied()}`;
     const { parts, links, digest, onBegun, onFailure } = this.#deps;
-    const deps: DownloadDeps = {
+    const deps: SnapshotDownloadDeps = {
       parts,
       links,
       digest,
@@ -144,6 +149,6 @@ export class StateTransfer {
         if (this.#present !== null) onDone(stable, manifest);
       },
     };
-    return new Download(stable, deps, present);
+    return new SnapshotDownload(stable, deps, present);
   }
 }

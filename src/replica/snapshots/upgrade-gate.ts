@@ -1,9 +1,9 @@
 /** K3: holds back the first checkpoint entry during an upgrade, because it stops the nodes of earlier releases. */
-import { list } from '../../base/text.ts';
+import { formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { knowing } from '../features.ts';
-import type { SnapshotsDeps } from './ports.ts';
+import { linkedPeersWith } from '../features.ts';
+import type { SnapshotManagerDeps } from './ports.ts';
 
 /**
  * How long a quorum waits for the other nodes. The wait is limited, because a faulty node could pose as an earlier
@@ -13,7 +13,7 @@ const GRACE_MS = 3_600_000;
 /** A newly connected peer looks like an earlier release until it has announced its features. */
 const WARN_AFTER_MS = 10_000;
 
-type UpgradeGateDeps = Pick<SnapshotsDeps, 'self' | 'epochs' | 'links' | 'clock' | 'log'>;
+type UpgradeGateDeps = Pick<SnapshotManagerDeps, 'self' | 'epochs' | 'links' | 'clock' | 'log'>;
 
 export class UpgradeGate {
   readonly #deps: UpgradeGateDeps;
@@ -31,7 +31,7 @@ export class UpgradeGate {
   isOpen(isNeeded: boolean): boolean {
     const { self, epochs, clock } = this.#deps;
     const nowMs = clock.now().monotonicMs;
-    const upgraded = new Set([self, ...knowing('checkpoint-entries', this.#deps)]);
+    const upgraded = new Set([self, ...linkedPeersWith('checkpoint-entries', this.#deps)]);
     const hasQuorum = isQuorum(epochs.configuration.voters, upgraded);
     if (hasQuorum) this.#upgradedMs = Math.min(this.#upgradedMs, nowMs);
     const outdated = this.#outdated();
@@ -52,7 +52,7 @@ export class UpgradeGate {
   #warn(peers: readonly NodeId[]): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const text = `this node does not truncate its log: upgrade ${list(peers)}. An hour after a quorum is upgraded, it goes on without nodes of earlier releases`;
+    const text = `this node does not truncate its log: upgrade ${formatList(peers)}. An hour after a quorum is upgraded, it goes on without nodes of earlier releases`;
     this.#deps.log('warn', 'upgrade-needed', text, { peers });
   }
 }

@@ -8,18 +8,18 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import type { KeyChange } from '../../crypto/epochs.ts';
+import type { ClientKeyRotation } from '../../crypto/epochs.ts';
 import type { ServerTls } from '../../etcd/api/open.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { parseAddress } from '../../network/address.ts';
 import { nodeTlsFiles } from '../../network/certificates/files.ts';
-import { certifyEtcdNode, signerOf } from '../../network/certificates/self-signed.ts';
-import { secureContext, setContext } from '../../network/tls/channel.ts';
-import type { Credentials } from '../../network/tls/credentials.ts';
-import { LiveCredentials } from '../../network/tls/live-credentials.ts';
-import { clientIn, isOfPresentKey } from '../../network/tls/owner.ts';
-import type { Owner } from '../../network/tls/owner.ts';
-import type { ApiOptions } from './messages.ts';
+import { certifyEtcdNode, findCertificateSigner } from '../../network/certificates/self-signed.ts';
+import { secureContext, setSecureContext } from '../../network/tls/channel.ts';
+import type { TlsCredentials } from '../../network/tls/credentials.ts';
+import { ReloadingCredentials } from '../../network/tls/reloading-credentials.ts';
+import { findCertifiedClient, matchesCurrentKey } from '../../network/tls/owner.ts';
+import type { CertificateOwner } from '../../network/tls/owner.ts';
+import type { EtcdThreadOptions } from './messages.ts';
 
 /** How often certificates are reloaded. The node uses the same interval. */
 const CHECK_MS = 10_000;
@@ -28,7 +28,7 @@ const CHECK_MS = 10_000;
  * Allows the same versions as etcd (Go's defaults), because some etcd clients do not support TLS 1.3. Links between
  * nodes require TLS 1.3.
  */
-const FOR_PROGRAMS: SecureContextOptions = {
+const ETCD_TLS_OPTIONS: SecureContextOptions = {
   minVersion: 'TLSv1.2',
   // These are for TLS 1.2. TLS 1.3 has its own list.
   ciphers: ['ECDHE+AESGCM', 'ECDHE+CHACHA20', 'ECDHE+AES128+SHA1', 'ECDHE+AES256+SHA1'].join(':'),
@@ -37,19 +37,20 @@ const FOR_PROGRAMS: SecureContextOptions = {
 };
 
 /** The newest configuration, and the clients in it that had another key before. The fields change with the epoch. */
-interface Listing {
+interface CurrentConfiguration {
   readonly known: Configuration;
-  readonly keyChanges?: ReadonlyMap<string, KeyChange>;
+  readonly keyChanges?: ReadonlyMap<string, ClientKeyRotation>;
 }
 
-function byListedKeys(listing: Listing): Omit<ServerTls, 'secure'> {
+function byListedKeys(current: CurrentConfiguration): Omit<ServerTls, 'secure'> {
   // A cache, because each call needs the role of its connection, and finding the signer verifies a signature.
   const signers = new WeakMap<X509Certificate, string | undefined>();
   return {
     hasAuthority: false,
     roleOf: (certificate) => {
-      const { clients } = listing.known;
-      if (!signers.has(certificate)) signers.set(certificate, signerOf(certificate, clients)?.id);
+      const { clients } = current.known;
+      if (!signers.has(certificate))
+        signers.set(certificate, findCertificateSigner(certificate, clients)?.id);
       const signer = signers.get(certificate);
       return clients.find(({ id }) => id === signer)?.role ?? null;
     },
@@ -57,22 +58,22 @@ function byListedKeys(listing: Listing): Omit<ServerTls, 'secure'> {
 }
 
 /** @throws TlsError */
-export async function openApiTls(
-  { directory, name, tls }: Pick<ApiOptions, 'directory' | 'name' | 'tls'>,
-  listing: Listing,
+export async function openEtcdTls(
+  { directory, name, tls }: Pick<EtcdThreadOptions, 'directory' | 'name' | 'tls'>,
+  current: CurrentConfiguration,
 ): Promise<ServerTls> {
   const { ca, node } = nodeTlsFiles(directory);
-  const owner = (): Owner => {
-    const { address = '' } = listing.known.members.find(({ id }) => id === name) ?? {};
+  const owner = (): CertificateOwner => {
+    const { address = '' } = current.known.members.find(({ id }) => id === name) ?? {};
     return { kind: 'node', name, host: parseAddress(address)?.host ?? null };
   };
-  const { encrypted } = listing.known;
+  const { encrypted } = current.known;
   if (encrypted && tls.files === undefined && !existsSync(node)) {
     const { certificate: cert, key } = await certifyEtcdNode(directory, name, owner().host ?? '');
-    const context = secureContext({ cert, key, ca: [], ...FOR_PROGRAMS });
-    return { secure: (server) => setContext(server, context), ...byListedKeys(listing) };
+    const context = secureContext({ cert, key, ca: [], ...ETCD_TLS_OPTIONS });
+    return { secure: (server) => setSecureContext(server, context), ...byListedKeys(current) };
   }
-  const credentials = await LiveCredentials.open(
+  const credentials = await ReloadingCredentials.open(
     tls.files ?? { ca, own: { cert: node, key: node } },
     owner,
     // The node's own thread renews the certificates, and warns before they expire.
@@ -84,10 +85,10 @@ export async function openApiTls(
   const owners = new WeakMap<X509Certificate, string | null>();
   return {
     secure: (server) => {
-      const set = ({ pem }: Credentials): void =>
-        setContext(
+      const set = ({ pem }: TlsCredentials): void =>
+        setSecureContext(
           server,
-          secureContext({ ...pem, ...(encrypted && { ca: [] }), ...FOR_PROGRAMS }),
+          secureContext({ ...pem, ...(encrypted && { ca: [] }), ...ETCD_TLS_OPTIONS }),
         );
       set(credentials.current);
       credentials.onChange(set);
@@ -95,13 +96,13 @@ export async function openApiTls(
     roleOf: (certificate) => {
       const { family, authorities } = credentials.current;
       if (!owners.has(certificate))
-        owners.set(certificate, clientIn(certificate, family, authorities));
+        owners.set(certificate, findCertifiedClient(certificate, family, authorities));
       const shown = owners.get(certificate);
-      const client = listing.known.clients.find((each) => each.name === shown);
+      const client = current.known.clients.find((each) => each.name === shown);
       if (client === undefined) return null;
-      const change = listing.keyChanges?.get(client.name);
-      return isOfPresentKey(certificate, client, change) ? client.role : null;
+      const change = current.keyChanges?.get(client.name);
+      return matchesCurrentKey(certificate, client, change) ? client.role : null;
     },
-    ...(encrypted && byListedKeys(listing)),
+    ...(encrypted && byListedKeys(current)),
   };
 }

@@ -3,14 +3,14 @@
  * states from different peers.
  */
 import { compareBytes, toHex } from '../../base/bytes.ts';
-import { RECORDS } from '../../machine/layout.ts';
-import { Violation } from './checkers/checker.ts';
+import { STATE_RECORDS_RANGE } from '../../machine/layout.ts';
+import { InvariantViolation } from './checkers/checker.ts';
 import type { DiskImage } from './node/disk.ts';
 import type { SimNode } from './node/node.ts';
-import type { World } from './world.ts';
+import type { SimCluster } from './world.ts';
 
 /** Compares all honest nodes that have applied the highest entry. */
-export async function demandEqualStates({ honestNodes, checkers }: World): Promise<void> {
+export async function assertEqualStates({ honestNodes, checkers }: SimCluster): Promise<void> {
   const { highest } = checkers.agreement;
   const [first, ...others] = honestNodes.filter(
     ({ isReady, status }) => isReady && status.applied === highest,
@@ -21,14 +21,14 @@ export async function demandEqualStates({ honestNodes, checkers }: World): Promi
     const key = differenceOf(expected, await recordsOf(node));
     if (key === null) continue;
     const text = `${first.id} and ${node.id} have other records at key ${key}, both after entry ${highest}`;
-    throw new Violation('state', text);
+    throw new InvariantViolation('state', text);
   }
 }
 
 /** The records of a node's state, without its local index entries. */
 async function recordsOf({ directory }: SimNode): Promise<DiskImage> {
   const image = await directory.state.image();
-  return image.filter(([key]) => compareBytes(key, RECORDS.gte) >= 0);
+  return image.filter(([key]) => compareBytes(key, STATE_RECORDS_RANGE.gte) >= 0);
 }
 
 function differenceOf(one: DiskImage, other: DiskImage): string | null {

@@ -2,9 +2,9 @@
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
-import { drawTrigger, type Arsenal } from './adversary/drawing.ts';
+import { drawAttackTrigger, type AttackCatalogue } from './adversary/drawing.ts';
 
-export interface EtcdPlan {
+export interface SimEtcdPlan {
   /** The honest nodes that run an etcd server. */
   readonly servers: readonly NodeId[];
   /** How many gateways there are, which are servers without a node (W19). */
@@ -24,15 +24,15 @@ export interface EtcdPlan {
 }
 
 /** The client names of the etcd servers. A node's server uses the name of its node (W1). */
-export function serverNames({ servers, gateways }: EtcdPlan): readonly string[] {
+export function etcdServerClientNames({ servers, gateways }: SimEtcdPlan): readonly string[] {
   return [...servers, ...Array.from({ length: gateways }, (_, i) => `gateway-${i + 1}`)];
 }
 
-export function drawEtcd(
+export function drawEtcdPlan(
   random: Random,
   fixed: { readonly honest: readonly NodeId[]; readonly attacks: readonly string[] | null },
-  { onAnswers }: Arsenal,
-): EtcdPlan {
+  { onAnswers }: AttackCatalogue,
+): SimEtcdPlan {
   const at = random.below(fixed.honest.length);
   const inTurn = [...fixed.honest.slice(at), ...fixed.honest.slice(0, at)];
   const servers = inTurn.slice(0, random.between(0, 2));
@@ -44,7 +44,7 @@ export function drawEtcd(
     programs: random.between(4, 8),
     thinkMsMax: random.pick([20, 100, 300]),
     hasLargeValues: random.chance(1, 6),
-    attacks: attacks.map(({ name }) => ({ name, trigger: drawTrigger(random) })),
+    attacks: attacks.map(({ name }) => ({ name, trigger: drawAttackTrigger(random) })),
     liesAlone: fixed.attacks === null && random.chance(1, 2),
     seals: random.chance(1, 3),
   };

@@ -1,8 +1,8 @@
 /** Injects the faults of the plan during the fault phase of a run (the "storm"), at times that the seed determines. */
 import type { Random } from '../../base/random.ts';
-import type { Place } from './network.ts';
+import type { ProcessAddress } from './network.ts';
 import type { SimNode } from './node/node.ts';
-import type { World } from './world.ts';
+import type { SimCluster } from './world.ts';
 
 /** The kinds of faults. A run counts each kind, so that one that never occurs is noticed. */
 export type FaultKind =
@@ -21,13 +21,13 @@ export type FaultKind =
   | 'damaged logs'
   | 'resignations';
 
-export class Storm {
+export class FaultInjector {
   readonly exercised: Map<FaultKind, number> = new Map<FaultKind, number>();
-  readonly #world: World;
+  readonly #world: SimCluster;
   readonly #random: Random;
   readonly #untilMs: number;
 
-  constructor(world: World, random: Random, untilMs: number) {
+  constructor(world: SimCluster, random: Random, untilMs: number) {
     this.#world = world;
     this.#random = random;
     this.#untilMs = untilMs;
@@ -38,38 +38,43 @@ export class Storm {
   #start(): void {
     const { plan, nodes } = this.#world;
     const random = this.#random;
-    this.#often(plan.crashes, 2_500, 'crashes', () => this.#crash(random.pick(nodes)));
-    this.#often(plan.crashes && random.chance(1, 3), 10_000, 'blackouts', () => {
+    this.#injectPeriodically(plan.crashes, 2_500, 'crashes', () => this.#crash(random.pick(nodes)));
+    this.#injectPeriodically(plan.crashes && random.chance(1, 3), 10_000, 'blackouts', () => {
       for (const node of nodes) this.#crash(node);
     });
-    this.#often(plan.partitions, 3_000, 'partitions', () => this.#partition());
-    this.#often(plan.flapping, 150, 'flaps', () => {
+    this.#injectPeriodically(plan.partitions, 3_000, 'partitions', () => this.#partition());
+    this.#injectPeriodically(plan.flapping, 150, 'flaps', () => {
       if (random.chance(1, 2)) this.#partition();
       else this.#world.network.partition(new Set());
     });
-    this.#often(plan.isolations, 600, 'isolations', () => this.#isolate());
-    this.#often(plan.clockJumps, 4_000, 'clock jumps', () => {
+    this.#injectPeriodically(plan.isolations, 600, 'isolations', () => this.#isolate());
+    this.#injectPeriodically(plan.clockJumps, 4_000, 'clock jumps', () => {
       random.pick(nodes).skewMs += random.pick([-3_600_000, -500, 500, 8_000]);
     });
-    this.#often(plan.diskFailures, 6_000, 'disk failures', () =>
+    this.#injectPeriodically(plan.diskFailures, 6_000, 'disk failures', () =>
       random.pick(nodes).failDisk(random.pick(['full', 'torn'])),
     );
-    this.#often(plan.slowDisks, 4_000, 'slow disks', () => this.#slowDown(random.pick(nodes)));
-    this.#often(plan.resigns, 2_000, 'resignations', () => this.#resign());
+    this.#injectPeriodically(plan.slowDisks, 4_000, 'slow disks', () =>
+      this.#slowDown(random.pick(nodes)),
+    );
+    this.#injectPeriodically(plan.resigns, 2_000, 'resignations', () => this.#resign());
     const honest = this.#world.honestNodes;
-    this.#often(plan.snapshots !== null, 4_000, 'absences', () =>
+    this.#injectPeriodically(plan.snapshots !== null, 4_000, 'absences', () =>
       this.#stayAway(random.pick(honest)),
     );
-    this.#often(plan.snapshots?.losesStates === true, 4_000, 'lost states', () =>
+    this.#injectPeriodically(plan.snapshots?.losesStates === true, 4_000, 'lost states', () =>
       this.#loseState(random.pick(honest)),
     );
     const isDamaged = plan.snapshots?.damagesLogs === true && plan.nodes > 1;
-    this.#often(isDamaged, 2_000, 'damaged logs', () => this.#damageLog(honest[0] as SimNode));
+    this.#injectPeriodically(isDamaged, 2_000, 'damaged logs', () =>
+      this.#damageLog(honest[0] as SimNode),
+    );
     for (const node of nodes)
-      if (this.#rollsBack(node)) this.#often(true, 5_000, 'old disks', () => this.#rollBack(node));
+      if (this.#rollsBack(node))
+        this.#injectPeriodically(true, 5_000, 'old disks', () => this.#rollBack(node));
   }
 
-  #often(enabled: boolean, everyMs: number, kind: FaultKind, act: () => void): void {
+  #injectPeriodically(enabled: boolean, everyMs: number, kind: FaultKind, act: () => void): void {
     if (!enabled) return;
     const { scheduler } = this.#world;
     const again = (): void => {
@@ -150,7 +155,7 @@ export class Storm {
   }
 
   /** All links between inside and outside, or one direction of them. */
-  #between(inside: ReadonlySet<Place>, isOneWay: boolean): ReadonlySet<string> {
+  #between(inside: ReadonlySet<ProcessAddress>, isOneWay: boolean): ReadonlySet<string> {
     const cut = new Set<string>();
     for (const { place: a } of this.#world.nodes)
       for (const { place: b } of this.#world.nodes) {
@@ -203,7 +208,7 @@ export class Storm {
 }
 
 /** Ends all faults: links are restored, clocks agree, and all disks and nodes work. Attacks continue. */
-export function heal(world: World): void {
+export function healAllFaults(world: SimCluster): void {
   const { healedDelayMsMax } = world.plan;
   world.network.faults = {
     ...world.network.faults,
@@ -216,7 +221,7 @@ export function heal(world: World): void {
   };
   world.network.partition(new Set());
   for (const node of world.nodes) {
-    node.calm();
+    node.clearFaults();
     if (!node.up) node.start();
   }
 }

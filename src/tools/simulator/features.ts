@@ -1,16 +1,16 @@
 /** The features of a run that its seed draws: `npm run sim -- --list` names them. */
-import type { ChangePlan } from './changes/change-plan.ts';
-import type { Plan } from './plan.ts';
+import type { ReconfigurationPlan } from './changes/change-plan.ts';
+import type { SimPlan } from './plan.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 
 /** A part of a plan that can be removed. The seed still draws it, so the rest of the plan stays the same. */
-export interface Feature {
+export interface SimFeature {
   /** A description for `--list`. */
   readonly what: string;
   /** The only protocol that has it; null if both have. */
   readonly protocol: ProtocolName | null;
-  readonly isOn: (plan: Plan) => boolean;
-  readonly off: (plan: Plan) => Plan;
+  readonly isOn: (plan: SimPlan) => boolean;
+  readonly off: (plan: SimPlan) => SimPlan;
 }
 
 function flag(
@@ -34,8 +34,8 @@ function flag(
     | 'expiry',
   what: string,
   protocol: ProtocolName | null = null,
-): Feature {
-  const off = (plan: Plan): Plan => ({ ...plan, [name]: false });
+): SimFeature {
+  const off = (plan: SimPlan): SimPlan => ({ ...plan, [name]: false });
   return { what, protocol, isOn: (plan) => plan[name], off };
 }
 
@@ -43,15 +43,15 @@ function amount(
   name: 'syncMsMax' | 'skewMs' | 'driftPpm' | 'rogueClients' | 'programs',
   what: string,
   protocol: ProtocolName | null = null,
-): Feature {
-  const off = (plan: Plan): Plan => ({ ...plan, [name]: 0 });
+): SimFeature {
+  const off = (plan: SimPlan): SimPlan => ({ ...plan, [name]: 0 });
   return { what, protocol, isOn: (plan) => plan[name] > 0, off };
 }
 
 function ofNetwork(
   name: 'lossPerMille' | 'duplicatePerMille' | 'tailPerMille',
   what: string,
-): Feature {
+): SimFeature {
   return {
     what,
     protocol: null,
@@ -60,7 +60,7 @@ function ofNetwork(
   };
 }
 
-function ofTraitors(name: 'twin' | 'rollsBack', what: string): Feature {
+function ofTraitors(name: 'twin' | 'rollsBack', what: string): SimFeature {
   return {
     what,
     protocol: 'tangaroa',
@@ -73,10 +73,10 @@ function ofTraitors(name: 'twin' | 'rollsBack', what: string): Feature {
 }
 
 function ofChanges(
-  isOn: (changes: ChangePlan) => boolean,
-  without: Partial<ChangePlan>,
+  isOn: (changes: ReconfigurationPlan) => boolean,
+  without: Partial<ReconfigurationPlan>,
   what: string,
-): Feature {
+): SimFeature {
   return {
     what,
     protocol: 'tangaroa',
@@ -88,7 +88,7 @@ function ofChanges(
 function ofSnapshots(
   name: 'losesStates' | 'damagesLogs' | 'makesBackups' | 'hasEnding',
   what: string,
-): Feature {
+): SimFeature {
   return {
     what,
     protocol: 'tangaroa',
@@ -102,9 +102,9 @@ function ofSnapshots(
  * timeouts.
  */
 export const HEALED_DELAY_MS = 20;
-export const SLOW_FOR_GOOD_MS = 1_000;
+export const SLOW_NETWORK_DELAY_MS = 1_000;
 
-export const FEATURES: Readonly<Record<string, Feature>> = {
+export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   partitions: flag('partitions', 'two sides or single links are cut for seconds'),
   flapping: flag('flapping', 'the same for less than an election timeout, over and over'),
   isolations: flag(

@@ -3,13 +3,13 @@
  * a bound.
  */
 import { limits } from '../../base/limits.ts';
-import type { Parameters } from '../../consensus/model/configuration.ts';
+import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { Violation } from './checkers/checker.ts';
+import { InvariantViolation } from './checkers/checker.ts';
 import type { SimNode } from './node/node.ts';
-import type { Programs } from './runtime.ts';
-import type { World } from './world.ts';
+import type { EtcdWorkload } from './runtime.ts';
+import type { SimCluster } from './world.ts';
 
 /** How often each peer is asked while a traitor withholds entries (F2). */
 const ROUNDS_OF_FETCHING = 2;
@@ -22,8 +22,8 @@ const ROUNDS_OF_FETCHING = 2;
  * Missing entries are fetched before and during that term. The nodes ask one peer after another, with timeouts that
  * also double (F1). The margin for messages and disks is one D.
  */
-export function tangaroaBoundMs(
-  { electionTimeoutMs, requestTimeoutMs, heartbeatIntervalMs }: Parameters,
+export function tangaroaLivenessBoundMs(
+  { electionTimeoutMs, requestTimeoutMs, heartbeatIntervalMs }: ProtocolParameters,
   voters: number,
   lowestBackoff: number,
 ): number {
@@ -39,24 +39,24 @@ export function tangaroaBoundMs(
  * Whether every request of an honest client is answered, the administrator's last change is in force, all honest
  * members have applied the highest entry, and removed nodes have stopped (G8).
  */
-export function isDone(world: World): boolean {
+export function hasClusterConverged(world: SimCluster): boolean {
   const { clients, history } = world;
   if (!clients.honest.every((client) => client.idle)) return false;
   if (clients.administrator?.idle === false) return false;
   const { highest } = world.checkers.agreement;
   const { epoch } = history.configuration;
-  return concernedBy(world).every(
+  return nodesThatMustFinish(world).every(
     ({ id, status, isReady }) =>
       isReady && status.applied === highest && status.epoch === epoch && isMember(world, id),
   );
 }
 
-function isMember({ history }: World, id: NodeId): boolean {
+function isMember({ history }: SimCluster, id: NodeId): boolean {
   return history.configuration.members.some((member) => member.id === id);
 }
 
 /** The nodes that must finish: honest members, and honest nodes that were removed. */
-function concernedBy(world: World): readonly SimNode[] {
+function nodesThatMustFinish(world: SimCluster): readonly SimNode[] {
   return world.honestNodes.filter(({ id, isInstalled }) => isInstalled || isMember(world, id));
 }
 
@@ -66,18 +66,18 @@ function concernedBy(world: World): readonly SimNode[] {
  */
 const PROGRAMS_MS = 180_000;
 
-export async function demandAnswers(world: World, programs: Programs): Promise<void> {
-  const isOver = (): boolean => programs.missing.length === 0 && isDone(world);
+export async function assertEtcdLiveness(world: SimCluster, programs: EtcdWorkload): Promise<void> {
+  const isOver = (): boolean => programs.missing.length === 0 && hasClusterConverged(world);
   await world.run(world.scheduler.nowMs + PROGRAMS_MS, isOver);
   if (isOver()) return;
   const still = programs.missing.join('; ') || 'some nodes lack the last entries';
   const text = `${PROGRAMS_MS} ms after the cluster has answered other clients, ${still}`;
-  throw new Violation('liveness', text);
+  throw new InvariantViolation('liveness', text);
 }
 
-export function demandProgress(world: World, boundMs: number): void {
-  if (isDone(world)) return;
-  const nodes = concernedBy(world).map(
+export function assertLiveness(world: SimCluster, boundMs: number): void {
+  if (hasClusterConverged(world)) return;
+  const nodes = nodesThatMustFinish(world).map(
     ({ id, status, up }) =>
       `${id}${isMember(world, id) ? '' : ' (removed)'}${up ? '' : ' (down)'} ${status.role} epoch ${status.epoch} term ${status.term} accepted ${status.accepted.index} ` +
       `prepared ${status.prepared.index} committed ${status.committed.index} applied ${status.applied} ` +
@@ -86,7 +86,7 @@ export function demandProgress(world: World, boundMs: number): void {
   const waiting = world.clients.honest.filter((client) => !client.idle).length;
   const change = world.clients.administrator?.idle === false ? ' and a change' : '';
   const { highest } = world.checkers.agreement;
-  throw new Violation(
+  throw new InvariantViolation(
     'liveness',
     `${boundMs} ms after healing ${waiting} clients${change} wait; highest committed ${highest}\n${nodes.join('\n')}`,
   );

@@ -1,14 +1,14 @@
 /** Creates entries with Tangaroa's chained hashes, for tests and attacks. */
-import type { Content, Entry } from '../../consensus/model/entry.ts';
-import type { Header } from '../../consensus/model/header.ts';
-import { hashChain, nameEntry } from '../../consensus/model/entry.ts';
-import type { Digest } from '../../consensus/model/ids.ts';
+import type { EntryContent, Entry } from '../../consensus/model/entry.ts';
+import type { EntryHeader } from '../../consensus/model/header.ts';
+import { chainHasher, createEntry } from '../../consensus/model/entry.ts';
+import type { HashFunction } from '../../consensus/model/ids.ts';
 
 export function makeEntry(
-  fields: Omit<Header, 'payloadDigest'>,
+  fields: Omit<EntryHeader, 'payloadDigest'>,
   payload: Uint8Array,
-  content: Content,
-  digest: Digest,
+  content: EntryContent,
+  digest: HashFunction,
 ): Entry {
-  return nameEntry(fields, payload, content, hashChain(digest));
+  return createEntry(fields, payload, content, chainHasher(digest));
 }

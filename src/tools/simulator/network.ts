@@ -6,7 +6,7 @@ import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { Links } from '../../replica/ports.ts';
 import { isSnapshotFrame } from '../../wire/snapshot.ts';
-import type { Scheduler } from './scheduler.ts';
+import type { VirtualTimeScheduler } from './scheduler.ts';
 
 export interface NetworkFaults {
   /** How many of a thousand frames are lost. */
@@ -18,7 +18,7 @@ export interface NetworkFaults {
   readonly tailPerMille: number;
 }
 
-export const CALM: NetworkFaults = {
+export const NO_NETWORK_FAULTS: NetworkFaults = {
   lossPerMille: 0,
   duplicatePerMille: 0,
   delayMsMin: 1,
@@ -27,7 +27,7 @@ export const CALM: NetworkFaults = {
 };
 
 /** A frame between two nodes, or between a node and a client. */
-export interface Flight {
+export interface FrameInFlight {
   readonly from: string;
   readonly to: string;
   readonly frame: Uint8Array;
@@ -35,33 +35,33 @@ export interface Flight {
   readonly arrivesMs: number;
 }
 
-export interface Shaper {
+export interface LatencyModel {
   /** Returns the delay of a frame, which replaces the drawn `delayMs`. */
-  delayMs(frame: Pick<Flight, 'from' | 'to' | 'frame'>, delayMs: number): number;
+  delayMs(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, delayMs: number): number;
   /** S5: the round trip as `from` has measured it. */
-  roundTripMs(from: Place, to: Place): number | undefined;
+  roundTripMs(from: ProcessAddress, to: ProcessAddress): number | undefined;
 }
 
-export type Receive = (from: NodeId, frame: Uint8Array) => void;
+export type FrameReceiver = (from: NodeId, frame: Uint8Array) => void;
 /** Where a process listens: `n4`, or `n4~2` for its twin. */
-export type Place = string;
+export type ProcessAddress = string;
 
-export function nodeAt(place: Place): NodeId {
-  return place.split('~')[0] as NodeId;
+export function nodeIdOfAddress(address: ProcessAddress): NodeId {
+  return address.split('~')[0] as NodeId;
 }
 
-export interface NetworkDeps {
-  readonly scheduler: Scheduler;
+export interface SimNetworkDeps {
+  readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
   /** Called when frames can pass between two addresses again in both directions. */
-  readonly reconnected: (a: Place, b: Place) => void;
+  readonly reconnected: (a: ProcessAddress, b: ProcessAddress) => void;
 }
 
-export class Network {
-  readonly #deps: NetworkDeps;
-  readonly #places: readonly Place[];
-  readonly #placesOf = new Map<NodeId, readonly Place[]>();
-  readonly #receivers = new Map<Place, Receive>();
+export class SimNetwork {
+  readonly #deps: SimNetworkDeps;
+  readonly #addresses: readonly ProcessAddress[];
+  readonly #addressesOf = new Map<NodeId, readonly ProcessAddress[]>();
+  readonly #receivers = new Map<ProcessAddress, FrameReceiver>();
   /** Directed pairs `from>to` that a partition cut. */
   #cut: ReadonlySet<string> = new Set();
   /** Links `from>to` that one end has closed (L2), and when they can be used again. Both directions are listed. */
@@ -69,70 +69,72 @@ export class Network {
   /**
    * For each link `from>to`, when it last worked in both directions. This stands in for the keep-alives of real links.
    */
-  readonly #heardMs = new Map<string, number>();
-  faults: NetworkFaults = CALM;
+  readonly #lastLinkedMs = new Map<string, number>();
+  faults: NetworkFaults = NO_NETWORK_FAULTS;
   frames = 0;
   /** A fingerprint of what was delivered where, in order. */
   schedule = 0;
   /** Called for every sent frame, once for each receiving address. Traitors use it to overhear the network. */
-  tap: ((from: Place, to: Place, frame: Uint8Array) => void) | null = null;
+  tap: ((from: ProcessAddress, to: ProcessAddress, frame: Uint8Array) => void) | null = null;
   /** Called for every frame that is not lost, when it is sent. */
-  watch: ((flight: Flight) => void) | null = null;
+  watch: ((flight: FrameInFlight) => void) | null = null;
   /** The additional delay of frames for each pair `from>to`. */
   lagMs: ReadonlyMap<string, number> = new Map();
   /** Models slow processors and links, for tests of timing. */
-  shaper: Shaper | null = null;
+  shaper: LatencyModel | null = null;
   /** An additional filter that returns whether to drop a frame. Twins use it to split their traffic. */
-  splits: ((from: Place, to: Place, frame: Uint8Array) => boolean) | null = null;
+  splits: ((from: ProcessAddress, to: ProcessAddress, frame: Uint8Array) => boolean) | null = null;
 
-  constructor(places: readonly Place[], deps: NetworkDeps) {
-    this.#places = places;
-    for (const place of places) {
-      const id = nodeAt(place);
-      this.#placesOf.set(id, [...(this.#placesOf.get(id) ?? []), place]);
+  constructor(addresses: readonly ProcessAddress[], deps: SimNetworkDeps) {
+    this.#addresses = addresses;
+    for (const address of addresses) {
+      const id = nodeIdOfAddress(address);
+      this.#addressesOf.set(id, [...(this.#addressesOf.get(id) ?? []), address]);
     }
     this.#deps = deps;
   }
 
   /** Sets the receiver of frames for an address; null if its process has ended. */
-  listen(place: Place, receive: Receive | null): void {
-    if (receive === null) this.#receivers.delete(place);
-    else this.#receivers.set(place, receive);
-    for (const other of this.#places) this.#heardMs.delete(`${other}>${place}`);
+  listen(address: ProcessAddress, receive: FrameReceiver | null): void {
+    if (receive === null) this.#receivers.delete(address);
+    else this.#receivers.set(address, receive);
+    for (const other of this.#addresses) this.#lastLinkedMs.delete(`${other}>${address}`);
   }
 
-  isUp(from: Place, to: Place): boolean {
+  isUp(from: ProcessAddress, to: ProcessAddress): boolean {
     return this.#receivers.has(to) && !this.#isCut(from, to);
   }
 
   /** The other nodes, whether frames pass in both directions, and when they last did. */
-  peersOf(place: Place): ReturnType<Links['peers']> {
-    const others = [...this.#placesOf].filter(([id]) => id !== nodeAt(place));
+  peersOf(address: ProcessAddress): ReturnType<Links['peers']> {
+    const others = [...this.#addressesOf].filter(([id]) => id !== nodeIdOfAddress(address));
     return new Map(
-      others.map(([id, places]) => {
-        const connected = places.some((from) => this.#isLinked(from, place));
-        const heard = places.map((from) => this.#heardMs.get(`${from}>${place}`) ?? -Infinity);
+      others.map(([id, addresses]) => {
+        const connected = addresses.some((from) => this.#isLinked(from, address));
+        const heard = addresses.map(
+          (from) => this.#lastLinkedMs.get(`${from}>${address}`) ?? -Infinity,
+        );
         const lastMs = Math.max(...heard);
-        const roundTripMs = connected ? this.#roundTripMs(place, id) : undefined;
+        const roundTripMs = connected ? this.#roundTripMs(address, id) : undefined;
         return [id, { connected, lastHeardMs: lastMs === -Infinity ? null : lastMs, roundTripMs }];
       }),
     );
   }
 
   /** S5: the mean round trip, computed directly because simulated pings would only add events. */
-  #roundTripMs(from: Place, to: Place): number | undefined {
+  #roundTripMs(from: ProcessAddress, to: ProcessAddress): number | undefined {
     if (this.shaper !== null) return this.shaper.roundTripMs(from, to);
     const lagMs = (this.lagMs.get(`${from}>${to}`) ?? 0) + (this.lagMs.get(`${to}>${from}`) ?? 0);
     return this.faults.delayMsMin + this.faults.delayMsMax + lagMs;
   }
 
-  #isLinked(from: Place, to: Place): boolean {
+  #isLinked(from: ProcessAddress, to: ProcessAddress): boolean {
     const isLinked = this.isUp(to, from) && this.isUp(from, to);
-    if (isLinked) this.#heardMs.set(`${from}>${to}`, this.#deps.scheduler.nowMs);
+    if (isLinked) this.#lastLinkedMs.set(`${from}>${to}`, this.#deps.scheduler.nowMs);
     return isLinked;
   }
 
-  #isCut(from: Place, to: Place): boolean {
+  #isCut(from: ProcessAddress, to: ProcessAddress): boolean {
     if (this.#cut.size === 0 && this.#closed.size === 0) return false;
     const pair = `${from}>${to}`;
     if (this.#cut.has(pair)) return true;
@@ -141,20 +143,20 @@ export class Network {
   }
 
   /** Sends a frame to every process of a node. Returns false if none can be reached. */
-  send(from: Place, to: NodeId, frame: Uint8Array): boolean {
+  send(from: ProcessAddress, to: NodeId, frame: Uint8Array): boolean {
     let reached = false;
-    for (const place of this.#placesOf.get(to) ?? [])
-      if (this.#sendTo(from, place, frame)) reached = true;
+    for (const address of this.#addressesOf.get(to) ?? [])
+      if (this.#sendTo(from, address, frame)) reached = true;
     return reached;
   }
 
-  #sendTo(from: Place, to: Place, frame: Uint8Array): boolean {
+  #sendTo(from: ProcessAddress, to: ProcessAddress, frame: Uint8Array): boolean {
     if (!this.isUp(from, to)) return false;
     this.frames++;
     this.tap?.(from, to, frame);
     if (this.splits?.(from, to, frame) === true || this.#loses(frame)) return true;
     const copies = this.#chance(this.faults.duplicatePerMille) ? 2 : 1;
-    const sender = nodeAt(from);
+    const sender = nodeIdOfAddress(from);
     for (let i = 0; i < copies; i++)
       this.carry({ from, to, frame }, () => {
         if (!this.#isCut(from, to)) this.#deliver(sender, to, frame);
@@ -163,7 +165,7 @@ export class Network {
   }
 
   /** Calls `arrive` when the frame arrives. */
-  carry(frame: Pick<Flight, 'from' | 'to' | 'frame'>, arrive: () => void): void {
+  carry(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, arrive: () => void): void {
     const { scheduler } = this.#deps;
     const drawnMs = this.delayMs() + (this.lagMs.get(`${frame.from}>${frame.to}`) ?? 0);
     const delayMs = this.shaper?.delayMs(frame, drawnMs) ?? drawnMs;
@@ -180,8 +182,8 @@ export class Network {
     return !isSnapshotFrame(frame) && this.#chance(this.faults.lossPerMille);
   }
 
-  #deliver(from: NodeId, to: Place, frame: Uint8Array): void {
-    const order = this.#places.indexOf(from) * 64 + this.#places.indexOf(to);
+  #deliver(from: NodeId, to: ProcessAddress, frame: Uint8Array): void {
+    const order = this.#addresses.indexOf(from) * 64 + this.#addresses.indexOf(to);
     this.schedule = Math.imul(this.schedule ^ (order * 4096 + frame.length), 0x9e3779b1) >>> 0;
     this.#receivers.get(to)?.(from, frame);
   }
@@ -198,7 +200,7 @@ export class Network {
   }
 
   /** L2: one end closes the link, and redials after a while. Frames in flight are lost. */
-  close(a: Place, b: Place, forMs: number): void {
+  close(a: ProcessAddress, b: ProcessAddress, forMs: number): void {
     const { scheduler, reconnected } = this.#deps;
     const until = scheduler.nowMs + forMs;
     for (const pair of [`${a}>${b}`, `${b}>${a}`]) this.#closed.set(pair, until);
@@ -211,9 +213,9 @@ export class Network {
   partition(cut: ReadonlySet<string>): void {
     const before = this.#cut;
     this.#cut = new Set(cut);
-    for (const a of this.#places) {
-      for (const b of this.#places) {
-        if (a >= b || nodeAt(a) === nodeAt(b)) continue;
+    for (const a of this.#addresses) {
+      for (const b of this.#addresses) {
+        if (a >= b || nodeIdOfAddress(a) === nodeIdOfAddress(b)) continue;
         const was = before.has(`${a}>${b}`) || before.has(`${b}>${a}`);
         const is = cut.has(`${a}>${b}`) || cut.has(`${b}>${a}`);
         if (was && !is) this.#deps.reconnected(a, b);

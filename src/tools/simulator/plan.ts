@@ -1,22 +1,22 @@
 /** Draws the plan of a seed: its nodes, clients, faults and traitors. Each seed has its own mix (swarm testing). */
-import { CACHE } from '../../consensus/raft/log.ts';
+import { ENTRY_CACHE_LIMITS } from '../../consensus/raft/log.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
-import { drawTraitors, drawTrigger } from './adversary/drawing.ts';
-import type { Arsenal, TraitorPlan } from './adversary/drawing.ts';
-import { PROFILES } from './protocol-profiles.ts';
-import { FEATURES, HEALED_DELAY_MS, SLOW_FOR_GOOD_MS } from './features.ts';
+import { drawTraitorPlans, drawAttackTrigger } from './adversary/drawing.ts';
+import type { AttackCatalogue, TraitorPlan } from './adversary/drawing.ts';
+import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
+import { SIM_FEATURES, HEALED_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import type { ChangePlan } from './changes/change-plan.ts';
-import { drawChanges } from './changes/change-plan.ts';
+import type { ReconfigurationPlan } from './changes/change-plan.ts';
+import { drawReconfigurationPlan } from './changes/change-plan.ts';
 import type { NetworkFaults } from './network.ts';
-import { drawEtcd, type EtcdPlan } from './etcd-plan.ts';
-import type { SnapshotPlan } from './snapshot-plan.ts';
-import { drawSnapshots } from './snapshot-plan.ts';
+import { drawEtcdPlan, type SimEtcdPlan } from './etcd-plan.ts';
+import type { SimSnapshotPlan } from './snapshot-plan.ts';
+import { drawSnapshotPlan } from './snapshot-plan.ts';
 
-export interface Plan {
+export interface SimPlan {
   readonly protocol: ProtocolName;
   readonly nodes: number;
   readonly clients: number;
@@ -66,11 +66,11 @@ export interface Plan {
   /** How many rogue clients there are, besides the others. */
   readonly rogueClients: number;
   /** Configuration changes (section 8); null for none. */
-  readonly changes: ChangePlan | null;
+  readonly changes: ReconfigurationPlan | null;
   /** Snapshots and shortened logs (K1 to K7); null if logs keep everything. */
-  readonly snapshots: SnapshotPlan | null;
+  readonly snapshots: SimSnapshotPlan | null;
   /** The etcd servers and clients; null for none. */
-  readonly etcd: EtcdPlan | null;
+  readonly etcd: SimEtcdPlan | null;
   /** X1: whether clients put values that expire. */
   readonly expiry: boolean;
   /** C9: the attacks that every traitor runs against watches; null if no client watches keys. */
@@ -78,7 +78,7 @@ export interface Plan {
 }
 
 /** Values that the caller fixes; null leaves them to the seed. */
-export interface Fixed {
+export interface SimPlanOverrides {
   readonly protocol: ProtocolName;
   readonly nodes: number | null;
   /** How many traitors. With more than f, nothing is guaranteed. */
@@ -99,7 +99,7 @@ export interface Fixed {
   readonly without: readonly string[];
 }
 
-export const NOTHING_FIXED: Fixed = {
+export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   protocol: 'tangaroa',
   nodes: null,
   traitors: null,
@@ -113,12 +113,12 @@ export const NOTHING_FIXED: Fixed = {
   without: [],
 };
 
-export function nodeNames(count: number): readonly NodeId[] {
+export function genesisNodeNames(count: number): readonly NodeId[] {
   return Array.from({ length: count }, (_, i) => `n${i + 1}` as NodeId);
 }
 
 /** Draws the plan of a seed, and applies the overrides. */
-export function drawPlan(seed: number, fixed: Fixed): Plan {
+export function drawSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
   const traitors =
@@ -136,8 +136,8 @@ function generatorsOf(seed: number): Generators {
     utf8(thing).reduce((random, byte) => new Random(random.u32() ^ byte), new Random(seed));
 }
 
-function leaveOut(plan: Plan, name: string): Plan {
-  const feature = FEATURES[name];
+function leaveOut(plan: SimPlan, name: string): SimPlan {
+  const feature = SIM_FEATURES[name];
   if (feature !== undefined) return feature.off(plan);
   const isOther = (attack: { readonly name: string }): boolean => attack.name !== name;
   const disarmed = (traitors: readonly TraitorPlan[]): readonly TraitorPlan[] =>
@@ -164,34 +164,35 @@ function leaveOut(plan: Plan, name: string): Plan {
 const OFTEN = 2;
 const RARELY = 4;
 
-function drawLies(
+function drawWatchAttacks(
   random: Random,
-  { attacks }: Pick<Fixed, 'attacks'>,
-  { onAnswers, onWatches }: Arsenal,
+  { attacks }: Pick<SimPlanOverrides, 'attacks'>,
+  { onAnswers, onWatches }: AttackCatalogue,
 ): readonly AttackPlan[] {
   const drawn = [...onAnswers, ...onWatches].filter(() => attacks === null && random.chance(1, 3));
-  return drawn.map(({ name }) => ({ name, trigger: drawTrigger(random) }));
+  return drawn.map(({ name }) => ({ name, trigger: drawAttackTrigger(random) }));
 }
 
-function draw(of: Generators, fixed: Fixed): Plan {
+function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
   const maybe = (feature: string, oneIn = OFTEN): boolean => of(feature).chance(1, oneIn);
-  const { sizes, storms, thinksMsMax, arsenal, liars, hasRogueClients, outwaits } =
-    PROFILES[fixed.protocol];
+  const { sizes, storms, thinksMsMax, catalogue, toleratedFaults, hasRogueClients, hasBackoff } =
+    PROTOCOL_PROFILES[fixed.protocol];
   const isRaft = fixed.protocol === 'raft';
   // By default there are enough nodes to tolerate the traitors. To test a cluster with too many traitors, the caller
   // sets `nodes`.
   const nodes = fixed.nodes ?? Math.max(of('nodes').pick(sizes), 3 * (fixed.traitors ?? 0) + 1);
-  const tolerated = liars(nodes);
+  const tolerated = toleratedFaults(nodes);
   const drawnTraitors = maybe('honesty', RARELY)
     ? 0
     : of('traitors').between(Math.min(1, tolerated), tolerated);
   const count = fixed.traitors ?? drawnTraitors;
   const wanted = { nodes, traitors: count, attacks: fixed.attacks };
-  const traitors = drawTraitors(of('attacks'), wanted, arsenal);
-  const honest = nodeNames(nodes).filter((_, i) => traitors.every(({ node }) => node !== i));
+  const traitors = drawTraitorPlans(of('attacks'), wanted, catalogue);
+  const honest = genesisNodeNames(nodes).filter((_, i) => traitors.every(({ node }) => node !== i));
   const storm = of('storm').pick(storms);
-  const isSlow = outwaits && maybe('slow-for-good', RARELY);
-  const healedDelayMsMax = fixed.healedDelayMs ?? (isSlow ? SLOW_FOR_GOOD_MS : HEALED_DELAY_MS);
+  const isSlow = hasBackoff && maybe('slow-for-good', RARELY);
+  const healedDelayMsMax =
+    fixed.healedDelayMs ?? (isSlow ? SLOW_NETWORK_DELAY_MS : HEALED_DELAY_MS);
   return {
     protocol: fixed.protocol,
     nodes,
@@ -217,7 +218,7 @@ function draw(of: Generators, fixed: Fixed): Plan {
     flapping: maybe('flapping', RARELY),
     isolations: isRaft && maybe('isolations'),
     allHear: isRaft && maybe('all-hear', RARELY),
-    cacheEntries: isRaft ? of('cache').pick([1, 3, CACHE.entriesMax]) : 0,
+    cacheEntries: isRaft ? of('cache').pick([1, 3, ENTRY_CACHE_LIMITS.entriesMax]) : 0,
     batchesWait: maybe('waiting-batches'),
     syncMsMax: of('syncs').pick([0, 1, 5, 50]),
     slowDisks: maybe('slow-disks', RARELY),
@@ -235,24 +236,24 @@ function draw(of: Generators, fixed: Fixed): Plan {
     // Plain Raft has no configuration changes and no snapshots.
     changes:
       !isRaft && (maybe('changes') || fixed.changes)
-        ? drawChanges(of('administrator'), { ...fixed, nodes }, arsenal)
+        ? drawReconfigurationPlan(of('administrator'), { ...fixed, nodes }, catalogue)
         : null,
     snapshots:
       !isRaft && (maybe('snapshots') || fixed.snapshots)
-        ? drawSnapshots(
+        ? drawSnapshotPlan(
             of('cuts'),
             { ...fixed, isSlow: healedDelayMsMax > HEALED_DELAY_MS },
-            arsenal,
+            catalogue,
           )
         : null,
     etcd:
       !isRaft && honest.length > 0 && (maybe('etcd', RARELY) || fixed.etcd)
-        ? drawEtcd(of('servers'), { ...fixed, honest }, arsenal)
+        ? drawEtcdPlan(of('servers'), { ...fixed, honest }, catalogue)
         : null,
     expiry: maybe('expiry') || fixed.watches,
     watches:
       !isRaft && (maybe('watches') || fixed.watches)
-        ? drawLies(of('wake-ups'), fixed, arsenal)
+        ? drawWatchAttacks(of('wake-ups'), fixed, catalogue)
         : null,
   };
 }

@@ -1,41 +1,41 @@
 /**
  * The ranges from which a seed draws, for each protocol: the sizes of its clusters, and the faults that it tolerates.
  */
-import type { Parameters } from '../../consensus/model/configuration.ts';
+import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
 import { faultsTolerated, noByzantineFaults } from '../../consensus/model/quorum.ts';
-import type { Faults } from '../../consensus/model/quorum.ts';
+import type { FaultModel } from '../../consensus/model/quorum.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import {
-  ANSWER_ATTACKS,
-  ATTACKS,
+  ETCD_READ_ATTACKS,
+  TANGAROA_ATTACKS,
   EPOCH_ATTACKS,
   SNAPSHOT_ATTACKS,
-  TANGAROA_PLOTS,
+  TANGAROA_ATTACK_GROUPS,
   WATCH_ATTACKS,
 } from './adversary/catalogue.ts';
-import type { Arsenal } from './adversary/drawing.ts';
-import { RAFT_ATTACKS, RAFT_PLOTS } from './raft/adversary/catalogue.ts';
+import type { AttackCatalogue } from './adversary/drawing.ts';
+import { RAFT_ATTACKS, RAFT_ATTACK_GROUPS } from './raft/adversary/catalogue.ts';
 
 export interface ProtocolProfile {
   readonly title: string;
   /** The cluster sizes to draw from. A size that is listed several times is more likely. */
   readonly sizes: readonly number[];
-  readonly arsenal: Arsenal;
-  readonly parameters: Parameters;
+  readonly catalogue: AttackCatalogue;
+  readonly parameters: ProtocolParameters;
   /** The upper limits for the fault phase in seconds, of which one is drawn. */
   readonly storms: readonly number[];
   /** The longest pauses of a client between two requests, of which one is drawn. */
   readonly thinksMsMax: readonly number[];
   /** How many of the voters may be faulty. */
-  readonly liars: Faults;
+  readonly toleratedFaults: FaultModel;
   /** Whether the protocol tolerates rogue clients. */
   readonly hasRogueClients: boolean;
   /** Whether the protocol's timeouts back off until they suit a slow network. */
-  readonly outwaits: boolean;
+  readonly hasBackoff: boolean;
 }
 
-export const PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> = {
+export const PROTOCOL_PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> = {
   tangaroa: {
     title: 'Tangaroa',
     sizes: [4, 4, 4, 4, 5, 7, 3, 1],
@@ -43,18 +43,18 @@ export const PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> = {
     // Most fault phases are short, because bugs usually appear early and short runs allow more seeds.
     storms: [2, 2, 4, 4, 6, 6, 10, 10, 20],
     thinksMsMax: [60, 500, 1_500],
-    arsenal: {
-      attacks: ATTACKS,
-      plots: TANGAROA_PLOTS,
+    catalogue: {
+      attacks: TANGAROA_ATTACKS,
+      groups: TANGAROA_ATTACK_GROUPS,
       hasTwins: true,
       onEpochs: EPOCH_ATTACKS,
       onSnapshots: SNAPSHOT_ATTACKS,
-      onAnswers: ANSWER_ATTACKS,
+      onAnswers: ETCD_READ_ATTACKS,
       onWatches: WATCH_ATTACKS,
     },
-    liars: faultsTolerated,
+    toleratedFaults: faultsTolerated,
     hasRogueClients: true,
-    outwaits: true,
+    hasBackoff: true,
   },
   raft: {
     title: 'Plain Raft',
@@ -68,17 +68,17 @@ export const PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> = {
     },
     storms: [4, 6, 6, 10, 10, 20],
     thinksMsMax: [30, 60, 300],
-    arsenal: {
+    catalogue: {
       attacks: RAFT_ATTACKS,
-      plots: RAFT_PLOTS,
+      groups: RAFT_ATTACK_GROUPS,
       hasTwins: false,
       onEpochs: [],
       onSnapshots: [],
       onAnswers: [],
       onWatches: [],
     },
-    liars: noByzantineFaults,
+    toleratedFaults: noByzantineFaults,
     hasRogueClients: false,
-    outwaits: false,
+    hasBackoff: false,
   },
 };

@@ -1,97 +1,100 @@
 /** Everything that the simulator needs to run a certain protocol. Each run has one such object. */
 import type { Random } from '../../base/random.ts';
-import type { CoreStatus, OpenCore } from '../../consensus/core.ts';
-import type { Recovered } from '../../consensus/model/record.ts';
+import type { CoreStatus, InspectableCore } from '../../consensus/core.ts';
+import type { RecoveredState } from '../../consensus/model/record.ts';
 import type { Entry } from '../../consensus/model/entry.ts';
 import type { ClientId, NodeId, Signature } from '../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../consensus/model/message.ts';
 import type { ClientStatement } from '../../consensus/model/statement.ts';
 import type { RaftMessage } from '../../consensus/raft/message.ts';
-import type { State as RaftState } from '../../consensus/raft/state.ts';
-import type { State as TangaroaState } from '../../consensus/tangaroa/state.ts';
-import type { Verifier } from '../../crypto/verify.ts';
+import type { RaftState } from '../../consensus/raft/state.ts';
+import type { TangaroaState } from '../../consensus/tangaroa/state.ts';
+import type { MessageVerifier } from '../../crypto/verify.ts';
 import type { ReplicaDeps, ReplicaOptions } from '../../replica/replica-deps.ts';
-import type { AnyMessage, Protocol } from '../../replica/protocol.ts';
+import type { AnyPeerMessage, ConsensusProtocol } from '../../replica/protocol.ts';
 import type { HostStatus } from '../../replica/status.ts';
 import type { AnyReplica } from '../../replica/host.ts';
 import type { Links } from '../../replica/ports.ts';
 import type { WireContext } from '../../wire/context.ts';
 import type { Genesis } from '../../wire/genesis.ts';
-import type { Watchers } from './checkers/checkers.ts';
+import type { CommonCheckerSet } from './checkers/checkers.ts';
 import type { ConfigurationHistory } from './changes/configuration-history.ts';
-import type { SimKeys } from './node/keys.ts';
-import type { Network, Place } from './network.ts';
-import type { ClientKeys } from './clients/client-keys.ts';
-import type { Plan } from './plan.ts';
-import type { Runtime } from './runtime.ts';
-import type { Scheduler } from './scheduler.ts';
-import type { Trace } from './trace.ts';
-import type { WatchDeps } from './node/observed.ts';
+import type { SimNodeKeys } from './node/keys.ts';
+import type { SimNetwork, ProcessAddress } from './network.ts';
+import type { SimClientKeys } from './clients/client-keys.ts';
+import type { SimPlan } from './plan.ts';
+import type { SimRuntime } from './runtime.ts';
+import type { VirtualTimeScheduler } from './scheduler.ts';
+import type { SimTrace } from './trace.ts';
+import type { NodeObserverDeps } from './node/observed.ts';
 
 /** The parts of a simulated cluster that exist before its nodes. */
-export interface Grounds {
-  readonly plan: Plan;
+export interface SimContext {
+  readonly plan: SimPlan;
   /** Whether checkers observe the run. False in the playground's lessons and free play. */
   readonly isChecked: boolean;
   readonly random: Random;
   /** The generator for traitors. */
   readonly traitorRandom: Random;
-  readonly scripts?: Runtime['scripts'];
-  readonly scheduler: Scheduler;
-  readonly trace: Trace;
+  readonly scripts?: SimRuntime['scripts'];
+  readonly scheduler: VirtualTimeScheduler;
+  readonly trace: SimTrace;
   readonly genesis: Genesis;
   readonly context: WireContext;
   readonly history: ConfigurationHistory;
-  readonly clientKeys: ClientKeys;
+  readonly clientKeys: SimClientKeys;
   /** All nodes that will ever be members. */
   readonly nodeIds: readonly NodeId[];
-  keysOf(node: NodeId): SimKeys;
+  keysOf(node: NodeId): SimNodeKeys;
   clientSecret(client: ClientId): Uint8Array;
 }
 
 /** The parts of a process that do not depend on the protocol. */
-export interface Process extends Omit<ReplicaDeps<AnyMessage>, keyof Protocol<AnyMessage>> {
+export interface SimReplicaDeps extends Omit<
+  ReplicaDeps<AnyPeerMessage>,
+  keyof ConsensusProtocol<AnyPeerMessage>
+> {
   readonly options: ReplicaOptions;
-  readonly place: Place;
-  readonly recovered: Recovered;
-  readonly watch: WatchDeps;
+  readonly place: ProcessAddress;
+  readonly recovered: RecoveredState;
+  readonly watch: NodeObserverDeps;
 }
 
 /** A core whose state the simulator can read. */
-export type SomeCore =
-  | { readonly protocol: 'tangaroa'; readonly core: OpenCore<PeerMessage, TangaroaState> }
-  | { readonly protocol: 'raft'; readonly core: OpenCore<RaftMessage, RaftState> };
+export type CoreOfEitherProtocol =
+  | { readonly protocol: 'tangaroa'; readonly core: InspectableCore<PeerMessage, TangaroaState> }
+  | { readonly protocol: 'raft'; readonly core: InspectableCore<RaftMessage, RaftState> };
 
-export interface Running {
-  readonly running: SomeCore;
+export interface RunningReplica {
+  readonly running: CoreOfEitherProtocol;
   readonly replica: AnyReplica;
   /** Passes the host's status and the core's whole state to the checkers, if the node is honest. */
-  look(status: HostStatus): void;
+  poll(status: HostStatus): void;
   /** Called when the process ends. */
   ended(): void;
 }
 
 /** The traitors of a run. */
-export interface Conspirators {
+export interface SimAdversary {
   readonly ids: ReadonlySet<NodeId>;
   /** How often each attack acted. */
   readonly exercised: ReadonlyMap<string, number>;
   /** Lets the traitors overhear all frames. */
-  join(network: Network): void;
+  join(network: SimNetwork): void;
   /** Called for every frame from a node to a client. */
   overhearAnswer?(from: NodeId, frame: Uint8Array): void;
 }
 
 export interface SimProtocol {
-  readonly checkers: Watchers;
-  readonly conspiracy: Conspirators;
-  run(process: Process): Running;
+  readonly checkers: CommonCheckerSet;
+  readonly conspiracy: SimAdversary;
+  run(process: SimReplicaDeps): RunningReplica;
   /** The links of a process for the exchange of its snapshots (K5). */
-  sharing(place: Place, links: Links): Pick<Links, 'sendToPeer'>;
+  snapshotLinks(place: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'>;
   /** C3: how many of these voters must give the same answer before a client accepts it. */
-  believedOf(voters: number): number;
+  repliesNeeded(voters: number): number;
   /** Makes a verifier for the nodes' messages to clients in the epoch that this entry began. */
-  makeVerifier(entry: Entry): Verifier;
+  makeVerifier(entry: Entry): MessageVerifier;
   /**
    * How long a healed cluster may take until it has answered everything and all nodes are equal. `honest`: the status
    * of the honest nodes.

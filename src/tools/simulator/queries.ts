@@ -1,7 +1,7 @@
 /** Queries of the state and their answers, for the key-value service and for the host. */
-import type { Decoded } from '../../base/binary.ts';
+import type { DecodeResult } from '../../base/binary.ts';
 import { decodeCommand, encodeCommand } from '../../key-value/command.ts';
-import type { Get, Scan } from '../../key-value/command.ts';
+import type { GetCommand, ScanCommand } from '../../key-value/command.ts';
 import { decodeResult, encodeResult } from '../../key-value/result.ts';
 import type { GetResult, ScanResult } from '../../key-value/result.ts';
 import type { ErrorResult } from '../../machine/error-result.ts';
@@ -12,19 +12,19 @@ import {
   encodeHostResult,
   isHostQuery,
 } from '../../machine/host-query.ts';
-import type { HostQuery, HostResult } from '../../machine/host-query.ts';
+import type { HostQuery, HostQueryResult } from '../../machine/host-query.ts';
 
-export type Query = Get | Scan | HostQuery;
-export type QueryResult = GetResult | ScanResult | ErrorResult | HostResult;
+export type KeyValueOrHostQuery = GetCommand | ScanCommand | HostQuery;
+export type KeyValueOrHostResult = GetResult | ScanResult | ErrorResult | HostQueryResult;
 
 /** A command that only reads is also a query. */
-export function encodeQuery(query: Query): Uint8Array {
+export function encodeQuery(query: KeyValueOrHostQuery): Uint8Array {
   return query.type === 'get' || query.type === 'scan'
     ? encodeCommand(query)
     : encodeHostQuery(query);
 }
 
-export function decodeQuery(bytes: Uint8Array): Decoded<Query> {
+export function decodeQuery(bytes: Uint8Array): DecodeResult<KeyValueOrHostQuery> {
   if (isHostQuery(bytes)) return decodeHostQuery(bytes);
   const decoded = decodeCommand(bytes);
   if (!decoded.ok) return decoded;
@@ -34,13 +34,13 @@ export function decodeQuery(bytes: Uint8Array): Decoded<Query> {
     : { ok: false, reason: 'a command that writes' };
 }
 
-export function encodeQueryResult(result: QueryResult): Uint8Array {
+export function encodeQueryResult(result: KeyValueOrHostResult): Uint8Array {
   return result.type === 'session' || result.type === 'state' || result.type === 'all'
     ? encodeHostResult(result)
     : encodeResult(result);
 }
 
-export function decodeQueryResult(bytes: Uint8Array): Decoded<QueryResult> {
+export function decodeQueryResult(bytes: Uint8Array): DecodeResult<KeyValueOrHostResult> {
   if (isHostQuery(bytes)) return decodeHostResult(bytes);
   const decoded = decodeResult(bytes);
   if (!decoded.ok) return decoded;

@@ -3,21 +3,21 @@
  * run the lagging-voter scenario.
  */
 import { Random } from '../../base/random.ts';
-import { forShell } from '../../base/text.ts';
+import { shellQuote } from '../../base/text.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import { PROFILES } from './protocol-profiles.ts';
-import { Violation } from './checkers/checker.ts';
-import { playEnding } from './ending.ts';
-import { demandEqualStates } from './equal-states.ts';
-import { heal, Storm } from './faults.ts';
-import { demandAnswers, demandProgress, isDone } from './liveness.ts';
-import { drawPlan, NOTHING_FIXED, type Fixed, type Plan } from './plan.ts';
-import type { Runtime, Programs } from './runtime.ts';
-import { World } from './world.ts';
+import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
+import { InvariantViolation } from './checkers/checker.ts';
+import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
+import { assertEqualStates } from './equal-states.ts';
+import { healAllFaults, FaultInjector } from './faults.ts';
+import { assertEtcdLiveness, assertLiveness, hasClusterConverged } from './liveness.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
+import type { SimRuntime, EtcdWorkload } from './runtime.ts';
+import { SimCluster } from './world.ts';
 
-export interface Outcome {
+export interface SimRunResult {
   readonly seed: number;
-  readonly plan: Plan;
+  readonly plan: SimPlan;
   /** How often each fault and each attack happened. */
   readonly faults: Readonly<Record<string, number>>;
   readonly attacks: Readonly<Record<string, number>>;
@@ -53,12 +53,14 @@ export class SimFailure extends Error {
 
   readonly protocol: ProtocolName;
 
-  constructor(seed: number, fixed: Fixed, cause: unknown, world: World) {
-    const replay = replayOf(seed, fixed);
-    const isViolation = cause instanceof Violation;
+  constructor(seed: number, fixed: SimPlanOverrides, cause: unknown, world: SimCluster) {
+    const replay = formatReplayCommand(seed, fixed);
+    const isViolation = cause instanceof InvariantViolation;
     const stack = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
     const broken = isViolation ? cause.message : stack;
-    super(`${beyondPromises(world)}${broken}\n\nreplay: ${replay}\n\n${world.trace.toString()}`);
+    super(
+      `${describeExcessFaults(world)}${broken}\n\nreplay: ${replay}\n\n${world.trace.toString()}`,
+    );
     this.checker = isViolation ? cause.checker : 'error';
     this.broken = broken;
     this.protocol = fixed.protocol;
@@ -72,22 +74,22 @@ export class SimFailure extends Error {
  * If more nodes are faulty than the protocol tolerates, returns a preamble that states the limit and lists their
  * attacks.
  */
-function beyondPromises({ plan, nodeIds, isBetrayed, scripts }: World): string {
+function describeExcessFaults({ plan, nodeIds, isBetrayed, scripts }: SimCluster): string {
   if (!isBetrayed) return '';
-  const { title, liars, arsenal } = PROFILES[plan.protocol];
+  const { title, toleratedFaults, catalogue } = PROTOCOL_PROFILES[plan.protocol];
   const triesOf = (name: string): string =>
-    (scripts?.get(name)?.[plan.protocol] ?? arsenal.attacks.find((kind) => kind.name === name))
+    (scripts?.get(name)?.[plan.protocol] ?? catalogue.attacks.find((kind) => kind.name === name))
       ?.tries ?? '';
   const lies = plan.traitors.map(({ node, attacks }) => {
     const tried = attacks.map(({ name }) => `  ${name}: ${triesOf(name)}\n`);
     return `${nodeIds[node]} is one:\n${tried.join('')}`;
   });
-  const count = liars(plan.nodes);
+  const count = toleratedFaults(plan.nodes);
   const limit = count === 0 ? 'no traitor' : count === 1 ? '1 traitor' : `${count} traitors`;
   return `${title} tolerates ${limit} among ${plan.nodes} nodes. ${lies.join('')}What breaks:\n`;
 }
 
-export function replayOf(seed: number, fixed: Fixed): string {
+export function formatReplayCommand(seed: number, fixed: SimPlanOverrides): string {
   return `npm run sim -- --seed ${seed}${optionsOf(fixed)}`;
 }
 
@@ -104,12 +106,12 @@ function optionsOf({
   etcd,
   watches,
   without,
-}: Fixed): string {
+}: SimPlanOverrides): string {
   const options = [
     protocol === 'tangaroa' ? '' : ` --protocol ${protocol}`,
     nodes === null ? '' : ` --nodes ${nodes}`,
     traitors === null ? '' : ` --traitors ${traitors}`,
-    attacks === null ? '' : ` --attacks ${forShell(attacks.join(','))}`,
+    attacks === null ? '' : ` --attacks ${shellQuote(attacks.join(','))}`,
     stormMs === null ? '' : ` --storm ${stormMs / 1000}`,
     healedDelayMs === null ? '' : ` --delay ${healedDelayMs}`,
     changes ? ' --changes' : '',
@@ -123,11 +125,11 @@ function optionsOf({
 
 export async function runSeed(
   seed: number,
-  runtime: Runtime,
-  fixed: Fixed = NOTHING_FIXED,
-  watch: (world: World) => void = () => undefined,
-): Promise<Outcome> {
-  const world = new World(drawPlan(seed, fixed), new Random(seed), runtime);
+  runtime: SimRuntime,
+  fixed: SimPlanOverrides = NO_PLAN_OVERRIDES,
+  watch: (world: SimCluster) => void = () => undefined,
+): Promise<SimRunResult> {
+  const world = new SimCluster(drawSimPlan(seed, fixed), new Random(seed), runtime);
   watch(world);
   try {
     return await runWorld(world, seed, runtime.openPrograms(world));
@@ -136,14 +138,18 @@ export async function runSeed(
   }
 }
 
-async function runWorld(world: World, seed: number, programs: Programs | null): Promise<Outcome> {
+async function runWorld(
+  world: SimCluster,
+  seed: number,
+  programs: EtcdWorkload | null,
+): Promise<SimRunResult> {
   const { plan, scheduler, clients, checkers } = world;
   for (const node of world.nodes) node.start();
   clients.resume();
   programs?.resume();
-  const storm = new Storm(world, world.random.fork(), plan.stormMs);
+  const storm = new FaultInjector(world, world.random.fork(), plan.stormMs);
   await world.run(plan.stormMs);
-  heal(world);
+  healAllFaults(world);
   const healedAtMs = scheduler.nowMs;
   // The healed cluster first works under some load. Then every client's last request must be answered, and all nodes
   // must be equal.
@@ -152,14 +158,14 @@ async function runWorld(world: World, seed: number, programs: Programs | null): 
   programs?.pause();
   clients.administrator?.conclude();
   const boundMs = world.protocol.livenessBoundMs(world.honestNodes.map(({ status }) => status));
-  await world.run(scheduler.nowMs + boundMs, () => isDone(world));
-  demandProgress(world, boundMs);
+  await world.run(scheduler.nowMs + boundMs, () => hasClusterConverged(world));
+  assertLiveness(world, boundMs);
   const healedMs = scheduler.nowMs - healedAtMs;
-  if (programs !== null) await demandAnswers(world, programs);
-  if (plan.snapshots !== null) await demandEqualStates(world);
+  if (programs !== null) await assertEtcdLiveness(world, programs);
+  if (plan.snapshots !== null) await assertEqualStates(world);
   checkers.finished();
   const hasEnding = plan.snapshots?.hasEnding === true && plan.changes !== null;
-  if (hasEnding && (await playEnding(world, world.random.fork())))
+  if (hasEnding && (await runLaggingVoterScenario(world, world.random.fork())))
     storm.exercised.set('directed endings', 1);
   const terms = Math.max(...world.honestNodes.map((node) => node.status.term));
   return {

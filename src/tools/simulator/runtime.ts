@@ -1,9 +1,9 @@
 /** The environment of a run: a Node process, or a page in a browser. */
-import type { Digest } from '../../consensus/model/ids.ts';
-import type { ScriptKinds } from './adversary/script.ts';
-import type { World } from './world.ts';
+import type { HashFunction } from '../../consensus/model/ids.ts';
+import type { ScriptAttacksByProtocol } from './adversary/script.ts';
+import type { SimCluster } from './world.ts';
 
-export interface Programs {
+export interface EtcdWorkload {
   /** How many calls were answered. */
   readonly answered: number;
   /** Describes what the clients still wait for; empty once everything was answered. */
@@ -12,13 +12,13 @@ export interface Programs {
   pause(): void;
 }
 
-export interface Runtime {
+export interface SimRuntime {
   /** The fastest available SHA-256. */
-  readonly digest: Digest;
+  readonly digest: HashFunction;
   /** Resolves after all microtasks, including those that they start. */
   readonly settled: () => Promise<void>;
   /** Opens the etcd servers and clients; null if the plan has none. A browser cannot run them. */
-  readonly openPrograms: (world: World) => Programs | null;
+  readonly openPrograms: (world: SimCluster) => EtcdWorkload | null;
   /** Attack scripts, by the paths with which the plan names them. */
-  readonly scripts?: ReadonlyMap<string, ScriptKinds>;
+  readonly scripts?: ReadonlyMap<string, ScriptAttacksByProtocol>;
 }

@@ -9,7 +9,7 @@ interface Event {
   run: (() => void) | null;
 }
 
-export class Scheduler {
+export class VirtualTimeScheduler {
   #nowMs = 0;
   #order = 0;
   /** How many events have run. */

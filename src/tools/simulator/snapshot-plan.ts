@@ -1,11 +1,11 @@
 /** How a seed uses snapshots (K1 to K7). */
 import type { Random } from '../../base/random.ts';
 import type { SnapshotSizes } from '../../replica/snapshots/ports.ts';
-import type { Arsenal } from './adversary/drawing.ts';
-import { drawTrigger } from './adversary/drawing.ts';
+import type { AttackCatalogue } from './adversary/drawing.ts';
+import { drawAttackTrigger } from './adversary/drawing.ts';
 import type { AttackPlan } from './adversary/attack.ts';
 
-export interface SnapshotPlan {
+export interface SimSnapshotPlan {
   /** Small sizes, so that logs are truncated often and snapshots have many parts. */
   readonly sizes: SnapshotSizes;
   /** Whether disks lose the state of honest nodes, and one of these also its parts of snapshots. */
@@ -25,13 +25,13 @@ export interface SnapshotPlan {
   readonly liesAlone: boolean;
 }
 
-export const BACKUP_EVERY = 7;
+export const BACKUP_INTERVAL_ENTRIES = 7;
 
-export function drawSnapshots(
+export function drawSnapshotPlan(
   random: Random,
   { isSlow, ...fixed }: { readonly attacks: readonly string[] | null; readonly isSlow: boolean },
-  { onSnapshots }: Arsenal,
-): SnapshotPlan {
+  { onSnapshots }: AttackCatalogue,
+): SimSnapshotPlan {
   // K6: with these sizes, a state arrives before two later snapshots have replaced it, as with the sizes of real nodes.
   const partBytesMin = random.pick([64, 256, 1_024]) * (isSlow ? 16 : 1);
   const sizes = {
@@ -45,7 +45,7 @@ export function drawSnapshots(
   return {
     sizes,
     losesStates,
-    attacks: attacks.map(({ name }) => ({ name, trigger: drawTrigger(random) })),
+    attacks: attacks.map(({ name }) => ({ name, trigger: drawAttackTrigger(random) })),
     liesAlone: fixed.attacks === null && random.chance(1, 2),
     damagesLogs: random.chance(1, 2),
     makesBackups: random.chance(1, 2),

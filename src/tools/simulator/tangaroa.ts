@@ -7,41 +7,41 @@ import { configurationIn } from '../../consensus/model/entry.ts';
 import type { ClientId, Epoch, NodeId, Signature } from '../../consensus/model/ids.ts';
 import type { CoreStatus } from '../../consensus/core.ts';
 import type { PeerMessage } from '../../consensus/model/message.ts';
-import { blockingSize, faultsTolerated, quorumSize } from '../../consensus/model/quorum.ts';
+import { blockingSetSize, faultsTolerated, quorumSize } from '../../consensus/model/quorum.ts';
 import type { ClientStatement, Signed } from '../../consensus/model/statement.ts';
 import { createTangaroa } from '../../consensus/tangaroa/core.ts';
-import type { State } from '../../consensus/tangaroa/state.ts';
+import type { TangaroaState } from '../../consensus/tangaroa/state.ts';
 import { Keyring } from '../../crypto/keyring.ts';
-import type { Signer, SignerOptions } from '../../crypto/sign.ts';
+import type { NodeSigner, SignerOptions } from '../../crypto/sign.ts';
 import { makeClientSigner, makeSigner } from '../../crypto/sign.ts';
-import type { SignatureOptions } from '../../crypto/signatures.ts';
-import { ReplyKinds } from '../../replica/reply-kinds.ts';
+import type { SignatureCheckerOptions } from '../../crypto/signatures.ts';
+import { ReplyModeRegistry } from '../../replica/reply-kinds.ts';
 import { Replica } from '../../replica/replica.ts';
 import type { Links } from '../../replica/ports.ts';
-import { tangaroaWire } from '../../replica/tangaroa.ts';
+import { tangaroaMessageCodec } from '../../replica/tangaroa.ts';
 import { signingKeys } from '../../server/membership.ts';
 import { encodeBody } from '../../wire/body.ts';
-import { encodeContent } from '../../wire/payload.ts';
+import { encodeEntryContent } from '../../wire/payload.ts';
 import { fakeEd25519 } from './fake-ed25519.ts';
 import { ProofVerifier } from './proof-verifier.ts';
-import { Conspiracy } from './adversary/conspiracy.ts';
-import { Certificates } from './checkers/certificates.ts';
-import type { Checker } from './checkers/checker.ts';
-import { Checkers } from './checkers/checkers.ts';
-import { Clocks } from './checkers/clocks.ts';
-import { Convictions } from './checkers/convictions.ts';
-import { Equivocation } from './checkers/equivocation.ts';
-import { Exchanges } from './checkers/exchanges.ts';
-import { Memory } from './checkers/memory.ts';
-import { tangaroaBounds } from './checkers/memory-bounds.ts';
-import { Snapshots } from './checkers/snapshots.ts';
-import { Succession } from './checkers/succession.ts';
-import { Specification } from './checkers/specification.ts';
-import { Survival } from './checkers/survival.ts';
-import { tangaroaBoundMs } from './liveness.ts';
-import type { Place } from './network.ts';
-import type { Grounds, Process, Running, SimProtocol } from './protocol.ts';
-import { watchCore } from './node/observed.ts';
+import { TangaroaAdversary } from './adversary/adversary.ts';
+import { CertificateChecker } from './checkers/certificates.ts';
+import type { InvariantChecker } from './checkers/checker.ts';
+import { CheckerSet } from './checkers/checkers.ts';
+import { TimestampChecker } from './checkers/clocks.ts';
+import { ConvictionChecker } from './checkers/convictions.ts';
+import { EquivocationChecker } from './checkers/equivocation.ts';
+import { VoterReplacementChecker } from './checkers/exchanges.ts';
+import { MemoryBoundChecker } from './checkers/memory.ts';
+import { tangaroaMemoryBounds } from './checkers/memory-bounds.ts';
+import { SnapshotChecker } from './checkers/snapshots.ts';
+import { SuccessionChecker } from './checkers/succession.ts';
+import { SpecificationChecker } from './checkers/specification.ts';
+import { DurabilityChecker } from './checkers/survival.ts';
+import { tangaroaLivenessBoundMs } from './liveness.ts';
+import type { ProcessAddress } from './network.ts';
+import type { SimContext, SimReplicaDeps, RunningReplica, SimProtocol } from './protocol.ts';
+import { observeCore } from './node/observed.ts';
 
 /**
  * How many epochs the end of a run may take: to complete a change in progress, to replace lost disks, and for one last
@@ -56,61 +56,66 @@ const EPOCHS_TO_END = 6;
 const CROWDED_REQUESTS = 2;
 
 export class SimTangaroa implements SimProtocol {
-  readonly conspiracy: Conspiracy;
-  readonly checkers: Checkers<PeerMessage, State>;
-  readonly #grounds: Grounds;
-  readonly #specification: Specification;
+  readonly conspiracy: TangaroaAdversary;
+  readonly checkers: CheckerSet<PeerMessage, TangaroaState>;
+  readonly #sim: SimContext;
+  readonly #specification: SpecificationChecker;
   readonly #outsiders = new Map<Epoch, ProofVerifier>();
 
-  constructor(grounds: Grounds) {
-    this.#grounds = grounds;
-    this.conspiracy = new Conspiracy(grounds, (node, key) => {
-      const keys = grounds.keysOf(node);
+  constructor(sim: SimContext) {
+    this.#sim = sim;
+    this.conspiracy = new TangaroaAdversary(sim, (node, key) => {
+      const keys = sim.keysOf(node);
       const { secretKey } = (key && keys.stolen(key)) ?? keys.present;
       return this.#makeSigner(node, { secretKey });
     });
     const isHonest = (node: NodeId): boolean => !this.conspiracy.ids.has(node);
-    const { history } = grounds;
-    this.#specification = new Specification({
+    const { history } = sim;
+    this.#specification = new SpecificationChecker({
       isHonest,
       votersOf: (epoch) => candidateOrder(history.configurationOf(epoch)),
       genesisOf: (epoch) => history.entryOf(epoch),
     });
-    this.checkers = new Checkers(this.#ownCheckers(isHonest));
+    this.checkers = new CheckerSet(this.#ownCheckers(isHonest));
   }
 
-  #ownCheckers(isHonest: (node: NodeId) => boolean): readonly Checker<PeerMessage, State>[] {
-    const { genesis, nodeIds, history, clientKeys } = this.#grounds;
+  #ownCheckers(
+    isHonest: (node: NodeId) => boolean,
+  ): readonly InvariantChecker<PeerMessage, TangaroaState>[] {
+    const { genesis, nodeIds, history, clientKeys } = this.#sim;
     const { parameters } = genesis.configuration;
     const members = nodeIds.length;
     return [
-      new Succession({ fault: (proof) => history.note(proof) }),
-      new Certificates((epoch) => this.#outsiderOf(epoch)),
-      new Convictions(isHonest, (node, epoch) => this.conspiracy.isRobbed(node, epoch)),
-      new Exchanges({ isHonest, configurationOf: (epoch) => history.configurationOf(epoch) }),
-      new Equivocation({ candidateOf: (epoch, term) => history.candidateOf(epoch, term) }),
-      new Memory(
-        tangaroaBounds({
+      new SuccessionChecker({ fault: (proof) => history.note(proof) }),
+      new CertificateChecker((epoch) => this.#outsiderOf(epoch)),
+      new ConvictionChecker(isHonest, (node, epoch) => this.conspiracy.isKeyStolen(node, epoch)),
+      new VoterReplacementChecker({
+        isHonest,
+        configurationOf: (epoch) => history.configurationOf(epoch),
+      }),
+      new EquivocationChecker({ candidateOf: (epoch, term) => history.candidateOf(epoch, term) }),
+      new MemoryBoundChecker(
+        tangaroaMemoryBounds({
           voters: members,
           clients: clientKeys.all.length,
           capacityBytes: parameters.capacityBytes,
         }),
       ),
-      new Survival((epoch) => {
+      new DurabilityChecker((epoch) => {
         const { voters } = history.configurationOf(epoch);
         const traitors = voters.filter((id) => !isHonest(id)).length;
         return { voters, traitors, quorum: quorumSize(voters.length) };
       }),
-      new Snapshots(),
-      new Clocks(parameters),
+      new SnapshotChecker(),
+      new TimestampChecker(parameters),
       this.#specification,
     ];
   }
 
-  run({ options, place, recovered, watch, ...deps }: Process): Running {
+  run({ options, place, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
     const { context, clock } = deps;
-    const { isChecked } = this.#grounds;
-    const eagerEntries = this.#grounds.plan.batchesWait ? limits.eagerEntries : limits.window;
+    const { isChecked } = this.#sim;
+    const eagerEntries = this.#sim.plan.batchesWait ? limits.eagerEntries : limits.window;
     const { self, configuration } = options;
     // B6: traitors do not halt when they detect a rollback. In the playground no node does, because any node may become
     // a traitor later and must behave identically until then.
@@ -123,17 +128,17 @@ export class SimTangaroa implements SimProtocol {
         epoch < configuration.epoch ? epochs.configurationOf(epoch) : null,
     });
     const checkers = watch.isWatched ? this.checkers : null;
-    const { votes, ...secrets } = signingKeys(self, configuration, this.#grounds.keysOf(self));
+    const { votes, ...secrets } = signingKeys(self, configuration, this.#sim.keysOf(self));
     const signer = this.#makeSigner(self, secrets, (signed) =>
       checkers?.notify('signed', self, signed),
     );
-    const replyKinds = new ReplyKinds(CROWDED_REQUESTS);
-    const nodes = this.#grounds.plan.areBesideNodes ? besideNodes(configuration) : NO_NODES;
+    const replyKinds = new ReplyModeRegistry(CROWDED_REQUESTS);
+    const nodes = this.#sim.plan.areBesideNodes ? assignClientsToNodes(configuration) : NO_NODES;
     const core = createTangaroa(
       { ...options, votes, eagerEntries, noticesCopies },
       {
         digest: context.digest,
-        encodeContent,
+        encodeContent: encodeEntryContent,
         sign: signer.sign,
         signBody: signer.signBody,
         proofOf: (epoch) => epochs.proofOf(epoch),
@@ -143,10 +148,10 @@ export class SimTangaroa implements SimProtocol {
       recovered,
       clock.now(),
     );
-    const honest = watchCore(core, watch, checkers);
+    const honest = observeCore(core, watch, checkers);
     this.conspiracy.enter(self, recovered.genesis);
-    const possession = this.conspiracy.possessionOf(place);
-    const wire = tangaroaWire({ context, verifier, signer });
+    const wrapper = this.conspiracy.wrapperFor(place);
+    const wire = tangaroaMessageCodec({ context, verifier, signer });
     const encode: typeof wire.encode = (message) => {
       if (isChecked && isHonest) this.#specification.sent(self, message, watch.isWatched);
       return wire.encode(message);
@@ -154,8 +159,8 @@ export class SimTangaroa implements SimProtocol {
     const replica = new Replica<PeerMessage>(options, {
       ...deps,
       replyKinds,
-      core: possession?.wrapCore(honest) ?? honest,
-      links: possession?.wrapLinks(deps.links) ?? deps.links,
+      core: wrapper?.wrapCore(honest) ?? honest,
+      links: wrapper?.wrapLinks(deps.links) ?? deps.links,
       wire: { ...wire, encode },
       verifier,
       signer,
@@ -163,35 +168,35 @@ export class SimTangaroa implements SimProtocol {
     return {
       running: { protocol: 'tangaroa', core },
       replica,
-      look: (status) => checkers?.polled(self, status, core.state),
-      ended: () => possession?.ended(),
+      poll: (status) => checkers?.polled(self, status, core.state),
+      ended: () => wrapper?.ended(),
     };
   }
 
-  sharing(place: Place, links: Links): Pick<Links, 'sendToPeer'> {
-    return this.conspiracy.possessionOf(place)?.wrapSharing(links) ?? links;
+  snapshotLinks(place: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'> {
+    return this.conspiracy.wrapperFor(place)?.wrapSharing(links) ?? links;
   }
 
   #makeSigner(
     self: NodeId,
     secrets: Pick<SignerOptions, 'secretKey' | 'readyKey'>,
     onSigned: (signed: Signed) => void = () => undefined,
-  ): Signer {
+  ): NodeSigner {
     return makeSigner(
-      { self, ...secrets, ...this.#grounds.context },
+      { self, ...secrets, ...this.#sim.context },
       { ed25519: fakeEd25519, encodeBody, onSigned },
     );
   }
 
-  believedOf(voters: number): number {
-    return blockingSize(voters);
+  repliesNeeded(voters: number): number {
+    return blockingSetSize(voters);
   }
 
   /** A verifier that has only the public keys of an epoch. */
   #outsiderOf(epoch: Epoch): ProofVerifier {
     const known = this.#outsiders.get(epoch);
     if (known !== undefined) return known;
-    const outsider = this.makeVerifier(this.#grounds.history.entryOf(epoch));
+    const outsider = this.makeVerifier(this.#sim.history.entryOf(epoch));
     this.#outsiders.set(epoch, outsider);
     return outsider;
   }
@@ -202,33 +207,33 @@ export class SimTangaroa implements SimProtocol {
 
   #verifierOf(
     genesis: Entry,
-    known: Pick<SignatureOptions, 'linkKeys' | 'pastConfiguration'>,
+    known: Pick<SignatureCheckerOptions, 'linkKeys' | 'pastConfiguration'>,
   ): ProofVerifier {
-    const { clusterId, digest } = this.#grounds.context;
+    const { clusterId, digest } = this.#sim.context;
     const keyring = new Keyring({ configuration: configurationIn(genesis), genesis });
     return new ProofVerifier({ keyring, clusterId, digest, ...known }, { ed25519: fakeEd25519 });
   }
 
   makeClientSigner(self: ClientId): (statement: ClientStatement) => Signature {
-    const { clusterId } = this.#grounds.genesis;
-    const secretKey = this.#grounds.clientSecret(self);
+    const { clusterId } = this.#sim.genesis;
+    const secretKey = this.#sim.clientSecret(self);
     return makeClientSigner({ self, secretKey, clusterId }, { ed25519: fakeEd25519 });
   }
 
   livenessBoundMs(honest: readonly CoreStatus[]): number {
     const lowestBackoff = Math.min(...honest.map(({ backoff }) => backoff));
-    const { history, plan } = this.#grounds;
+    const { history, plan } = this.#sim;
     const { parameters, voters } = history.configuration;
     // G10: each traitor may also be replaced, which takes another epoch.
     const exchanges = plan.changes?.replacesConvicted === true ? faultsTolerated(voters.length) : 0;
     const epochs = plan.changes === null ? 1 : EPOCHS_TO_END + exchanges;
-    return epochs * tangaroaBoundMs(parameters, voters.length, lowestBackoff);
+    return epochs * tangaroaLivenessBoundMs(parameters, voters.length, lowestBackoff);
   }
 }
 
 const NO_NODES: ReadonlyMap<ClientId, NodeId> = new Map();
 
 /** Assigns each client to a node, in round-robin order. */
-function besideNodes({ clients, voters }: Configuration): ReadonlyMap<ClientId, NodeId> {
+function assignClientsToNodes({ clients, voters }: Configuration): ReadonlyMap<ClientId, NodeId> {
   return new Map(clients.map(({ id }, at) => [id, voters[at % voters.length] as NodeId]));
 }

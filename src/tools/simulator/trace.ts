@@ -4,7 +4,7 @@
 const KEPT = 20_000;
 const SHOWN = 120;
 
-export class Trace {
+export class SimTrace {
   readonly #lines: string[] = [];
   #last = '';
   #repeats = 0;

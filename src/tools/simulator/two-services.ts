@@ -3,33 +3,33 @@
  * of a record's key selects the service.
  */
 import { etcdMachine } from '../../etcd/machine/machine.ts';
-import { SPACE } from '../../etcd/machine/records.ts';
-import type { Edition } from '../../etcd/machine/transaction-layout.ts';
+import { RECORD_PREFIX } from '../../etcd/machine/records.ts';
+import type { EtcdFormatVersion } from '../../etcd/machine/transaction-layout.ts';
 import { keyValueMachine } from '../../key-value/machine.ts';
-import type { ExpiryOf } from '../../machine/expiry.ts';
-import { isFramed } from '../../machine/frame.ts';
+import type { ExpiryFunction } from '../../machine/expiry.ts';
+import { isFramedCommand } from '../../machine/frame.ts';
 import type { RawContext, RawMachine } from '../../machine/raw.ts';
 
-export const EDITION: Edition = 3;
+export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 3;
 
 /** Whether the etcd service has written a key. The simulated clients of the other service use no such keys. */
 function isOfEtcd(key: Uint8Array): boolean {
-  const isState = key[0] === SPACE.state;
-  return isState ? key.length === 1 : (Object.values(SPACE) as unknown[]).includes(key[0]);
+  const isState = key[0] === RECORD_PREFIX.state;
+  return isState ? key.length === 1 : (Object.values(RECORD_PREFIX) as unknown[]).includes(key[0]);
 }
 
 class TwoServices implements RawMachine {
   readonly raw = true;
   readonly name = 'key-value';
   readonly #keyValue = keyValueMachine();
-  readonly #etcd = etcdMachine(EDITION);
+  readonly #etcd = etcdMachine(SIM_ETCD_FORMAT_VERSION);
   /** How many writes of the present entry the etcd service has made. */
   #foreign = 0;
 
   async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
     const before = context.written;
     if (before === 0) this.#foreign = 0;
-    if (!isFramed(command)) return this.#keyValue.apply(command, this.#numbered(context));
+    if (!isFramedCommand(command)) return this.#keyValue.apply(command, this.#numbered(context));
     const result = await this.#etcd.apply(command, context);
     this.#foreign += context.written - before;
     return result;
@@ -59,14 +59,14 @@ class TwoServices implements RawMachine {
     };
   }
 
-  readonly expiryOf: ExpiryOf = (key, record) =>
+  readonly expiryOf: ExpiryFunction = (key, record) =>
     isOfEtcd(key) ? null : (this.#keyValue.expiryOf?.(key, record) ?? null);
 
   query(...asked: Parameters<RawMachine['query']>): ReturnType<RawMachine['query']> {
-    return (isFramed(asked[0]) ? this.#etcd : this.#keyValue).query(...asked);
+    return (isFramedCommand(asked[0]) ? this.#etcd : this.#keyValue).query(...asked);
   }
 }
 
-export function twoServices(): RawMachine {
+export function keyValueAndEtcdMachine(): RawMachine {
   return new TwoServices();
 }

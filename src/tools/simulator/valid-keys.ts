@@ -2,19 +2,19 @@
  * Secret keys whose fake public keys are valid points (G4), because nodes check the keys in a change. Only one in
  * sixteen is valid, so the valid ones are cached.
  */
-import { keyFault } from '../../crypto/key.ts';
+import { publicKeyProblem } from '../../crypto/key.ts';
 import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';
 
 const found = new Map<number, Uint8Array[]>();
 
 /** Returns the valid key with the zero-based index `number`, searching from `firstSeed`. */
-export function validKey(firstSeed: number, number: number): Uint8Array {
+export function nthValidSecretKey(firstSeed: number, number: number): Uint8Array {
   const keys = found.get(firstSeed) ?? [];
   found.set(firstSeed, keys);
   let seed = keys.length === 0 ? firstSeed : seedOf(keys.at(-1) as Uint8Array) + 1;
   for (; keys.length <= number; seed++) {
     const key = testSecretKey(seed);
-    if (keyFault(fakeEd25519.publicKey(key)) === null) keys.push(key);
+    if (publicKeyProblem(fakeEd25519.publicKey(key)) === null) keys.push(key);
   }
   return keys[number] as Uint8Array;
 }

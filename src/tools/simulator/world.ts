@@ -2,83 +2,84 @@
 import { toHex } from '../../base/bytes.ts';
 import type { Random } from '../../base/random.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
-import type { ClientId, Digest, Epoch, NodeId } from '../../consensus/model/ids.ts';
+import type { ClientId, HashFunction, Epoch, NodeId } from '../../consensus/model/ids.ts';
 import { keyValueMachine } from '../../key-value/machine.ts';
 import type { RawMachine } from '../../machine/raw.ts';
 import type { WireContext } from '../../wire/context.ts';
 import { makeGenesis, type Genesis } from '../../wire/genesis.ts';
-import { NEWEST_EDITION } from '../../wire/service.ts';
-import { namingOf } from '../../wire/protocol.ts';
+import { NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
+import { entryHasherOf } from '../../wire/protocol.ts';
 import { ConfigurationHistory } from './changes/configuration-history.ts';
-import type { Watchers } from './checkers/checkers.ts';
-import { ClientKeys } from './clients/client-keys.ts';
-import type { ClientKind } from './clients/client-keys.ts';
+import type { CommonCheckerSet } from './checkers/checkers.ts';
+import { SimClientKeys } from './clients/client-keys.ts';
+import type { SimClientKind } from './clients/client-keys.ts';
 import { SimClient } from './clients/client.ts';
-import type { ClientDeps, HonestClient } from './clients/client.ts';
-import { Clients } from './clients/clients.ts';
+import type { SimClientDeps, HonestClient } from './clients/client.ts';
+import { SimClients } from './clients/clients.ts';
 import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';
-import { Network, nodeAt, type Place } from './network.ts';
-import { SimKeys } from './node/keys.ts';
+import { SimNetwork, nodeIdOfAddress, type ProcessAddress } from './network.ts';
+import { SimNodeKeys } from './node/keys.ts';
 import { SimNode } from './node/node.ts';
-import type { Surroundings } from './node/surroundings.ts';
-import { nodeNames, type Plan } from './plan.ts';
-import { PROFILES } from './protocol-profiles.ts';
-import type { Grounds, SimProtocol } from './protocol.ts';
+import type { SimNodeEnvironment } from './node/environment.ts';
+import { genesisNodeNames, type SimPlan } from './plan.ts';
+import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
+import type { SimContext, SimProtocol } from './protocol.ts';
 import { SimRaft } from './raft/raft.ts';
-import type { Runtime } from './runtime.ts';
-import { Scheduler } from './scheduler.ts';
+import type { SimRuntime } from './runtime.ts';
+import { VirtualTimeScheduler } from './scheduler.ts';
 import { SimTangaroa } from './tangaroa.ts';
-import { Trace } from './trace.ts';
-import { twoServices } from './two-services.ts';
+import { SimTrace } from './trace.ts';
+import { keyValueAndEtcdMachine } from './two-services.ts';
 
 /** The virtual time between two polls of all nodes' status. */
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** An operator starts a new node within this time after it was added. */
 const INSTALL_MS_MAX = 1_000;
 const EPOCH_2026_MS = 1_790_000_000_000;
 
 /** Options for the playground and for special tests. */
-interface WorldOptions {
+interface SimClusterOptions {
   /** Whether violations end the run; default true. */
   readonly isChecked?: boolean;
   /** A separate generator for traitors. With it, a run is the same as one without traitors until they begin to lie. */
   readonly traitorRandom?: Random;
-  readonly makeClient?: (id: ClientId, deps: ClientDeps) => HonestClient;
+  readonly makeClient?: (id: ClientId, deps: SimClientDeps) => HonestClient;
   /** Creates the state machine, to run a service other than the plan's default. */
   readonly makeMachine?: () => RawMachine;
 }
 
-export class World implements Surroundings {
-  readonly #runtime: Runtime;
+export class SimCluster implements SimNodeEnvironment {
+  readonly #runtime: SimRuntime;
   readonly makeMachine: () => RawMachine;
-  readonly plan: Plan;
+  readonly plan: SimPlan;
   readonly random: Random;
   readonly traitorRandom: Random;
-  readonly scripts: Runtime['scripts'];
+  readonly scripts: SimRuntime['scripts'];
   readonly isChecked: boolean;
-  readonly makeClient: Required<WorldOptions>['makeClient'];
-  readonly scheduler: Scheduler = new Scheduler();
-  readonly trace: Trace = new Trace();
-  readonly clientKeys: ClientKeys;
+  readonly makeClient: Required<SimClusterOptions>['makeClient'];
+  readonly scheduler: VirtualTimeScheduler = new VirtualTimeScheduler();
+  readonly trace: SimTrace = new SimTrace();
+  readonly clientKeys: SimClientKeys;
   readonly genesis: Genesis;
   /** The nodes of the genesis, and those that join later. */
   readonly nodeIds: readonly NodeId[];
-  readonly #keys: ReadonlyMap<NodeId, SimKeys>;
+  readonly #keys: ReadonlyMap<NodeId, SimNodeKeys>;
   readonly history: ConfigurationHistory;
   readonly context: WireContext;
-  readonly network: Network;
+  readonly network: SimNetwork;
   readonly protocol: SimProtocol;
   /** All processes: those of nodes, and the twins of traitors. */
   readonly nodes: readonly SimNode[];
-  readonly clients: Clients;
+  readonly clients: SimClients;
   readonly elections: Set<number> = new Set<number>();
   /** Called after every event, once all microtasks that it started have run. */
   watch: (() => void) | null = null;
-  #lookedMs = 0;
+  #polledMs = 0;
 
-  constructor(plan: Plan, random: Random, runtime: Runtime, options: WorldOptions = {}) {
+  constructor(plan: SimPlan, random: Random, runtime: SimRuntime, options: SimClusterOptions = {}) {
     const { digest } = runtime;
-    this.makeMachine = options.makeMachine ?? (plan.etcd === null ? keyValueMachine : twoServices);
+    this.makeMachine =
+      options.makeMachine ?? (plan.etcd === null ? keyValueMachine : keyValueAndEtcdMachine);
     this.#runtime = runtime;
     this.scripts = runtime.scripts;
     this.plan = plan;
@@ -86,42 +87,42 @@ export class World implements Surroundings {
     this.traitorRandom = options.traitorRandom ?? random;
     this.isChecked = options.isChecked ?? true;
     this.makeClient = options.makeClient ?? ((id, deps) => new SimClient(id, deps));
-    this.clientKeys = new ClientKeys(plan);
+    this.clientKeys = new SimClientKeys(plan);
     this.genesis = makeGenesisOf(plan, this.clientKeys, digest);
     const founders = this.genesis.configuration.voters;
     this.nodeIds = [...founders, ...(plan.changes?.newcomers ?? [])];
     this.#keys = new Map(
       this.nodeIds.map((id, i) => [
         id,
-        new SimKeys(i, i < founders.length ? testSecretKey(i) : null),
+        new SimNodeKeys(i, i < founders.length ? testSecretKey(i) : null),
       ]),
     );
     this.history = new ConfigurationHistory(this.genesis, { digest });
     this.context = {
       clusterId: this.genesis.clusterId,
       digest,
-      naming: namingOf(plan.protocol, digest),
+      naming: entryHasherOf(plan.protocol, digest),
     };
     this.protocol = makeProtocol(this);
-    const places = this.#places();
-    this.network = new Network(places, {
+    const places = this.#addresses();
+    this.network = new SimNetwork(places, {
       scheduler: this.scheduler,
       random: random.fork(),
       reconnected: (a, b) => this.#reconnected(a, b),
     });
     this.protocol.conspiracy.join(this.network);
     this.nodes = places.map((place) => this.#makeNode(place));
-    this.clients = new Clients(this);
+    this.clients = new SimClients(this);
     this.history.onEpoch((configuration) => this.#install(configuration));
   }
 
-  #places(): readonly Place[] {
+  #addresses(): readonly ProcessAddress[] {
     const twins = this.plan.traitors.filter(({ twin }) => twin);
     return [...this.nodeIds, ...twins.map(({ node }) => `${this.nodeIds[node]}~2`)];
   }
 
-  #makeNode(place: Place): SimNode {
-    const id = nodeAt(place);
+  #makeNode(place: ProcessAddress): SimNode {
+    const id = nodeIdOfAddress(place);
     const isFounder = this.genesis.configuration.voters.includes(id);
     return new SimNode({ place, keys: this.keysOf(id), isFounder }, this);
   }
@@ -147,7 +148,10 @@ export class World implements Surroundings {
   }
 
   get isBetrayed(): boolean {
-    return this.plan.traitors.length > PROFILES[this.plan.protocol].liars(this.plan.nodes);
+    return (
+      this.plan.traitors.length >
+      PROTOCOL_PROFILES[this.plan.protocol].toleratedFaults(this.plan.nodes)
+    );
   }
 
   isHonest(node: NodeId): boolean {
@@ -159,7 +163,7 @@ export class World implements Surroundings {
   }
 
   /** The kind of a client that is or was listed. */
-  kindOf(client: ClientId): ClientKind {
+  kindOf(client: ClientId): SimClientKind {
     return this.clientKeys.of(this.history.client(client) as ClientRecord).kind;
   }
 
@@ -167,11 +171,11 @@ export class World implements Surroundings {
     return this.clientKeys.of(this.history.client(client) as ClientRecord).secretKey;
   }
 
-  keysOf(node: NodeId): SimKeys {
-    return this.#keys.get(node) as SimKeys;
+  keysOf(node: NodeId): SimNodeKeys {
+    return this.#keys.get(node) as SimNodeKeys;
   }
 
-  get checkers(): Watchers {
+  get checkers(): CommonCheckerSet {
     return this.protocol.checkers;
   }
 
@@ -184,11 +188,11 @@ export class World implements Surroundings {
     this.clients.close(from, client);
   }
 
-  #reconnected(a: Place, b: Place): void {
+  #reconnected(a: ProcessAddress, b: ProcessAddress): void {
     this.scheduler.after(this.network.delayMs(), () => {
       if (!this.network.isUp(a, b) || !this.network.isUp(b, a)) return;
-      this.nodes.find(({ place }) => place === a)?.connected(nodeAt(b));
-      this.nodes.find(({ place }) => place === b)?.connected(nodeAt(a));
+      this.nodes.find(({ place }) => place === a)?.connected(nodeIdOfAddress(b));
+      this.nodes.find(({ place }) => place === b)?.connected(nodeIdOfAddress(a));
     });
   }
 
@@ -208,9 +212,9 @@ export class World implements Surroundings {
       await this.#runtime.settled();
       for (const node of this.nodes) node.check();
       this.watch?.();
-      if (this.scheduler.nowMs - this.#lookedMs < LOOK_EVERY_MS) continue;
-      this.#lookedMs = this.scheduler.nowMs;
-      for (const node of this.nodes) node.look();
+      if (this.scheduler.nowMs - this.#polledMs < POLL_INTERVAL_MS) continue;
+      this.#polledMs = this.scheduler.nowMs;
+      for (const node of this.nodes) node.poll();
       if (done()) return;
     }
   }
@@ -220,16 +224,16 @@ export class World implements Surroundings {
   }
 }
 
-function makeGenesisOf(plan: Plan, { all }: ClientKeys, digest: Digest): Genesis {
+function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFunction): Genesis {
   const hexOf = (secretKey: Uint8Array): string => toHex(fakeEd25519.publicKey(secretKey));
   return makeGenesis(
     {
       protocol: plan.protocol,
-      edition: NEWEST_EDITION['key-value'],
+      edition: NEWEST_FORMAT_VERSION['key-value'],
       name: 'simulated',
       nonce: '5e'.repeat(32),
       createdMs: EPOCH_2026_MS - 1_000,
-      voters: nodeNames(plan.nodes).map((id, i) => ({
+      voters: genesisNodeNames(plan.nodes).map((id, i) => ({
         id,
         publicKey: hexOf(testSecretKey(i)),
         address: `127.0.0.1:${7101 + i}`,
@@ -237,13 +241,13 @@ function makeGenesisOf(plan: Plan, { all }: ClientKeys, digest: Digest): Genesis
       clients: all
         .filter(({ kind }) => kind !== 'guest')
         .map(({ name, role, publicKey }) => ({ name, role, publicKey: toHex(publicKey) })),
-      parameters: PROFILES[plan.protocol].parameters,
+      parameters: PROTOCOL_PROFILES[plan.protocol].parameters,
     },
     digest,
   );
 }
 
-function makeProtocol(grounds: Grounds): SimProtocol {
+function makeProtocol(grounds: SimContext): SimProtocol {
   switch (grounds.plan.protocol) {
     case 'tangaroa':
       return new SimTangaroa(grounds);

@@ -8,10 +8,10 @@ import type { Configuration, Member } from '../../../src/consensus/model/configu
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { portableEd25519 } from '../../../src/crypto/ed25519.ts';
 import { testSecretKey } from '../../fixtures-crypto.ts';
-import { makeNonce } from '../../../src/wire/genesis.ts';
+import { makeGenesisNonce } from '../../../src/wire/genesis.ts';
 import { ADMIN_KEY, CLIENT_KEY, FakeCluster } from '../fake-cluster.ts';
 import type { FakeClusterOptions } from '../fake-cluster.ts';
-import { ObedientCluster } from '../obedient-cluster.ts';
+import { ReconfigurableFakeCluster } from '../reconfigurable-cluster.ts';
 
 const publicKeyOf = (number: number): string =>
   toHex(portableEd25519.publicKey(testSecretKey(number)));
@@ -20,12 +20,12 @@ const ROTATE: Edit = { type: 'rotate-key', id: 'n2', publicKey: publicKeyOf(78) 
 
 /** A cluster and an administrator's client. The next voters wait for `cluster.step()`. */
 class Stage {
-  readonly cluster: ObedientCluster;
+  readonly cluster: ReconfigurableFakeCluster;
   readonly client: TangaroaClient;
   readonly steps: ChangeStep[] = [];
 
   constructor(options: FakeClusterOptions = {}) {
-    this.cluster = new ObedientCluster(options);
+    this.cluster = new ReconfigurableFakeCluster(options);
     this.client = this.cluster.client({ secretKey: ADMIN_KEY });
     this.cluster.steps = false;
   }
@@ -155,7 +155,7 @@ describe('a change', () => {
     await old.until(old.follow(old.client.change(standby)));
     expect(old.present).toMatchObject({ standbys: ['n9'], replacesConvicted: false });
 
-    const stage = new Stage({ nonce: makeNonce(new Uint8Array(24)) });
+    const stage = new Stage({ nonce: makeGenesisNonce(new Uint8Array(24)) });
     const [, second] = stage.cluster.nodes;
     second!.knowsExchanges = false;
     const error = await stage.cluster.failureOf(stage.follow(stage.client.change(standby)));
@@ -164,7 +164,7 @@ describe('a change', () => {
     await stage.until(stage.follow(stage.client.change(calm)));
     expect(stage.present.replacesConvicted).toBe(false);
 
-    const next = new Stage({ nonce: makeNonce(new Uint8Array(24)) });
+    const next = new Stage({ nonce: makeGenesisNonce(new Uint8Array(24)) });
     await next.until(next.follow(next.client.change({ type: 'set', deadAfterMs: 9_000 })));
     await next.until(next.follow(next.client.change(standby)));
     expect(next.present.replacesConvicted).toBe(true);

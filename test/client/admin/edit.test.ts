@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/base/bytes.ts';
 import { editConfiguration } from '../../../src/client/admin/edit.ts';
 import type { Edit, EditOptions } from '../../../src/client/admin/edit.ts';
-import { changeFault } from '../../../src/consensus/model/change.ts';
+import { configurationChangeProblem } from '../../../src/consensus/model/change.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
@@ -20,7 +20,7 @@ const LEADER = 'n02' as NodeId;
 function after(edit: Edit, present = PRESENT, options: EditOptions = {}): Configuration {
   const edited = editConfiguration(present, edit, options, LEADER);
   if (!edited.ok) throw new Error(edited.reason);
-  expect(changeFault(present, edited.configuration)).toBe(null);
+  expect(configurationChangeProblem(present, edited.configuration)).toBe(null);
   expect(edited.configuration.epoch).toBe(present.epoch + 1);
   return edited.configuration;
 }

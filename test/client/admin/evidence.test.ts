@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { EvidenceChecker, verifyEvidence } from '../../../src/client/admin/evidence-proof.ts';
 import type { EvidenceReport } from '../../../src/client/admin/evidence.ts';
-import { evidenceId, subjectOf } from '../../../src/consensus/model/evidence.ts';
+import { evidenceId, evidenceSubjectOf } from '../../../src/consensus/model/evidence.ts';
 import type { ClusterId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
@@ -17,8 +17,8 @@ import {
 } from '../../../src/wire/evidence.ts';
 import { formatEvidenceLine } from '../../../src/wire/evidence-file.ts';
 import { fakeEd25519, testSecretKey } from '../../fixtures-crypto.ts';
-import { contradict, signerOf } from '../../true-evidence.ts';
-import type { EvidencePlan } from '../../true-evidence.ts';
+import { makeEvidence, signerOf } from '../../valid-evidence.ts';
+import type { EvidencePlan } from '../../valid-evidence.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 
@@ -33,14 +33,15 @@ function make(
   of: ClusterId = clusterId,
 ): EvidenceBody {
   const secretKey = testSecretKey(Number(culprit.slice(1)) - 1);
-  return contradict(
+  return makeEvidence(
     culprit,
     signerOf({ self: culprit, secretKey, clusterId: of }, fakeEd25519),
     plan,
   );
 }
 
-const idOf = (body: EvidenceBody): string => evidenceId(clusterId, subjectOf(body), portableDigest);
+const idOf = (body: EvidenceBody): string =>
+  evidenceId(clusterId, evidenceSubjectOf(body), portableDigest);
 const lineOf = (body: EvidenceBody, of = clusterId): string =>
   formatEvidenceLine(of, body, portableDigest);
 

@@ -1,30 +1,30 @@
 /** C8: tests polls while the state changes, and with nodes that lie, lag or run an earlier release. */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { Poll, Said } from '../../../src/client/reads/polls.ts';
-import { opened } from '../fake-cluster.ts';
+import type { QuorumPoll, VoterResult } from '../../../src/client/reads/polls.ts';
+import { clusterWithSession } from '../fake-cluster.ts';
 
 const QUERY = utf8('how far?');
 
-function textIn({ result }: Said): string {
+function textIn({ result }: VoterResult): string {
   return result.type === 'answer' ? new TextDecoder().decode(result.bytes) : result.code;
 }
 
 /** Returns an answer that f+1 voters gave. */
-const alike: Poll<string>['judge'] = (said, faults) => {
+const alike: QuorumPoll<string>['judge'] = (said, faults) => {
   const texts = said.map(textIn);
   return texts.find((one) => texts.filter((other) => other === one).length > faults) ?? null;
 };
 
 /** Returns all answers, if enough voters gave one. */
 const all =
-  (count: number): Poll<readonly string[]>['judge'] =>
+  (count: number): QuorumPoll<readonly string[]>['judge'] =>
   (said) =>
     said.length < count ? null : said.map(textIn);
 
 describe('C8: a poll', () => {
   test('shares its query with other polls, and orders nothing in the log', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const ordered = cluster.machine.bundles.length;
     const asked = cluster.nodes.map(({ reads }) => reads.length);
     const poll = { query: QUERY, since: null, judge: alike };
@@ -38,7 +38,7 @@ describe('C8: a poll', () => {
   });
 
   test('ignores answers from before the query, whatever a voter claims', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const { index } = cluster.machine;
     // All nodes have prepared the last write, and n3 has not applied it yet.
     cluster.node(3).readLie = { applied: index - 1 };
@@ -50,7 +50,7 @@ describe('C8: a poll', () => {
   });
 
   test('gets its answer from one query, once the next entry is applied', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const { index } = cluster.machine;
     const asked = cluster.node(2).reads.length;
     let found: string | null = null;
@@ -71,7 +71,7 @@ describe('C8: a poll', () => {
   test.each([[[1]], [[1, 2, 3, 4]]])(
     'finds the next entry even if nodes %j are of an earlier release',
     async (old) => {
-      const { cluster, client } = await opened();
+      const { cluster, client } = await clusterWithSession();
       for (const number of old) cluster.node(number).waiting.isKnown = false;
       const { index } = cluster.machine;
       const next = { query: QUERY, since: index + 1, isPatient: true, judge: all(3) };
@@ -87,7 +87,7 @@ describe('C8: a poll', () => {
   );
 
   test('has no answer if the voters do not agree, but the log has one', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     for (const [at, node] of cluster.nodes.entries()) node.ownAnswer = `${at}`;
     const poll = { query: QUERY, since: null, judge: alike };
     expect(await cluster.until(client.polls.ask(poll))).toBe(null);
@@ -98,7 +98,7 @@ describe('C8: a poll', () => {
   });
 
   test('C6: does not start while an abandoned write may still be applied', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.leader.stalls = true;
     await cluster.failureOf(client.put('a', '2', { timeoutMs: 500 }));
     const poll = { query: QUERY, since: null, judge: alike };
@@ -106,7 +106,7 @@ describe('C8: a poll', () => {
   });
 
   test('ends when the client closes', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const next = { query: QUERY, since: 1e6, isPatient: true, judge: alike };
     const answer = client.polls.ask(next);
     await cluster.clock.advance(100);

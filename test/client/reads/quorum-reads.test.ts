@@ -5,7 +5,7 @@ import { limits } from '../../../src/base/limits.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { encodeError } from '../../../src/machine/error-result.ts';
 import { encodeQueryResult } from '../../../src/tools/simulator/queries.ts';
-import { opened } from '../fake-cluster.ts';
+import { clusterWithSession } from '../fake-cluster.ts';
 import type { FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 
@@ -35,7 +35,7 @@ describe('C5: a quorum read', () => {
     ['right after a write', 0],
     ['after a rest', 1_000],
   ])('C7: %s needs no answer from a silent voter', async (_, restMs) => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     await cluster.clock.advance(restMs);
     const before = ordered(cluster);
     // The client learned of the write before these nodes applied it.
@@ -52,7 +52,7 @@ describe('C5: a quorum read', () => {
   });
 
   test('orders nothing in the log, and waiting reads share a query', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const before = ordered(cluster);
     const answers = await cluster.until(
       Promise.all(Array.from({ length: 50 }, () => client.get('a'))),
@@ -66,7 +66,7 @@ describe('C5: a quorum read', () => {
   });
 
   test('sends no more queries at once than nodes accept, and limits the waiting ones', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const start = new Uint8Array(limits.keyBytesMax).fill(0xfe);
     const end = new Uint8Array(limits.keyBytesMax).fill(0xff);
     const before = ordered(cluster);
@@ -82,7 +82,7 @@ describe('C5: a quorum read', () => {
   });
 
   test('does not start, or return a value, once its signal has fired', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const asked = cluster.node(1).reads.length;
     const early = client.get('a', { signal: AbortSignal.abort() });
     expect(await cluster.failureOf(early)).toMatchObject({ code: 'aborted' });
@@ -103,7 +103,7 @@ describe('C5: a quorum read', () => {
     ['that it has prepared what nobody has', { prepared: 1e9 }],
     ['another value of a later state', { applied: 1e9, prepared: 1e9, result: answerOf('2') }],
   ])('is neither misled nor delayed by a voter that claims %s', async (_, lie) => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.node(1).readLie = lie;
     const before = ordered(cluster);
     expect(await valueNow(cluster, client)).toBe('1');
@@ -111,7 +111,7 @@ describe('C5: a quorum read', () => {
   });
 
   test('returns no state older than the entries that a quorum has prepared', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const { index } = cluster.machine;
     // n3 and n4 have acknowledged the write. n2 has prepared it, but not applied it yet, and n1 denies that it exists.
     const behind = { applied: index - 1, result: answerOf('0') };
@@ -125,7 +125,7 @@ describe('C5: a quorum read', () => {
   });
 
   test('is ordered in the log if nodes do not agree in time, or are of an earlier release', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     const before = ordered(cluster);
     for (const number of [1, 2, 3])
       cluster.node(number).readLie = { result: encodeError('invalid-query') };
@@ -134,7 +134,7 @@ describe('C5: a quorum read', () => {
   });
 
   test('C6: is ordered in the log after an abandoned write, so a write that it does not show is never applied', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     cluster.leader.stalls = true;
     const late = await cluster.failureOf(client.put('a', '2', { timeoutMs: 500 }));
     expect(late).toMatchObject({ outcome: 'unknown' });

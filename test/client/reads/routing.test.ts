@@ -1,9 +1,9 @@
 /** Tests that each `ReadReply` reaches one part of the client, which its nonce selects. */
 import { afterEach, expect, test, vi } from 'vitest';
-import { Reads } from '../../../src/client/reads/local-reads.ts';
-import { Polls } from '../../../src/client/reads/polls.ts';
-import { Watches } from '../../../src/client/reads/watches.ts';
-import { Pipeline } from '../../../src/client/writes/pipeline.ts';
+import { LocalReads } from '../../../src/client/reads/local-reads.ts';
+import { QuorumPoller } from '../../../src/client/reads/polls.ts';
+import { WatchSubscriber } from '../../../src/client/reads/watches.ts';
+import { RequestPipeline } from '../../../src/client/writes/pipeline.ts';
 import type { Term } from '../../../src/consensus/model/ids.ts';
 import { decodeReadQuery } from '../../../src/wire/read-query.ts';
 import { FakeCluster } from '../fake-cluster.ts';
@@ -12,10 +12,10 @@ afterEach(() => void vi.restoreAllMocks());
 
 test('each reply reaches only the part that asked, and unrequested ones reach the pipeline', async () => {
   const spies = {
-    polls: vi.spyOn(Polls.prototype, 'received'),
-    watches: vi.spyOn(Watches.prototype, 'received'),
-    reads: vi.spyOn(Reads.prototype, 'received'),
-    pipeline: vi.spyOn(Pipeline.prototype, 'answered'),
+    polls: vi.spyOn(QuorumPoller.prototype, 'received'),
+    watches: vi.spyOn(WatchSubscriber.prototype, 'received'),
+    reads: vi.spyOn(LocalReads.prototype, 'received'),
+    pipeline: vi.spyOn(RequestPipeline.prototype, 'answered'),
   };
   const cluster = new FakeCluster();
   for (const node of cluster.nodes) node.preparedIn = 1 as Term;

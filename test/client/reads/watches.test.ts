@@ -2,8 +2,11 @@
 import { expect, test } from 'vitest';
 import type { ScanPage } from '../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
-import { follow as followKeys, targetOf } from '../../../src/client/reads/watch-iterator.ts';
-import { opened } from '../fake-cluster.ts';
+import {
+  createWatchIterator as followKeys,
+  toWatchTarget,
+} from '../../../src/client/reads/watch-iterator.ts';
+import { clusterWithSession } from '../fake-cluster.ts';
 import type { FakeCluster } from '../fake-cluster.ts';
 
 /** Follows a key, and returns the texts that the watch has shown so far. */
@@ -21,7 +24,7 @@ function setWatched(cluster: FakeCluster, watched: FakeCluster['nodes'][number][
 }
 
 test('C9: notifications of f+1 voters trigger a read, and those of one faulty node do not', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   setWatched(cluster, 'nothing changed');
   cluster.node(1).watched = [0, 7, 65_535];
   const seen = follow(client, 'a');
@@ -41,7 +44,7 @@ test('C9: notifications of f+1 voters trigger a read, and those of one faulty no
 });
 
 test('C9: with voters of earlier releases, the client polls every second', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const seen = follow(client, 'a');
   await cluster.clock.advance(500);
   await cluster.until(client.put('a', '2'));
@@ -50,7 +53,7 @@ test('C9: with voters of earlier releases, the client polls every second', async
 });
 
 test('C9: the client polls less often again once voters have capacity for its subscription', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   setWatched(cluster, []);
   follow(client, 'a');
   await cluster.clock.advance(2_000);
@@ -62,7 +65,7 @@ test('C9: the client polls less often again once voters have capacity for its su
 });
 
 test('C9: all watches of a client share a subscription', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   setWatched(cluster, 'nothing changed');
   for (let at = 0; at < 300; at++) follow(client, `k${at}`);
   await cluster.clock.advance(1_000);
@@ -71,7 +74,7 @@ test('C9: all watches of a client share a subscription', async () => {
 });
 
 test('a watch ends with its signal, and continues after an outage', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const end = new AbortController();
   const seen = follow(client, 'a', end.signal);
   await cluster.clock.advance(500);
@@ -91,7 +94,7 @@ test.each([
   ['cluster', 'wrong-cluster'],
   ['unknown-id', 'unknown-client'],
 ] as const)('a watch ends if the nodes refuse the client permanently: %s', async (code, error) => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   setWatched(cluster, 'nothing changed');
   const seen = follow(client, 'a');
   await cluster.clock.advance(500);
@@ -104,7 +107,7 @@ test.each([
 });
 
 test('a watch ends when its caller stops iterating, although nothing changes', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   setWatched(cluster, 'nothing changed');
   const answers = client.watch('a');
   await cluster.until(answers.next());
@@ -119,7 +122,7 @@ test('a watch ends when its caller stops iterating, although nothing changes', a
 });
 
 test('a watch waits timeoutMs for its first answer, and indefinitely for later ones', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   setWatched(cluster, null);
   const running = client.watch('a', { timeoutMs: 1_000 });
   await clock.until(running.next());
@@ -137,7 +140,7 @@ test('a watch waits timeoutMs for its first answer, and indefinitely for later o
 });
 
 test('the error that ends a waiting watch names its key, and its stack includes the caller', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   setWatched(cluster, 'nothing changed');
   const showLogin = async (): Promise<void> => {
     for await (const _ of client.watch('a'));
@@ -151,7 +154,7 @@ test('the error that ends a waiting watch names its key, and its stack includes 
 
 test('a prefix that does not fit into one answer ends its watch, and the error names the limits', async () => {
   const page = { items: [{}], next: Uint8Array.of(1) } as unknown as ScanPage;
-  const followed = { ...targetOf({ prefix: 'p/' }), read: () => Promise.resolve(page) };
+  const followed = { ...toWatchTarget({ prefix: 'p/' }), read: () => Promise.resolve(page) };
   const answers = followKeys({ ...followed, show: (all) => all, signal: undefined }, {} as never);
   const first = answers.next();
   await expect(first).rejects.toMatchObject({ code: 'value-too-large', call: 'watch "p/"' });

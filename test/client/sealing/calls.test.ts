@@ -14,7 +14,7 @@ import { verifyReceipt } from '../../../src/client/receipt-proof.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
 import { fakeEd25519 } from '../../fixtures-crypto.ts';
 import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
-import { FakeCluster, opened } from '../fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from '../fake-cluster.ts';
 
 const acme = sealingKeys('a', 'one');
 const sealer = sealerOf(acme);
@@ -59,8 +59,8 @@ function randomCall(random: Random): Call {
 
 async function sameAnswers(calls: number): Promise<void> {
   const make = (): FakeCluster => new FakeCluster(4, 'tangaroa', { edition: 2 });
-  const sealed = await opened(make(), { sealer });
-  const plain = await opened(make());
+  const sealed = await clusterWithSession(make(), { sealer });
+  const plain = await clusterWithSession(make());
   const random = new Random(calls);
   const kinds = new Set<unknown>();
   for (let at = 0; at < calls; at++) {
@@ -82,7 +82,7 @@ test('a thousand random calls get the same answers', { tags: 'long', timeout: 12
 );
 
 test('a compare-and-set stays exact while others change the key', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
   await clock.until(client.put('a', '0'));
   const other = cluster.client({ sealer });
   const add = async (by: TangaroaClient): Promise<void> => {
@@ -100,7 +100,7 @@ test('a compare-and-set stays exact while others change the key', async () => {
 });
 
 test('counters below a sealed prefix are refused with the reason', async () => {
-  const { client, clock } = await opened(new FakeCluster(), { sealer });
+  const { client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
   const increment = { type: 'increment', key: 'a', by: 1n } as const;
   for (const call of [
     () => client.increment('a'),
@@ -115,7 +115,7 @@ test('counters below a sealed prefix are refused with the reason', async () => {
 });
 
 test('a value that cannot be unsealed is an error only for its readers', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
   await clock.until(client.put('a2', 'x'));
   const reader = cluster.client({ sealer: sealerOf(sealingKeys('a', 'two')) });
   await clock.until(reader.put('a3', 'mine'));
@@ -135,7 +135,7 @@ test('a value that cannot be unsealed is an error only for its readers', async (
 });
 
 test('a watch shows unsealed values', async () => {
-  const { client, clock } = await opened(new FakeCluster(), { sealer });
+  const { client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
   const [one, all] = [client.watch('a'), client.watch({ prefix: 'a' })];
   const next = async (): Promise<readonly unknown[]> => {
     const [of, page] = await clock.until(Promise.all([one.next(), all.next()]));
@@ -148,7 +148,7 @@ test('a watch shows unsealed values', async () => {
 });
 
 test('a receipt proves the sealed value, which the holder of the key can read', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
   const textIn = ({ receipt = '' }: Provenance, reader?: typeof sealer): unknown => {
     const deps = { digest: portableDigest, ed25519: fakeEd25519, sealer: reader };
     const verdict = verifyReceipt(receipt, cluster.genesis, deps);
@@ -166,7 +166,7 @@ test('a receipt proves the sealed value, which the holder of the key can read', 
 });
 
 test('a transaction may compare the value of a key and something else of it', async () => {
-  const { cluster, client } = await opened(new FakeCluster(), { sealer });
+  const { cluster, client } = await clusterWithSession(new FakeCluster(), { sealer });
   await cluster.until(client.put('a1', 'x'));
   const { succeeded } = await cluster.until(
     client.transaction({
@@ -180,7 +180,7 @@ test('a transaction may compare the value of a key and something else of it', as
 });
 
 test('if only the receipt is missing, the error has the unsealed answer', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
   for (const node of cluster.nodes) node.receiptLie = () => new Uint8Array();
   const options = { receipt: true, timeoutMs: 5_000 };
   const answerOf = async (work: Promise<unknown>): Promise<unknown> => {
@@ -203,7 +203,7 @@ test('if only the receipt is missing, the error has the unsealed answer', async 
 test.for([[[]], [[sealingKeys('a', 'two')]]])(
   'a watch that lacks a key continues once it arrives: %#',
   async ([first = []]) => {
-    const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+    const { cluster, client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
     await clock.until(client.put('a', 'x'));
     let files = first;
     const reader = cluster.client({ sealer: changingSealer(() => files) });
@@ -219,7 +219,7 @@ test.for([[[]], [[sealingKeys('a', 'two')]]])(
 );
 
 test('comparisons of a sealed value are repeated until their timeout', async () => {
-  const { cluster, client, clock } = await opened(new FakeCluster(), { sealer });
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster(), { sealer });
   const renew = (timeoutMs: number) => () =>
     client.transaction(
       { if: [{ key: 'a', value: '1' }], then: [{ type: 'put', key: 'a', value: '1' }] },

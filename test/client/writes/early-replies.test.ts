@@ -1,7 +1,7 @@
 /** C7: tests a client that asks voters for early replies. */
 import { expect, test } from 'vitest';
 import type { Term } from '../../../src/consensus/model/ids.ts';
-import { replyWishIn } from '../../../src/wire/early-reply.ts';
+import { decodeReplyModeQuery } from '../../../src/wire/early-reply.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 
@@ -26,7 +26,7 @@ test('C7: early replies of a quorum in one term are an answer', async () => {
 test('C7: the client asks for early replies again on each new link', async () => {
   const { cluster } = await preparing();
   const asked = (): number =>
-    cluster.nodes[1]!.reads.filter(({ query }) => replyWishIn(query) !== null).length;
+    cluster.nodes[1]!.reads.filter(({ query }) => decodeReplyModeQuery(query) !== null).length;
   const before = asked();
   cluster.nodes[1]!.breakLinks();
   await cluster.clock.advance(3_000);
@@ -35,7 +35,7 @@ test('C7: the client asks for early replies again on each new link', async () =>
 
 /** The reply modes that the client has requested from a node after the first `since` queries. */
 const wishesOf = ({ reads }: FakeNode, since: number) =>
-  reads.slice(since).flatMap(({ query }) => replyWishIn(query) ?? []);
+  reads.slice(since).flatMap(({ query }) => decodeReplyModeQuery(query) ?? []);
 
 test.each([
   ['early replies', {}, /^early/u],

@@ -10,9 +10,9 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { run } from '../../cli/fake-world.ts';
-import { ROOT } from '../../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../../scripts/cluster/real-cluster.ts';
 
-const LIBRARY = pathToFileURL(path.join(ROOT, 'dist/server/index.js')).href;
+const LIBRARY = pathToFileURL(path.join(REPO_ROOT, 'dist/server/index.js')).href;
 const SCRIPT = `
   import { readFileSync } from 'node:fs';
   import { openClient, parseGenesis, portableDigest, readKeyFile } from '${LIBRARY}';

@@ -13,9 +13,9 @@ import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
 import { encodeError } from '../../../src/machine/error-result.ts';
 import { decodeClientMessage } from '../../../src/wire/client.ts';
-import { RECEIPT_QUERY } from '../../../src/wire/receipt.ts';
+import { RECEIPT_OPCODE } from '../../../src/wire/receipt.ts';
 import { fakeEd25519 } from '../../fixtures-crypto.ts';
-import { FakeCluster, opened } from '../fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 
 const RECEIPT = { receipt: true, timeoutMs: 5_000 } as const;
@@ -37,7 +37,7 @@ function proven(cluster: FakeCluster, { receipt = '' }: Provenance): ProvenRecei
 }
 
 test('R2: every operation can have a receipt', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   const put = await clock.until(client.put('a', '1', RECEIPT));
   expect(proven(cluster, put)).toMatchObject({
     command: { type: 'put', key: utf8('a'), value: utf8('1') },
@@ -61,10 +61,10 @@ test('R2: every operation can have a receipt', async () => {
 });
 
 test('R2: voters that know which process wants receipts send them without a query', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const asked = (): number =>
     cluster.nodes.flatMap(({ reads }) =>
-      reads.filter(({ query: [code] }) => code === RECEIPT_QUERY),
+      reads.filter(({ query: [code] }) => code === RECEIPT_OPCODE),
     ).length;
   for (let i = 0; i < 5; i++)
     proven(cluster, await cluster.until(client.put('a', String(i), RECEIPT)));
@@ -76,7 +76,7 @@ test('R2: voters that know which process wants receipts send them without a quer
 });
 
 test('R2: an operation with a receipt has its own request, while others share theirs', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   const all = Array.from({ length: 9 }, (_, i) =>
     client.put(`k${i}`, 'v', i % 3 === 1 ? RECEIPT : {}),
   );
@@ -88,7 +88,7 @@ test('R2: an operation with a receipt has its own request, while others share th
 });
 
 test('R2: many requests go out together, so that they share entries, even if their answers come one by one', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   await cluster.until(client.put('first', '1', RECEIPT));
   let answers = 0;
   cluster.plan = (frame) => [
@@ -128,7 +128,7 @@ test.each([true, false])(
 );
 
 test('R2: other operations wait at most five seconds for a missing receipt', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   cluster.node(4).stop();
   forget(cluster, true, 3);
   const failing = clock.failureOf(client.put('a', '1', { receipt: true, timeoutMs: 20_000 }));
@@ -140,7 +140,7 @@ test('R2: other operations wait at most five seconds for a missing receipt', asy
 });
 
 test('R2: the client does not acknowledge a request before it has its receipt', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   // Two nodes know the request, and are slow to answer.
   forget(cluster, true, 3, 4);
   const proving = client.put('a', '1', RECEIPT);
@@ -186,7 +186,7 @@ describe('R2: a node that lies', () => {
   });
 
   test('together with a missing node prevents a receipt, but the write is known to be applied', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     await clock.until(client.increment('n'));
     cluster.node(4).stop();
     forget(cluster, true, 3);
@@ -209,7 +209,7 @@ describe('R2: a node that lies', () => {
 });
 
 test('R2: nodes of earlier releases do not count, and the error names them if too few others are left', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   const makeOld = (number: number): void => {
     const node = cluster.node(number);
     node.tellsReceipts = false;
@@ -228,7 +228,7 @@ test('R2: nodes of earlier releases do not count, and the error names them if to
 });
 
 test('R2: in a new epoch, the client asks all nodes again', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   forget(cluster, true, 3, 4);
   const proving = client.put('a', '1', RECEIPT);
   await clock.advance(50);
@@ -250,7 +250,7 @@ test('the client refuses an operation that cannot have a receipt before it sends
 });
 
 test('a failed operation has no receipt, and its usual error', async () => {
-  const { cluster, client } = await opened();
+  const { cluster, client } = await clusterWithSession();
   await cluster.until(client.put('a', 'text'));
   expect(await cluster.failureOf(client.increment('a', 1n, RECEIPT))).toMatchObject({
     code: 'wrong-type',

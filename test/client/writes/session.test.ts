@@ -4,9 +4,9 @@
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
-import { lastNumber } from '../../../src/consensus/model/request.ts';
+import { lastSequenceNumber } from '../../../src/consensus/model/request.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
-import { FakeCluster, opened } from '../fake-cluster.ts';
+import { FakeCluster, clusterWithSession } from '../fake-cluster.ts';
 
 /** The statement of the newest request. */
 const newest = ({ leader }: FakeCluster) => leader.requests.at(-1)!.statement;
@@ -36,7 +36,7 @@ describe('C2: where sequence numbers start', () => {
   });
 
   test('C2: a new process whose clock was set back by an hour continues above the old numbers', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     await clock.until(client.increment('n'));
     await client.close();
     const { first } = newest(cluster);
@@ -73,7 +73,7 @@ describe('C2: where sequence numbers start', () => {
 });
 
 test('C2: nodes do not forget a late request in favour of earlier executed ones', async () => {
-  const { cluster, client, clock } = await opened();
+  const { cluster, client, clock } = await clusterWithSession();
   const order = cluster.order.bind(cluster);
   const late: ClientRequest[] = [];
   cluster.order = (request) => {
@@ -95,7 +95,7 @@ test('C2: nodes do not forget a late request in favour of earlier executed ones'
 
 describe('C2: processes that share a key', () => {
   test('C6: a new one voids the requests that another has in flight, and the other sends them again', async () => {
-    const { cluster, client: older } = await opened();
+    const { cluster, client: older } = await clusterWithSession();
     cluster.plan = () => [100];
     const late = older.increment('n');
     await cluster.clock.advance(5);
@@ -107,7 +107,7 @@ describe('C2: processes that share a key', () => {
   });
 
   test('if the cluster has forgotten a session, the next operation uses a new one', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     await clock.until(client.increment('n'));
     const { session, client: id } = newest(cluster);
     const { sessions } = cluster.machine.clients.get(id)!;
@@ -118,7 +118,7 @@ describe('C2: processes that share a key', () => {
   });
 
   test('a read that the cluster has forgotten is sent again, because it changes nothing', async () => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     await clock.until(client.put('a', '2'));
     const { session, client: id } = newest(cluster);
     const { sessions } = cluster.machine.clients.get(id)!;
@@ -144,7 +144,7 @@ describe('C2: processes that share a key', () => {
   });
 
   test('a process that started while a node ran an earlier release gets its own session later', async () => {
-    const { cluster, client } = await opened(olderCluster());
+    const { cluster, client } = await clusterWithSession(olderCluster());
     cluster.takesSessions = true;
     const work = async (): Promise<void> => {
       for (let i = 0; i < 100; i++) {
@@ -158,7 +158,7 @@ describe('C2: processes that share a key', () => {
   });
 
   test('with a node of an earlier release, they share one session, and the error names the cause of a conflict', async () => {
-    const { cluster, client, clock } = await opened(olderCluster());
+    const { cluster, client, clock } = await clusterWithSession(olderCluster());
     await clock.until(client.increment('n'));
     cluster.useUpTo(newest(cluster).first + 10n ** 9n);
     const error = await clock.failureOf(client.increment('n'));
@@ -196,13 +196,13 @@ describe('C2: window and batches', () => {
       [2, 2, 2, 1],
     ],
   ])('C2: %s', async (_, send, count, bundles) => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     await cluster.until(Promise.all(Array.from({ length: count }, (__, i) => send(client, i))));
     expect(cluster.machine.bundles.slice(1)).toEqual(bundles);
   });
 
   test('C2: in the session of the key, no request goes beyond the window, and a request that hangs keeps the window from advancing', async () => {
-    const { cluster, client, clock } = await opened(olderCluster());
+    const { cluster, client, clock } = await clusterWithSession(olderCluster());
     cluster.leader.stalls = true;
     const all = Array.from({ length: 2_000 }, () => client.increment('n'));
     await clock.advance(3_000);
@@ -214,7 +214,7 @@ describe('C2: window and batches', () => {
     let acknowledged = 0n;
     for (const { statement } of distinct(cluster.leader.requests)) {
       const top = statement.acknowledged + BigInt(limits.sessionWindow);
-      expect(lastNumber(statement)).toBeLessThanOrEqual(top);
+      expect(lastSequenceNumber(statement)).toBeLessThanOrEqual(top);
       expect(statement.acknowledged).toBeLessThan(statement.first);
       expect(statement.acknowledged).toBeGreaterThanOrEqual(acknowledged);
       acknowledged = statement.acknowledged;
@@ -232,7 +232,7 @@ describe('C2: window and batches', () => {
     ['while answers come quickly up to four requests are on their way', 6, 20, [20, 20, 20, 20]],
     ['while the cluster is busy the next request waits for the last one', 6, 1, [1], 'busy'],
   ])('%s', async (_, bursts, size, expected, state = 'quick') => {
-    const { cluster, client, clock } = await opened();
+    const { cluster, client, clock } = await clusterWithSession();
     if (state === 'busy') await answeredAfter(cluster, client, 50);
     cluster.leader.stalls = true;
     const all: Promise<unknown>[] = [];
@@ -253,7 +253,7 @@ describe('C2: window and batches', () => {
   ])('%s, requests are sent in quick succession', async (_, hasMoved) => {
     const cluster = new FakeCluster();
     cluster.orderMs = hasMoved ? 2 : 200;
-    const { client, clock } = await opened(cluster);
+    const { client, clock } = await clusterWithSession(cluster);
     if (hasMoved) {
       cluster.elect(cluster.node(2));
       await clock.advance(3_000);
@@ -290,7 +290,7 @@ describe('C2: window and batches', () => {
   );
 
   test('a command whose answer does not fit into the reply to a batch is sent again alone', async () => {
-    const { cluster, client } = await opened();
+    const { cluster, client } = await clusterWithSession();
     await cluster.until(client.put('big', new Uint8Array(60_000)));
     cluster.machine.resultBytesMax = 100_000;
     const answers = await cluster.until(

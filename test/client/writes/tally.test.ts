@@ -1,8 +1,8 @@
 /** C3: tests that the client needs f+1 replies of different voters in one epoch, with every field equal. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { countReply, disagreeing } from '../../../src/client/writes/tally.ts';
-import type { CountedReply, Tally } from '../../../src/client/writes/tally.ts';
+import { countReply, findDisagreeingVoters } from '../../../src/client/writes/tally.ts';
+import type { CountedReply, ReplyTally } from '../../../src/client/writes/tally.ts';
 import type { Check } from '../../../src/client/trust.ts';
 import type {
   ClientId,
@@ -41,7 +41,7 @@ function feed(
   check: (reply: ClientReply | ReadReply | SharedReply) => Check,
   faults = faultsTolerated,
 ) {
-  const tally: Tally = new Map();
+  const tally: ReplyTally = new Map();
   return replies.map((each) => countReply(tally, voters, each, { check, faults }));
 }
 
@@ -49,7 +49,7 @@ const believes = (
   voters: readonly NodeId[],
   replies: readonly CountedReply[],
   check = good,
-): boolean => feed(voters, replies, check).some(({ believed }) => believed !== null);
+): boolean => feed(voters, replies, check).some(({ agreed: believed }) => believed !== null);
 
 describe('C3', () => {
   test('C3: the client accepts f+1 equal replies, but not f', () => {
@@ -83,7 +83,10 @@ describe('C3', () => {
 
   test('in a cluster that tolerates only crashes, the client accepts one reply, if a voter sent it', () => {
     const counted = feed(SEVEN, [reply('m1'), reply('b')], good, noByzantineFaults);
-    expect(counted.map(({ believed }) => believed?.signed.signer ?? null)).toEqual([null, 'b']);
+    expect(counted.map(({ agreed: believed }) => believed?.signed.signer ?? null)).toEqual([
+      null,
+      'b',
+    ]);
   });
 
   test('M6: the client checks no signature before it has enough equal replies', () => {
@@ -105,7 +108,7 @@ describe('C3', () => {
     const [first, second, third] = feed(FOUR, [reply('n1'), reply('n2'), reply('n3')], check);
     expect(first).toEqual({ believed: null, invalid: [] });
     expect(second).toEqual({ believed: null, invalid: [{ node: 'n1', reason: 'forged' }] });
-    expect(third?.believed?.signed.signer).toBe('n2');
+    expect(third?.agreed?.signed.signer).toBe('n2');
   });
 
   test('C3: the client accepts only true results, whatever f faulty nodes send, in any order', () => {
@@ -128,7 +131,7 @@ describe('C3', () => {
           if (next === undefined) break;
           mixed.push(next);
         }
-        const believed = feed(SEVEN, mixed, good).flatMap((counted) => counted.believed ?? []);
+        const believed = feed(SEVEN, mixed, good).flatMap((counted) => counted.agreed ?? []);
         expect(believed.every(({ signed }) => signed.statement.index === truth)).toBe(true);
         if (truths.length >= 3) expect(believed.length).toBeGreaterThan(0);
       }),
@@ -166,8 +169,8 @@ describe('C7: early replies', () => {
 });
 
 describe('the list of nodes that answer differently', () => {
-  const answers = (...digests: readonly string[]): Tally => {
-    const tally: Tally = new Map();
+  const answers = (...digests: readonly string[]): ReplyTally => {
+    const tally: ReplyTally = new Map();
     for (const [at, digest] of digests.entries())
       countReply(tally, FOUR, reply(FOUR[at] ?? '', { resultsDigest: digest as Hash }), {
         check: good,
@@ -176,9 +179,9 @@ describe('the list of nodes that answer differently', () => {
     return tally;
   };
   const named = (
-    tally: Tally,
+    tally: ReplyTally,
     check: (reply: ClientReply | ReadReply | SharedReply) => Check = good,
-  ) => disagreeing(tally, FOUR, { check, faults: faultsTolerated });
+  ) => findDisagreeingVoters(tally, FOUR, { check, faults: faultsTolerated });
 
   test('C3: has f+1 voters whose answers differ at the same index', () => {
     expect(named(answers('1'))).toEqual([]);

@@ -2,17 +2,17 @@
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import {
-  changeFault,
-  joining,
-  configurationAfter,
-  unready,
+  configurationChangeProblem,
+  joiningMembers,
+  configurationAfterJoint,
+  whyTargetNotReady,
   whyNotReady,
 } from '../../../src/consensus/model/change.ts';
 import type { Configuration, Member } from '../../../src/consensus/model/configuration.ts';
 import type { Epoch, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { ReadyStatement } from '../../../src/consensus/model/statement.ts';
-import { nextOf, readyOf } from '../../changes.ts';
-import { item, makeTestCluster, nodeName } from '../../fixtures-crypto.ts';
+import { nextConfiguration, signedReady } from '../../changes.ts';
+import { itemAt, makeTestCluster, nodeName } from '../../fixtures-crypto.ts';
 
 const cluster = makeTestCluster(4, { administrators: 2 });
 const present = cluster.configuration;
@@ -25,7 +25,7 @@ function withMember(id: NodeId, fields: Partial<Member>): readonly Member[] {
 
 describe('G3: changes that administrators may make', () => {
   const faultOf = (fields: Partial<Configuration>): string | null =>
-    changeFault(present, nextOf(cluster, fields));
+    configurationChangeProblem(present, nextConfiguration(cluster, fields));
 
   test('target, standbys, clients, first leader and addresses, in one step', () => {
     const [alice, , ...others] = present.clients;
@@ -77,7 +77,7 @@ describe('G3: changes that administrators may make', () => {
       {
         clients: [
           ...present.clients,
-          { ...item(present.clients, 0), id: 'ee'.repeat(32) as never },
+          { ...itemAt(present.clients, 0), id: 'ee'.repeat(32) as never },
         ],
       },
       /alice is said to have been listed in epoch 0/u,
@@ -91,8 +91,12 @@ describe('G3: changes that administrators may make', () => {
       parameters: { ...present.parameters, clockDriftMs },
     });
     const before = { ...present, ...driftOf(2_000) };
-    expect(changeFault(before, nextOf(cluster, driftOf(1_000)))).toBeNull();
-    expect(changeFault(before, nextOf(cluster, driftOf(999)))).toContain('below 1000');
+    expect(
+      configurationChangeProblem(before, nextConfiguration(cluster, driftOf(1_000))),
+    ).toBeNull();
+    expect(configurationChangeProblem(before, nextConfiguration(cluster, driftOf(999)))).toContain(
+      'below 1000',
+    );
   });
 
   test('G10: every suspended node returns only with another key, also if one change releases several', () => {
@@ -110,7 +114,7 @@ describe('G3: changes that administrators may make', () => {
       members: [...present.members, member(n04, 4), member(n05, 5)],
     };
     const release = (...keys: readonly [number, number]): string | null =>
-      changeFault(strict, {
+      configurationChangeProblem(strict, {
         ...strict,
         epoch: 1 as Epoch,
         suspended: [],
@@ -142,10 +146,10 @@ describe('G7: the transition to the next voters', () => {
     linked: true,
     timeMs: 50_000,
   };
-  const ready = (...ids: readonly NodeId[]) => ids.map((id) => readyOf(cluster, id, statement));
+  const ready = (...ids: readonly NodeId[]) => ids.map((id) => signedReady(cluster, id, statement));
 
   test('makes the target the voters, with their next keys, and removes everything else of the change', () => {
-    expect(configurationAfter(joint, n02)).toEqual({
+    expect(configurationAfterJoint(joint, n02)).toEqual({
       ...present,
       epoch: 1,
       voters: [n01, n02, n03, n04],
@@ -153,21 +157,21 @@ describe('G7: the transition to the next voters', () => {
       standbys: [],
       first: n02,
       members: [
-        { ...item(joint.members, 1), publicKey: nextKey, nextKey: null },
+        { ...itemAt(joint.members, 1), publicKey: nextKey, nextKey: null },
         ...joint.members.slice(2),
       ],
     });
   });
 
   test('G7, execution 8: needs every joining node and every new key, even if others vouch for them', () => {
-    expect(joining(joint)).toEqual([n01, n04]);
-    expect(unready(joint, ready(n01, n02, n03), at)).toBe('n04 is not ready');
-    expect(unready(joint, ready(n02, n03, n04), at)).toBe('n01 is not ready');
-    expect(unready(joint, ready(n01, n02, n04), at)).toBeNull();
+    expect(joiningMembers(joint)).toEqual([n01, n04]);
+    expect(whyTargetNotReady(joint, ready(n01, n02, n03), at)).toBe('n04 is not ready');
+    expect(whyTargetNotReady(joint, ready(n02, n03, n04), at)).toBe('n01 is not ready');
+    expect(whyTargetNotReady(joint, ready(n01, n02, n04), at)).toBeNull();
   });
 
   test('needs a quorum of the target, in which old voters do not count', () => {
-    expect(unready(joint, ready(n00, n01, n04), at)).toMatch(/no quorum of the target/u);
+    expect(whyTargetNotReady(joint, ready(n00, n01, n04), at)).toMatch(/no quorum of the target/u);
   });
 
   test('does not count a node that lacks entries or links, or a statement from another epoch or time', () => {
@@ -183,7 +187,7 @@ describe('G7: the transition to the next voters', () => {
       expect(why({ timeMs: at.timestamp + apart })).toBeNull();
       expect(why({ timeMs: at.timestamp + apart + Math.sign(apart) })).toMatch(/clock 10001 ms/u);
     }
-    const late = readyOf(cluster, n04, { ...statement, linked: false });
-    expect(unready(joint, [...ready(n01, n02, n03), late], at)).toBe('n04 is not ready');
+    const late = signedReady(cluster, n04, { ...statement, linked: false });
+    expect(whyTargetNotReady(joint, [...ready(n01, n02, n03), late], at)).toBe('n04 is not ready');
   });
 });

@@ -3,10 +3,10 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { Faults } from '../../../src/consensus/model/quorum.ts';
+import type { FaultModel } from '../../../src/consensus/model/quorum.ts';
 import {
-  blockingSize,
-  blockingValue,
+  blockingSetSize,
+  blockingSetValue,
   faultsTolerated,
   isBlockingSet,
   isQuorum,
@@ -16,7 +16,7 @@ import {
 } from '../../../src/consensus/model/quorum.ts';
 
 const SIZES = Array.from({ length: limits.votersMax }, (_, i) => i + 1);
-const MODELS: readonly (readonly [string, Faults])[] = [
+const MODELS: readonly (readonly [string, FaultModel])[] = [
   ['up to a third lies', faultsTolerated],
   ['nobody lies', noByzantineFaults],
 ];
@@ -36,7 +36,7 @@ describe.each(MODELS)('%s', (_, faults) => {
   });
 
   test('a blocking set has an honest voter', () => {
-    for (const n of SIZES) expect(blockingSize(n, faults)).toBe(faults(n) + 1);
+    for (const n of SIZES) expect(blockingSetSize(n, faults)).toBe(faults(n) + 1);
   });
 
   test('the fault model decides how many signers are enough', () => {
@@ -47,10 +47,10 @@ describe.each(MODELS)('%s', (_, faults) => {
         (n, count) => {
           const voters = setOf(n);
           const signers = new Set(setOf(count));
-          const enough = (size: (voters: number, faults: Faults) => number): boolean =>
+          const enough = (size: (voters: number, faults: FaultModel) => number): boolean =>
             Math.min(n, count) >= size(n, faults);
           expect(isQuorum(voters, signers, faults)).toBe(enough(quorumSize));
-          expect(isBlockingSet(voters, signers, faults)).toBe(enough(blockingSize));
+          expect(isBlockingSet(voters, signers, faults)).toBe(enough(blockingSetSize));
         },
       ),
     );
@@ -65,7 +65,7 @@ describe.each(MODELS)('%s', (_, faults) => {
         const agreed = quorumValue(voters, valueIn(values), faults);
         expect(isQuorum(voters, reaching(agreed), faults)).toBe(true);
         expect(isQuorum(voters, reaching(agreed + 1), faults)).toBe(false);
-        const witnessed = blockingValue(voters, valueIn(values), faults);
+        const witnessed = blockingSetValue(voters, valueIn(values), faults);
         expect(isBlockingSet(voters, reaching(witnessed), faults)).toBe(true);
         expect(isBlockingSet(voters, reaching(witnessed + 1), faults)).toBe(false);
       }),
@@ -80,12 +80,12 @@ test('if a third may lie, the honest voters alone are a quorum', () => {
 test('if no node lies, a quorum is a majority, and every voter is trusted', () => {
   const majorities = [1, 2, 2, 3, 3, 4, 4];
   expect([1, 2, 3, 4, 5, 6, 7].map((n) => quorumSize(n, noByzantineFaults))).toEqual(majorities);
-  for (const n of SIZES) expect(blockingSize(n, noByzantineFaults)).toBe(1);
+  for (const n of SIZES) expect(blockingSetSize(n, noByzantineFaults)).toBe(1);
 });
 
 test("the default is Tangaroa's fault model", () => {
   for (const n of SIZES) {
     expect(quorumSize(n)).toBe(quorumSize(n, faultsTolerated));
-    expect(blockingSize(n)).toBe(blockingSize(n, faultsTolerated));
+    expect(blockingSetSize(n)).toBe(blockingSetSize(n, faultsTolerated));
   }
 });

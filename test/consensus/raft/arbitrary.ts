@@ -3,20 +3,24 @@ import fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
 import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
-import { nameEntry } from '../../../src/consensus/model/entry.ts';
+import { createEntry } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, LogIndex, Term } from '../../../src/consensus/model/ids.ts';
-import type { Place, RaftAppendEntries, RaftMessage } from '../../../src/consensus/raft/message.ts';
-import { termName, termNaming } from '../../../src/consensus/raft/naming.ts';
+import type {
+  IndexAndTerm,
+  RaftAppendEntries,
+  RaftMessage,
+} from '../../../src/consensus/raft/message.ts';
+import { raftEntryHash, raftHasher } from '../../../src/consensus/raft/naming.ts';
 import type { WireContext } from '../../../src/wire/context.ts';
-import { encodeContent } from '../../../src/wire/payload.ts';
+import { encodeEntryContent } from '../../../src/wire/payload.ts';
 import { context, index, position, request } from '../../arbitraries.ts';
 
-export const raftContext: WireContext = { ...context, naming: termNaming };
+export const raftContext: WireContext = { ...context, naming: raftHasher };
 
 const term: Arbitrary<Term> = fc
   .oneof(fc.nat({ max: 5 }), fc.nat({ max: limits.termMax }))
   .map((value) => value as Term);
-const place: Arbitrary<Place> = fc.record({ index, term });
+const place: Arbitrary<IndexAndTerm> = fc.record({ index, term });
 const kind = <K extends RaftMessage['kind']>(name: K): Arbitrary<K> => fc.constant(name);
 
 /** Successive entries, whose terms ascend by the given numbers. */
@@ -38,7 +42,7 @@ const appendEntries: Arbitrary<RaftAppendEntries> = fc
   .map(({ start, startTerm, entries: fields, rise, committed }) => {
     let at = (start + 1) as LogIndex;
     let of = startTerm as Term;
-    const previous = { index: at, hash: termName(at, of) };
+    const previous = { index: at, hash: raftEntryHash(at, of) };
     let parent = previous.hash;
     const entries = fields.map((each): Entry => {
       at = (at + 1) as LogIndex;
@@ -53,7 +57,7 @@ const appendEntries: Arbitrary<RaftAppendEntries> = fc
         kind: 'batch',
         timestamp,
       } as const;
-      const entry = nameEntry(header, encodeContent(content), content, termNaming);
+      const entry = createEntry(header, encodeEntryContent(content), content, raftHasher);
       parent = entry.hash;
       return entry;
     });

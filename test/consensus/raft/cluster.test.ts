@@ -7,15 +7,15 @@ import { limits } from '../../../src/base/limits.ts';
 import type { LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
 import type { RaftNode } from './cluster.ts';
-import { Cluster, termsOf } from './cluster.ts';
+import { RaftTestCluster, termsOf } from './cluster.ts';
 import { entriesOf, nextRequest, positionAt } from './entries.ts';
 
-function follower({ nodes, leader }: Cluster): RaftNode {
+function follower({ nodes, leader }: RaftTestCluster): RaftNode {
   return nodes.find((node) => node !== leader) as RaftNode;
 }
 
 test('if Responses go to all nodes, followers learn of the commit without the leader', () => {
-  const cluster = new Cluster(4, { responses: 'all' });
+  const cluster = new RaftTestCluster(4, { responses: 'all' });
   const { id } = cluster.elect();
   cluster.passes = ({ message }) =>
     message.kind !== 'append-entries' || message.entries.length > 0 || message.committed === 1;
@@ -26,7 +26,7 @@ test('if Responses go to all nodes, followers learn of the commit without the le
 
 describe('a leader', () => {
   test('sends entries before earlier ones are answered, and before its own disk has them', () => {
-    const cluster = new Cluster();
+    const cluster = new RaftTestCluster();
     const { id } = cluster.elect();
     cluster.passes = () => false;
     cluster.hold(id);
@@ -37,7 +37,7 @@ describe('a leader', () => {
   });
 
   test('counts only the entries that a follower reports in this term, not in an earlier one', () => {
-    const cluster = new Cluster();
+    const cluster = new RaftTestCluster();
     const { id, core } = cluster.elect();
     cluster.passes = () => false;
     cluster.propose(id);
@@ -52,7 +52,7 @@ describe('a leader', () => {
   });
 
   test('delays small batches while two entries are in flight, but no large ones', () => {
-    const cluster = new Cluster(3, { eagerEntries: limits.eagerEntries });
+    const cluster = new RaftTestCluster(3, { eagerEntries: limits.eagerEntries });
     const { id, core } = cluster.elect();
     cluster.passes = () => false;
     const before = core.state.log.last.index;
@@ -63,7 +63,7 @@ describe('a leader', () => {
   });
 
   test('never gives an entry an earlier time than the previous one, even if its clock goes back', () => {
-    const cluster = new Cluster(1);
+    const cluster = new RaftTestCluster(1);
     const { log } = cluster.elect().core.state;
     const { timestamp } = log.tip.header;
     cluster.now = { ...cluster.now, wallMs: 5 };
@@ -72,7 +72,7 @@ describe('a leader', () => {
   });
 
   test('stops leading if it is disconnected, and another one orders its uncommitted requests', () => {
-    const cluster = new Cluster(5);
+    const cluster = new RaftTestCluster(5);
     const old = cluster.elect();
     cluster.partition([old.id]);
     const wanted = cluster.propose(old.id);
@@ -85,7 +85,7 @@ describe('a leader', () => {
   });
 
   test('hands over without a pause when it resigns, or keeps leading if no node takes over', () => {
-    const cluster = new Cluster(5);
+    const cluster = new RaftTestCluster(5);
     for (const takesOver of [true, false]) {
       const old = cluster.elect();
       if (!takesOver) cluster.passes = ({ message }) => message.kind !== 'transfer-leadership';
@@ -100,7 +100,7 @@ describe('a leader', () => {
 });
 
 test('a node that returns from a partition does not depose the leader', () => {
-  const cluster = new Cluster(5);
+  const cluster = new RaftTestCluster(5);
   const { id: leader, core } = cluster.elect();
   const { term } = core.status();
   const other = follower(cluster);
@@ -113,7 +113,7 @@ test('a node that returns from a partition does not depose the leader', () => {
 });
 
 test('a node that has a live leader votes for no other one, so that a single node cannot depose it', () => {
-  const cluster = new Cluster();
+  const cluster = new RaftTestCluster();
   const { id: leader, core } = cluster.elect();
   const [voter, other] = cluster.nodes.filter(({ id }) => id !== leader) as [RaftNode, RaftNode];
   const last = { index: 99 as LogIndex, term: 9 as Term };
@@ -125,7 +125,7 @@ test('a node that has a live leader votes for no other one, so that a single nod
 });
 
 test('a candidate counts only votes for its own term', () => {
-  const cluster = new Cluster();
+  const cluster = new RaftTestCluster();
   const { core } = cluster.node(1);
   cluster.passes = () => false;
   while (core.status().role !== 'candidate') cluster.tick();
@@ -137,7 +137,7 @@ test('a candidate counts only votes for its own term', () => {
 });
 
 test('Raft 5.2: a vote is still valid after a restart', () => {
-  const cluster = new Cluster();
+  const cluster = new RaftTestCluster();
   const last = { index: 99 as LogIndex, term: 0 as Term };
   const question = { kind: 'request-vote', isPreVote: false, isTransfer: false, last } as const;
   for (const candidate of [2, 3, 2]) {
@@ -149,7 +149,7 @@ test('Raft 5.2: a vote is still valid after a restart', () => {
 
 test('a successful election follows one without a winner', () => {
   for (let seed = 0; seed < 8; seed++) {
-    const cluster = new Cluster(4, {}, seed);
+    const cluster = new RaftTestCluster(4, {}, seed);
     // All nodes are candidates of term 1, so every vote is split.
     for (const { id, disk } of cluster.nodes) {
       disk.vote = { term: 1 as Term, votedFor: id, committed: positionAt(1, 0) };
@@ -161,7 +161,7 @@ test('a successful election follows one without a winner', () => {
 });
 
 test('without a leader, a node keeps requests up to its quota, and refuses further ones', () => {
-  const cluster = new Cluster();
+  const cluster = new RaftTestCluster();
   const each = 1_000_000;
   const fit = Math.floor(cluster.configuration.parameters.capacityBytes / 3 / each);
   for (let i = 0; i <= fit; i++) {
@@ -177,7 +177,7 @@ test.each([
   ['two leaders of a term', 1, 1, /^Two nodes lead term 1: n2 and n3\. /u],
   ['another entry where one is committed', 2, 2, /has another entry at index 2/u],
 ])('a node stops and keeps its data if its peers lie: %s', (_, term, committed, says) => {
-  const cluster = new Cluster();
+  const cluster = new RaftTestCluster();
   const append = (of: number): RaftMessage => ({
     kind: 'append-entries',
     term: of as Term,

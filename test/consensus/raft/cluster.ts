@@ -4,44 +4,44 @@
  */
 import { limits } from '../../../src/base/limits.ts';
 import { Random } from '../../../src/base/random.ts';
-import type { Effect, OpenCore } from '../../../src/consensus/core.ts';
+import type { Effect, InspectableCore } from '../../../src/consensus/core.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { Recovered } from '../../../src/consensus/model/record.ts';
+import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { createRaft } from '../../../src/consensus/raft/core.ts';
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
-import { termNaming } from '../../../src/consensus/raft/naming.ts';
-import type { RaftOptions, State } from '../../../src/consensus/raft/state.ts';
-import type { Checker } from '../../../src/tools/simulator/checkers/checker.ts';
+import { raftHasher } from '../../../src/consensus/raft/naming.ts';
+import type { RaftOptions, RaftState } from '../../../src/consensus/raft/state.ts';
+import type { InvariantChecker } from '../../../src/tools/simulator/checkers/checker.ts';
 import {
-  AppendOnly,
-  ElectionSafety,
-  LeaderCompleteness,
-  LogMatching,
-  StateMachineSafety,
+  LeaderAppendOnlyChecker,
+  ElectionSafetyChecker,
+  LeaderCompletenessChecker,
+  LogMatchingChecker,
+  StateMachineSafetyChecker,
 } from '../../../src/tools/simulator/raft/checkers/figure-3.ts';
 import { makeConfiguration } from '../tangaroa/cluster.ts';
-import type { Name, Sent } from '../tangaroa/cores.ts';
-import { Cores, idOf, TICK_MS, trust } from '../tangaroa/cores.ts';
+import type { NodeRef, SentMessage } from '../tangaroa/cores.ts';
+import { CoreHarness, idOf, TICK_MS, assumeVerified } from '../tangaroa/cores.ts';
 import type { TestNode } from '../tangaroa/node.ts';
 import { makeGenesisEntry, nextRequest } from './entries.ts';
 
-type RaftCore = OpenCore<RaftMessage, State>;
+type RaftCore = InspectableCore<RaftMessage, RaftState>;
 export type RaftNode = TestNode<RaftMessage, RaftCore>;
 type NodeOptions = Pick<RaftOptions, 'responses' | 'eagerEntries'>;
 type Load = Extract<Effect<RaftMessage>, { type: 'load' }>;
 
-export class Cluster extends Cores<RaftMessage, RaftCore> {
+export class RaftTestCluster extends CoreHarness<RaftMessage, RaftCore> {
   readonly #options: NodeOptions;
   readonly #random: Random;
-  readonly #checkers: readonly Checker<RaftMessage>[] = [
-    new ElectionSafety(),
-    new AppendOnly(),
-    new LogMatching(),
-    new LeaderCompleteness(),
-    new StateMachineSafety(),
+  readonly #checkers: readonly InvariantChecker<RaftMessage>[] = [
+    new ElectionSafetyChecker(),
+    new LeaderAppendOnlyChecker(),
+    new LogMatchingChecker(),
+    new LeaderCompletenessChecker(),
+    new StateMachineSafetyChecker(),
   ];
   /** The nodes with a slow store, and their waiting reads. */
   readonly late = new Map<RaftNode, Load[]>();
@@ -66,7 +66,7 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
   }
 
   /** Recovers a node like the host, which applies the known committed entries before it makes the core. */
-  recover(node: RaftNode): Recovered {
+  recover(node: RaftNode): RecoveredState {
     const { vote } = node.disk;
     const chain = this.chainOf(node);
     const index = Math.max(1, vote?.committed.index ?? 0, node.applied.at(-1)?.header.index ?? 0);
@@ -88,14 +88,14 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
     };
   }
 
-  makeCore({ id: self }: RaftNode, recovered: Recovered): RaftCore {
+  makeCore({ id: self }: RaftNode, recovered: RecoveredState): RaftCore {
     const { configuration } = this;
     const lengthOf = (requests: readonly ClientRequest[]): number =>
       requests.reduce((sum, { bytes }) => sum + bytes.length + 4, 4);
     return createRaft(
       { self, configuration, eagerEntries: limits.window, ...this.#options },
       {
-        naming: termNaming,
+        naming: raftHasher,
         encodeContent: (content) =>
           new Uint8Array(content.kind === 'batch' ? lengthOf(content.requests) : 4),
         random: this.#random.fork(),
@@ -126,16 +126,16 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
     for (const load of waiting) if (node.up) node.carryOut(this.#load(node, load, count));
   }
 
-  receive(node: RaftNode, { from, message }: Sent<RaftMessage>): void {
-    node.step({ type: 'received', now: this.now, from, message: trust(message) });
+  receive(node: RaftNode, { from, message }: SentMessage<RaftMessage>): void {
+    node.step({ type: 'received', now: this.now, from, message: assumeVerified(message) });
   }
 
   /** Delivers a message, even one that no honest core would send. */
-  tell(to: Name, from: Name, message: RaftMessage): void {
+  tell(to: NodeRef, from: NodeRef, message: RaftMessage): void {
     this.receive(this.node(to), { from: idOf(from), to: idOf(to), message });
   }
 
-  override started({ id }: RaftNode, recovered: Recovered): void {
+  override started({ id }: RaftNode, recovered: RecoveredState): void {
     for (const checker of this.#checkers) checker.started?.(id, recovered);
   }
 
@@ -158,11 +158,11 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
     for (const node of this.nodes) node.step({ type: 'drained', now: this.now });
   }
 
-  override propose(to: Name, request: ClientRequest = nextRequest()): Hash {
+  override propose(to: NodeRef, request: ClientRequest = nextRequest()): Hash {
     return super.propose(to, request);
   }
 
-  resign(name: Name): void {
+  resign(name: NodeRef): void {
     this.node(name).step({ type: 'resign', now: this.now });
   }
 
@@ -180,7 +180,7 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
   }
 
   /** Makes a node leader by stopping the others' timers. Messages that the filter rejects are lost. */
-  promote(name: Name): RaftNode {
+  promote(name: NodeRef): RaftNode {
     const node = this.node(name);
     const { nodes } = this;
     for (let i = 0; i < 500 && node.core.status().role !== 'leader'; i++) {
@@ -197,11 +197,13 @@ export class Cluster extends Cores<RaftMessage, RaftCore> {
 /** The terms of a node's whole log above the genesis, durable or not. */
 export function termsOf({ core: { state } }: RaftNode): readonly number[] {
   const indexes = Array.from({ length: state.log.last.index - 1 }, (_, i) => (i + 2) as LogIndex);
-  return indexes.map((index) => state.log.markAt(index)?.term ?? -1);
+  return indexes.map((index) => state.log.idAt(index)?.term ?? -1);
 }
 
 /** Lets messages pass only between these nodes. */
-export function among(...names: readonly Name[]): (sent: { from: NodeId; to: NodeId }) => boolean {
+export function onlyBetween(
+  ...names: readonly NodeRef[]
+): (sent: { from: NodeId; to: NodeId }) => boolean {
   const ids = names.map(idOf);
   return ({ from, to }) => ids.includes(from) && ids.includes(to);
 }

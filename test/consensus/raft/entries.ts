@@ -1,19 +1,19 @@
 /** Builds entries of plain Raft, which identifies an entry by index and term instead of a hash. */
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
-import { nameEntry } from '../../../src/consensus/model/entry.ts';
+import { createEntry } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { Position } from '../../../src/consensus/model/position.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { makeGenesisEntry as makeAnyGenesis, makeRequest } from '../tangaroa/cluster.ts';
-import { termName, termNaming } from '../../../src/consensus/raft/naming.ts';
+import { raftEntryHash, raftHasher } from '../../../src/consensus/raft/naming.ts';
 
 export function makeGenesisEntry(configuration: Configuration): Entry {
-  return makeAnyGenesis(configuration, termNaming);
+  return makeAnyGenesis(configuration, raftHasher);
 }
 
 export function positionAt(index: number, term: number): Position {
-  return { index: index as LogIndex, hash: termName(index as LogIndex, term as Term) };
+  return { index: index as LogIndex, hash: raftEntryHash(index as LogIndex, term as Term) };
 }
 
 /** Makes entries from an index on, one for each given term. The entry before them has `previousTerm`. */
@@ -24,7 +24,7 @@ export function entriesOf(
   requests: readonly ClientRequest[] = [],
 ): readonly Entry[] {
   return terms.map((term, i) =>
-    nameEntry(
+    createEntry(
       {
         index: (from + i) as LogIndex,
         epoch: 0 as Epoch,
@@ -35,7 +35,7 @@ export function entriesOf(
       },
       new Uint8Array(requests.reduce((sum, { bytes }) => sum + bytes.length, 4)),
       { kind: 'batch', requests },
-      termNaming,
+      raftHasher,
     ),
   );
 }

@@ -5,11 +5,14 @@
 import { describe, expect, test } from 'vitest';
 import type { Term } from '../../../src/consensus/model/ids.ts';
 import { idOf } from '../tangaroa/cores.ts';
-import { Cluster, among, termsOf } from './cluster.ts';
+import { RaftTestCluster, onlyBetween, termsOf } from './cluster.ts';
 import { entriesOf, positionAt } from './entries.ts';
 
-function clusterWith(logs: readonly (readonly number[])[], terms: readonly number[]): Cluster {
-  const cluster = new Cluster(logs.length);
+function clusterWith(
+  logs: readonly (readonly number[])[],
+  terms: readonly number[],
+): RaftTestCluster {
+  const cluster = new RaftTestCluster(logs.length);
   for (const [i, log] of logs.entries()) {
     const { disk } = cluster.node(i + 1);
     for (const entry of entriesOf(2, log)) disk.entries.set(entry.hash, entry);
@@ -30,7 +33,7 @@ describe('figure 7: when the leader at the top comes to power, any of (a–f) co
     f: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
   };
   const logs = [LEADER, ...Object.values(FOLLOWERS)];
-  const elected = (): Cluster => {
+  const elected = (): RaftTestCluster => {
     const cluster = clusterWith(logs, [7, 7, 7, 7, 7, 7, 7]);
     cluster.promote(1);
     return cluster;
@@ -68,12 +71,13 @@ describe('figure 7: when the leader at the top comes to power, any of (a–f) co
 
 describe('figure 8: a leader cannot determine commitment using log entries from older terms', () => {
   /** (b): S1 has replicated an entry of term 2 to S2, and only S5 has an entry of term 3. */
-  const atB = (): Cluster => clusterWith([[1, 2], [1, 2], [1], [1], [1, 3]], [2, 2, 3, 3, 3]);
+  const atB = (): RaftTestCluster =>
+    clusterWith([[1, 2], [1, 2], [1], [1], [1, 3]], [2, 2, 3, 3, 3]);
 
   /** (c): S1 is elected in term 4, and replicates its entry of term 2 to S3. */
-  function atC(): Cluster {
+  function atC(): RaftTestCluster {
     const cluster = atB();
-    const isAmong = among(1, 2, 3);
+    const isAmong = onlyBetween(1, 2, 3);
     cluster.passes = (sent) => isAmong(sent) && sent.message.kind !== 'append-entries';
     const { core } = cluster.promote(1);
     expect(core.status().term).toBe(4);
@@ -109,7 +113,7 @@ describe('figure 8: a leader cannot determine commitment using log entries from 
     const cluster = atC();
     cluster.crash(1);
     cluster.drop();
-    cluster.passes = among(2, 3, 4, 5);
+    cluster.passes = onlyBetween(2, 3, 4, 5);
     cluster.promote(5);
     expect(cluster.node(5).core.status().term).toBe(5);
     for (const i of [2, 3, 4, 5]) expect(termsOf(cluster.node(i))).toEqual([1, 3, 5]);
@@ -121,11 +125,11 @@ describe('figure 8: a leader cannot determine commitment using log entries from 
 
   test('(e): an entry of its current term on a majority commits all before it, and S5 cannot win', () => {
     const cluster = atC();
-    cluster.passes = among(1, 2, 3);
+    cluster.passes = onlyBetween(1, 2, 3);
     cluster.run(200);
     expect(cluster.node(1).core.status().committed).toEqual(positionAt(4, 4));
     cluster.crash(1);
-    cluster.passes = among(2, 3, 4, 5);
+    cluster.passes = onlyBetween(2, 3, 4, 5);
     cluster.run(10_000);
     const leader = cluster.leader?.id;
     expect([idOf(2), idOf(3)]).toContain(leader);

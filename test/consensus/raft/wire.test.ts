@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
-import { Writer } from '../../../src/base/writer.ts';
+import { ByteWriter } from '../../../src/base/writer.ts';
 import type { LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { RaftAppendEntries, RaftMessage } from '../../../src/consensus/raft/message.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../src/wire/peer.ts';
@@ -106,7 +106,7 @@ describe('an AppendEntries', () => {
   });
 });
 
-const begin = (code: number): Writer => new Writer().u8(1).u8(code);
+const begin = (code: number): ByteWriter => new ByteWriter().u8(1).u8(code);
 const { previous } = append([]);
 
 test.each<readonly [string, Uint8Array, string]>([

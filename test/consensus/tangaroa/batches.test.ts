@@ -1,7 +1,7 @@
 /** N1: when a leader makes its next entry. */
 import { expect, test } from 'vitest';
 import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
-import { Batches } from '../../../src/consensus/pool/batches.ts';
+import { BatchScheduler } from '../../../src/consensus/pool/batches.ts';
 import { makeRequest } from './cluster.ts';
 
 const QUARTER_MS = DEFAULT_PARAMETERS.heartbeatIntervalMs / 4;
@@ -14,7 +14,7 @@ const requestsOf = (from: number, to: number) =>
 
 /** A leader that has made two entries with the requests of this many clients, at 0 ms. */
 function after(clients: number, tookMs: number) {
-  const batches = new Batches();
+  const batches = new BatchScheduler();
   const entries = [requestsOf(0, clients / 2), requestsOf(clients / 2, clients)];
   for (const entry of entries) batches.made(entry, 0);
   for (const [first] of entries) batches.executed(first!.digest, tookMs);

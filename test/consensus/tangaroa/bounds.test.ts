@@ -3,23 +3,23 @@ import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import { OPENINGS_PER_DOUBLING } from '../../../src/consensus/tangaroa/accept.ts';
-import type { Chain } from '../../../src/consensus/tangaroa/chain.ts';
-import { Tally } from '../../../src/consensus/tangaroa/tally.ts';
+import { TERM_ENTRIES_PER_DOUBLING } from '../../../src/consensus/tangaroa/accept.ts';
+import type { EntryTree } from '../../../src/consensus/tangaroa/chain.ts';
+import { ResponseTally } from '../../../src/consensus/tangaroa/tally.ts';
 import { idOf, makeRequest } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 const MEGABYTES = 2_000_000;
 
 /** Sends the entries one after another, and returns the last one that the core accepted. */
-function acceptedOf(p: Puppets, entries: readonly Entry[]): Entry {
+function acceptedOf(p: ScriptedPeers, entries: readonly Entry[]): Entry {
   for (const entry of entries) p.appends([entry]);
   const { accepted } = p.status;
   return entries.find(({ hash }) => hash === accepted.hash)!;
 }
 
 /** n2 is elected in term 2 on an entry of term 1 that it, n1 and n3 hold. */
-function electedOn(p: Puppets, last: Entry): void {
+function electedOn(p: ScriptedPeers, last: Entry): void {
   p.responds([1, 3], last);
   p.enters(2);
   p.votes([3, 4], 2, p.baseOn(last));
@@ -27,7 +27,7 @@ function electedOn(p: Puppets, last: Entry): void {
 }
 
 test('N1: terms that certify all they can but commit nothing make a chain that grows by an entry each', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   let [last, base] = [p.genesis, p.genesisBase];
   for (const term of [1, 5, 9]) {
     if (term > 1) p.enters(term);
@@ -42,7 +42,7 @@ test('N1: terms that certify all they can but commit nothing make a chain that g
 });
 
 /** Batches of term 1 with the largest number of requests. */
-function manyRequests(p: Puppets, batches = 5): readonly Entry[] {
+function manyRequests(p: ScriptedPeers, batches = 5): readonly Entry[] {
   const requests = Array.from({ length: limits.requestsPerBatchMax }, () => makeRequest());
   const entries = [p.termEntry(1)];
   while (entries.length <= batches) entries.push(p.batch(entries.at(-1)!, 1, requests));
@@ -50,27 +50,27 @@ function manyRequests(p: Puppets, batches = 5): readonly Entry[] {
 }
 
 test('D5: a voter accepts only a limited number of requests above its commit index', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const accepted = acceptedOf(p, manyRequests(p, 20)).header.index - 2;
   expect(accepted * limits.requestsPerBatchMax).toBe(limits.acceptAheadRequestsMax);
 });
 
 test('N4: a node keeps a limited number of Responses for entries that it does not have yet', () => {
-  const p = new Puppets(2);
-  const tally = new Tally([idOf(3)]);
-  const chain = { onPath: () => false, committed: p.status.committed } as unknown as Chain;
+  const p = new ScriptedPeers(2);
+  const tally = new ResponseTally([idOf(3)]);
+  const chain = { onPath: () => false, committed: p.status.committed } as unknown as EntryTree;
   for (const entry of p.chain(1, limits.unplacedPerVoterMax + 8))
     tally.record(p.response(3, 1, entry).signed, chain);
   expect(tally.sizes.responses).toBe(limits.unplacedPerVoterMax);
 });
 
 test.each([
-  [4, OPENINGS_PER_DOUBLING],
+  [4, TERM_ENTRIES_PER_DOUBLING],
   [22, 22],
 ])(
   'D5: in a cluster of %i, a chain of terms that commit nothing grows ever more slowly, but never stops',
   (size, perDoubling) => {
-    const p = new Puppets(2, size);
+    const p = new ScriptedPeers(2, size);
     // The quorum consists of n2, which is the core under test, and these voters.
     const quorum = Math.floor((size + Math.floor((size - 1) / 3)) / 2) + 1;
     const others = Array.from({ length: quorum }, (_, at) => at + 1).filter((voter) => voter !== 2);
@@ -101,10 +101,10 @@ test.each([
 );
 
 test.each([
-  ['is as long as its window', (p: Puppets) => p.chain(1, limits.window)],
+  ['is as long as its window', (p: ScriptedPeers) => p.chain(1, limits.window)],
   ['has more requests than voters will accept with its own', manyRequests],
 ])('N1: a leader whose base %s proposes nothing more until that is committed', (_, baseOf) => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = baseOf(p);
   p.appends(entries);
   electedOn(p, entries.at(-1)!);
@@ -121,7 +121,7 @@ test.each([
 });
 
 test('D5, N1: a leader cannot make a quorum accept so much that a later leader has no capacity for its first entry', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const aheadMs = p.now.wallMs + p.configuration.parameters.clockDriftMs + 1_000;
   // The traitor n1 leads term 1. Voters hold a batch with a future timestamp, and accept neither it nor anything above
   // it.
@@ -138,7 +138,7 @@ test('D5, N1: a leader cannot make a quorum accept so much that a later leader h
 });
 
 test('D5, N2: a leader that fills the memory for held entries blocks only its own term', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   const flood = p.chain(1, 2_100);
   for (let i = 0; i < flood.length; i += 100) p.appends(flood.slice(i, i + 100));
   p.enters(2);
@@ -151,7 +151,7 @@ test('D5, N2: a leader that fills the memory for held entries blocks only its ow
 });
 
 test('E3, D5: a voter that keeps the log of a losing certificate has capacity for the winning chain', () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   // The traitor n1 leads term 1. n4 prepares chain A, as much as a voter accepts.
   const top = acceptedOf(p, p.above([p.termEntry(1)], 61, MEGABYTES));
   p.responds([1, 3], top);
@@ -177,7 +177,7 @@ test('E3, D5: a voter that keeps the log of a losing certificate has capacity fo
 });
 
 test('D5: entries of a leader use limited memory, and are evicted for entries that a certificate proves', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const opening = p.termEntry(1);
   p.appends([opening]);
   // No quorum can be reached, so this node stays in the term of a rogue leader.
@@ -195,7 +195,7 @@ test('D5: entries of a leader use limited memory, and are evicted for entries th
 });
 
 test('D5, N3: a flood does not queue up without limit while the disk hangs', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const opening = p.termEntry(1);
   p.appends([opening]);
   let stored = 0;

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { checkpointOf } from '../../../src/consensus/model/entry.ts';
 import type { CheckpointCertificate } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
-import { Cluster, idOf, signAs } from './cluster.ts';
+import { TangaroaTestCluster, idOf, signAs } from './cluster.ts';
 import type { TestNode } from './node.ts';
 
 function checkpointsAt(index: number, epoch = 0): CheckpointCertificate {
@@ -20,7 +20,7 @@ function checkpointsAt(index: number, epoch = 0): CheckpointCertificate {
 
 /** A cluster that n1 leads. `report` acts as a node's host. */
 function begin() {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(200);
   const report = (name: number, checkpoints: CheckpointCertificate, isTimed = true): void => {
     const { now } = cluster;

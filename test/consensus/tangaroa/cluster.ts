@@ -5,22 +5,22 @@
 import { createHash } from 'node:crypto';
 import { equalBytes } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
-import type { Core, CoreDeps, Effect, Heard } from '../../../src/consensus/core.ts';
+import type { Core, CoreDeps, Effect, PeerActivity } from '../../../src/consensus/core.ts';
 import { certifiedPosition, rankOf } from '../../../src/consensus/model/certificate.ts';
-import type { Change } from '../../../src/consensus/model/change.ts';
+import type { ConfigurationChange } from '../../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import {
   DEFAULT_PARAMETERS,
-  INITIAL,
-  keySince,
+  GENESIS_DEFAULTS,
+  epochOfCurrentKey,
   memberOf,
 } from '../../../src/consensus/model/configuration.ts';
-import type { Entry, Naming } from '../../../src/consensus/model/entry.ts';
+import type { Entry, EntryHasher } from '../../../src/consensus/model/entry.ts';
 import {
   configurationIn,
-  hashChain,
-  nameEntry,
+  chainHasher,
+  createEntry,
   positionOf,
   endsEpoch,
 } from '../../../src/consensus/model/entry.ts';
@@ -34,17 +34,21 @@ import type {
   Term,
 } from '../../../src/consensus/model/ids.ts';
 import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
-import type { Body, EntriesBody, PeerMessage } from '../../../src/consensus/model/message.ts';
-import type { Recovered } from '../../../src/consensus/model/record.ts';
+import type {
+  PeerMessageBody,
+  EntriesBody,
+  PeerMessage,
+} from '../../../src/consensus/model/message.ts';
+import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { signingBytes } from '../../../src/consensus/model/signing.ts';
 import type { NodeStatement, Signed } from '../../../src/consensus/model/statement.ts';
 import { createTangaroa } from '../../../src/consensus/tangaroa/core.ts';
-import type { Name, Sent } from './cores.ts';
-import { Cores, idOf, trust } from './cores.ts';
+import type { NodeRef, SentMessage } from './cores.ts';
+import { CoreHarness, idOf, assumeVerified } from './cores.ts';
 import type { TestNode } from './node.ts';
 
-export { idOf, trust };
+export { idOf, assumeVerified as trust };
 
 const CLUSTER = 'c'.repeat(64) as ClusterId;
 
@@ -55,7 +59,7 @@ export function digest(bytes: Uint8Array): Hash {
 export function makeConfiguration(nodes: number): Configuration {
   const ids = Array.from({ length: nodes }, (_, i) => idOf(i + 1));
   return {
-    ...INITIAL,
+    ...GENESIS_DEFAULTS,
     voters: ids,
     members: ids.map((id, i) => ({
       id,
@@ -70,9 +74,9 @@ export function makeConfiguration(nodes: number): Configuration {
 
 export function makeGenesisEntry(
   configuration: Configuration,
-  naming: Naming = hashChain(digest),
+  naming: EntryHasher = chainHasher(digest),
 ): Entry {
-  return nameEntry(
+  return createEntry(
     {
       index: 1 as LogIndex,
       epoch: 0 as Epoch,
@@ -101,7 +105,7 @@ export function depsOf(self: NodeId): Omit<CoreDeps, 'proofOf'> {
       return new TextEncoder().encode(describe(requests ?? content));
     },
     sign: (statement) => signAs(self, statement),
-    signBody: (body: Body): PeerMessage => {
+    signBody: (body: PeerMessageBody): PeerMessage => {
       const bodyDigest = digest(new TextEncoder().encode(describe(body)));
       return { ...body, signed: signAs(self, { kind: body.kind, bodyDigest }) };
     },
@@ -152,7 +156,7 @@ export interface CoreOptions extends Pick<CoreDeps, 'awaitedBy'> {
 }
 
 /** Performs the host's tasks for Tangaroa's core: it reads the disk, and serves entries to other nodes. */
-export abstract class TangaroaCores extends Cores {
+export abstract class TangaroaCoreHarness extends CoreHarness {
   readonly #options: CoreOptions;
   readonly #heardMs = new Map<string, number>();
   /** K6: nodes whose state came from peers, so that their log begins with its last entry. */
@@ -166,7 +170,7 @@ export abstract class TangaroaCores extends Cores {
   abstract depsOf(id: NodeId): Omit<CoreDeps, 'proofOf'>;
 
   /** A node without a core is a traitor, whose links are up. */
-  override heard({ id: to }: TestNode): Heard {
+  override heard({ id: to }: TestNode): PeerActivity {
     for (const from of this.ids)
       if (this.nodes.find(({ id }) => id === from)?.up !== false && this.isLinked(from, to))
         this.#heardMs.set(`${from} ${to}`, this.now.monotonicMs);
@@ -174,7 +178,7 @@ export abstract class TangaroaCores extends Cores {
     return new Map(heard.map(([pair, ms]) => [pair.split(' ')[0] as NodeId, { lastHeardMs: ms }]));
   }
 
-  makeCore({ id, publicKey, disk }: TestNode, recovered: Recovered): Core {
+  makeCore({ id, publicKey, disk }: TestNode, recovered: RecoveredState): Core {
     const configuration = configurationIn(recovered.genesis);
     const history = [this.genesis, ...disk.proofs.map(({ entry }) => entry)].map(configurationIn);
     const { eagerEntries = limits.window, noticesCopies = false, ...given } = this.#options;
@@ -187,7 +191,7 @@ export abstract class TangaroaCores extends Cores {
       {
         ...this.depsOf(id),
         ...given,
-        keySince: (node) => keySince(history, node),
+        keySince: (node) => epochOfCurrentKey(history, node),
         proofOf: (epoch) => disk.proofs[epoch - 1] ?? null,
       },
       recovered,
@@ -195,7 +199,7 @@ export abstract class TangaroaCores extends Cores {
     );
   }
 
-  recover({ id, disk, applied }: TestNode): Recovered {
+  recover({ id, disk, applied }: TestNode): RecoveredState {
     const genesis = disk.proofs.at(-1)?.entry ?? this.genesis;
     const { epoch } = configurationIn(genesis);
     const chain = [this.genesis, ...applied];
@@ -257,7 +261,7 @@ function provenBy(proof: EpochProof, entries: readonly Entry[]): EntriesBody {
   };
 }
 
-export class Cluster extends TangaroaCores {
+export class TangaroaTestCluster extends TangaroaCoreHarness {
   constructor(size = 4, options: CoreOptions = {}) {
     const configuration = makeConfiguration(size);
     super(configuration, makeGenesisEntry(configuration), options);
@@ -268,7 +272,7 @@ export class Cluster extends TangaroaCores {
     return depsOf(id);
   }
 
-  receive(node: TestNode, { from, message }: Sent): void {
+  receive(node: TestNode, { from, message }: SentMessage): void {
     const { now } = this;
     const { statement } = message.signed;
     // A verifier checks this first, and also refuses a Ready from a removed node.
@@ -276,22 +280,22 @@ export class Cluster extends TangaroaCores {
     const isOther = 'epoch' in statement && statement.epoch !== node.configuration.epoch;
     if (isOther || (statement.kind === 'ready' && !isListed))
       node.step({ type: 'other-epoch', now, from, epoch: statement.epoch });
-    else node.step({ type: 'received', now, from, message: trust(message) });
+    else node.step({ type: 'received', now, from, message: assumeVerified(message) });
   }
 
-  override propose(to: Name, request: ClientRequest = makeRequest()): Hash {
+  override propose(to: NodeRef, request: ClientRequest = makeRequest()): Hash {
     return super.propose(to, request);
   }
 
   /** D1, G4: gives a new key to a node that lost its log. */
-  renew(name: Name, publicKey: Uint8Array): void {
+  renew(name: NodeRef, publicKey: Uint8Array): void {
     this.nodes = this.nodes.filter(({ id }) => id !== idOf(name));
     this.join(name, publicKey);
   }
 
   /** G3: an administrator hands a change to a node. */
-  change(to: Name, change: Change): void {
-    this.node(to).step({ type: 'change', now: this.now, change: trust(change) });
+  change(to: NodeRef, change: ConfigurationChange): void {
+    this.node(to).step({ type: 'change', now: this.now, change: assumeVerified(change) });
     this.node(to).step({ type: 'drained', now: this.now });
   }
 }

@@ -4,18 +4,28 @@ import { limits } from '../../../src/base/limits.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
-import { backOf, changeOf, epochOf, epochsOf, started } from './changing.ts';
-import type { Cluster } from './cluster.ts';
+import {
+  cancellationOf,
+  makeChange,
+  epochOf,
+  epochsOf,
+  startedCluster,
+} from './reconfiguration.ts';
+import type { TangaroaTestCluster } from './cluster.ts';
 import { depsOf, idOf, makeConfiguration, makeRequest, signAs } from './cluster.ts';
 
 /** Voters n1 to `size`, and further nodes as standbys. */
-function standing(size = 4, standbys = 1, change: Partial<Configuration> = {}): Cluster {
-  const cluster = started(size);
+function standing(
+  size = 4,
+  standbys = 1,
+  change: Partial<Configuration> = {},
+): TangaroaTestCluster {
+  const cluster = startedCluster(size);
   const ids = Array.from({ length: standbys }, (_, i) => idOf(size + 1 + i));
   for (const id of ids) cluster.join(id);
   const { members } = makeConfiguration(size + standbys);
   const next = { members, standbys: ids, replacesConvicted: true, ...change };
-  cluster.change(1, changeOf(cluster.configuration, next));
+  cluster.change(1, makeChange(cluster.configuration, next));
   cluster.run(300);
   return cluster;
 }
@@ -38,12 +48,12 @@ function against(culprit: NodeId, epoch = 0, index = 2): EvidenceBody {
 }
 
 /** A node sends evidence to another one, which forwards it to all. */
-function show(cluster: Cluster, body: EvidenceBody, to = 1): void {
+function show(cluster: TangaroaTestCluster, body: EvidenceBody, to = 1): void {
   const from = idOf(to === 2 ? 3 : 2);
   cluster.post(from, idOf(to), depsOf(from).signBody({ kind: 'evidence', body }));
 }
 
-const configurationOf = (cluster: Cluster, name = 1): Configuration =>
+const configurationOf = (cluster: TangaroaTestCluster, name = 1): Configuration =>
   cluster.node(name).configuration;
 
 test('G10: a standby replaces a convicted voter, which follows the log without a vote', () => {
@@ -102,7 +112,7 @@ test('G10, execution 23: at most f voters are replaced until an administrator ac
     suspended: suspended.slice(1),
     members: configurationOf(cluster).members.filter(({ id }) => id !== gone),
   };
-  cluster.change(1, changeOf(configurationOf(cluster), change));
+  cluster.change(1, makeChange(configurationOf(cluster), change));
   cluster.run(1_000);
   expect(configurationOf(cluster)).toMatchObject({ epoch: 5, standbys: [] });
 });
@@ -110,16 +120,19 @@ test('G10, execution 23: at most f voters are replaced until an administrator ac
 test('G10: a joint configuration takes precedence, and evidence counts again once the change is cancelled', () => {
   const cluster = standing();
   const present = configurationOf(cluster);
-  cluster.change(1, changeOf(present, { target: [idOf(1), idOf(2), idOf(3)] }));
+  cluster.change(1, makeChange(present, { target: [idOf(1), idOf(2), idOf(3)] }));
   cluster.passes = ({ message }) => message.kind !== 'ready';
   cluster.run(300);
   show(cluster, against(idOf(4)));
   cluster.run(1_000);
   expect(configurationOf(cluster)).toMatchObject({ epoch: 2, suspended: [] });
-  const { members, target: _, ...back } = backOf(cluster.node(1)).configuration;
+  const { members, target: _, ...back } = cancellationOf(cluster.node(1)).configuration;
   expect(members.length).toBeGreaterThan(0);
   cluster.heal();
-  cluster.change(1, changeOf(configurationOf(cluster), { target: null, standbys: back.standbys }));
+  cluster.change(
+    1,
+    makeChange(configurationOf(cluster), { target: null, standbys: back.standbys }),
+  );
   cluster.run(1_000);
   expect(configurationOf(cluster)).toMatchObject({ epoch: 4, suspended: ['n4'] });
 });
@@ -151,11 +164,11 @@ test('G10, execution 24: a standby that is convicted after its Ready replaces no
 });
 
 test('V1, execution 18: contradictions signed with a stolen old key neither depose its owner nor hide evidence against the new key', () => {
-  const cluster = started();
+  const cluster = startedCluster();
   const members = cluster.configuration.members.map((each) =>
     each.id === 'n4' ? { ...each, publicKey: new Uint8Array(32).fill(99) } : each,
   );
-  cluster.change(1, changeOf(cluster.configuration, { first: idOf(4), members }));
+  cluster.change(1, makeChange(cluster.configuration, { first: idOf(4), members }));
   cluster.run(500);
   expect([epochOf(cluster.node(1)), cluster.leader?.id]).toEqual([1, 'n4']);
   for (let index = 5; index < 25; index++) {

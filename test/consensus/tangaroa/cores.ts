@@ -2,12 +2,12 @@
  * A cluster of cores of either protocol, without links, disks or clocks. A test controls everything, with the same
  * verbs as scenario files. A message stays in flight until the test delivers it.
  */
-import type { Core, Effect, Heard, Now } from '../../../src/consensus/core.ts';
+import type { Core, Effect, PeerActivity, CurrentTime } from '../../../src/consensus/core.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import type { Recovered, StoreRecord } from '../../../src/consensus/model/record.ts';
+import type { RecoveredState, StoreRecord } from '../../../src/consensus/model/record.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { Verified } from '../../../src/consensus/model/verified.ts';
 import { TestNode } from './node.ts';
@@ -16,40 +16,40 @@ export const TICK_MS = 20;
 /** After this many deliveries, the test assumes an endless loop. */
 const DELIVERIES_MAX = 100_000;
 
-export interface Sent<M = PeerMessage> {
+export interface SentMessage<M = PeerMessage> {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: M;
 }
 
-export type Filter<M = PeerMessage> = (sent: Sent<M>) => boolean;
+export type MessageFilter<M = PeerMessage> = (sent: SentMessage<M>) => boolean;
 
 /** A node, by its id `n2` or its number 2. */
-export type Name = NodeId | number;
+export type NodeRef = NodeId | number;
 
-export function idOf(name: Name): NodeId {
+export function idOf(name: NodeRef): NodeId {
   return typeof name === 'number' ? (`n${name}` as NodeId) : name;
 }
 
 /** Marks a value as verified, which otherwise only the crypto module does. */
-export function trust<T>(value: T): Verified<T> {
+export function assumeVerified<T>(value: T): Verified<T> {
   return value as Verified<T>;
 }
 
-export abstract class Cores<
+export abstract class CoreHarness<
   M extends { readonly kind: string } = PeerMessage,
   C extends Core<M> = Core<M>,
 > {
   readonly configuration: Configuration;
   readonly genesis: Entry;
   nodes: TestNode<M, C>[] = [];
-  now: Now = { monotonicMs: 0, wallMs: 1_000_000 };
+  now: CurrentTime = { monotonicMs: 0, wallMs: 1_000_000 };
   /** The messages in flight, oldest first. */
-  queue: Sent<M>[] = [];
+  queue: SentMessage<M>[] = [];
   /** All messages that were ever sent. */
-  readonly history: Sent<M>[] = [];
+  readonly history: SentMessage<M>[] = [];
   /** Selects the messages that the network accepts. The others are lost. */
-  passes: Filter<M> = () => true;
+  passes: MessageFilter<M> = () => true;
   #sides: readonly (readonly NodeId[])[] = [];
   readonly #committed = new Map<number, Hash>();
 
@@ -60,24 +60,24 @@ export abstract class Cores<
 
   // Performs the host's recovery for a core.
 
-  abstract recover(node: TestNode<M, C>): Recovered;
-  abstract makeCore(node: TestNode<M, C>, recovered: Recovered): C;
+  abstract recover(node: TestNode<M, C>): RecoveredState;
+  abstract makeCore(node: TestNode<M, C>, recovered: RecoveredState): C;
   /** Serves entries from the store of a node to another node. */
   abstract serve(
     node: TestNode<M, C>,
     effect: Extract<Effect<M>, { type: 'answer' | 'serve' | 'load' }>,
   ): readonly Effect<M>[];
   /** Passes a message to a node that wants it. */
-  abstract receive(node: TestNode<M, C>, sent: Sent<M>): void;
+  abstract receive(node: TestNode<M, C>, sent: SentMessage<M>): void;
 
   /** G7, G9: the activity of peers, as the node's links observe it. */
-  heard?(node: TestNode<M, C>): Heard;
+  heard?(node: TestNode<M, C>): PeerActivity;
 
   // Hooks for tests.
 
   /** Called with every effect before it is carried out. */
   watch?(node: TestNode<M, C>, effect: Effect<M>): void;
-  started?(node: TestNode<M, C>, recovered: Recovered): void;
+  started?(node: TestNode<M, C>, recovered: RecoveredState): void;
   /** Called with records that have become durable. */
   stored?(node: TestNode<M, C>, records: readonly StoreRecord[]): void;
 
@@ -88,11 +88,11 @@ export abstract class Cores<
     this.#committed.set(index, hash);
   }
 
-  node(name: Name): TestNode<M, C> {
+  node(name: NodeRef): TestNode<M, C> {
     return this.#coreOf(name) as TestNode<M, C>;
   }
 
-  #coreOf(name: Name): TestNode<M, C> | undefined {
+  #coreOf(name: NodeRef): TestNode<M, C> | undefined {
     return this.nodes.find(({ id }) => id === idOf(name));
   }
 
@@ -102,7 +102,7 @@ export abstract class Cores<
   }
 
   /** Adds a new node with an empty log. The configuration decides whether it votes. */
-  join(name: Name, publicKey: Uint8Array | null = null): TestNode<M, C> {
+  join(name: NodeRef, publicKey: Uint8Array | null = null): TestNode<M, C> {
     const node = new TestNode(idOf(name), this, publicKey);
     this.nodes.push(node);
     node.start();
@@ -117,7 +117,7 @@ export abstract class Cores<
   }
 
   /** The messages of a kind that a node has sent, in order, with a copy for each receiver. */
-  sentBy<K extends M['kind']>(name: Name, kind: K): readonly Extract<M, { kind: K }>[] {
+  sentBy<K extends M['kind']>(name: NodeRef, kind: K): readonly Extract<M, { kind: K }>[] {
     return this.history
       .filter(({ from, message }) => from === idOf(name) && message.kind === kind)
       .map(({ message }) => message as Extract<M, { kind: K }>);
@@ -136,7 +136,7 @@ export abstract class Cores<
     }
   }
 
-  #give(sent: Sent<M>): void {
+  #give(sent: SentMessage<M>): void {
     const node = this.#coreOf(sent.to);
     if (node?.up !== true || !node.core.wants(sent.message, sent.from)) return;
     this.receive(node, sent);
@@ -144,19 +144,19 @@ export abstract class Cores<
   }
 
   /** Delivers the selected messages that are in flight now, in order. */
-  deliver(what: Filter<M> = () => true): void {
+  deliver(what: MessageFilter<M> = () => true): void {
     for (const sent of this.drop(what)) this.#give(sent);
   }
 
   /** Drops the selected messages that are in flight, and returns them. */
-  drop(what: Filter<M> = () => true): readonly Sent<M>[] {
+  drop(what: MessageFilter<M> = () => true): readonly SentMessage<M>[] {
     const taken = new Set(this.queue.filter(what));
     this.queue = this.queue.filter((sent) => !taken.has(sent));
     return [...taken];
   }
 
   /** Cuts all links between the sides. Nodes that are not listed form another side. */
-  partition(...sides: readonly (readonly Name[])[]): void {
+  partition(...sides: readonly (readonly NodeRef[])[]): void {
     this.#sides = sides.map((side) => side.map(idOf));
     this.drop(({ from, to }) => this.#isCut(from, to));
   }
@@ -180,7 +180,7 @@ export abstract class Cores<
   }
 
   /** Restores the link of `to` to a peer, unless the peer has a core and is down. */
-  connect(to: Name, peer: Name): void {
+  connect(to: NodeRef, peer: NodeRef): void {
     if (this.#coreOf(peer)?.up !== false)
       this.#coreOf(to)?.step({ type: 'connected', now: this.now, peer: idOf(peer) });
   }
@@ -215,30 +215,30 @@ export abstract class Cores<
   // Clients, disks and power.
 
   /** A client hands a request to a node. */
-  propose(to: Name, request: ClientRequest): Hash {
+  propose(to: NodeRef, request: ClientRequest): Hash {
     const node = this.node(to);
-    node.step({ type: 'requested', now: this.now, request: trust(request) });
+    node.step({ type: 'requested', now: this.now, request: assumeVerified(request) });
     node.step({ type: 'drained', now: this.now });
     return request.digest;
   }
 
   /** Holds back the node's writes, and everything that depends on them. */
-  hold(name: Name): void {
+  hold(name: NodeRef): void {
     this.node(name).writes = false;
   }
 
   /** Makes waiting writes durable, and later ones at once. */
-  sync(name: Name): void {
+  sync(name: NodeRef): void {
     this.node(name).writes = true;
     this.node(name).flush();
   }
 
-  crash(...names: readonly Name[]): void {
+  crash(...names: readonly NodeRef[]): void {
     for (const name of names) this.node(name).crash();
   }
 
   /** Restarts nodes, which lose everything that was not durable, and have new links. */
-  restart(...names: readonly Name[]): void {
+  restart(...names: readonly NodeRef[]): void {
     const ids = names.map(idOf);
     for (const id of ids) this.node(id).start();
     const isNew = (a: NodeId, b: NodeId): boolean => ids.includes(a) || ids.includes(b);

@@ -3,12 +3,15 @@ import { expect, test } from 'vitest';
 import type { Certificate } from '../../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import { Cluster } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { TangaroaTestCluster } from './cluster.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A node that has prepared the second entry of term 1, and accepted the third. */
-function prepared(number: number): { readonly p: Puppets; readonly entries: readonly Entry[] } {
-  const p = new Puppets(number);
+function prepared(number: number): {
+  readonly p: ScriptedPeers;
+  readonly entries: readonly Entry[];
+} {
+  const p = new ScriptedPeers(number);
   const entries = p.chain(1, 3);
   p.appends(entries);
   p.responds([1, 4], entries[1]!);
@@ -23,7 +26,7 @@ test.each([
   ['and to nobody else', 3, 2, false],
   ['after the last comes the first', 1, 5, true],
 ])('E1: the candidate of a term is fixed by rotation: %s', (_, number, term, isCandidate) => {
-  const p = new Puppets(number);
+  const p = new ScriptedPeers(number);
   if (term > 1) p.enters(term);
   p.run(100);
   const asked = p.sent('request-vote').at(-1);
@@ -45,7 +48,7 @@ test('E2, E6: a candidate asks with its highest certificate, once the new term i
 });
 
 test('E2: the base may be a certificate that came with a Suspect', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   const entries = p.chain(1, 2);
   p.appends(entries);
   p.tell(4, p.suspect(4, 3, 'silent', p.certificate('prepare', [entries[1]!], [1, 2, 4])));
@@ -54,7 +57,7 @@ test('E2: the base may be a certificate that came with a Suspect', () => {
 });
 
 test('E2: a candidate that asks again uses the highest base that it can prove by then', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const [lower, higher] = p.chain(1, 2) as [Entry, Entry];
   p.appends([lower, higher]);
   p.enters(2);
@@ -65,7 +68,7 @@ test('E2: a candidate that asks again uses the highest base that it can prove by
 });
 
 test('E2, E4: a candidate shows its suspicion certificate again, even if a traitor proves its election first', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const [first] = p.chain(1, 1) as [Entry];
   p.appends([first]);
   p.enters(2);
@@ -93,7 +96,7 @@ test('E3: a voter votes for a base that ranks at least as high as its certificat
 });
 
 test('E3, D1: a voter votes once the term is durable, and takes no part in lower terms, even after a restart', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   p.hold(3);
   p.asks(2);
   expect(p.sent('vote')).toEqual([]);
@@ -127,7 +130,7 @@ test('E3, D1: a voter keeps its certificate for a term after a restart', () => {
 });
 
 test("E3: each voter's vote counts once for the base that it names, and refusals do not count", () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.enters(2);
   const other = p.termEntry(1);
   p.votes([3, 3], 2);
@@ -139,7 +142,7 @@ test("E3: each voter's vote counts once for the base that it names, and refusals
 });
 
 test('E3: a candidate acts on one refusal of each voter, and fetches the log of an honest one even if a traitor names a log that nobody has', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.enters(2);
   const entries = p.chain(1, 8);
   const refusal = (entry: Entry): Certificate => p.certificate('prepare', [entry]);
@@ -154,7 +157,7 @@ test('E3: a candidate acts on one refusal of each voter, and fetches the log of 
 });
 
 test('E4: the first entry of a term is of kind `term`, contains the vote bundle, and directly follows the base', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.enters(2);
   p.votes([3, 4], 2);
   const entry = p.sent('append-entries')[0]?.entries[0];
@@ -163,7 +166,7 @@ test('E4: the first entry of a term is of kind `term`, contains the vote bundle,
 });
 
 test('M4, E5: a vote bundle proves only the leader of its own term', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   p.enters(2);
   for (const term of [1, 2]) {
     p.tell(2, p.append(2, 2, [p.termEntry(term)]));
@@ -184,10 +187,13 @@ test('E5: a follower that verifies a bundle enters its term, drops conflicting e
 });
 
 test.each([
-  ['a proven base that misses what is committed', (p: Puppets) => p.appends([p.termEntry(2)])],
+  [
+    'a proven base that misses what is committed',
+    (p: ScriptedPeers) => p.appends([p.termEntry(2)]),
+  ],
   [
     'a second commit certificate for one index',
-    (p: Puppets, first: Entry) => {
+    (p: ScriptedPeers, first: Entry) => {
       const fork = p.above([p.batch(first)], 2);
       p.shows(4, p.certificate('commit', fork.slice(-1)));
       p.run(20);
@@ -195,7 +201,7 @@ test.each([
     },
   ],
 ])('E5: %s means more than f traitors, so the node stops, and reports this once', (_, happens) => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   const entries = p.chain(1, 2);
   p.appends(entries, { commit: p.certificate('commit', entries.slice(-1)) });
   happens(p, entries[0]!);
@@ -206,7 +212,7 @@ test.each([
 });
 
 test('E6: a candidate that restarts in its term neither asks for votes nor proposes, but resigns', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(200);
   cluster.crash(1);
   cluster.restart(1);
@@ -223,7 +229,7 @@ test('E6: a candidate that restarts in its term neither asks for votes nor propo
 });
 
 test('E6: a single node that restarts begins the next term at once', () => {
-  const cluster = new Cluster(1);
+  const cluster = new TangaroaTestCluster(1);
   cluster.run(200);
   cluster.crash(1);
   cluster.restart(1);
@@ -234,7 +240,7 @@ test('E6: a single node that restarts begins the next term at once', () => {
 });
 
 test('E6, M6: a node that stored a term entry but lost the accepted record learns the bundle when it arrives again', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   const entries = p.chain(1, 3);
   const opening = p.append(1, 1, entries.slice(0, 1));
   p.tell(1, opening);
@@ -249,7 +255,7 @@ test('E6, M6: a node that stored a term entry but lost the accepted record learn
 });
 
 test('E7: a term with two vote bundles stops no node: a certificate of this term commits its chain, even if the node accepted the other one', () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   // In term 1, entry 2 is committed everywhere, and the traitor n2 has a hidden prepare certificate for entry 4.
   const old = p.chain(1, 3);
   const lower = p.certificate('commit', old.slice(0, 1), [1, 2, 3]);
@@ -271,7 +277,7 @@ test('E7: a term with two vote bundles stops no node: a certificate of this term
 });
 
 test('E7: a base that is off the chain of the other bundle is no proof of a fork', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const root = p.termEntry(1);
   p.appends([root], { commit: p.certificate('commit', [root]) });
   expect(p.status.committed).toEqual(positionOf(root));
@@ -296,7 +302,7 @@ test('E7: a base that is off the chain of the other bundle is no proof of a fork
 });
 
 test('E7: with two vote bundles, the entry that opens the term may lie above the higher base', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   // In term 1, n3 and n4 accepted 130 entries of the traitor n1. Only n1 can prove this, and n2 has seen none of them.
   const old = p.chain(1, 130);
   // n3 asks with the genesis as its base, and after a refusal with the last of these entries. n1 makes a bundle of the

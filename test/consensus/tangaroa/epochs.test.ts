@@ -2,10 +2,17 @@
 import { describe, expect, test } from 'vitest';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { endsEpoch } from '../../../src/consensus/model/entry.ts';
-import { Epochs } from '../../../src/crypto/epochs.ts';
+import { EpochHistory } from '../../../src/crypto/epochs.ts';
 import { whyRemoved } from '../../../src/server/membership.ts';
-import { backOf, changeOf, epochOf, epochsOf, moveTo, started } from './changing.ts';
-import type { Cluster } from './cluster.ts';
+import {
+  cancellationOf,
+  makeChange,
+  epochOf,
+  epochsOf,
+  beginVoterChange,
+  startedCluster,
+} from './reconfiguration.ts';
+import type { TangaroaTestCluster } from './cluster.ts';
 import { idOf, makeConfiguration, makeRequest } from './cluster.ts';
 import type { TestNode } from './node.ts';
 
@@ -13,24 +20,24 @@ const NEXT = [5, 6, 7, 8];
 const isNext = (id: NodeId): boolean => NEXT.map(idOf).includes(id);
 
 /** Four voters, and four nodes that will replace them. */
-function moving(): Cluster {
-  const cluster = started();
-  moveTo(cluster, NEXT);
+function moving(): TangaroaTestCluster {
+  const cluster = startedCluster();
+  beginVoterChange(cluster, NEXT);
   return cluster;
 }
 
 /** Expects that these nodes execute a request. */
-function expectServing(cluster: Cluster, numbers: readonly number[], ms = 500): void {
+function expectServing(cluster: TangaroaTestCluster, numbers: readonly number[], ms = 500): void {
   const digest = cluster.propose(numbers[0]!);
   cluster.run(ms);
   for (const number of numbers) expect(cluster.node(number).ordered).toContain(digest);
 }
 
 test('G6, execution 12: every node enters the next epoch, whose first leader orders new requests at once, but no waiting ones', () => {
-  const cluster = started();
+  const cluster = startedCluster();
   const before = cluster.propose(2);
   cluster.settle();
-  cluster.change(1, changeOf(cluster.configuration, { first: idOf(3) }));
+  cluster.change(1, makeChange(cluster.configuration, { first: idOf(3) }));
   // The next configuration may not list the client, so the client has to ask again.
   const waiting = makeRequest();
   cluster.propose(1, waiting);
@@ -43,10 +50,10 @@ test('G6, execution 12: every node enters the next epoch, whose first leader ord
 });
 
 test('G5, M5: a node that was offline catches up through every epoch', () => {
-  const cluster = started();
+  const cluster = startedCluster();
   cluster.crash(4);
   for (const first of [2, 3, 1]) {
-    cluster.change(1, changeOf(cluster.node(1).configuration, { first: idOf(first) }));
+    cluster.change(1, makeChange(cluster.node(1).configuration, { first: idOf(first) }));
     cluster.run(200);
     cluster.propose(1);
     cluster.run(200);
@@ -59,17 +66,17 @@ test('G5, M5: a node that was offline catches up through every epoch', () => {
 });
 
 test('S1, G3: voters suspect a leader that ignores a change as `stalled`', () => {
-  const cluster = started();
+  const cluster = startedCluster();
   cluster.passes = ({ to, message }) => !(to === 'n1' && message.kind === 'forward-change');
-  for (const to of [2, 3, 4]) cluster.change(to, changeOf(cluster.configuration));
+  for (const to of [2, 3, 4]) cluster.change(to, makeChange(cluster.configuration));
   cluster.run(3_000);
   expect(epochsOf(cluster)).toEqual([1, 1, 1, 1]);
 });
 
 test('G6: a crash during the transition to the next epoch loses nothing', () => {
-  const cluster = started();
+  const cluster = startedCluster();
   const before = cluster.propose(1);
-  cluster.change(1, changeOf(cluster.configuration));
+  cluster.change(1, makeChange(cluster.configuration));
   for (const number of [1, 2, 3, 4]) cluster.hold(number);
   cluster.settle();
   cluster.crash(1, 2, 3, 4);
@@ -82,8 +89,8 @@ test('G6: a crash during the transition to the next epoch loses nothing', () => 
 });
 
 test('G6: a node that lost the proof of an epoch, but kept its state, gets the proof again', () => {
-  const cluster = started();
-  cluster.change(1, changeOf(cluster.configuration));
+  const cluster = startedCluster();
+  cluster.change(1, makeChange(cluster.configuration));
   cluster.run(200);
   const node = cluster.node(4);
   node.crash();
@@ -99,13 +106,13 @@ test('G6: a node that lost the proof of an epoch, but kept its state, gets the p
 test.each([1, 3, 4])(
   'G6: the epoch ends although all nodes crash, and %i of them have the next one in their state alone',
   (count) => {
-    const cluster = started();
+    const cluster = startedCluster();
     cluster.watch = ({ id }, effect) => {
       const isProof =
         effect.type === 'store' && effect.records.some(({ type }) => type === 'epoch');
       if (isProof && Number(id.slice(1)) <= count) cluster.hold(id);
     };
-    cluster.change(1, changeOf(cluster.configuration));
+    cluster.change(1, makeChange(cluster.configuration));
     cluster.run(200);
     const [first] = cluster.nodes;
     expect(first?.applied.at(-1)?.header.kind).toBe('configuration');
@@ -122,13 +129,13 @@ test.each([1, 3, 4])(
 );
 
 test('G6: nodes whose state ends with the epoch order nothing more in it, and wait for the proof', () => {
-  const cluster = started();
+  const cluster = startedCluster();
   const waiting = cluster.nodes.slice(0, 3);
   cluster.watch = (node, effect) => {
     const isProof = effect.type === 'store' && effect.records.some(({ type }) => type === 'epoch');
     if (isProof && waiting.includes(node)) cluster.hold(node.id);
   };
-  cluster.change(1, changeOf(cluster.configuration));
+  cluster.change(1, makeChange(cluster.configuration));
   cluster.run(200);
   cluster.crash(1, 2, 3);
   cluster.watch = () => undefined;
@@ -155,7 +162,7 @@ describe('G4: a node that lost its log', () => {
   const nextKey = new Uint8Array(32).fill(99);
 
   test('G1: signs nothing that counts before its new key is listed', () => {
-    const cluster = started(7);
+    const cluster = startedCluster(7);
     cluster.crash(4);
     cluster.renew(4, nextKey);
     cluster.history.length = 0;
@@ -167,11 +174,11 @@ describe('G4: a node that lost its log', () => {
   });
 
   test('returns under another key', () => {
-    const cluster = started();
+    const cluster = startedCluster();
     cluster.crash(4);
     const { members, voters } = cluster.configuration;
     const renewed = members.map((each) => (each.id === 'n4' ? { ...each, nextKey } : each));
-    cluster.change(1, changeOf(cluster.configuration, { target: voters, members: renewed }));
+    cluster.change(1, makeChange(cluster.configuration, { target: voters, members: renewed }));
     cluster.run(500);
     cluster.renew(4, nextKey);
     cluster.run(3_000);
@@ -192,12 +199,12 @@ describe('G7: a joint epoch', () => {
   });
 
   test('G1, execution 6: does not stop the cluster while the new nodes are missing, and can be cancelled', () => {
-    const cluster = started();
-    moveTo(cluster, NEXT, false);
+    const cluster = startedCluster();
+    beginVoterChange(cluster, NEXT, false);
     cluster.run(3_000);
     expect(epochsOf(cluster)).toEqual([1, 1, 1, 1]);
     expectServing(cluster, [1, 2]);
-    cluster.change(1, backOf(cluster.node(1)));
+    cluster.change(1, cancellationOf(cluster.node(1)));
     cluster.run(500);
     expect(epochsOf(cluster)).toEqual([2, 2, 2, 2]);
   });
@@ -217,7 +224,7 @@ describe('G7: a joint epoch', () => {
     for (let i = 0; i < 200 && epochOf(cluster.node(1)) < 2; i++) cluster.run(20);
     expect(epochsOf(cluster, 1, 2, 3, 4)).toEqual([2, 1, 1, 1]);
     cluster.crash(1);
-    const back = backOf(cluster.node(2));
+    const back = cancellationOf(cluster.node(2));
     cluster.heal();
     cluster.partition(NEXT);
     for (const number of [2, 3, 4]) cluster.change(number, back);
@@ -227,15 +234,16 @@ describe('G7: a joint epoch', () => {
   });
 
   test.each([
-    ['S1, execution 7: a new node is down', (cluster: Cluster) => cluster.crash(5)],
+    ['S1, execution 7: a new node is down', (cluster: TangaroaTestCluster) => cluster.crash(5)],
     [
       'execution 13: the new nodes cannot reach each other',
-      (cluster: Cluster) => (cluster.passes = ({ from, to }) => !isNext(from) || !isNext(to)),
+      (cluster: TangaroaTestCluster) =>
+        (cluster.passes = ({ from, to }) => !isNext(from) || !isNext(to)),
     ],
     [
       // Other nodes cannot distinguish whether the leader ignores every Ready, or a new node hides its own from it.
       'execution 15: the leader receives no Ready',
-      (cluster: Cluster) =>
+      (cluster: TangaroaTestCluster) =>
         (cluster.passes = ({ to, message }) => to !== 'n1' || message.kind !== 'ready'),
     ],
   ])('lasts as long as necessary, and no voter suspects the leader for that: %s', (_, hinder) => {
@@ -248,7 +256,7 @@ describe('G7: a joint epoch', () => {
     expect(cluster.history.filter(({ message }) => message.kind === 'suspect')).toEqual([]);
     if (!cluster.node(5).up) cluster.restart(5);
     // If the leader does not act, an administrator names another one.
-    cluster.change(2, changeOf(cluster.node(2).configuration, { first: idOf(2) }));
+    cluster.change(2, makeChange(cluster.node(2).configuration, { first: idOf(2) }));
     cluster.passes = ({ to, message }) => to !== 'n1' || message.kind !== 'ready';
     cluster.run(6_000);
     const { configuration } = cluster.node(5);
@@ -259,7 +267,7 @@ describe('G7: a joint epoch', () => {
 
 describe('G8: a removed node', () => {
   /** Records for each node the epochs in which it learned that the next voters have committed. */
-  function settling(cluster: Cluster): ReadonlyMap<NodeId, readonly Epoch[]> {
+  function settling(cluster: TangaroaTestCluster): ReadonlyMap<NodeId, readonly Epoch[]> {
     const settled = new Map<NodeId, readonly Epoch[]>();
     cluster.watch = ({ id, configuration: { epoch } }, { type }) => {
       if (type === 'settled') settled.set(id, [...(settled.get(id) ?? []), epoch]);
@@ -268,13 +276,13 @@ describe('G8: a removed node', () => {
   }
 
   test('learns from a certificate alone that it may leave, because peers send it no entries', () => {
-    const cluster = started();
+    const cluster = startedCluster();
     const settled = settling(cluster);
     const node = cluster.node(4);
     // Cuts the node off from entries in the epoch that does not list it.
     cluster.passes = ({ to, message: { kind } }) =>
       to !== 'n4' || epochOf(node) < 2 || (kind !== 'append-entries' && kind !== 'entries');
-    moveTo(cluster, [1, 2, 3, 5]);
+    beginVoterChange(cluster, [1, 2, 3, 5]);
     cluster.run(4_000);
     const committed = (number: number) => cluster.node(number).core.status().committed.index;
     expect(committed(4)).toBeLessThan(committed(1));
@@ -282,12 +290,12 @@ describe('G8: a removed node', () => {
   });
 
   test('execution 9: stays until the next epoch has committed something, and gives others the entries that they lack', () => {
-    const cluster = started();
+    const cluster = startedCluster();
     const settled = settling(cluster);
     const node = cluster.node(4);
     // Only the removed node and the leader, which then fails, see how the epoch ended.
     cluster.passes = ({ to, from }) => epochOf(node) < 2 || from === 'n4' || to === 'n4';
-    moveTo(cluster, [1, 2, 3, 5]);
+    beginVoterChange(cluster, [1, 2, 3, 5]);
     for (let i = 0; i < 200 && epochOf(node) < 2; i++) cluster.run(20);
     expect(settled.get(idOf(4))).toEqual([1]);
     cluster.crash(1);
@@ -299,7 +307,7 @@ describe('G8: a removed node', () => {
   });
 
   test('execution 3: does not leave while the next voters lack the newest entries', () => {
-    const cluster = started();
+    const cluster = startedCluster();
     const settled = settling(cluster);
     const isFree = ({
       id: self,
@@ -307,7 +315,7 @@ describe('G8: a removed node', () => {
       configuration: { epoch },
     }: TestNode): boolean => {
       const pair = { secretKey: new Uint8Array(), publicKey: new Uint8Array() };
-      const epochs = new Epochs(cluster.genesis);
+      const epochs = new EpochHistory(cluster.genesis);
       for (const proof of proofs) epochs.add(proof);
       const last = settled.get(self)?.includes(epoch) === true ? epoch : null;
       return (
@@ -322,7 +330,7 @@ describe('G8: a removed node', () => {
       }
     };
     cluster.passes = ({ to, message }) => to !== 'n1' || message.kind !== 'ready';
-    moveTo(cluster, NEXT);
+    beginVoterChange(cluster, NEXT);
     runAndLeave(1_000);
     expect(new Set(epochsOf(cluster))).toEqual(new Set([1]));
     // The next voters report that they are ready, and then receive nothing more from the present ones.
@@ -345,12 +353,12 @@ test.each([
   ['takes the place of a voter that is dead, and f is borne again', true],
   ['does not if some voters receive its messages', false],
 ])('G9: a standby %s', (_, isDead) => {
-  const cluster = started();
+  const cluster = startedCluster();
   cluster.join(5);
   const { members } = makeConfiguration(5);
   const standbys = [idOf(5)];
   const change = { members, standbys, deadAfterMs: 1_000 };
-  cluster.change(1, changeOf(cluster.configuration, change));
+  cluster.change(1, makeChange(cluster.configuration, change));
   cluster.run(1_000);
   if (isDead) cluster.crash(4);
   else cluster.passes = ({ from, to }) => !(from === 'n4' && (to === 'n1' || to === 'n2'));

@@ -5,11 +5,11 @@ import { Random } from '../../../src/base/random.ts';
 import { isSameEvidence } from '../../../src/consensus/model/evidence.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
-import { Cluster, idOf, trust } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { TangaroaTestCluster, idOf, trust } from './cluster.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 /** Evidence that another node found, about an AppendEntries of term 1 by default. */
-function gathered(p: Puppets, culprit: number, index: number, inTerm = 1): EvidenceBody {
+function gathered(p: ScriptedPeers, culprit: number, index: number, inTerm = 1): EvidenceBody {
   const at = index as LogIndex;
   const said = (hash: string): EvidenceBody['first'] => {
     const head = { index: at, hash: hash.repeat(64) as Hash };
@@ -19,25 +19,25 @@ function gathered(p: Puppets, culprit: number, index: number, inTerm = 1): Evide
   return { ...about, first: said('a'), second: said('b') };
 }
 
-function pass(p: Puppets, from: number, body: EvidenceBody): void {
+function pass(p: ScriptedPeers, from: number, body: EvidenceBody): void {
   p.tell(from, p.body(from, { kind: 'evidence', body }));
 }
 
 /** n2 after n3 has sent it evidence against n4 at these indexes. */
-function holding(...indexes: readonly number[]): Puppets {
-  const p = new Puppets(2);
+function holding(...indexes: readonly number[]): ScriptedPeers {
+  const p = new ScriptedPeers(2);
   for (const index of indexes) pass(p, 3, gathered(p, 4, index));
   return p;
 }
 
 /** The indexes of the evidence that a node got, in order. */
-function toldTo(p: Puppets, node: number): readonly number[] {
+function toldTo(p: ScriptedPeers, node: number): readonly number[] {
   return p.history.flatMap(({ to, message }) =>
     to === idOf(node) && message.kind === 'evidence' ? [message.body.index] : [],
   );
 }
 
-const HEARTBEAT_MS = new Puppets(1).configuration.parameters.heartbeatIntervalMs;
+const HEARTBEAT_MS = new ScriptedPeers(1).configuration.parameters.heartbeatIntervalMs;
 
 test('V4: a node sends evidence to all peers once, and neither verifies nor forwards what it knows', () => {
   const p = holding(7);
@@ -101,7 +101,7 @@ test('V4, G6: a peer that lost evidence while it changed to the next epoch gets 
 });
 
 test('V4: evidence against one node does not displace evidence against another', () => {
-  const p = new Puppets(2, 7);
+  const p = new ScriptedPeers(2, 7);
   const max = limits.evidencePerCulpritMax;
   for (let i = 1; i <= 3 * max; i++) pass(p, 4, gathered(p, 5, i));
   pass(p, 4, gathered(p, 6, 1));
@@ -110,15 +110,15 @@ test('V4: evidence against one node does not displace evidence against another',
 });
 
 test('V4, S1: a node that restarts in the term of a convicted leader suspects it again', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const body = gathered(p, 1, 7);
   pass(p, 3, body);
   p.crash(2);
   p.restart(2);
-  expect(p.wishes).toEqual(['2 rogue']);
+  expect(p.requestedTerms).toEqual(['2 rogue']);
   p.forget();
   pass(p, 3, body);
-  expect([p.wishes, p.sent('evidence')]).toEqual([['2 rogue'], []]);
+  expect([p.requestedTerms, p.sent('evidence')]).toEqual([['2 rogue'], []]);
   expect(p.wants(p.body(3, { kind: 'evidence', body }))).toBe(false);
 });
 
@@ -126,10 +126,10 @@ test('V4, S1: a node that restarts in the term of a convicted leader suspects it
  * A cluster in which evidence appears at several nodes while messages are lost, and nodes crash and return. At the end
  * all links are new.
  */
-function gossip(seed: number): Cluster {
+function gossip(seed: number): TangaroaTestCluster {
   const random = new Random(seed);
-  const p = new Puppets(1, 7);
-  const cluster = new Cluster(7);
+  const p = new ScriptedPeers(1, 7);
+  const cluster = new TangaroaTestCluster(7);
   cluster.passes = () => random.chance(1, 2);
   for (let step = 0; step < 60; step++) {
     const node = cluster.node(random.between(1, 7));

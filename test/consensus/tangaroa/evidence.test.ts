@@ -7,17 +7,24 @@ import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { Position } from '../../../src/consensus/model/position.ts';
-import { accountOf, Witness } from '../../../src/consensus/tangaroa/witness.ts';
+import {
+  claimedHashesOf,
+  EquivocationDetector,
+} from '../../../src/consensus/tangaroa/equivocation.ts';
 import { checkEvidence } from '../../../src/crypto/evidence.ts';
-import type { Signatures } from '../../../src/crypto/signatures.ts';
+import type { SignatureChecker } from '../../../src/crypto/signatures.ts';
 import { digest, idOf, makeRequest, trust } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 /** The signature checker of the crypto module, for which all signatures are valid. */
-const SIGNED = { keyring: { epoch: 0 }, digest, testimony: () => null } as unknown as Signatures;
+const SIGNED = {
+  keyring: { epoch: 0 },
+  digest,
+  testimony: () => null,
+} as unknown as SignatureChecker;
 
 /** The nodes that the node convicts, with evidence that anybody can check. */
-function convicted(p: Puppets): readonly NodeId[] {
+function convicted(p: ScriptedPeers): readonly NodeId[] {
   const { evidence } = p.status;
   for (const body of evidence) expect(checkEvidence(body, SIGNED)).toBe(null);
   return [...new Set(evidence.map(({ culprit }) => culprit))];
@@ -30,7 +37,7 @@ function at(index: number, hash: string): Position {
 
 /** Begins term 1. Above its first entry, the leader signs A, A2 and A3, or B, B2 and B3. */
 function forked(number = 2) {
-  const p = new Puppets(number);
+  const p = new ScriptedPeers(number);
   const opening = p.termEntry(1);
   const branch = () => p.above([p.batch(opening)], 3) as [Entry, Entry, Entry];
   return { p, opening, a: branch(), b: branch() };
@@ -38,12 +45,12 @@ function forked(number = 2) {
 
 describe('V1: a leader is convicted', () => {
   test('by the heads of two heartbeats, and it is deposed', () => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     p.heartbeats(at(10, 'a'));
     expect(convicted(p)).toEqual([]);
     p.heartbeats(at(10, 'b'));
     expect(convicted(p)).toEqual(['n1']);
-    expect(p.wishes).toEqual(['2 rogue']);
+    expect(p.requestedTerms).toEqual(['2 rogue']);
   });
 
   test.each([
@@ -98,7 +105,7 @@ describe('V1: a leader is convicted', () => {
   });
 
   test("by an old entry of this node's own chain", () => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const entries = p.chain(1, 900);
     for (const [i, entry] of entries.entries())
       p.appends([entry], i % 50 === 0 ? { commit: p.certificate('commit', [entry]) } : {});
@@ -114,18 +121,18 @@ describe('V1: a voter is convicted', () => {
     ['prepared, then accepted', [at(9, 'a'), at(7, 'a')], [at(7, 'b')], true],
     ['one index twice in one Response', [at(9, 'a')], [at(9, 'a'), at(9, 'b')], false],
   ] as const)('by two Responses that contradict each other: %s', (_, first, second, isCrime) => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     for (const named of [first, second]) p.tell(4, p.response(4, 1, named[0], named[1] ?? null));
     expect(convicted(p)).toEqual(isCrime ? ['n4'] : []);
     // The other position of that Response does not replace this one in memory.
     p.tell(4, p.response(4, 1, at(9, 'b'), at(8, 'b')));
     expect(convicted(p)).toEqual(['n4']);
     // A follower's contradiction does not depose the leader.
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
   });
 
   test('by a position that it named long before its newest Response', () => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const entries = p.chain(1, 8);
     p.appends(entries);
     // In the tally, a higher position replaces the lower ones.
@@ -143,7 +150,7 @@ describe('V1: a voter is convicted', () => {
   });
 
   test('M6: by Responses that the node verifies only for this reason, until it has enough evidence', () => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const entries = p.chain(1, 20);
     const fork = (i: number): PeerMessage => p.response(4, 1, p.batch(entries[i]!));
     p.appends(entries, { commit: p.certificate('commit', entries.slice(-1)) });
@@ -169,7 +176,7 @@ test("V3: statements of an honest voter before and after N2's exception convict 
 });
 
 test('V5: a node compares statements only within a term', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   p.tell(4, p.response(4, 1, at(9, 'a')));
   p.enters(2);
   p.tell(4, p.response(4, 2, at(9, 'b')));
@@ -177,7 +184,7 @@ test('V5: a node compares statements only within a term', () => {
 });
 
 test('V5: a node remembers the indexes that a signer named last', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   // Delivers a Response whether or not M6 would verify it.
   const hear = (from: number, index: number, hash: string): void =>
     p.step({
@@ -196,7 +203,7 @@ test('V5: a node remembers the indexes that a signer named last', () => {
 });
 
 test('V1: a node that contradicts itself endlessly causes a bounded amount of evidence, verification and log lines', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 40);
   p.appends(entries);
   for (let round = 0; round < 5; round++)
@@ -215,7 +222,7 @@ test('V1: a node that contradicts itself endlessly causes a bounded amount of ev
 });
 
 test('S1, V1: a new contradiction deposes a leader even if there is enough evidence against it', () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   const said = (index: number, hash: string) => ({
     signed: p.append(2, 2, [], { head: at(index, hash) }).signed,
     headers: [],
@@ -229,15 +236,15 @@ test('S1, V1: a new contradiction deposes a leader even if there is enough evide
   p.forget();
   for (const hash of ['a', 'b']) p.heartbeats(at(10, hash));
   expect(p.sent('evidence')).toEqual([]);
-  expect(p.wishes).toEqual(['3 rogue']);
+  expect(p.requestedTerms).toEqual(['3 rogue']);
 });
 
 test('V5: within its limits, the equivocation detector finds the same contradictions as one with unlimited memory, and proves them', () => {
   for (let seed = 1; seed <= 12; seed++) {
     const random = new Random(seed);
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const trunk = p.chain(1, 400);
-    const witness = new Witness();
+    const witness = new EquivocationDetector();
     // The leader sends one chain in parts, omits some, and repeats others.
     let newest = 1;
     const said = new Map<number, number>();
@@ -246,7 +253,7 @@ test('V5: within its limits, the equivocation detector finds the same contradict
       const upTo = Math.min(399, from + random.below(random.chance(1, 8) ? 128 : 9));
       const entries = random.chance(1, 4) ? [] : trunk.slice(from, upTo + 1);
       const message = p.append(1, 1, entries, { head: positionOf(trunk[upTo]!) });
-      const account = accountOf(message.signed, message.entries);
+      const account = claimedHashesOf(message.signed, message.entries);
       expect(witness.contradiction(message.signed, account)).toBe(null);
       witness.remember(message.signed, account);
       newest = Math.max(newest, upTo);
@@ -258,7 +265,7 @@ test('V5: within its limits, the equivocation detector finds the same contradict
       // Another entry at an index that the leader may have named.
       const fork = p.batch(trunk[random.between(1, newest) - 1]!, 1, [makeRequest('ff')]);
       const { signed } = p.append(1, 1, [fork]);
-      const found = witness.contradiction(signed, accountOf(signed, [fork]));
+      const found = witness.contradiction(signed, claimedHashesOf(signed, [fork]));
       const reach = [...said.keys()].slice(-limits.witnessedIndexesMax);
       expect(found !== null).toBe(reach.includes(fork.header.index));
       if (found === null) continue;

@@ -6,7 +6,7 @@ import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { EntriesBody } from '../../../src/consensus/model/message.ts';
 import { idOf, makeRequest } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A head that no node has. */
 const BOGUS = { index: 99 as LogIndex, hash: 'b'.repeat(64) as Hash };
@@ -21,7 +21,7 @@ function part(entries: readonly Entry[], from: number, count = Infinity): Partia
 }
 
 test('N2: a voter fetches missing entries from the leader, and accepts them up to the head that the leader signed', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 5);
   const head = entries[3]!;
   p.appends([head]);
@@ -41,7 +41,7 @@ test.each([
   ['answers nothing, and the others take 260 ms', null],
   ['answers with what is held already', 2],
 ])('F1, N2: a leader that %s does not stop a voter from asking others', (_, count) => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   const entries = p.chain(1, 6);
   const { signed: leader } = p.append(1, 1, entries);
   p.appends(entries.slice(0, 2));
@@ -59,7 +59,7 @@ test.each([
 });
 
 test('F2: a node does not fetch everything from a traitor that sends one entry at a time', () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   const entries = p.chain(1, 300);
   const commit = p.certificate('commit', entries.slice(-1), [1, 2, 3]);
   p.appends(entries.slice(0, 1));
@@ -73,7 +73,7 @@ test('F2: a node does not fetch everything from a traitor that sends one entry a
 });
 
 test('F3: a peer that does not answer does not make the node lose entries that other peers have served', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   // n2 missed the entries that the honest n1 has in flight. n1 and n3 serve them, and the traitor n4 names entries that
   // no node has.
   const entries = p.above([p.termEntry(1)], 32, 1_300_000);
@@ -92,7 +92,7 @@ test('F3: a peer that does not answer does not make the node lose entries that o
 });
 
 test('F3: a node does not ask a peer again for entries committed since its last answer', () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   const entries = p.chain(1, 9);
   const { signed: leader } = p.append(1, 1, entries);
   p.appends(entries.slice(0, 1));
@@ -106,7 +106,7 @@ test('F3: a node does not ask a peer again for entries committed since its last 
 });
 
 test('D5: a node whose disk hangs does not ask endlessly, and continues when the disk writes again', () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   const entries = p.chain(1, 2_300);
   const newest = p.certificate('commit', entries.slice(-1), [1, 2, 3]);
   p.appends(entries.slice(0, 1));
@@ -127,7 +127,7 @@ test('D5: a node whose disk hangs does not ask endlessly, and continues when the
 });
 
 test('F5: a node also serves uncommitted entries, up to the head that the peer names', () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   const entries = p.chain(1, 5);
   p.appends(entries);
   const served = (from: number, head: Entry): readonly Entry[] => {
@@ -142,7 +142,7 @@ test('F5: a node also serves uncommitted entries, up to the head that the peer n
 });
 
 test('D5: an answer without a certificate causes no more signature checks than one entry may need', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const requests = Array.from({ length: limits.unprovenSignaturesMax / 2 }, () => makeRequest());
   const content = { kind: 'batch', requests } as const;
   const opening = p.termEntry(1);
@@ -159,7 +159,7 @@ test('D5: an answer without a certificate causes no more signature checks than o
 });
 
 test('F4, M6: unrequested Entries are verified only if they bring something new, even from a peer that was asked before', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 6);
   const { signed: leader } = p.append(1, 1, entries);
   p.appends(entries.slice(0, 1));

@@ -1,11 +1,11 @@
 /** Changes of voters while the log is a day ahead of the clocks. */
 import { expect, test } from 'vitest';
-import { changeOf, moveTo, started } from './changing.ts';
-import { idOf, makeConfiguration, type Cluster } from './cluster.ts';
+import { makeChange, beginVoterChange, startedCluster } from './reconfiguration.ts';
+import { idOf, makeConfiguration, type TangaroaTestCluster } from './cluster.ts';
 
 const NEXT = [5, 6, 7, 8];
 
-function ahead(cluster: Cluster): void {
+function ahead(cluster: TangaroaTestCluster): void {
   cluster.now = { ...cluster.now, wallMs: cluster.now.wallMs + 86_400_000 };
   cluster.propose(1);
   cluster.run(500);
@@ -13,24 +13,24 @@ function ahead(cluster: Cluster): void {
   cluster.now = { ...cluster.now, wallMs: cluster.now.wallMs - 86_400_000 };
 }
 
-function withStandby(): Cluster {
-  const cluster = started();
+function withStandby(): TangaroaTestCluster {
+  const cluster = startedCluster();
   cluster.join(5);
   const change = {
     members: makeConfiguration(5).members,
     standbys: [idOf(5)],
     deadAfterMs: 1_000,
   };
-  cluster.change(1, changeOf(cluster.configuration, change));
+  cluster.change(1, makeChange(cluster.configuration, change));
   cluster.run(1_000);
   ahead(cluster);
   return cluster;
 }
 
 test('G7, G9: the voters change', () => {
-  const cluster = started();
+  const cluster = startedCluster();
   ahead(cluster);
-  moveTo(cluster, NEXT);
+  beginVoterChange(cluster, NEXT);
   cluster.run(3_000);
   expect(cluster.node(5).configuration).toMatchObject({ voters: NEXT.map(idOf), target: null });
 });

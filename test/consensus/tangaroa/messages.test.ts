@@ -4,11 +4,11 @@ import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { Cluster, idOf, makeRequest } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { TangaroaTestCluster, idOf, makeRequest } from './cluster.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 test('M2: the sequence grows with each AppendEntries, including heartbeats', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(400);
   cluster.propose(1);
   cluster.run(400);
@@ -20,7 +20,7 @@ test('M2: the sequence grows with each AppendEntries, including heartbeats', () 
 });
 
 test('M3: a node repeats RequestVote, and then the vote bundle, with the same bytes until they are no longer needed', () => {
-  const p = new Puppets(1);
+  const p = new ScriptedPeers(1);
   p.run(500);
   const [request, ...others] = p.sent('request-vote');
   expect(others).toEqual([]);
@@ -39,7 +39,7 @@ test('M3: a node repeats RequestVote, and then the vote bundle, with the same by
 });
 
 test('M3: a voter repeats a Suspect with the same bytes until a term at least as high has committed something', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   p.enters(2);
   const [own, ...others] = p.sent('suspect');
   expect(others).toEqual([]);
@@ -54,7 +54,7 @@ test('M3: a voter repeats a Suspect with the same bytes until a term at least as
 });
 
 test('M3: after a reconnect, a node repeats its newest Response to that peer', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.appends(p.chain(1, 2));
   const response = p.sent('append-entries-response').at(-1);
   p.forget();
@@ -63,7 +63,7 @@ test('M3: after a reconnect, a node repeats its newest Response to that peer', (
 });
 
 test('M3: a voter repeats its newest Response if an entry waits from one heartbeat to the next', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(400);
   cluster.passes = ({ message }) => message.kind !== 'append-entries-response';
   cluster.propose(1);
@@ -78,7 +78,7 @@ test('M3: a voter repeats its newest Response if an entry waits from one heartbe
 });
 
 test('M3: a leader that missed Responses gets them again from voters that have committed', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(200);
   cluster.crash(4);
   // The last Response of n2 about this entry is lost on the way to n1 (a full queue, L2). n2 and n3 commit the entry.
@@ -98,26 +98,29 @@ test('M3: a leader that missed Responses gets them again from voters that have c
 });
 
 test.each([
-  ['vote bundle', (p: Puppets) => ({ type: 'bundle', bundle: p.bundle(3) }) as const],
-  ['suspicion', (p: Puppets) => ({ type: 'suspicion', certificate: p.suspicion(3) }) as const],
+  ['vote bundle', (p: ScriptedPeers) => ({ type: 'bundle', bundle: p.bundle(3) }) as const],
+  [
+    'suspicion',
+    (p: ScriptedPeers) => ({ type: 'suspicion', certificate: p.suspicion(3) }) as const,
+  ],
   [
     'prepare',
-    (p: Puppets) =>
+    (p: ScriptedPeers) =>
       ({ type: 'prepare', certificate: p.certificate('prepare', [p.termEntry(3)]) }) as const,
   ],
   [
     'commit',
-    (p: Puppets) =>
+    (p: ScriptedPeers) =>
       ({ type: 'commit', certificate: p.certificate('commit', [p.termEntry(3)]) }) as const,
   ],
 ])('M4: a %s certificate puts a node into its term', (_, proof) => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.tell(4, p.body(4, { kind: 'proof', body: { term: proof(p), commit: null } }));
   expect(p.status.term).toBe(3);
 });
 
 test('M4, M5: a node does not follow a mere claim of a higher term, but asks its sender for the proof', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.tell(4, p.append(4, 4, p.chain(1, 1)));
   p.tell(4, p.vote(4, 99));
   p.tell(4, { ...p.requestVote(4, 400), suspicion: null });
@@ -129,7 +132,7 @@ test('M4, M5: a node does not follow a mere claim of a higher term, but asks its
 });
 
 test('M5: a node answers a message of a lower term with the Proof of its own term, at a limited rate', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.enters(3);
   p.run(200);
   p.forget();
@@ -145,7 +148,7 @@ test('M5: a node answers a message of a lower term with the Proof of its own ter
 });
 
 test('M5: a node that missed elections returns by Proof alone', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(200);
   cluster.partition([4]);
   cluster.crash(1);
@@ -161,7 +164,7 @@ test('M5: a node that missed elections returns by Proof alone', () => {
 });
 
 test('M5, M6: a node rarely asks about entries of a later term, because its candidate can send them endlessly', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(4, 3);
   const flood = (): boolean => p.wants(p.append(4, 4, entries.slice(1)));
   expect(flood()).toBe(true);
@@ -177,12 +180,15 @@ test('M5, M6: a node rarely asks about entries of a later term, because its cand
 });
 
 /** Checks which messages a node verifies, in this order. */
-function expectWanted(p: Puppets, cases: readonly (readonly [string, PeerMessage, boolean])[]) {
+function expectWanted(
+  p: ScriptedPeers,
+  cases: readonly (readonly [string, PeerMessage, boolean])[],
+) {
   for (const [what, message, isWanted] of cases) expect(p.wants(message), what).toBe(isWanted);
 }
 
 test('M6: a node checks no signature of a message that can change nothing', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 3);
   const [first, second, last] = entries as [Entry, Entry, Entry];
   p.appends(entries, { sequence: 7 });
@@ -203,7 +209,7 @@ test('M6: a node checks no signature of a message that can change nothing', () =
     ['entries of another node in a higher term', p.append(4, 3, p.chain(3, 2)), false],
     ['RequestVote of another node in a higher term', p.requestVote(4, 3), false],
   ]);
-  const candidate = new Puppets(1);
+  const candidate = new ScriptedPeers(1);
   candidate.run(20);
   const term = { type: 'bundle', bundle: { votes: [] } } as const;
   const noVotes = candidate.body(4, { kind: 'proof', body: { term, commit: null } });
@@ -215,7 +221,7 @@ test('M6: a node checks no signature of a message that can change nothing', () =
 });
 
 test('M6: while a Response waits for its entries, lower ones of the same voter are not verified, unless they contradict it', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 6);
   const at = (index: number): Entry => entries[index - 2] as Entry;
   // The node has none of these entries yet. A lagging follower receives Responses for many more entries than it has.
@@ -236,7 +242,7 @@ test('M6: while a Response waits for its entries, lower ones of the same voter a
 });
 
 test('M6, N2: one Response per heartbeat interval for entries beyond the limit is verified, as a reason to fetch', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const { heartbeatIntervalMs } = p.configuration.parameters;
   // The chain begins at the genesis entry, and has three entries more than the node may hold.
   const entries = p.chain(1, limits.acceptAheadMax + 3);
@@ -256,7 +262,7 @@ test('M6, N2: one Response per heartbeat interval for entries beyond the limit i
 });
 
 test('M6, S4: a node verifies no Forward of a voter, or of a client, whose quota is used up', () => {
-  const p = new Puppets(1);
+  const p = new ScriptedPeers(1);
   p.run(20);
   const share = p.configuration.parameters.capacityBytes / 4;
   const forward = (signer: number, ...sizes: (readonly [string, number])[]): PeerMessage => {

@@ -1,5 +1,5 @@
 /** One core of either protocol, with its disk. The cluster (`cores.ts`) creates the core, and delivers its messages. */
-import type { Core, Effect, Executed, Input } from '../../../src/consensus/core.ts';
+import type { Core, Effect, FinishedRequest, CoreInput } from '../../../src/consensus/core.ts';
 import type {
   Certificate,
   CommitCertificate,
@@ -13,18 +13,18 @@ import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
 import type {
   AcceptedRecord,
-  Recovered,
+  RecoveredState,
   StoreRecord,
   TermRecord,
   VoteRecord,
 } from '../../../src/consensus/model/record.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
-import type { Cores } from './cores.ts';
+import type { CoreHarness } from './cores.ts';
 
 type Of<T extends Effect['type'], M = PeerMessage> = Extract<Effect<M>, { type: T }>;
 
 /** The data that survives a crash: the newest record of each kind, and all entries, evidence and proofs. */
-export class Disk {
+export class TestNodeDisk {
   term: TermRecord | null = null;
   accepted: AcceptedRecord | null = null;
   vote: VoteRecord | null = null;
@@ -66,7 +66,7 @@ export class TestNode<
   readonly id: NodeId;
   /** G4: the node's only key, if it is not the listed one. */
   readonly publicKey: Uint8Array | null;
-  readonly disk = new Disk();
+  readonly disk = new TestNodeDisk();
   /** The entries that the state machine got. */
   applied: Entry[] = [];
   core!: C;
@@ -81,13 +81,13 @@ export class TestNode<
   readonly overloaded: ClientRequest[] = [];
   /** C7: the prepared entries, for early replies. */
   readonly prepared: Of<'prepared'>[] = [];
-  readonly #cluster: Cores<M, C>;
+  readonly #cluster: CoreHarness<M, C>;
   #pending: Of<'store'>[] = [];
   #held: Of<'send', M>[] = [];
   /** G6: the next core starts from this state, once the writes of the previous core are durable. */
-  #successor: Recovered | null = null;
+  #successor: RecoveredState | null = null;
 
-  constructor(id: NodeId, cluster: Cores<M, C>, publicKey: Uint8Array | null = null) {
+  constructor(id: NodeId, cluster: CoreHarness<M, C>, publicKey: Uint8Array | null = null) {
     this.id = id;
     this.publicKey = publicKey;
     this.#cluster = cluster;
@@ -104,7 +104,7 @@ export class TestNode<
     this.#begin(recovered);
   }
 
-  #begin(recovered: Recovered): void {
+  #begin(recovered: RecoveredState): void {
     this.core = this.#cluster.makeCore(this, recovered);
     this.step({ type: 'tick', now: this.#cluster.now });
   }
@@ -129,7 +129,7 @@ export class TestNode<
     );
   }
 
-  step(input: Input<M>): void {
+  step(input: CoreInput<M>): void {
     if (!this.up) return;
     this.carryOut(this.core.step(input));
     if (this.writes) this.flush();
@@ -215,7 +215,7 @@ export class TestNode<
 }
 
 /** The state machine's report about an entry's requests, all of them executed. */
-function executedOf({ header, content }: Entry): readonly Executed[] {
+function executedOf({ header, content }: Entry): readonly FinishedRequest[] {
   const requests = content.kind === 'batch' ? content.requests : [];
   return requests.map(({ statement, digest: requestDigest }) => ({
     client: statement.client,

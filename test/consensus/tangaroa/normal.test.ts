@@ -4,19 +4,19 @@ import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import { NONE } from '../../../src/consensus/model/position.ts';
-import { Cluster, makeRequest, trust } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { NO_POSITION } from '../../../src/consensus/model/position.ts';
+import { TangaroaTestCluster, makeRequest, trust } from './cluster.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A cluster whose first leader has begun its term. */
-function started(eagerEntries?: number): Cluster {
-  const cluster = new Cluster(4, eagerEntries === undefined ? {} : { eagerEntries });
+function started(eagerEntries?: number): TangaroaTestCluster {
+  const cluster = new TangaroaTestCluster(4, eagerEntries === undefined ? {} : { eagerEntries });
   cluster.run(200);
   return cluster;
 }
 
 /** The number of batches that the leader has proposed. */
-function batches(cluster: Cluster): number {
+function batches(cluster: TangaroaTestCluster): number {
   const entries = cluster.sentBy(1, 'append-entries').flatMap((message) => message.entries);
   return new Set(entries.filter(({ header }) => header.kind === 'batch')).size;
 }
@@ -70,23 +70,23 @@ test("N1: an entry's timestamp is never below its parent's, even if the leader's
 test.each([
   [
     'a second opening of the term',
-    (p: Puppets, first: Entry) => p.entry(first, 1, { kind: 'term', bundle: p.bundle(1) }),
+    (p: ScriptedPeers, first: Entry) => p.entry(first, 1, { kind: 'term', bundle: p.bundle(1) }),
   ],
   [
     "a timestamp below its parent's",
-    (p: Puppets, first: Entry) =>
+    (p: ScriptedPeers, first: Entry) =>
       p.entry(first, 1, { kind: 'batch', requests: [makeRequest()] }, 4_999),
   ],
 ])('N2, S1: voters suspect a leader as `rogue` for %s', (_, above) => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const first = p.entry(p.genesis, 1, { kind: 'term', bundle: p.bundle(1) }, 5_000);
   p.appends([first, above(p, first)]);
   expect(p.responses).toEqual([]);
-  expect(p.wishes).toEqual(['2 rogue']);
+  expect(p.requestedTerms).toEqual(['2 rogue']);
 });
 
 test('N2: in a term, a voter never accepts another entry at an accepted index, nor returns to a shorter chain', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 4);
   const last = positionOf(entries[3]!);
   p.appends(entries);
@@ -99,7 +99,7 @@ test('N2: in a term, a voter never accepts another entry at an accepted index, n
 });
 
 test("N2: an entry with a future timestamp waits until the voter's clock reaches it, and does not make its leader `rogue`", () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const first = p.termEntry(1);
   const aheadMs = p.now.wallMs + p.configuration.parameters.clockDriftMs + 100;
   const ahead = p.entry(first, 1, { kind: 'batch', requests: [makeRequest()] }, aheadMs);
@@ -107,11 +107,11 @@ test("N2: an entry with a future timestamp waits until the voter's clock reaches
   expect(p.responses).toEqual([]);
   p.run(200);
   expect(p.responses.at(-1)?.accepted).toEqual(positionOf(ahead));
-  expect(p.wishes).toEqual([]);
+  expect(p.requestedTerms).toEqual([]);
 });
 
 test('N2: a voter keeps entries with future timestamps when earlier ones commit', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const first = p.termEntry(1);
   p.appends([first]);
   const aheadMs = p.now.wallMs + p.configuration.parameters.clockDriftMs + 100;
@@ -126,7 +126,7 @@ test('N2: a voter keeps entries with future timestamps when earlier ones commit'
 });
 
 test('N2: a position with a certificate of the term counts as accepted, whatever the voter accepted before, and the voter names no index twice', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const [first, a] = p.chain(1, 2) as [Entry, Entry];
   const b = p.batch(first);
   const above = p.batch(b);
@@ -141,7 +141,7 @@ test('N2: a position with a certificate of the term counts as accepted, whatever
 });
 
 test('N2, N4: after a change of chains, a voter does not fetch the entries that it named on the old chain', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.appends(p.chain(1, 2));
   // The leader gave the others another chain in this term, and they committed less of it than n2 accepted.
   const other = p.entry(p.genesis, 1, { kind: 'term', bundle: p.bundle(1) }, 1_000);
@@ -154,7 +154,7 @@ test('N2, N4: after a change of chains, a voter does not fetch the entries that 
 });
 
 test("N2, K6: a node whose new state reaches the leader's head enters the term and follows from there", () => {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   const entries = p.chain(2, 3);
   p.appends(entries, { commit: p.certificate('commit', entries.slice(-1)) });
   p.crash(4);
@@ -170,14 +170,14 @@ test("N2, K6: a node whose new state reaches the leader's head enters the term a
 });
 
 test('N3, N4: a Response names only durable positions of this term: first the accepted entries, then the prepared ones', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 3);
   const last = entries[2]!;
   p.hold(2);
   p.appends(entries);
   expect(p.responses).toEqual([]);
   p.self.flush();
-  expect(p.responses).toMatchObject([{ term: 1, accepted: { index: 4 }, prepared: NONE }]);
+  expect(p.responses).toMatchObject([{ term: 1, accepted: { index: 4 }, prepared: NO_POSITION }]);
   p.responds([1, 3], last);
   expect(p.responses).toHaveLength(1);
   p.self.flush();
@@ -199,11 +199,11 @@ test('C7: a voter has prepared an entry, and may answer clients, once the certif
 });
 
 describe('N3: if no client waits for the commit, the Response that an entry is prepared', () => {
-  const committed = (cluster: Cluster): readonly number[] =>
+  const committed = (cluster: TangaroaTestCluster): readonly number[] =>
     cluster.nodes.map((node) => node.core.status().committed.index);
-  const begun = (): Cluster => {
+  const begun = (): TangaroaTestCluster => {
     // With one entry in flight at a time, each waits for the one before.
-    const cluster = new Cluster(4, { eagerEntries: 1, awaitedBy: () => new Set() });
+    const cluster = new TangaroaTestCluster(4, { eagerEntries: 1, awaitedBy: () => new Set() });
     cluster.run(200);
     cluster.propose(1);
     cluster.settle();
@@ -223,7 +223,7 @@ describe('N3: if no client waits for the commit, the Response that an entry is p
 
   test('is sent at once to a voter that waits, and to the others after a tick', () => {
     const waiting = new Set(['n3' as NodeId]);
-    const cluster = new Cluster(4, { eagerEntries: 1, awaitedBy: () => waiting });
+    const cluster = new TangaroaTestCluster(4, { eagerEntries: 1, awaitedBy: () => waiting });
     cluster.run(200);
     const before = cluster.sentBy(2, 'append-entries-response').length;
     cluster.propose(1);
@@ -252,7 +252,7 @@ describe('N3: if no client waits for the commit, the Response that an entry is p
 });
 
 test('N4: an entry is committed when a quorum has prepared it, not when a quorum has accepted it', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 2);
   const last = entries[1]!;
   p.appends(entries);
@@ -264,7 +264,7 @@ test('N4: an entry is committed when a quorum has prepared it, not when a quorum
 });
 
 test('N4: a voter counts once, and only for this chain in this term', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 3);
   const last = entries[2]!;
   p.appends(entries);
@@ -277,7 +277,7 @@ test('N4: a voter counts once, and only for this chain in this term', () => {
 });
 
 test('N4: if Responses arrive before their entries, the highest one counts, in any order', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, limits.unplacedPerVoterMax + 8);
   const last = entries.at(-1)!;
   for (const voter of [1, 3])
@@ -290,7 +290,7 @@ test('N4: if Responses arrive before their entries, the highest one counts, in a
 });
 
 test('N4, N2: the newest Response of a voter that changed its chain counts, although earlier ones named more', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const left = p.chain(1, limits.unplacedPerVoterMax + 8);
   const [first] = left as [Entry];
   const second = p.batch(first);
@@ -303,7 +303,7 @@ test('N4, N2: the newest Response of a voter that changed its chain counts, alth
 });
 
 test('N5: counting never certifies an entry of an earlier term, which only a later entry commits', () => {
-  const p = new Puppets(3);
+  const p = new ScriptedPeers(3);
   const entries = p.chain(1, 2);
   const old = entries[1]!;
   p.appends(entries);
@@ -318,7 +318,7 @@ test('N5: counting never certifies an entry of an earlier term, which only a lat
 });
 
 test(`N5: a certificate has the headers up to the highest position counted, and at most ${limits.certificateHeadersMax}`, () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, limits.certificateHeadersMax + 10);
   p.appends(entries);
   p.responds([1], entries.at(-1)!);
@@ -329,7 +329,7 @@ test(`N5: a certificate has the headers up to the highest position counted, and 
 });
 
 test('N6: a node applies entries that the newest certificate proves in order, without gaps, once they are durable', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 5);
   p.hold(2);
   p.appends(entries);
@@ -340,7 +340,7 @@ test('N6: a node applies entries that the newest certificate proves in order, wi
 });
 
 test('N6, D4: after a crash of all nodes, applied entries can still be fetched', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   // n4 is cut off while the others commit faster than they store the newest certificate.
   cluster.partition([4]);
   for (let i = 0; i < 10; i++) {

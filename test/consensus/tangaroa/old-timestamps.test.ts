@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
 import { makeRequest } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** Whether a voter in `term` accepts a write that is `ageMs` old, after an hour without writes. */
 function isAccepted(ageMs: number, term = 1): boolean {
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   // The earlier terms fail one after another.
   for (let each = 1; each < term; each++)
     p.appends([p.entry(p.genesis, each, { kind: 'term', bundle: p.bundle(each) }, p.now.wallMs)]);
@@ -18,7 +18,7 @@ function isAccepted(ageMs: number, term = 1): boolean {
   const batch = { kind: 'batch', requests: [makeRequest()] } as const;
   const put = p.entry(first, term, batch, p.now.wallMs - ageMs);
   p.appends([put]);
-  expect(p.wishes).toEqual([]);
+  expect(p.requestedTerms).toEqual([]);
   return p.responses.at(-1)?.accepted.hash === positionOf(put).hash;
 }
 

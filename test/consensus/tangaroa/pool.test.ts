@@ -2,10 +2,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import type { Executed } from '../../../src/consensus/core.ts';
+import type { FinishedRequest } from '../../../src/consensus/core.ts';
 import type { Term } from '../../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
-import { Pool } from '../../../src/consensus/pool.ts';
+import { RequestPool } from '../../../src/consensus/pool.ts';
 import { idOf } from './cluster.ts';
 
 const SELF = idOf(1);
@@ -18,8 +18,8 @@ function requestOf(client: string, first: number, bytes = 100, session?: string)
 }
 
 /** A pool with small requests of a number of clients. */
-function poolOf(clients = 0, ofEach = 1): Pool {
-  const pool = new Pool(SELF, 32 * 1024 * 1024, 4);
+function poolOf(clients = 0, ofEach = 1): RequestPool {
+  const pool = new RequestPool(SELF, 32 * 1024 * 1024, 4);
   for (let client = 0; client < clients; client++)
     for (let first = 1; first <= ofEach; first++)
       expect(pool.add(requestOf(`c${client}`, first), SELF, 0)).toBe(true);
@@ -62,7 +62,7 @@ test("S4: a pool keeps a limited number of one client's requests from each voter
   expect(pool.add(wanted, SELF, 0)).toBe(false);
   expect(pool.nextBatch(TERM)).toContain(wanted);
   const more = Array.from({ length: max + 9 }, (_, i) => requestOf('flood', 2 * max + i));
-  expect(pool.roomFor(idOf(2), more)).toBe((max - 1) * 100);
+  expect(pool.acceptableBytes(idOf(2), more)).toBe((max - 1) * 100);
 });
 
 /** Random steps of a pool with few clients, compared with a simple model that searches all requests. */
@@ -92,7 +92,7 @@ test('S4: the pool returns the same requests as a full search would: in turn, wi
 
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const pool = new Pool(SELF, 1e9, 4);
+      const pool = new RequestPool(SELF, 1e9, 4);
       let kept: Kept[] = [];
       let term = 1;
       for (const [i, each] of steps.entries()) {
@@ -154,19 +154,19 @@ test('S4: the pool returns the same requests as a full search would: in turn, wi
   );
 });
 
-function executed({ digest, statement }: ClientRequest, floor: number, index = 5): Executed {
+function executed({ digest, statement }: ClientRequest, floor: number, index = 5): FinishedRequest {
   return {
     ...statement,
     requestDigest: digest,
     index,
     floor: BigInt(floor),
-  } as unknown as Executed;
+  } as unknown as FinishedRequest;
 }
 
 describe('C2, L2: an executed request', () => {
   /** Whether requests with these numbers are new to the pool. */
-  const news = (pool: Pool, ...numbers: readonly number[]): readonly boolean[] =>
-    numbers.map((first) => pool.isNews(requestOf('a', first)));
+  const news = (pool: RequestPool, ...numbers: readonly number[]): readonly boolean[] =>
+    numbers.map((first) => pool.isNew(requestOf('a', first)));
 
   test('is not kept, verified or ordered again, whichever node sends it', () => {
     const pool = poolOf();
@@ -194,7 +194,7 @@ describe('C2, L2: an executed request', () => {
     for (const session of sessions) pool.add(requestOf('a', 3, 100, session), SELF, 0);
     pool.executed(executed(requestOf('a', 4, 100, 'x'), 3));
     expect(pool.size).toBe(2);
-    const isNews = (session?: string) => pool.isNews(requestOf('a', 2, 100, session));
+    const isNews = (session?: string) => pool.isNew(requestOf('a', 2, 100, session));
     expect(sessions.map(isNews)).toEqual([false, true, true]);
     for (let i = 0; i < limits.sessionsInMemoryMax; i++)
       pool.executed(executed(requestOf('a', 4, 100, `${i}`), 3));

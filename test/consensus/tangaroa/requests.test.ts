@@ -1,12 +1,12 @@
 /** S4, C2, C4, L2: how clients' requests reach a leader. `pool.test.ts` tests which requests a pool returns. */
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import { REPEATED_FORWARD } from '../../../src/consensus/tangaroa/forward.ts';
-import { Cluster, makeRequest } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { FORWARD_RETRY_BOUNDS } from '../../../src/consensus/tangaroa/forward.ts';
+import { TangaroaTestCluster, makeRequest } from './cluster.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 test('C2: a node neither keeps nor orders an executed request again, but answers it', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const request = makeRequest('aa', 7n);
   const first = p.termEntry(1);
   const batch = p.batch(first, 1, [request]);
@@ -17,7 +17,7 @@ test('C2: a node neither keeps nor orders an executed request again, but answers
 });
 
 test("S4: a node answers `overloaded` to a request beyond the client's quota, and starts no timer", () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const share = p.configuration.parameters.capacityBytes / 4;
   const megabyte = 1_000_000;
   for (let i = 0; i < share / megabyte + 2; i++)
@@ -27,7 +27,7 @@ test("S4: a node answers `overloaded` to a request beyond the client's quota, an
 });
 
 test('S4, C4: a request is ordered once, although all nodes got it, and forward it to every new leader', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(200);
   const request = makeRequest();
   // The first leader orders no forwarded requests, and is suspected as `stalled`.
@@ -40,19 +40,19 @@ test('S4, C4: a request is ordered once, although all nodes got it, and forward 
 });
 
 describe("S4, L2: a follower's waiting requests", () => {
-  const againMs = new Puppets(1).configuration.parameters.electionTimeoutMs / 2;
-  const forwarded = (p: Puppets): ReadonlySet<string> =>
+  const againMs = new ScriptedPeers(1).configuration.parameters.electionTimeoutMs / 2;
+  const forwarded = (p: ScriptedPeers): ReadonlySet<string> =>
     new Set(p.sent('forward').flatMap(({ body }) => body.requests.map(({ digest }) => digest)));
 
   /** A follower of the leader of term 1. */
-  function follower(): Puppets {
-    const p = new Puppets(2);
+  function follower(): ScriptedPeers {
+    const p = new ScriptedPeers(2);
     p.appends(p.chain(1, 2));
     return p;
   }
 
   /** The follower has forwarded three messages full of requests to the leader of term 1. */
-  function waiting(): { readonly p: Puppets; readonly requests: ReadonlySet<string> } {
+  function waiting(): { readonly p: ScriptedPeers; readonly requests: ReadonlySet<string> } {
     const p = follower();
     const requests = Array.from(
       { length: 3 * limits.requestsPerBatchTarget },
@@ -65,7 +65,7 @@ describe("S4, L2: a follower's waiting requests", () => {
 
   test('are forwarded again in turn, one message at a time, and new ones do not wait for them', () => {
     const { p, requests } = waiting();
-    for (let repeats = 1; repeats <= requests.size / REPEATED_FORWARD.requests; repeats++) {
+    for (let repeats = 1; repeats <= requests.size / FORWARD_RETRY_BOUNDS.requests; repeats++) {
       p.run(againMs);
       expect(p.sent('forward')).toHaveLength(repeats);
     }
@@ -77,7 +77,7 @@ describe("S4, L2: a follower's waiting requests", () => {
 
   test('are not forwarded again faster if they are large', () => {
     const p = follower();
-    const large = 4 * REPEATED_FORWARD.bytes;
+    const large = 4 * FORWARD_RETRY_BOUNDS.bytes;
     for (const client of ['aa', 'bb']) p.requested(makeRequest(client, undefined, large));
     p.forget();
     for (const repeats of [1, 1, 1, 1, 2]) {

@@ -6,10 +6,10 @@ import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 /** Expects that no two Responses of a term name different hashes at one index. */
-function expectConsistent({ responses }: Puppets): void {
+function expectConsistent({ responses }: ScriptedPeers): void {
   const named = new Map<string, string>();
   for (const { term, accepted, prepared } of responses)
     for (const { index, hash } of [accepted, prepared]) {
@@ -20,7 +20,7 @@ function expectConsistent({ responses }: Puppets): void {
 }
 
 test('V3: after a crash between the writes of a certificate and of the change of chains, the node names no index twice', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const a = p.chain(1, 3);
   const b = p.batch(a[0]!);
   // The traitor n1 shows chain A to n2, which names A at 3 and then at 4.
@@ -43,7 +43,7 @@ test('V3: after a crash between the writes of a certificate and of the change of
 });
 
 test('V3: a node that learns a commit index from its state machine writes it before it names it', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const entries = p.chain(1, 3);
   p.appends(entries.slice(0, 2));
   p.crash(2);
@@ -58,7 +58,7 @@ test('V3: a node that learns a commit index from its state machine writes it bef
 });
 
 test('V3: the range in which a voter must stay silent survives a restart, even if its accepted position conflicts with the committed one', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const a = p.chain(1, 6); // indexes 2 to 7
   const b = p.batch(a[0]!);
   const c = p.batch(b);

@@ -2,16 +2,16 @@
 import type { CoreDeps } from '../../../src/consensus/core.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { nativeDigest } from '../../../src/platform/native-crypto.ts';
-import type { Verifier } from '../../../src/crypto/verify.ts';
-import { encodeContent } from '../../../src/wire/payload.ts';
+import type { MessageVerifier } from '../../../src/crypto/verify.ts';
+import { encodeEntryContent } from '../../../src/wire/payload.ts';
 import type { TestCluster } from '../../fixtures-crypto.ts';
-import { TangaroaCores } from './cluster.ts';
-import type { Sent } from './cores.ts';
+import { TangaroaCoreHarness } from './cluster.ts';
+import type { SentMessage } from './cores.ts';
 import type { TestNode } from './node.ts';
 
-export abstract class SignedCores extends TangaroaCores {
+export abstract class SigningCoreHarness extends TangaroaCoreHarness {
   readonly keys: TestCluster;
-  readonly #verifiers = new Map<NodeId, Verifier>();
+  readonly #verifiers = new Map<NodeId, MessageVerifier>();
 
   constructor(keys: TestCluster) {
     super(keys.configuration, keys.genesis);
@@ -19,14 +19,14 @@ export abstract class SignedCores extends TangaroaCores {
   }
 
   /** Called when a verifier drops a message, or accuses a node. */
-  abstract faulty(to: NodeId, sent: Sent, reason: string): void;
+  abstract faulty(to: NodeId, sent: SentMessage, reason: string): void;
 
   depsOf(id: NodeId): Omit<CoreDeps, 'proofOf'> {
-    return { digest: nativeDigest, encodeContent, ...this.keys.signer(id) };
+    return { digest: nativeDigest, encodeContent: encodeEntryContent, ...this.keys.signer(id) };
   }
 
   /** The verifier of a node, with the keys of its epoch. */
-  verifier(id: NodeId): Verifier {
+  verifier(id: NodeId): MessageVerifier {
     const genesis = this.node(id).disk.proofs.at(-1)?.entry ?? this.genesis;
     const known = this.#verifiers.get(id);
     if (known?.signatures.keyring.genesis.position.hash === genesis.hash) return known;
@@ -35,7 +35,7 @@ export abstract class SignedCores extends TangaroaCores {
     return verifier;
   }
 
-  receive(node: TestNode, sent: Sent): void {
+  receive(node: TestNode, sent: SentMessage): void {
     const { now } = this;
     const { from, message } = sent;
     const verdict = this.verifier(node.id).peerMessage(message, node.core.proven());

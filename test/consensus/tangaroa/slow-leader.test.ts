@@ -1,16 +1,16 @@
 /** S1 and S5 in one core: closed links, and slow leaders. `test/tools/simulator/slow-leader.test.ts` has the bounds for clusters. */
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
-import type { State } from '../../../src/consensus/tangaroa/state.ts';
+import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
 import { idOf, signAs } from './cluster.ts';
 import { TICK_MS } from './cores.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A leader that is always late reaches the limit of its accumulated delay in four thirds of the request timeout. */
 const DEBT_MS = 1_600;
 
 /** The core of n4, which follows n1. All links take 2 ms, so the limit is 31 ms. */
-class Follower extends Puppets {
+class Follower extends ScriptedPeers {
   /** By the number of a peer; null for a closed link. */
   readonly roundTripsMs: Record<number, number | null> = { 1: 2, 2: 2, 3: 2 };
   last: Entry = this.genesis;
@@ -27,8 +27,8 @@ class Follower extends Puppets {
     this.commits(this.termEntry(1));
   }
 
-  get state(): State {
-    return (this.self.core as unknown as { state: State }).state;
+  get state(): TangaroaState {
+    return (this.self.core as unknown as { state: TangaroaState }).state;
   }
 
   commits(entry: Entry, voters = [1, 2, 3]): void {
@@ -52,9 +52,9 @@ describe('S1 silent: a closed link to the leader', () => {
     const p = new Follower();
     p.roundTripsMs[1] = null;
     p.run(120);
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
     p.run(TICK_MS);
-    expect(p.wishes).toEqual(['2 silent']);
+    expect(p.requestedTerms).toEqual(['2 silent']);
   });
 
   test('does not count if it comes back in time, however often it closes', () => {
@@ -63,7 +63,7 @@ describe('S1 silent: a closed link to the leader', () => {
       p.roundTripsMs[1] = ms;
       p.follow(100);
     }
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
   });
 
   test('does not count while no quorum is linked, or while this node is paused', () => {
@@ -72,7 +72,7 @@ describe('S1 silent: a closed link to the leader', () => {
     alone.run(700);
     paused.roundTripsMs[1] = null;
     for (const ms of [TICK_MS, 600]) paused.tick(ms);
-    expect([alone.wishes, paused.wishes]).toEqual([[], []]);
+    expect([alone.requestedTerms, paused.requestedTerms]).toEqual([[], []]);
   });
 });
 
@@ -81,9 +81,9 @@ describe('S5', () => {
     const p = new Follower();
     p.roundTripsMs[1] = 32;
     p.follow(DEBT_MS - TICK_MS);
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
     p.follow(TICK_MS);
-    expect(p.wishes).toEqual(['2 stalled']);
+    expect(p.requestedTerms).toEqual(['2 stalled']);
     p.enters(2);
     expect(p.self.reports.filter((code) => code.startsWith('slow'))).toEqual([
       'slow-leader',
@@ -100,14 +100,14 @@ describe('S5', () => {
     const p = new Follower();
     Object.assign(p.roundTripsMs, roundTripsMs);
     p.follow(2 * DEBT_MS);
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
   });
 
   test('a leader may be late for a quarter of the time', () => {
     const p = new Follower();
     let ticks = 0;
     p.follow(10 * DEBT_MS, () => (p.roundTripsMs[1] = ticks++ % 40 < 10 ? 500 : 2));
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
   });
 
   test('one missing Response of the leader causes no suspicion, but a disk that stays slow does', () => {
@@ -115,7 +115,7 @@ describe('S5', () => {
     const withoutLeader = (): void => p.commits(p.batch(p.last), [2, 3]);
     withoutLeader();
     p.follow(2 * DEBT_MS);
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
     p.follow(2 * DEBT_MS, withoutLeader);
     expect(p.state.timing.slowness?.cause).toBe('disk');
   });
@@ -140,9 +140,9 @@ describe('S5', () => {
       newBytes: 250 * TICK_MS,
     } as const;
     p.follow(3 * DEBT_MS, () => p.step({ ...load, newBytes: 1.1 * load.newBytes }));
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
     p.follow(DEBT_MS, () => p.step({ ...load, newBytes: 0.9 * load.newBytes }));
-    expect(p.wishes).toEqual(['2 stalled']);
+    expect(p.requestedTerms).toEqual(['2 stalled']);
   });
 
   test('a voter that lacks entries which f+1 others have prepared does not suspect the leader as slow', () => {
@@ -151,7 +151,7 @@ describe('S5', () => {
     const missing = p.batch(p.last);
     p.responds([2, 3], missing, missing);
     p.follow(2 * DEBT_MS);
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
   });
 
   test('the limit doubles after a slow leader, and halves only when the next one meets the lower limit', () => {
@@ -161,7 +161,7 @@ describe('S5', () => {
     p.commits(p.termEntry(2, p.last, base));
     p.roundTripsMs[2] = 60;
     p.follow(70_000);
-    expect([p.wishes, p.state.slowTerms]).toEqual([['2 joined'], 1]);
+    expect([p.requestedTerms, p.state.slowTerms]).toEqual([['2 joined'], 1]);
     p.roundTripsMs[2] = 2;
     p.follow(60_000);
     expect(p.state.slowTerms).toBe(0);
@@ -176,6 +176,6 @@ describe('S5', () => {
     p.follow(1_300);
     const statement = { kind: 'transfer-leadership', epoch: 0, term: 1, wanted: 3 } as never;
     p.tell(1, { kind: 'transfer-leadership', signed: signAs(idOf(1), statement) });
-    expect(p.wishes).toEqual(wishes);
+    expect(p.requestedTerms).toEqual(wishes);
   });
 });

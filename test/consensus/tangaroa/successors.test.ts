@@ -2,17 +2,22 @@
  * Tests with one core and scripted peers which ends of an epoch a voter accepts (G2, G7, G9), and how it follows (G5).
  */
 import { expect, test } from 'vitest';
-import type { Reason } from '../../../src/consensus/model/change.ts';
+import type { ChangeReason } from '../../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, Hash } from '../../../src/consensus/model/ids.ts';
 import { idOf } from './cluster.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
-const SIGNED: Reason = { type: 'signed', digest: 'd'.repeat(64) as Hash, signatures: [] };
+const SIGNED: ChangeReason = { type: 'signed', digest: 'd'.repeat(64) as Hash, signatures: [] };
 
 /** The entry that ends the epoch. No code here checks signatures. */
-function end(p: Puppets, parent: Entry, reason: Reason = SIGNED, timestamp?: number): Entry {
+function end(
+  p: ScriptedPeers,
+  parent: Entry,
+  reason: ChangeReason = SIGNED,
+  timestamp?: number,
+): Entry {
   const configuration = { ...p.configuration, epoch: 1 as Epoch, first: idOf(2) };
   return p.entry(parent, 1, { kind: 'configuration', configuration, reason }, timestamp);
 }
@@ -20,18 +25,18 @@ function end(p: Puppets, parent: Entry, reason: Reason = SIGNED, timestamp?: num
 test.each(['another end', 'a batch'])(
   'G2, execution 1: above the last entry of an epoch, a leader that proposes %s is rogue',
   (what) => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const opening = p.termEntry(1);
     const last = end(p, opening);
     p.appends([opening, last]);
     p.appends([what === 'a batch' ? p.batch(last) : end(p, last)]);
     expect(p.status.accepted.index).toBe(3);
-    expect(p.wishes).toEqual(['2 rogue']);
+    expect(p.requestedTerms).toEqual(['2 rogue']);
   },
 );
 
 test('G2, G5, execution 10: `term` entries above the last entry of an epoch may commit it; a node without them follows by their headers', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const opening = p.termEntry(1);
   const last = end(p, opening);
   p.appends([opening, last]);
@@ -57,7 +62,7 @@ test('G2, G5, execution 10: `term` entries above the last entry of an epoch may 
     [[], [opening, last]],
     [[], [opening, last, between, certified]],
   ]) {
-    const lacks = new Puppets(4);
+    const lacks = new ScriptedPeers(4);
     if (held!.length > 0) lacks.appends(held!);
     lacks.tell(2, lacks.body(2, { kind: 'succession', body: proof }));
     // The `term` entries move the node into later terms, in which it fetches again.
@@ -70,11 +75,11 @@ test.each([
   { type: 'ready', ready: [] },
   { type: 'dead', silent: [], ready: { signer: idOf(5) } },
   { type: 'convicted', evidence: null, ready: { signer: idOf(5) } },
-] as unknown as readonly Reason[])(
+] as unknown as readonly ChangeReason[])(
   'G7, G9, G10, execution 16: statements from another day do not justify a change now: $type',
   (reason) => {
     for (const late of [1, 0]) {
-      const p = new Puppets(2);
+      const p = new ScriptedPeers(2);
       const opening = p.termEntry(1);
       const timestamp = p.now.wallMs - p.configuration.parameters.clockDriftMs - late;
       p.appends([opening, end(p, opening, reason, timestamp)]);
@@ -87,14 +92,14 @@ test('G9: while the log is ahead, a voter that receives messages from a node doe
   const ready = { signer: idOf(5) };
   const silent = [{ statement: { node: idOf(4) } }];
   for (const type of ['dead', 'convicted']) {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const opening = p.termEntry(1);
     const timestamp = p.now.wallMs + 86_400_000;
     p.now = { ...p.now, wallMs: timestamp };
     const batch = p.entry(opening, 1, p.batch(opening).content as never, timestamp);
     p.appends([opening, batch]);
     p.now = { ...p.now, wallMs: timestamp - 86_400_000 };
-    p.appends([end(p, batch, { type, silent, ready } as unknown as Reason, timestamp)]);
+    p.appends([end(p, batch, { type, silent, ready } as unknown as ChangeReason, timestamp)]);
     expect(p.status.accepted.index).toBe(type === 'dead' ? 3 : 4);
   }
 });

@@ -6,11 +6,11 @@ import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { NodeId, Term } from '../../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { Cluster, depsOf, idOf, makeRequest, signAs } from './cluster.ts';
-import type { Sent } from './cores.ts';
+import { TangaroaTestCluster, depsOf, idOf, makeRequest, signAs } from './cluster.ts';
+import type { SentMessage } from './cores.ts';
 import { TICK_MS } from './cores.ts';
 import type { TestNode } from './node.ts';
-import { Puppets } from './puppets.ts';
+import { ScriptedPeers } from './scripted-peers.ts';
 
 const ELECTION_MS = 800;
 const REQUEST_MS = 1_200;
@@ -21,8 +21,8 @@ function transfer(from: NodeId, term: number, wanted: number): PeerMessage {
 }
 
 /** n2 as a follower of n1, which has opened term 1, and has sent heartbeats for `ms`. */
-function following(ms = 0): Puppets {
-  const p = new Puppets(2);
+function following(ms = 0): ScriptedPeers {
+  const p = new ScriptedPeers(2);
   const first = p.termEntry(1);
   p.appends([first]);
   for (let passed = 0; passed < ms; passed += 100) {
@@ -34,12 +34,12 @@ function following(ms = 0): Puppets {
 
 describe('S1 silent', () => {
   test('a voter suspects a leader that is silent for the election timeout, and not earlier', () => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     p.run(ELECTION_MS - TICK_MS);
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
     p.run(TICK_MS);
     p.run(REQUEST_MS);
-    expect(p.wishes).toEqual(['2 silent']);
+    expect(p.requestedTerms).toEqual(['2 silent']);
     // S2: the voter serves its term until it enters the next one.
     p.appends(p.chain(1, 2));
     expect(p.responses.at(-1)?.accepted.index).toBe(3);
@@ -48,15 +48,15 @@ describe('S1 silent', () => {
   test('M2: only fresh heartbeats of an elected leader prevent suspicion, not replayed ones or those of a candidate', () => {
     const p = following(10 * ELECTION_MS);
     const old = p.append(1, 1, [], { sequence: 11 });
-    expect(p.wishes).toEqual([]);
-    const candidate = new Puppets(2);
+    expect(p.requestedTerms).toEqual([]);
+    const candidate = new ScriptedPeers(2);
     for (let ms = 0; ms < ELECTION_MS; ms += 100) {
       p.tell(1, old);
       p.run(100);
       candidate.heartbeats(candidate.termEntry(1));
       candidate.run(100);
     }
-    expect([p.wishes, candidate.wishes]).toEqual([['2 silent'], ['2 silent']]);
+    expect([p.requestedTerms, candidate.requestedTerms]).toEqual([['2 silent'], ['2 silent']]);
   });
 });
 
@@ -68,13 +68,13 @@ describe('S1 stalled', () => {
       p.run(100);
       p.heartbeats(p.status.accepted);
     }
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
     p.run(100);
-    expect(p.wishes).toEqual(['2 stalled']);
+    expect(p.requestedTerms).toEqual(['2 stalled']);
   });
 
   test('executed and void requests start no timer', () => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const request = p.requested(makeRequest('aa', 7n));
     p.requested(makeRequest('aa', 7n, 100, 'other'));
     expect(p.status.pending).toBe(2);
@@ -85,7 +85,7 @@ describe('S1 stalled', () => {
   });
 
   test('a voter that is behind a commit certificate decides once it has applied everything up to it', () => {
-    const p = new Puppets(2);
+    const p = new ScriptedPeers(2);
     const first = p.termEntry(1);
     const batch = p.batch(first, 1, [p.requested()]);
     p.appends([first]);
@@ -94,11 +94,11 @@ describe('S1 stalled', () => {
       p.heartbeats(batch, { commit: p.certificate('commit', [batch]) });
       p.run(100);
     }
-    expect(p.wishes).toEqual([]);
+    expect(p.requestedTerms).toEqual([]);
   });
 
   test('S4: a former leader suspects no other leader because of requests that it will not forward', () => {
-    const cluster = new Cluster();
+    const cluster = new TangaroaTestCluster();
     cluster.run(200);
     // The others get no more entries of n1. Meanwhile only n4 forwards a request to it.
     const ordering = ['append-entries', 'entries'];
@@ -115,7 +115,7 @@ describe('S1 stalled', () => {
 });
 
 /** Makes the disk of a node lag by a number of rounds. The returned function ends a round. */
-function slowDisk(cluster: Cluster, slow: TestNode, rounds: number): () => void {
+function slowDisk(cluster: TangaroaTestCluster, slow: TestNode, rounds: number): () => void {
   slow.writes = false;
   let newest = 0;
   cluster.watch = (node: TestNode, effect: Effect) => {
@@ -130,7 +130,7 @@ function slowDisk(cluster: Cluster, slow: TestNode, rounds: number): () => void 
 }
 
 test('S1 stalled: a voter that lags by more than the request timeout suspects only a leader that orders late', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(200);
   const slow = cluster.node(4);
   const endRound = slowDisk(cluster, slow, 75);
@@ -155,7 +155,7 @@ test('S1 stalled: a voter that lags by more than the request timeout suspects on
 });
 
 test('N6: a node with a slow disk commits entries as soon as its disk has stored them', () => {
-  const cluster = new Cluster();
+  const cluster = new TangaroaTestCluster();
   cluster.run(200);
   const [leader, slow] = [cluster.node(1), cluster.node(4)];
   const endRound = slowDisk(cluster, slow, 4);
@@ -169,41 +169,41 @@ test('N6: a node with a slow disk commits entries as soon as its disk has stored
 });
 
 test('S1 rogue: a voter suspects a leader that signed something invalid', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   const accusation = { culprit: idOf(1), epoch: 0 as never, term: 1 as Term, reason: 'invalid' };
   p.step({ type: 'accused', ...accusation });
-  expect(p.wishes).toEqual(['2 rogue']);
+  expect(p.requestedTerms).toEqual(['2 rogue']);
 });
 
 test('S1 resigned: a voter asks for the next term at once, if the candidate of the term resigns', () => {
-  const p = new Puppets(2);
+  const p = new ScriptedPeers(2);
   p.tell(3, transfer(idOf(3), 1, 2));
-  expect(p.wishes).toEqual([]);
+  expect(p.requestedTerms).toEqual([]);
   // M5: a resignation of a later term makes the voter ask for the proof of that term.
   p.forget();
   p.tell(3, transfer(idOf(3), 3, 4));
   expect(p.sentTo('append-entries-response')).toEqual([idOf(3)]);
   p.tell(1, transfer(idOf(1), 1, 2));
-  expect(p.wishes).toEqual(['2 resigned']);
+  expect(p.requestedTerms).toEqual(['2 resigned']);
 });
 
 test('S1 resigned: a voter asks for a higher term only after a quiet request timeout, and below term + |order|', () => {
   const early = following();
   early.tell(1, transfer(idOf(1), 1, 3));
-  expect(early.wishes).toEqual([]);
+  expect(early.requestedTerms).toEqual([]);
   const p = following(REQUEST_MS + 200);
   p.tell(1, transfer(idOf(1), 1, 5));
-  expect(p.wishes).toEqual([]);
+  expect(p.requestedTerms).toEqual([]);
   p.tell(1, transfer(idOf(1), 1, 4));
-  expect(p.wishes).toEqual(['4 resigned']);
+  expect(p.requestedTerms).toEqual(['4 resigned']);
 });
 
 test('S1 joined, S2: f voters move nobody, f+1 take a voter to the (f+1)-th highest requested term, and a quorum begins a term', () => {
-  const p = new Puppets(2, 7);
+  const p = new ScriptedPeers(2, 7);
   p.suspects([3, 4], 1_000);
-  expect(p.wishes).toEqual([]);
+  expect(p.requestedTerms).toEqual([]);
   p.suspects([5], 3);
-  expect(p.wishes).toEqual(['3 joined']);
+  expect(p.requestedTerms).toEqual(['3 joined']);
   expect(p.status.term).toBe(1);
   p.suspects([6], 2);
   expect(p.status.term).toBe(2);
@@ -213,24 +213,24 @@ test('S1 joined, S2: f voters move nobody, f+1 take a voter to the (f+1)-th high
 
 test('S1, S2: in the highest possible term, no voter asks for a later one', () => {
   // Node 4 is the candidate of the highest term.
-  const p = new Puppets(4);
+  const p = new ScriptedPeers(4);
   p.enters(limits.termMax);
   expect(p.status.term).toBe(limits.termMax);
   p.run(10 * ELECTION_MS);
   p.step({ type: 'resign' });
-  expect(p.wishes.filter((wish) => !wish.startsWith(`${limits.termMax} `))).toEqual([]);
+  expect(p.requestedTerms.filter((wish) => !wish.startsWith(`${limits.termMax} `))).toEqual([]);
   expect(p.sent('transfer-leadership')).toEqual([]);
 });
 
 describe('S3: timeouts', () => {
   test('double with each term that makes no progress, up to 2^6', () => {
-    const p = new Puppets(3);
+    const p = new ScriptedPeers(3);
     p.enters(2);
     p.forget();
     p.run(2 * ELECTION_MS - TICK_MS);
-    expect(p.wishes).not.toContain('3 silent');
+    expect(p.requestedTerms).not.toContain('3 silent');
     p.run(TICK_MS);
-    expect(p.wishes).toContain('3 silent');
+    expect(p.requestedTerms).toContain('3 silent');
     for (let wanted = 3; wanted <= 12; wanted++) {
       p.enters(wanted);
       expect(p.status.backoff).toBe(Math.min(wanted - 1, 6));
@@ -238,7 +238,7 @@ describe('S3: timeouts', () => {
   });
 
   test('fall again after a quiet period, but not because a term makes progress', () => {
-    const cluster = new Cluster(7);
+    const cluster = new TangaroaTestCluster(7);
     cluster.run(200);
     // The candidate of term 2 is dead.
     cluster.crash(1, 2);
@@ -250,7 +250,7 @@ describe('S3: timeouts', () => {
   });
 
   test('double while one request waits, even if the leaders order others', () => {
-    const p = new Puppets(4);
+    const p = new ScriptedPeers(4);
     p.requested(makeRequest('bb', 1n));
     p.run(REQUEST_MS);
     let [parent, base] = [p.genesis, p.genesisBase];
@@ -271,7 +271,7 @@ describe('S3: timeouts', () => {
       p.run(400);
       p.heartbeats(p.status.accepted);
     }
-    expect(p.wishes).toEqual(['2 stalled']);
+    expect(p.requestedTerms).toEqual(['2 stalled']);
     p.appends([batch], { commit: p.certificate('commit', [batch]) });
     expect(p.self.ordered).toHaveLength(1);
     p.enters(2);
@@ -279,7 +279,7 @@ describe('S3: timeouts', () => {
   });
 
   test('stay short, however many leaders fail one after another', () => {
-    const cluster = new Cluster();
+    const cluster = new TangaroaTestCluster();
     cluster.run(200);
     for (let change = 0; change < 8; change++) {
       const former = cluster.nodes.indexOf(cluster.leader!) + 1;
@@ -296,10 +296,10 @@ describe('S3: timeouts', () => {
 });
 
 /** A cluster in which messages take longer than the base timeouts. */
-class SlowCluster extends Cluster {
-  readonly #underWay: { readonly sent: Sent; readonly atMs: number }[] = [];
+class SlowCluster extends TangaroaTestCluster {
+  readonly #underWay: { readonly sent: SentMessage; readonly atMs: number }[] = [];
 
-  constructor(delayMs: (sent: Sent) => number) {
+  constructor(delayMs: (sent: SentMessage) => number) {
     super();
     this.passes = (sent) => {
       if (!('signed' in sent.message)) return true;
@@ -357,7 +357,7 @@ test('S3: a traitor cannot end all terms of honest leaders by serving one honest
     if (to === traitor && message.kind === 'forward') return Infinity;
     return from === traitor || to === traitor ? 0 : 2_000;
   });
-  const puppets = new Puppets(1);
+  const puppets = new ScriptedPeers(1);
   let left = 0;
   cluster.order([1, 2], () => {
     const { term } = cluster;

@@ -3,13 +3,13 @@
  * others are a traitor that makes such signatures, and honest nodes of an older version that accepted them.
  */
 import { describe, expect, test } from 'vitest';
-import { cofactoredPen } from '../../../scripts/attack/rogue/cofactored-pen.ts';
+import { smallOrderSigner } from '../../../scripts/attack/rogue/small-order-signer.ts';
 import type { Effect } from '../../../src/consensus/core.ts';
-import type { Base, Certificate } from '../../../src/consensus/model/certificate.ts';
-import { baseOf } from '../../../src/consensus/model/certificate.ts';
+import type { ElectionBase, Certificate } from '../../../src/consensus/model/certificate.ts';
+import { electionBaseOf } from '../../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import type { NodeId, Sequence, Term } from '../../../src/consensus/model/ids.ts';
+import type { NodeId, AppendSequence, Term } from '../../../src/consensus/model/ids.ts';
 import type { EntriesBody, PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../src/consensus/model/statement.ts';
 import { signingBytes } from '../../../src/consensus/model/signing.ts';
@@ -20,31 +20,31 @@ import {
   batchOf,
   certificateOf,
   entryOn,
-  item,
+  itemAt,
   makeTestCluster,
   requestOf,
   suspicionOf,
   termEntryOn,
   testSecretKey,
 } from '../../fixtures-crypto.ts';
-import type { Sent } from './cores.ts';
+import type { SentMessage } from './cores.ts';
 import { TICK_MS } from './cores.ts';
 import type { TestNode } from './node.ts';
-import { SignedCores } from './signed.ts';
+import { SigningCoreHarness } from './signed.ts';
 
 const cluster = makeTestCluster(4, { ed25519: nodeEd25519() });
 const [traitor, second, third, fourth] = cluster.nodes as [NodeId, NodeId, NodeId, NodeId];
 
 /** The traitor's statement with such a signature. */
 function oddly<S extends NodeStatement>({ signer, statement }: Signed<S>): Signed<S> {
-  const pen = cofactoredPen(testSecretKey(0));
+  const pen = smallOrderSigner(testSecretKey(0));
   return { signer, statement, signature: pen(signingBytes(cluster.clusterId, signer, statement)) };
 }
 
 /** A request of a client that cooperates with the traitor. */
 function oddRequest() {
   const { statement, commands } = requestOf(cluster);
-  const pen = cofactoredPen(item(cluster.clients, 0).secretKey);
+  const pen = smallOrderSigner(itemAt(cluster.clients, 0).secretKey);
   const signature = pen(signingBytes(cluster.clusterId, statement.client, statement));
   return makeRequest(statement, signature, commands, cluster.context);
 }
@@ -56,14 +56,14 @@ function oddCertificate<P extends 'prepare' | 'commit'>(phase: P, entry: Entry):
   return { ...certificate, responses };
 }
 
-const aboutTerm2 = ({ rank, position }: Base) =>
+const aboutTerm2 = ({ rank, position }: ElectionBase) =>
   ({ epoch: cluster.epoch, term: 2 as Term, baseRank: rank, base: position }) as const;
 
 const opening = termEntryOn(cluster, cluster.genesis, 1);
 /** The entry that the traitor proposed in term 1, and that honest nodes of the older version accepted. */
 const odd = entryOn(opening, batchOf(oddRequest()));
 
-class Upgraded extends SignedCores {
+class Upgraded extends SigningCoreHarness {
   readonly self: TestNode;
   /** The nodes that the upgraded node blamed, and the reasons. */
   readonly faults: string[] = [];
@@ -78,7 +78,7 @@ class Upgraded extends SignedCores {
       this.faults.push(`accused ${effect.detail['culprit']}`);
   }
 
-  faulty(_: NodeId, { from }: Sent): void {
+  faulty(_: NodeId, { from }: SentMessage): void {
     this.faults.push(`from ${from}`);
   }
 
@@ -88,7 +88,9 @@ class Upgraded extends SignedCores {
   }
 
   hearAppend(leader: NodeId, entries: readonly Entry[], sequence: number): void {
-    const signed = appendStatement(cluster, leader, entries, { sequence: sequence as Sequence });
+    const signed = appendStatement(cluster, leader, entries, {
+      sequence: sequence as AppendSequence,
+    });
     this.hear(leader, { kind: 'append-entries', signed, entries, commit: null });
   }
 
@@ -124,7 +126,7 @@ describe('L3, N2: a node that refuses a signature that older nodes accepted', ()
     expect(upgraded.faults).toEqual([`accused ${traitor}`]);
     expect(upgraded.self.core.status().accepted).toEqual(positionOf(opening));
 
-    const statement = { previous: positionOf(odd), sequence: 3 as Sequence };
+    const statement = { previous: positionOf(odd), sequence: 3 as AppendSequence };
     const signed = appendStatement(cluster, traitor, [odd], statement);
     const commit = oddCertificate('commit', odd);
     upgraded.hear(traitor, { kind: 'append-entries', signed, entries: [], commit });
@@ -140,7 +142,7 @@ describe('L3, N2: a node that refuses a signature that older nodes accepted', ()
     upgraded.hearAppend(traitor, [opening], 1);
     upgraded.enter(2, fourth);
     const certificate = oddCertificate('prepare', odd);
-    const base = baseOf(certificate);
+    const base = electionBaseOf(certificate);
     const signed = cluster.signer(second).sign({ kind: 'request-vote', ...aboutTerm2(base) });
     const suspicion = suspicionOf(cluster, 2);
     upgraded.hear(second, { kind: 'request-vote', signed, certificate, suspicion });
@@ -160,7 +162,7 @@ describe('L3, N2: a node that refuses a signature that older nodes accepted', ()
     upgraded.hearAppend(traitor, [opening], 1);
     upgraded.enter(2, second);
     const certificate = oddCertificate('prepare', odd);
-    const refusal = { kind: 'vote-refusal', ...aboutTerm2(baseOf(certificate)) } as const;
+    const refusal = { kind: 'vote-refusal', ...aboutTerm2(electionBaseOf(certificate)) } as const;
     const signed = cluster.signer(third).sign(refusal);
     upgraded.hear(third, { kind: 'vote-refusal', signed, certificate });
     upgraded.hearEntries(third, { entries: [odd] });
@@ -173,7 +175,7 @@ describe('L3, N2: a node that refuses a signature that older nodes accepted', ()
     const upgraded = new Upgraded(fourth);
     upgraded.hearAppend(traitor, [opening], 1);
     upgraded.enter(2, fourth);
-    const base = baseOf(oddCertificate('prepare', odd));
+    const base = electionBaseOf(oddCertificate('prepare', odd));
     const next = termEntryOn(cluster, odd, 2, base);
     const leader = appendStatement(cluster, second, [next], { previous: positionOf(next) });
     upgraded.hear(second, { kind: 'append-entries', signed: leader, entries: [], commit: null });

@@ -5,11 +5,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { encodeCommand } from '../../../src/etcd/machine/command.ts';
-import type { KeyChange } from '../../../src/crypto/epochs.ts';
-import { certify, certifySelf } from '../../../src/network/certificates/authority.ts';
-import { newKey } from '../../../src/network/certificates/x509.ts';
-import type { Holder } from '../../../src/network/certificates/x509.ts';
-import { Certificates } from '../../network/certificates.ts';
+import type { ClientKeyRotation } from '../../../src/crypto/epochs.ts';
+import { issueFromRoot, issueOwnCertificate } from '../../../src/network/certificates/authority.ts';
+import { generateTlsKeyPair } from '../../../src/network/certificates/x509.ts';
+import type { CertificateAndKey } from '../../../src/network/certificates/x509.ts';
+import { TestCertificates } from '../../network/certificates.ts';
 import { openOverTls } from './over-tls.ts';
 
 const DENIED = { code: 7, details: 'etcdserver: permission denied' };
@@ -68,11 +68,11 @@ test('W14: the authority of a node certifies no client, also after the node has 
   const { certificates, stage, as } = await openOverTls(clientsOf());
   await using _ = certificates;
   await using __ = stage;
-  const { key, publicKey } = newKey();
+  const { key, publicKey } = generateTlsKeyPair();
   const node = { kind: 'node', name: 'n4', hosts: ['127.0.0.1'], publicKey } as const;
-  const authority = { certificate: await certify(node, certificates.root), key };
-  await using forged = await Certificates.make(authority);
-  const holder = async (owner: string): Promise<Holder> => {
+  const authority = { certificate: await issueFromRoot(node, certificates.root), key };
+  await using forged = await TestCertificates.make(authority);
+  const holder = async (owner: string): Promise<CertificateAndKey> => {
     const own = await forged.holder(owner);
     return { ...own, certificate: own.certificate + authority.certificate };
   };
@@ -171,7 +171,7 @@ test('a certificate of another authority gives no access', async () => {
   const { certificates, stage, as } = await openOverTls(clientsOf());
   await using _ = certificates;
   await using __ = stage;
-  await using others = await Certificates.make();
+  await using others = await TestCertificates.make();
   const impostor = await as('client/app', others);
   expect(await impostor.call('Range', { key: 'a' })).toMatchObject({ code: UNAVAILABLE });
 });
@@ -180,23 +180,23 @@ test('W14: an authority that release 0.3.0 made for a node without hosts certifi
   const { certificates, stage, as } = await openOverTls(clientsOf());
   await using _ = certificates;
   await using __ = stage;
-  const { key, publicKey } = newKey();
+  const { key, publicKey } = generateTlsKeyPair();
   const node = { kind: 'node', name: 'n4', hosts: [], publicKey } as const;
-  const authority = { certificate: await certify(node, certificates.root), key };
-  const holder = (): Promise<Holder> => certifySelf('app', authority, 'client');
+  const authority = { certificate: await issueFromRoot(node, certificates.root), key };
+  const holder = (): Promise<CertificateAndKey> => issueOwnCertificate('app', authority, 'client');
   expect(await (await as('client/app', { holder })).put('a', '1')).toEqual(DENIED);
 });
 
 test('W14: a certificate becomes invalid when its client gets another key, also if it names no key', async () => {
   const app = { name: 'app', role: 'writer', publicKey: new Uint8Array(32).fill(0xaa) };
-  const keyChanges = new Map<string, KeyChange>();
+  const keyChanges = new Map<string, ClientKeyRotation>();
   const { certificates, stage, as } = await openOverTls([app], keyChanges);
   await using _ = certificates;
   await using __ = stage;
   const certified = async (clientKey?: string) => {
-    const { key, publicKey } = newKey();
+    const { key, publicKey } = generateTlsKeyPair();
     const client = { kind: 'client', name: 'app', hosts: [], publicKey, clientKey } as const;
-    const certificate = await certify(client, certificates.root);
+    const certificate = await issueFromRoot(client, certificates.root);
     return as('client/app', { holder: () => Promise.resolve({ certificate, key }) });
   };
   const programs = [

@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import { failed } from '../../../src/client/explain.ts';
+import { clientError } from '../../../src/client/explain.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { LeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
-import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
-import { Committed } from '../../../src/etcd/api/state/committed.ts';
-import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
+import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
 import { MemoryNode } from './memory-node.ts';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 const GRANT = { type: 'grant', lease: 1n, ttl: 60 } as const;
 
@@ -16,7 +16,7 @@ async function withClient(change: (client: ClusterClient) => Partial<ClusterClie
   const node = await MemoryNode.open();
   const client = { ...node.client, ...change(node.client) };
   const state = node.openState(client);
-  return { node, state, cluster: new Cluster(client, state) };
+  return { node, state, cluster: new CommandProposer(client, state) };
 }
 
 test('W11: reads that arrive while a query is in flight share the next one', async () => {
@@ -58,7 +58,7 @@ test('W11: a read that shares the next query fails at its own deadline', async (
     const { state } = await withClient(() => ({
       read: (_, { timeoutMs = 0 } = {}) =>
         new Promise((_resolve, reject) => {
-          setTimeout(() => reject(failed('timeout', 'no answer')), timeoutMs);
+          setTimeout(() => reject(clientError('timeout', 'no answer')), timeoutMs);
         }),
     }));
     let ended = 0;
@@ -76,8 +76,9 @@ test('a command that was refused because the nodes were busy is sent again', asy
   const { cluster } = await withClient(({ propose }) => ({
     propose: (command, options) => {
       tries++;
-      if (tries === 1) throw failed('overloaded', 'the nodes are busy', { retryable: true });
-      if (tries === 2) throw failed('command-failed', 'more operations than one request may run');
+      if (tries === 1) throw clientError('overloaded', 'the nodes are busy', { retryable: true });
+      if (tries === 2)
+        throw clientError('command-failed', 'more operations than one request may run');
       return propose(command, options);
     },
   }));
@@ -90,7 +91,10 @@ test('a command that may have been executed is not sent again', async () => {
   const { cluster } = await withClient(() => ({
     propose: () => {
       tries++;
-      throw failed('overloaded', 'the nodes had no room', { outcome: 'unknown', retryable: true });
+      throw clientError('overloaded', 'the nodes had no room', {
+        outcome: 'unknown',
+        retryable: true,
+      });
     },
   }));
   await expect(cluster.execute(GRANT)).rejects.toMatchObject({ outcome: 'unknown' });
@@ -129,8 +133,10 @@ test('a call that no longer waits for the node leaves nothing behind', async () 
 
 test('a cluster that was silent long ago is assumed to have a leader until it is silent again', async () => {
   let nowMs = 0;
-  const read = vi.fn<ClusterClient['read']>(() => Promise.reject(failed('timeout', 'no answer')));
-  const committed = new Committed({ read }, { ...REAL_TIME, now: () => nowMs });
+  const read = vi.fn<ClusterClient['read']>(() =>
+    Promise.reject(clientError('timeout', 'no answer')),
+  );
+  const committed = new CommitIndexReader({ read }, { ...REAL_SERVER_CLOCK, now: () => nowMs });
   const look = async (): Promise<number> => {
     committed.probe(1_000);
     const { silentMs } = committed;
@@ -150,7 +156,7 @@ test('calls that need a leader end if the cluster is silent', async () => {
   try {
     const committed = { silentMs: 0, probe: () => undefined };
     const guard = new LeaderGuard(committed);
-    const watching = guard.whileLed(new Promise(() => undefined));
+    const watching = guard.whileLeaderExists(new Promise(() => undefined));
     watching.catch(() => undefined);
     committed.silentMs = 4_000;
     await vi.advanceTimersByTimeAsync(1_000);
@@ -165,8 +171,8 @@ test('calls that need a leader end if the cluster is silent', async () => {
 });
 
 test('a stream without a leader is refused, and does not affect other streams', async () => {
-  vi.spyOn(Committed.prototype, 'silentMs', 'get').mockReturnValue(6_000);
-  await using stage = await Stage.open();
+  vi.spyOn(CommitIndexReader.prototype, 'silentMs', 'get').mockReturnValue(6_000);
+  await using stage = await EtcdApiFixture.open();
   const stream = stage.stream('Watch', { hasleader: 'true' });
   stream.send({ create_request: { key: 'a' } });
   const refused = { code: 14, details: 'etcdserver: no leader' };

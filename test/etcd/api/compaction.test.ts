@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import { Compaction } from '../../../src/etcd/api/compaction.ts';
-import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
-import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { HistoryCompactor } from '../../../src/etcd/api/compaction.ts';
+import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
 import { MemoryNode } from './memory-node.ts';
 
 const MINUTE = 60_000;
@@ -10,11 +10,12 @@ const MINUTE = 60_000;
 async function make() {
   const node = await MemoryNode.open();
   const state = node.openState();
-  const cluster = new Cluster(node.client, state);
+  const cluster = new CommandProposer(node.client, state);
   let nowMs = 0;
-  const time = { ...REAL_TIME, now: () => nowMs };
+  const time = { ...REAL_SERVER_CLOCK, now: () => nowMs };
   const ownRole = (): string => 'writer';
-  const server = () => new Compaction({ state, cluster, ownRole, log: () => undefined, time });
+  const server = () =>
+    new HistoryCompactor({ state, cluster, ownRole, log: () => undefined, time });
   const put = async (count: number): Promise<void> => {
     const then = [{ type: 'put', key: utf8('a'), value: utf8('1'), lease: 0n }] as const;
     const command = { type: 'transaction', compares: [], then, else: [] } as const;
@@ -32,18 +33,18 @@ test('W4: history older than an hour is compacted and swept, later history is ke
   const { server, put, past, wait } = await make();
   const compaction = server();
   await put(4);
-  await compaction.look();
+  await compaction.check();
   wait(30 * MINUTE);
   await put(4);
-  await compaction.look();
+  await compaction.check();
   wait(29 * MINUTE);
-  await compaction.look();
+  await compaction.check();
   expect(await past()).toEqual([0, 0]);
   wait(MINUTE);
-  await compaction.look();
+  await compaction.check();
   expect(await past()).toEqual([5, 5]);
   wait(30 * MINUTE);
-  await compaction.look();
+  await compaction.check();
   expect(await past()).toEqual([9, 9]);
 });
 
@@ -51,11 +52,11 @@ test("W4: servers do not repeat each other's compactions", async () => {
   const { node, server, put, past, wait } = await make();
   const [one, other] = [server(), server()];
   await put(4);
-  for (const each of [one, other]) await each.look();
+  for (const each of [one, other]) await each.check();
   wait(60 * MINUTE);
-  await one.look();
+  await one.check();
   const { applied } = node.progress;
-  await other.look();
+  await other.check();
   expect(node.progress.applied).toBe(applied);
   expect(await past()).toEqual([5, 5]);
 });

@@ -1,25 +1,25 @@
 /** W18: tests how calls end, so that client libraries do not automatically repeat an executed write. */
 import { constants } from 'node:http2';
 import { expect, test, vi } from 'vitest';
-import { failed } from '../../../src/client/explain.ts';
-import { endOf, EtcdError, etcdError } from '../../../src/etcd/api/errors.ts';
+import { clientError } from '../../../src/client/explain.ts';
+import { retrySafeError, EtcdError, etcdError } from '../../../src/etcd/api/errors.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
-import { Pool } from '../../../src/etcd/api/pool.ts';
-import { STATUS } from '../../../src/etcd/api/status.ts';
-import { frame } from './grpc-client.ts';
-import { Stage } from './stage.ts';
+import { MemoryPool } from '../../../src/etcd/api/pool.ts';
+import { GRPC_STATUS } from '../../../src/etcd/api/status.ts';
+import { grpcFrame } from './grpc-client.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
-const TIMED_OUT = { code: STATUS.UNAVAILABLE, details: 'etcdserver: request timed out' };
+const TIMED_OUT = { code: GRPC_STATUS.UNAVAILABLE, details: 'etcdserver: request timed out' };
 
 test('W18: a call that may have written never ends with a code that means "not executed" in etcd or HTTP', () => {
-  for (const status of Object.keys(STATUS) as (keyof typeof STATUS)[]) {
-    const { code, httpStatus } = endOf(new EtcdError(status, 'x'), { writes: 1 });
-    expect([STATUS.CANCELLED, STATUS.DEADLINE_EXCEEDED]).not.toContain(code);
+  for (const status of Object.keys(GRPC_STATUS) as (keyof typeof GRPC_STATUS)[]) {
+    const { code, httpStatus } = retrySafeError(new EtcdError(status, 'x'), { writes: 1 });
+    expect([GRPC_STATUS.CANCELLED, GRPC_STATUS.DEADLINE_EXCEEDED]).not.toContain(code);
     expect([429, 503]).not.toContain(httpStatus);
   }
-  expect(endOf(etcdError('busy'), { writes: 1 }).message).toBe(TIMED_OUT.details);
-  expect(endOf(etcdError('no-space'), { writes: 1 }).message).toContain('space exceeded');
-  expect(endOf(etcdError('busy'), {}).httpStatus).toBe(429);
+  expect(retrySafeError(etcdError('busy'), { writes: 1 }).message).toBe(TIMED_OUT.details);
+  expect(retrySafeError(etcdError('no-space'), { writes: 1 }).message).toContain('space exceeded');
+  expect(retrySafeError(etcdError('busy'), {}).httpStatus).toBe(429);
 });
 
 test.each([
@@ -30,16 +30,16 @@ test.each([
   'W18: a %s whose answer the client does not read is reset with the right code',
   async (name, request, code) => {
     const ends: ((error: EtcdError) => void)[] = [];
-    const open = Pool.prototype.open;
-    vi.spyOn(Pool.prototype, 'open').mockImplementation(function (this: Pool, end) {
+    const open = MemoryPool.prototype.open;
+    vi.spyOn(MemoryPool.prototype, 'open').mockImplementation(function (this: MemoryPool, end) {
       ends.push(end);
       return open.call(this, end);
     });
-    await using stage = await Stage.open();
+    await using stage = await EtcdApiFixture.open();
     await stage.put('a', 'x'.repeat(1_000_000));
     const { http } = stage.client.open(`/etcdserverpb.KV/${name}`);
     http.pause();
-    http.end(frame(Buffer.from(request)));
+    http.end(grpcFrame(Buffer.from(request)));
     await new Promise((resolve) => http.once('response', resolve));
     const closed = new Promise((resolve) => http.once('close', resolve));
     // The last one belongs to the answer.
@@ -51,7 +51,7 @@ test.each([
 );
 
 test('W18: a write that is in flight at its deadline ends with an unknown outcome', async () => {
-  await using stage = await Stage.open(null, () => ({
+  await using stage = await EtcdApiFixture.open(null, () => ({
     propose: () => new Promise(() => undefined),
   }));
   const put = stage.call('Put', { key: 'a' }, { 'grpc-timeout': '50m' });
@@ -62,14 +62,14 @@ test('W18: a call that has ended as not executed is not executed later', async (
   let go = (): void => undefined;
   const held = new Promise<void>((resolve) => (go = resolve));
   const propose = vi.fn<ClusterClient['propose']>();
-  await using stage = await Stage.open(null, ({ read }) => ({
+  await using stage = await EtcdApiFixture.open(null, ({ read }) => ({
     propose,
     read: (...asked) => held.then(() => read(...asked)),
   }));
   // The node checks that the revision is readable before it writes.
   const success = [{ request_range: { key: 'a', revision: 1 } }, { request_put: { key: 'a' } }];
   const txn = stage.call('Txn', { success }, { 'grpc-timeout': '50m' });
-  expect(await txn).toMatchObject({ code: STATUS.DEADLINE_EXCEEDED });
+  expect(await txn).toMatchObject({ code: GRPC_STATUS.DEADLINE_EXCEEDED });
   go();
   await stage.call('Range', { key: 'a' });
   expect(propose).not.toHaveBeenCalled();
@@ -79,8 +79,8 @@ test.each([
   ['unknown', 504],
   ['not-applied', 429],
 ] as const)('W18: by HTTP, a write with the outcome %s ends with %i', async (outcome, status) => {
-  await using stage = await Stage.open(null, () => ({
-    propose: () => Promise.reject(failed('overloaded', 'no room', { outcome })),
+  await using stage = await EtcdApiFixture.open(null, () => ({
+    propose: () => Promise.reject(clientError('overloaded', 'no room', { outcome })),
   }));
   const url = `http://${stage.server.address}/v3/kv/put`;
   const answer = await fetch(url, { method: 'POST', body: '{"key":"YQ=="}' });

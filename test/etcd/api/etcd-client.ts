@@ -4,19 +4,19 @@
  */
 import { constants, type SecureClientSessionOptions } from 'node:http2';
 import { assert } from '../../../src/base/assert.ts';
-import { fromJson } from '../../../src/etcd/api/messages/from-json.ts';
-import { toJson } from '../../../src/etcd/api/messages/json.ts';
-import { loadMethods, type Method } from '../../../src/etcd/api/messages/schema.ts';
-import { GrpcClient, frame, type Status } from './grpc-client.ts';
+import { messageFromJson } from '../../../src/etcd/api/messages/from-json.ts';
+import { messageToJson } from '../../../src/etcd/api/messages/json.ts';
+import { loadRpcMethods, type RpcMethod } from '../../../src/etcd/api/messages/schema.ts';
+import { GrpcClient, grpcFrame, type GrpcStatus } from './grpc-client.ts';
 
 /** The name of a method: `Range`, or `Health.Watch` for services that are not etcd's own. */
-function nameOf({ name, service }: Method): string {
+function nameOf({ name, service }: RpcMethod): string {
   const own = name.split('.').at(-1) ?? '';
   return service === 'Health' ? `${service}.${own}` : own;
 }
 
-const METHODS: ReadonlyMap<string, Method> = new Map(
-  loadMethods().map((method) => [nameOf(method), method]),
+const METHODS: ReadonlyMap<string, RpcMethod> = new Map(
+  loadRpcMethods().map((method) => [nameOf(method), method]),
 );
 
 const TEXTS: readonly string[] = ['key', 'value', 'range_end', 'name', 'keys'];
@@ -43,7 +43,7 @@ export const toWire = (message: object): object =>
 export const fromWire = (json: unknown): unknown =>
   convert(json, (text) => Buffer.from(text, 'base64').toString());
 
-export interface Stream {
+export interface EtcdTestStream {
   send(request: object): void;
   /** Returns the next answer, or the end of the stream. */
   next(): Promise<unknown>;
@@ -76,12 +76,12 @@ export class EtcdClient {
     return this.call('Put', { key, value, ...more });
   }
 
-  stream(name: string, headers: Record<string, string> = {}): Stream {
+  stream(name: string, headers: Record<string, string> = {}): EtcdTestStream {
     const { path, encode, decode } = methodOf(name);
     const stream = this.client.open(path, headers);
     const { http } = stream;
     return {
-      send: (request) => void http.write(frame(encode(request))),
+      send: (request) => void http.write(grpcFrame(encode(request))),
       next: async () => decode(await stream.next()),
       pause: () => void http.pause(),
       resume: () => void http.resume(),
@@ -99,8 +99,8 @@ export function methodOf(name: string) {
   return {
     path,
     encode: (json: object) =>
-      request.encode(fromJson(request, JSON.stringify(toWire(json)))).finish(),
-    decode: (answer: Buffer | Status) =>
-      Buffer.isBuffer(answer) ? fromWire(toJson(response, response.decode(answer))) : answer,
+      request.encode(messageFromJson(request, JSON.stringify(toWire(json)))).finish(),
+    decode: (answer: Buffer | GrpcStatus) =>
+      Buffer.isBuffer(answer) ? fromWire(messageToJson(response, response.decode(answer))) : answer,
   };
 }

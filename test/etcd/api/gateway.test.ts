@@ -5,15 +5,15 @@ import { text as textOf } from 'node:stream/consumers';
 import { expect, test, vi, type MockInstance } from 'vitest';
 import { WebSocket } from 'ws';
 import { etcdError } from '../../../src/etcd/api/errors.ts';
-import { Committed } from '../../../src/etcd/api/state/committed.ts';
-import { OwnState } from '../../../src/etcd/api/state/own-state.ts';
+import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
+import { EtcdStateReader } from '../../../src/etcd/api/state/state-reader.ts';
 import { fromWire, toWire } from './etcd-client.ts';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
-const post = (stage: Stage, path: string, body: string, headers = {}): Promise<Response> =>
+const post = (stage: EtcdApiFixture, path: string, body: string, headers = {}): Promise<Response> =>
   fetch(`http://${stage.server.address}${path}`, { method: 'POST', body, headers });
 
-async function ask(stage: Stage, path: string, request: object): Promise<unknown> {
+async function ask(stage: EtcdApiFixture, path: string, request: object): Promise<unknown> {
   return fromWire(await (await post(stage, path, JSON.stringify(toWire(request)))).json());
 }
 
@@ -29,7 +29,7 @@ async function* results(response: Response): AsyncGenerator<unknown, void, undef
 }
 
 test('W15: JSON on the port of gRPC, also under the names of older versions', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const header = { revision: '2' };
   expect(await ask(stage, '/v3/kv/put', { key: 'a', value: '1' })).toEqual({ header });
   const found = { header, kvs: [expect.objectContaining({ key: 'a', value: '1' })], count: '1' };
@@ -44,7 +44,7 @@ test('W15: JSON on the port of gRPC, also under the names of older versions', as
 });
 
 test('errors have the code of gRPC, and the field for older clients', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const message = 'etcdserver: key is not provided';
   const response = await post(stage, '/v3/kv/put', '{}');
   expect(response.status).toBe(400);
@@ -59,7 +59,7 @@ test.each([
   ['{"key":"YQ==","lease":"x"}', 'invalid value for int64 field lease: "x"'],
   ['{"key":"YQ==","prev_kv":"yes"}', 'invalid value for bool field prev_kv: "yes"'],
 ])('%s: %s', async (body, problem) => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const response = await post(stage, '/v3/kv/put', body);
   expect(response.status).toBe(400);
   const { message } = (await response.json()) as { readonly message: string };
@@ -67,7 +67,7 @@ test.each([
 });
 
 test('a watch has one line for each answer', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const body = JSON.stringify({ create_request: { key: 'YQ==' } });
   const watched = results(await post(stage, '/v3/watch', body));
   expect((await watched.next()).value).toEqual({
@@ -81,7 +81,7 @@ test('a watch has one line for each answer', async () => {
 });
 
 test('leases are renewed by successive requests', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.call('LeaseGrant', { ID: 1, TTL: 60 });
   const response = await post(stage, '/v3/lease/keepalive', '{"ID":1} {"ID":"2"}');
   const lines = (await response.text()).trim().split('\n');
@@ -92,7 +92,7 @@ test('leases are renewed by successive requests', async () => {
 });
 
 test('an invalid request in a stream is answered after the earlier ones', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.call('LeaseGrant', { ID: 1, TTL: 60 });
   const response = await post(stage, '/v3/lease/keepalive', '{"ID":1} {"ID":"x"}');
   const lines = (await response.text()).trim().split('\n');
@@ -103,7 +103,7 @@ test('an invalid request in a stream is answered after the earlier ones', async 
 });
 
 test('web pages may not write, because their visitors would not notice', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const headers = { origin: 'http://example.com', 'content-type': 'text/plain' };
   const response = await post(stage, '/v3/kv/put', '{"key":"YQ=="}', headers);
   expect(response.status).toBe(403);
@@ -111,7 +111,7 @@ test('web pages may not write, because their visitors would not notice', async (
 });
 
 test('a WebSocket has one message for each request and each answer', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const socket = new WebSocket(`ws://${stage.server.address}/v3/watch`);
   const heard = on(socket, 'message');
   const next = async (): Promise<unknown> => {
@@ -136,7 +136,7 @@ test('a WebSocket has one message for each request and each answer', async () =>
 });
 
 test('a WebSocket takes a message in fragments, but not in thousands', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const socket = new WebSocket(`ws://${stage.server.address}/v3/watch`);
   await once(socket, 'open');
   const sendInFragments = (count: number): void => {
@@ -152,7 +152,7 @@ test('a WebSocket takes a message in fragments, but not in thousands', async () 
 });
 
 test('pages for probes and operators work, and others are not found', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const get = async (path: string, method = 'GET'): Promise<readonly [number, string]> => {
     const response = await fetch(`http://${stage.server.address}${path}`, { method });
     return [response.status, await response.text()];
@@ -176,8 +176,8 @@ test('pages for probes and operators work, and others are not found', async () =
 });
 
 test('the answer names a failed check', async () => {
-  await using stage = await Stage.open();
-  vi.spyOn(OwnState.prototype, 'catchUp').mockRejectedValueOnce(etcdError('timed-out'));
+  await using stage = await EtcdApiFixture.open();
+  vi.spyOn(EtcdStateReader.prototype, 'catchUp').mockRejectedValueOnce(etcdError('timed-out'));
   const response = await fetch(`http://${stage.server.address}/readyz`);
   expect(response.status).toBe(503);
   expect(await response.text()).toContain(
@@ -186,7 +186,7 @@ test('the answer names a failed check', async () => {
 });
 
 test('a client that disconnects during its request causes no error in the node', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const port = Number(stage.server.address.split(':').at(-1));
   const socket = connect(port, '127.0.0.1');
   socket.write(
@@ -199,7 +199,7 @@ test('a client that disconnects during its request causes no error in the node',
 });
 
 test('a connection is recognized even if its first bytes come one by one', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const port = Number(stage.server.address.split(':').at(-1));
   const socket = connect(port, '127.0.0.1');
   // PUT and POST begin with the same byte as HTTP/2.
@@ -226,7 +226,7 @@ async function passHour(timers: MockInstance<typeof setTimeout>): Promise<void> 
 }
 
 test('W15: a call fails after the timeout that its client has set', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   using timers = vi.spyOn(globalThis, 'setTimeout');
   const headers = { 'grpc-timeout': '60M' };
   await stage.call('LeaseGrant', { ID: 1, TTL: 60 });
@@ -253,7 +253,7 @@ test.each([
   ['S', 400],
   ['1.5S', 400],
 ])('a put with the timeout %s is answered with %i', async (timeout, status) => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const response = await post(stage, '/v3/kv/put', '{"key":"YQ=="}', { 'grpc-timeout': timeout });
   expect(response.status).toBe(status);
   const { count = '0' } = (await stage.call('Range', { key: 'a' })) as { readonly count?: string };
@@ -261,8 +261,8 @@ test.each([
 });
 
 test('a watch without a leader fails if its client asks for that', async () => {
-  await using stage = await Stage.open();
-  using _ = vi.spyOn(Committed.prototype, 'silentMs', 'get').mockReturnValue(60_000);
+  await using stage = await EtcdApiFixture.open();
+  using _ = vi.spyOn(CommitIndexReader.prototype, 'silentMs', 'get').mockReturnValue(60_000);
   const body = JSON.stringify({ create_request: { key: 'YQ==' } });
   const response = await post(stage, '/v3/watch', body, { 'grpc-metadata-hasleader': 'true' });
   expect(response.status).toBe(503);
@@ -277,7 +277,7 @@ test.each([
 ])(
   'a stream gets an error for the invalid request %j, although more may follow',
   async (...messages) => {
-    await using stage = await Stage.open();
+    await using stage = await EtcdApiFixture.open();
     const socket = new WebSocket(`ws://${stage.server.address}/v3/lease/keepalive`);
     await once(socket, 'open');
     for (const message of messages) socket.send(message);
@@ -289,7 +289,7 @@ test.each([
 );
 
 test('a WebSocket may have its target address as its origin', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const { address } = stage.server;
   const port = address.split(':').at(-1);
   const dial = (origin: string, host = address): Promise<unknown> => {

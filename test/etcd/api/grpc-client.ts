@@ -9,12 +9,12 @@ import {
 } from 'node:http2';
 
 /** The end of a call, as a client sees it. */
-export interface Status {
+export interface GrpcStatus {
   readonly code: number;
   readonly details: string;
 }
 
-export type Headers = Readonly<Record<string, string>>;
+export type GrpcMetadata = Readonly<Record<string, string>>;
 
 const UNAVAILABLE = 14;
 const INTERNAL = 13;
@@ -25,7 +25,7 @@ const CODES: Readonly<Record<number, number>> = {
   [constants.NGHTTP2_ENHANCE_YOUR_CALM]: 8,
 };
 
-export function frame(message: Uint8Array): Buffer {
+export function grpcFrame(message: Uint8Array): Buffer {
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(message.length, 1);
   return Buffer.concat([prefix, message]);
@@ -34,9 +34,9 @@ export function frame(message: Uint8Array): Buffer {
 export class GrpcStream {
   readonly http: ClientHttp2Stream;
   /** The answers, followed by the status. */
-  readonly #heard: (Buffer | Status)[] = [];
+  readonly #heard: (Buffer | GrpcStatus)[] = [];
   #wake: (() => void) | null = null;
-  #status: Status | null = null;
+  #status: GrpcStatus | null = null;
 
   constructor(http: ClientHttp2Stream) {
     this.http = http;
@@ -70,12 +70,12 @@ export class GrpcStream {
     });
   }
 
-  #hear(one: Buffer | Status): void {
+  #hear(one: Buffer | GrpcStatus): void {
     this.#heard.push(one);
     this.#wake?.();
   }
 
-  async next(): Promise<Buffer | Status> {
+  async next(): Promise<Buffer | GrpcStatus> {
     for (;;) {
       const next = this.#heard.shift();
       if (next !== undefined) return next;
@@ -92,7 +92,7 @@ export class GrpcClient {
     this.session.on('error', () => undefined);
   }
 
-  open(path: string, headers: Headers = {}): GrpcStream {
+  open(path: string, headers: GrpcMetadata = {}): GrpcStream {
     return new GrpcStream(
       this.session.request({
         ':method': 'POST',
@@ -105,10 +105,14 @@ export class GrpcClient {
   }
 
   /** Returns the answer to a unary call, or the status if it failed. */
-  async call(path: string, message: Uint8Array, headers: Headers = {}): Promise<Buffer | Status> {
+  async call(
+    path: string,
+    message: Uint8Array,
+    headers: GrpcMetadata = {},
+  ): Promise<Buffer | GrpcStatus> {
     if (this.session.destroyed) return { code: UNAVAILABLE, details: 'no connection' };
     const stream = this.open(path, headers);
-    stream.http.end(frame(message));
+    stream.http.end(grpcFrame(message));
     const first = await stream.next();
     // The status comes after the answer, and decides whether the answer counts.
     if (!Buffer.isBuffer(first)) return first;

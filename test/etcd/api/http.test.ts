@@ -5,14 +5,14 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 /** A connection on which a test writes raw HTTP. */
 class Raw implements Disposable {
   readonly #socket: Socket;
   #text = '';
 
-  constructor({ server }: Stage) {
+  constructor({ server }: EtcdApiFixture) {
     this.#socket = connect(Number(server.address.split(':').at(-1)), '127.0.0.1');
     this.#socket.on('data', (chunk: Buffer) => (this.#text += chunk.toString('latin1')));
     this.#socket.on('error', () => undefined);
@@ -58,7 +58,7 @@ const H2C =
   'connection: Upgrade, HTTP2-Settings\r\nupgrade: h2c\r\nhttp2-settings: AAMAAABkAAQAoAAAAAIAAAAA\r\n';
 
 test("a client that offers HTTP/2 with each request, as Java's does, gets its answers", async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   using socket = new Raw(stage);
   for (const key of ['YQ==', 'Yg==']) {
     await socket.post('/v3/kv/put', JSON.stringify({ key }), H2C);
@@ -85,7 +85,7 @@ test.each<[string, string, string, number]>([
   ['comes to a page', '/version', LARGE, 200],
 ])('a request that %s is read completely, and the next one is answered', async (...given) => {
   const [, path, body, status] = given;
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   using socket = new Raw(stage);
   await socket.post(path, body, status === 403 ? 'origin: http://example.com\r\n' : '');
   expect(await socket.answer()).toMatch(new RegExp(`^HTTP/1.1 ${status} `, 'u'));
@@ -94,7 +94,7 @@ test.each<[string, string, string, number]>([
 });
 
 test('requests that are sent without waiting for answers are answered in order', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   using socket = new Raw(stage);
   const sent = [
     socket.post('/v3/kv/put', '{"key":"YQ=="}', 'expect: 100-continue\r\n'),
@@ -110,7 +110,7 @@ test('requests that are sent without waiting for answers are answered in order',
 });
 
 test('a client that half-closes the connection gets its answer, or an error if the call would have to wait for other clients', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const last = async (path: string, body: string): Promise<string> => {
     using raw = new Raw(stage);
     await raw.post(path, body);

@@ -1,16 +1,16 @@
 /** W15: tests the meaning of JSON requests. Each line has the result of the gateway in etcd 3.6.1. */
 import { expect, test } from 'vitest';
-import { fromJson } from '../../../src/etcd/api/messages/from-json.ts';
-import { toJson } from '../../../src/etcd/api/messages/json.ts';
-import { loadMethods } from '../../../src/etcd/api/messages/schema.ts';
+import { messageFromJson } from '../../../src/etcd/api/messages/from-json.ts';
+import { messageToJson } from '../../../src/etcd/api/messages/json.ts';
+import { loadRpcMethods } from '../../../src/etcd/api/messages/schema.ts';
 
-const TYPES = new Map(loadMethods().map(({ request }) => [request.name, request]));
+const TYPES = new Map(loadRpcMethods().map(({ request }) => [request.name, request]));
 
 /** The decoded request, or null if it is refused. */
 function read(name: string, text: string): unknown {
   const type = TYPES.get(name)!;
   try {
-    return toJson(type, fromJson(type, text));
+    return messageToJson(type, messageFromJson(type, text));
   } catch (error) {
     expect((error as Error).name, String(error)).toBe('EtcdError');
     return null;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 const at = (revision: number) => ({ header: { revision: String(revision) } });
 const INVALID = 3;
@@ -15,7 +15,7 @@ const written = (key: string, value: string, revision: number) => ({
 });
 
 test('written values are read, and each write has a revision', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   expect(await stage.put('a', '1')).toEqual(at(2));
   expect(await stage.put('a', '2', { prev_kv: true })).toEqual({
     ...at(3),
@@ -37,7 +37,7 @@ test('written values are read, and each write has a revision', async () => {
 });
 
 test('pages of a list have one revision, and the number of remaining keys', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   for (const key of ['a', 'b', 'c', 'd', 'e']) await stage.put(key, key);
   const all = { key: 'a', range_end: 'z', limit: 2, keys_only: true };
   const page = (revision: number, ...keys: readonly string[]) => ({
@@ -54,7 +54,7 @@ test('pages of a list have one revision, and the number of remaining keys', asyn
 });
 
 test('sorting and filtering come before the limit, and the count includes all keys', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   for (const [key, value] of ['b3', 'a1', 'c2'].map((both) => [both.charAt(0), both.charAt(1)]))
     await stage.put(key ?? '', value ?? '');
   const all = { key: 'a', range_end: 'z', limit: 2 };
@@ -74,7 +74,7 @@ test('sorting and filtering come before the limit, and the count includes all ke
 });
 
 test('W10: the answer of each operation in a transaction shows the state at that operation', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.put('a', '1');
   await stage.put('b', '1');
   const range = { request_range: { key: 'a', range_end: 'z' } };
@@ -113,7 +113,7 @@ test('W10: the answer of each operation in a transaction shows the state at that
 });
 
 test('W5: large transactions are executed one after another, in chunks', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const large = (name: string) => {
     const puts = ['1', '2'].map((key) => ({ key: name + key, value: name.repeat(700_000) }));
     return stage.call('Txn', { success: puts.map((request_put) => ({ request_put })) });
@@ -127,7 +127,7 @@ test('W5: large transactions are executed one after another, in chunks', async (
 });
 
 test('a transaction without writes has no revision of its own', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.put('a', '1');
   const compare = [{ key: 'none', target: 'VALUE', result: 'NOT_EQUAL', value: 'x' }];
   const failure = [{ request_range: { key: 'a', count_only: true } }];
@@ -138,7 +138,7 @@ test('a transaction without writes has no revision of its own', async () => {
 });
 
 test('W5: any number of keys can be deleted, in batches', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const keys = Array.from({ length: 1_100 }, (_, place) => `k${String(place).padStart(4, '0')}`);
   for (let first = 0; first < keys.length; first += 110) {
     const some = keys.slice(first, first + 110);
@@ -155,7 +155,7 @@ test('W5: any number of keys can be deleted, in batches', async () => {
 });
 
 test('compaction removes old revisions, and keeps current values', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   for (const value of ['1', '2', '3']) await stage.put('a', value);
   const compacted = {
     code: OUT_OF_RANGE,
@@ -173,7 +173,7 @@ test('compaction removes old revisions, and keeps current values', async () => {
 });
 
 test.each(['5', '9223372036854775807'])('revision %s is in the future', async (revision) => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const future = {
     code: OUT_OF_RANGE,
     details: 'etcdserver: mvcc: required revision is a future revision',
@@ -210,7 +210,7 @@ test.each([
   ],
   ['Txn', { failure: [{}] }, 'key not found'],
 ])('%s %j: %s', async (name, request, problem) => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const refused = { code: INVALID, details: `etcdserver: ${problem}` };
   expect(await stage.call(name, request)).toEqual(refused);
 });
@@ -222,7 +222,7 @@ test.each([
     'request is too large',
   ],
 ])('W5: a transaction that exceeds a limit is refused at once (%#)', async (success, problem) => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const details = expect.stringContaining(`etcdserver: ${problem}`) as string;
   expect(await stage.call('Txn', { success })).toEqual({ code: INVALID, details });
 });

@@ -3,9 +3,9 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Countdown } from '../../../src/etcd/api/lease/countdown.ts';
-import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
-import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { LeaseExpirer } from '../../../src/etcd/api/lease/countdown.ts';
+import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
 import { MemoryNode } from './memory-node.ts';
 
 const TTL = 4;
@@ -24,15 +24,15 @@ test('W6: in any schedule, an abandoned lease expires, and no lease expires earl
     fc.asyncProperty(fc.array(second, { maxLength: 25 }), async (seconds) => {
       const node = await MemoryNode.open();
       const state = node.openState();
-      const cluster = new Cluster(node.client, state);
+      const cluster = new CommandProposer(node.client, state);
       const servers = SERVERS.map(
         (own) =>
-          new Countdown({
+          new LeaseExpirer({
             state,
             cluster,
             own,
             ownRole: () => 'writer',
-            time: REAL_TIME,
+            time: REAL_SERVER_CLOCK,
             log: () => undefined,
           }),
       );
@@ -52,7 +52,7 @@ test('W6: in any schedule, an abandoned lease expires, and no lease expires earl
         }
         for (const [at, server] of servers.entries()) {
           if (awake[at] !== true) continue;
-          await server.look();
+          await server.poll();
           await server.idle();
           read[at] = (read[at] as number) + 1;
         }

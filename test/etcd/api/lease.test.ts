@@ -1,20 +1,20 @@
 import { Readable } from 'node:stream';
 import { expect, test, vi } from 'vitest';
-import type { Done } from '../../../src/etcd/machine/command.ts';
-import { Headers } from '../../../src/etcd/api/headers.ts';
+import type { CommandResult } from '../../../src/etcd/machine/command.ts';
+import { ResponseHeaders } from '../../../src/etcd/api/headers.ts';
 import { LeaseService } from '../../../src/etcd/api/lease/calls.ts';
-import { Countdown } from '../../../src/etcd/api/lease/countdown.ts';
+import { LeaseExpirer } from '../../../src/etcd/api/lease/countdown.ts';
 import { int64 } from '../../../src/etcd/api/messages/numbers.ts';
-import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
-import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
 import { put, txn } from '../machine/support.ts';
 import { MemoryNode } from './memory-node.ts';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 const NOT_FOUND = 5;
 
 test('a lease keeps its keys until it is revoked', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   expect(await stage.call('LeaseGrant', { TTL: 60, ID: 7 })).toMatchObject({ ID: '7', TTL: '60' });
   await stage.put('a', '1', { lease: 7 });
   await stage.put('b', '1', { lease: 7 });
@@ -35,7 +35,7 @@ test('a lease keeps its keys until it is revoked', async () => {
 });
 
 test('TTLs are limited, and the server chooses an id for a lease without one', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const given = (await stage.call('LeaseGrant', { TTL: 1 })) as { readonly ID: string };
   expect(given).toMatchObject({ TTL: '2' });
   expect(BigInt(given.ID)).toBeGreaterThan(0n);
@@ -48,7 +48,7 @@ test('TTLs are limited, and the server chooses an id for a lease without one', a
 });
 
 test('renewals of many leases are answered in order, unknown leases with 0', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const ids = Array.from({ length: 70 }, (_, at) => at + 1);
   await Promise.all(ids.slice(1).map((ID) => stage.call('LeaseGrant', { TTL: 60, ID })));
   const stream = stage.stream('LeaseKeepAlive');
@@ -62,19 +62,19 @@ test('renewals of many leases are answered in order, unknown leases with 0', asy
 async function counting(own = 'n1', role = 'writer') {
   const node = await MemoryNode.open();
   const state = node.openState();
-  const cluster = new Cluster(node.client, state);
-  const countdown = new Countdown({
+  const cluster = new CommandProposer(node.client, state);
+  const countdown = new LeaseExpirer({
     state,
     cluster,
     own,
     ownRole: () => role,
-    time: REAL_TIME,
+    time: REAL_SERVER_CLOCK,
     log: () => undefined,
   });
   const left = async (): Promise<readonly number[]> =>
     (await countdown.all('known')).leases.map((lease) => countdown.left(lease));
   const look = async (times: number): Promise<void> => {
-    for (let time = 0; time < times; time++) await countdown.look();
+    for (let time = 0; time < times; time++) await countdown.poll();
     // Leases are revoked independently of the polls.
     await countdown.idle();
   };
@@ -133,12 +133,12 @@ test('the answer to a slow renewal does not report the lease as gone', async () 
   const { state, countdown } = await counting();
   let now = 0;
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
-  const execute = (): Promise<Done> => {
+  const execute = (): Promise<CommandResult> => {
     now += 3_300;
     return Promise.resolve({ revision: 1, steps: [3], next: null });
   };
-  const cluster = { execute } as Partial<Cluster> as Cluster;
-  const headers = new Headers(state, 'test', 'n1');
+  const cluster = { execute } as Partial<CommandProposer> as CommandProposer;
+  const headers = new ResponseHeaders(state, 'test', 'n1');
   const sent: unknown[] = [];
   const reached = { host: '127.0.0.1', port: 2379, isSecure: false };
   const { signal } = new AbortController();
@@ -148,7 +148,7 @@ test('the answer to a slow renewal does not report the lease as gone', async () 
     requests: Readable.from([{ ID: int64(1n) }]),
     send: (answer: unknown) => Promise.resolve(void sent.push(answer)),
   };
-  const service = new LeaseService({ state, cluster, headers, countdown, time: REAL_TIME });
+  const service = new LeaseService({ state, cluster, headers, countdown, time: REAL_SERVER_CLOCK });
   await service.leaseKeepAlive(exchange, caller);
   clock.mockRestore();
   expect(sent).toMatchObject([{ TTL: 1 }]);

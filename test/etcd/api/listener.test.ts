@@ -1,13 +1,13 @@
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { listen, type Listener } from '../../../src/etcd/api/net/listener.ts';
-import type { Place } from '../../../src/etcd/api/ports.ts';
+import { listen, type EtcdListener } from '../../../src/etcd/api/net/listener.ts';
+import type { Endpoint } from '../../../src/etcd/api/ports.ts';
 
 let found: readonly string[] = [];
 
 const protocol = { accept: () => undefined, leave: () => undefined, close: () => undefined };
 
-function open(...places: readonly Omit<Place, 'isSecure'>[]): Promise<Listener> {
+function open(...places: readonly Omit<Endpoint, 'isSecure'>[]): Promise<EtcdListener> {
   return listen(
     { places: places.map((place) => ({ ...place, isSecure: false })), secure: null },
     {

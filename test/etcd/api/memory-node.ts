@@ -5,21 +5,26 @@
 import { assert } from '../../../src/base/assert.ts';
 import type { Role } from '../../../src/base/role.ts';
 import { isPrefixFull, type SpaceLimit } from '../../../src/base/space-limit.ts';
-import { answerOf, readResult } from '../../../src/client/answers.ts';
+import { answerOrReject, decodeAnyResult } from '../../../src/client/answers.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
-import type { ClusterClient, NodeStatus, OwnNode, Progress } from '../../../src/etcd/api/ports.ts';
-import { Committed } from '../../../src/etcd/api/state/committed.ts';
-import { OwnState } from '../../../src/etcd/api/state/own-state.ts';
+import type {
+  ClusterClient,
+  EtcdNodeStatus,
+  EtcdBackend,
+  BackendProgress,
+} from '../../../src/etcd/api/ports.ts';
+import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
+import { EtcdStateReader } from '../../../src/etcd/api/state/state-reader.ts';
 import {
   decodeAnswer,
   encodeQuery,
-  type Answer,
-  type Question,
+  type EtcdAnswer,
+  type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
 import { Rejected } from '../../../src/machine/api.ts';
-import { decodeFramedResult, encodeFramed } from '../../../src/machine/frame.ts';
+import { decodeFramedResult, encodeFramedCommand } from '../../../src/machine/frame.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
-import { ALICE, entryAt, memory, open, request } from '../../machine/support.ts';
+import { ALICE, entryAt, memoryDatabase, open, request } from '../../machine/support.ts';
 
 interface Ordered {
   readonly command: Uint8Array;
@@ -29,9 +34,9 @@ interface Ordered {
 /** The maximum number of commands in a request (C2). */
 const BUNDLE_MAX = 256;
 
-export class MemoryNode implements OwnNode {
+export class MemoryNode implements EtcdBackend {
   readonly #machine: ReplicatedMachine;
-  readonly #listeners = new Set<(progress: Progress) => void>();
+  readonly #listeners = new Set<(progress: BackendProgress) => void>();
   #ordered: Ordered[] = [];
   #isRunning = false;
   #first = 1n;
@@ -39,18 +44,18 @@ export class MemoryNode implements OwnNode {
   role: Role = 'writer';
   /** The limits for prefixes of keys (Q1). */
   limits: readonly SpaceLimit[] = [];
-  progress: Progress = { applied: 0, leader: 'n1', term: 1, statesInstalled: 0 };
+  progress: BackendProgress = { applied: 0, leader: 'n1', term: 1, statesInstalled: 0 };
 
   private constructor(machine: ReplicatedMachine) {
     this.#machine = machine;
   }
 
   static async open(): Promise<MemoryNode> {
-    return new MemoryNode(await open(memory(), etcdMachine(3)));
+    return new MemoryNode(await open(memoryDatabase(), etcdMachine(3)));
   }
 
-  async ask(query: Question): Promise<Answer> {
-    const framed = encodeFramed('query', encodeQuery(query));
+  async ask(query: EtcdDataQuery): Promise<EtcdAnswer> {
+    const framed = encodeFramedCommand('query', encodeQuery(query));
     const { result } = await this.#machine.query(framed, { id: ALICE, role: 'reader' });
     const decoded = decodeFramedResult(result);
     assert(decoded.ok, 'the machine answers');
@@ -61,9 +66,9 @@ export class MemoryNode implements OwnNode {
   }
 
   /** Changes to the status, for example a missing leader or a different state. */
-  said: Partial<NodeStatus> = {};
+  said: Partial<EtcdNodeStatus> = {};
 
-  status(): Promise<NodeStatus> {
+  status(): Promise<EtcdNodeStatus> {
     const isFull = isPrefixFull('', this.limits, () => this.#machine.usedSpace);
     const { leader, applied } = this.progress;
     const [quota, isWrong] = [this.limits[0]?.bytes ?? 0, false];
@@ -71,7 +76,7 @@ export class MemoryNode implements OwnNode {
     return Promise.resolve({ ...own, ...this.said });
   }
 
-  watch(listener: (progress: Progress) => void): () => void {
+  watch(listener: (progress: BackendProgress) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -84,7 +89,7 @@ export class MemoryNode implements OwnNode {
     // Listeners are notified of every change.
   }
 
-  set(change: Partial<Progress>): void {
+  set(change: Partial<BackendProgress>): void {
     this.progress = { ...this.progress, ...change };
     for (const listener of this.#listeners) listener(this.progress);
   }
@@ -101,11 +106,11 @@ export class MemoryNode implements OwnNode {
           },
         );
         const reply = {
-          result: readResult(result),
+          result: decodeAnyResult(result),
           provenance: { index: BigInt(index), ...provenance },
         };
         const client = { name: 'n2', role: this.role };
-        return answerOf('command', reply, { bytes: command, client });
+        return answerOrReject('command', reply, { bytes: command, client });
       },
       read: () =>
         Promise.resolve({
@@ -117,8 +122,8 @@ export class MemoryNode implements OwnNode {
   }
 
   /** Opens the state for a server that runs on this node. */
-  openState(client: ClusterClient = this.client): OwnState {
-    return new OwnState(this, new Committed(client));
+  openState(client: ClusterClient = this.client): EtcdStateReader {
+    return new EtcdStateReader(this, new CommitIndexReader(client));
   }
 
   /** An entry has all commands that came before it began. */
@@ -127,7 +132,7 @@ export class MemoryNode implements OwnNode {
     this.#isRunning = true;
     while (this.#ordered.length > 0) {
       const bundle = this.#ordered.splice(0, BUNDLE_MAX);
-      const raw = bundle.map(({ command }) => encodeFramed('command', command));
+      const raw = bundle.map(({ command }) => encodeFramedCommand('command', command));
       const first = this.#first;
       this.#first += BigInt(raw.length);
       const parts = { first, acknowledged: first - 1n, raw, role: this.role };

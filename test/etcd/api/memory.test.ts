@@ -2,10 +2,10 @@
 import { connect } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import { MESSAGE_BYTES_MAX } from '../../../src/etcd/api/grpc/requests.ts';
-import { Pool } from '../../../src/etcd/api/pool.ts';
-import { frame } from './grpc-client.ts';
-import { Stage } from './stage.ts';
+import { GRPC_MESSAGE_BYTES_MAX } from '../../../src/etcd/api/grpc/requests.ts';
+import { MemoryPool } from '../../../src/etcd/api/pool.ts';
+import { grpcFrame } from './grpc-client.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 afterEach(() => void vi.useRealTimers());
 
@@ -16,7 +16,7 @@ const MEGABYTE = Buffer.alloc(1_000_000, 'x');
 const ALL = Buffer.from([10, 1, 97, 18, 1, 0]);
 
 /** Writes the keys `a10`, `a11` … */
-async function fill({ client }: Stage, values: number): Promise<void> {
+async function fill({ client }: EtcdApiFixture, values: number): Promise<void> {
   for (let at = 10; at < 10 + values; at++) {
     const message = Buffer.concat([
       Buffer.from(`\n\x03a${at}\x12\xc0\x84\x3d`, 'latin1'),
@@ -28,7 +28,7 @@ async function fill({ client }: Stage, values: number): Promise<void> {
 
 test('the newest call gets memory first, and no call waits forever', async () => {
   vi.useFakeTimers();
-  const pool = new Pool(10);
+  const pool = new MemoryPool(10);
   const share = pool.open(() => undefined);
   expect(share.take(10)).toBeNull();
   const order: string[] = [];
@@ -47,7 +47,7 @@ test('the newest call gets memory first, and no call waits forever', async () =>
 
 test('callers that do not read are evicted when others wait for memory, the longest idle first', async () => {
   vi.useFakeTimers();
-  const pool = new Pool(10);
+  const pool = new MemoryPool(10);
   const ended: string[] = [];
   const open = (name: string): void => {
     const share = pool.open(() => {
@@ -71,13 +71,13 @@ test('callers that do not read are evicted when others wait for memory, the long
 
 test('W17: large answers leave memory for small ones, and wait as long as their callers do', async () => {
   vi.useFakeTimers();
-  const pool = new Pool(limits.apiAnswersBytesMax);
+  const pool = new MemoryPool(limits.apiAnswersBytesMax);
   const long = Array.from({ length: 20 }, () => pool.open(() => undefined));
   const waits = long.map((share) => share.takeLong());
   const waiting = waits.flatMap((wait) => wait ?? []);
   expect(waits.length - waiting.length).toBe(6);
   expect(pool.take(limits.apiAnswersBytesMax / 4)).toBeNull();
-  expect(pool.hasRoom).toBe(false);
+  expect(pool.hasCapacity).toBe(false);
   const order: string[] = [];
   for (const wait of waiting) void wait.then(() => order.push('long'));
   void pool.take(0)?.then(() => order.push('short'));
@@ -92,7 +92,7 @@ test('W17: large answers leave memory for small ones, and wait as long as their 
 });
 
 test('a range request ends when its caller disconnects', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await fill(stage, 10);
   const stream = stage.client.open(RANGE);
   const ask = stage.node.ask.bind(stage.node);
@@ -101,14 +101,14 @@ test('a range request ends when its caller disconnects', async () => {
     await new Promise((resolve) => setTimeout(resolve, 100));
     return ask(query);
   });
-  stream.http.end(frame(ALL));
+  stream.http.end(grpcFrame(ALL));
   await new Promise((resolve) => setTimeout(resolve, 1_500));
   expect(asked.mock.calls.length).toBeGreaterThan(0);
   expect(asked.mock.calls.length).toBeLessThan(8);
 });
 
 test('a queued range request is dropped when its caller disconnects', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await fill(stage, 1);
   const ask = stage.node.ask.bind(stage.node);
   let go = (): void => undefined;
@@ -118,7 +118,7 @@ test('a queued range request is dropped when its caller disconnects', async () =
     return ask(query);
   });
   const lists = Array.from({ length: 100 }, () => stage.client.open(RANGE));
-  for (const { http } of lists) http.end(frame(ALL));
+  for (const { http } of lists) http.end(grpcFrame(ALL));
   await vi.waitFor(() => expect(asked).toHaveBeenCalledTimes(8));
   for (const { http } of lists) http.close();
   for (const list of lists) await list.next();
@@ -130,11 +130,11 @@ test('a queued range request is dropped when its caller disconnects', async () =
 });
 
 test('W17: incomplete requests and callers that do not read block no other callers', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await fill(stage, 3);
   const half = Buffer.alloc(50_000);
-  half.writeUInt32BE(MESSAGE_BYTES_MAX, 1);
-  const many = 4 * Math.ceil(limits.apiRequestsBytesMax / MESSAGE_BYTES_MAX);
+  half.writeUInt32BE(GRPC_MESSAGE_BYTES_MAX, 1);
+  const many = 4 * Math.ceil(limits.apiRequestsBytesMax / GRPC_MESSAGE_BYTES_MAX);
   const written = Array.from(
     { length: many },
     () => new Promise((resolve) => stage.client.open(PUT).http.write(half, resolve)),
@@ -142,7 +142,7 @@ test('W17: incomplete requests and callers that do not read block no other calle
   await Promise.all(written);
   for (let at = 0; at < 70; at++) {
     const deaf = stage.client.open(RANGE);
-    deaf.http.end(frame(ALL));
+    deaf.http.end(grpcFrame(ALL));
     deaf.http.pause();
   }
   const quick = stage.as();
@@ -152,12 +152,12 @@ test('W17: incomplete requests and callers that do not read block no other calle
 }, 30_000);
 
 test('W17: the server fetches a megabyte at most for callers that do not read', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await fill(stage, 5);
   const asked = vi.spyOn(stage.node, 'ask');
   for (let at = 0; at < 200; at++) {
     const deaf = stage.client.open(RANGE);
-    deaf.http.end(frame(ALL));
+    deaf.http.end(grpcFrame(ALL));
     deaf.http.pause();
   }
   await vi.waitFor(() => expect(asked.mock.calls.length).toBeGreaterThan(200), 20_000);
@@ -166,10 +166,10 @@ test('W17: the server fetches a megabyte at most for callers that do not read', 
 });
 
 test('fifty watches on one connection get a large event, and further calls still work', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const watches = Array.from({ length: 50 }, () => {
     const watch = stage.client.open('/etcdserverpb.Watch/Watch');
-    watch.http.write(frame(Buffer.from([10, 5, 10, 3, 97, 49, 48])));
+    watch.http.write(grpcFrame(Buffer.from([10, 5, 10, 3, 97, 49, 48])));
     return watch;
   });
   await Promise.all(watches.map((watch) => watch.next()));
@@ -182,7 +182,7 @@ test('fifty watches on one connection get a large event, and further calls still
 }, 30_000);
 
 test('clients that do not read their JSON answers block no others', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await fill(stage, 5);
   const port = Number(stage.server.address.split(':').at(-1));
   const body = '{"key":"YQ==","range_end":"Yg=="}';

@@ -1,11 +1,11 @@
 /** Tests messages as written by etcdctl 3.6.1 and etcd 3.6.1. */
 import { expect, test } from 'vitest';
-import { fromJson } from '../../../src/etcd/api/messages/from-json.ts';
-import { toJson } from '../../../src/etcd/api/messages/json.ts';
+import { messageFromJson } from '../../../src/etcd/api/messages/from-json.ts';
+import { messageToJson } from '../../../src/etcd/api/messages/json.ts';
 import { int64, uint64 } from '../../../src/etcd/api/messages/numbers.ts';
-import { loadMethods, type Message } from '../../../src/etcd/api/messages/schema.ts';
+import { loadRpcMethods, type ProtoMessage } from '../../../src/etcd/api/messages/schema.ts';
 
-const METHODS = new Map(loadMethods().map((method) => [method.name, method]));
+const METHODS = new Map(loadRpcMethods().map((method) => [method.name, method]));
 const header = {
   cluster_id: '4814517102448477472',
   member_id: '6491157536743179820',
@@ -61,9 +61,9 @@ test.each([
 ])('a request %s', (name, hex, json) => {
   const type = METHODS.get(`etcdserverpb.${name}`)!.request;
   const bytes = Buffer.from(hex, 'hex');
-  expect(toJson(type, type.decode(bytes) as unknown as Message)).toEqual(json);
+  expect(messageToJson(type, type.decode(bytes) as unknown as ProtoMessage)).toEqual(json);
   expect(
-    Buffer.from(type.encode(fromJson(type, JSON.stringify(json))).finish()).toString('hex'),
+    Buffer.from(type.encode(messageFromJson(type, JSON.stringify(json))).finish()).toString('hex'),
   ).toBe(hex);
 });
 
@@ -91,9 +91,9 @@ test.each([
 ])('an answer to %s', (name, hex, json) => {
   const type = METHODS.get(`etcdserverpb.${name}`)!.response;
   const bytes = Buffer.from(hex, 'hex');
-  expect(toJson(type, type.decode(bytes) as unknown as Message)).toEqual(json);
+  expect(messageToJson(type, type.decode(bytes) as unknown as ProtoMessage)).toEqual(json);
   expect(
-    Buffer.from(type.encode(fromJson(type, JSON.stringify(json))).finish()).toString('hex'),
+    Buffer.from(type.encode(messageFromJson(type, JSON.stringify(json))).finish()).toString('hex'),
   ).toBe(hex);
 });
 

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openOverTls } from './over-tls.ts';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 const DENIED = { code: 7, details: 'etcdserver: permission denied' };
 const WATCH_DENIED = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
@@ -24,8 +24,8 @@ describe('over TLS', () => {
     { name: 'guest', role: 'reader:b/' },
     { name: 'all', role: 'writer' },
   ];
-  const programs = new Map<string, Stage>();
-  const programOf = (name: string): Stage => programs.get(name) as Stage;
+  const programs = new Map<string, EtcdApiFixture>();
+  const programOf = (name: string): EtcdApiFixture => programs.get(name) as EtcdApiFixture;
   let opened: Awaited<ReturnType<typeof openOverTls>>;
 
   beforeAll(async () => {
@@ -130,7 +130,7 @@ describe('over TLS', () => {
 });
 
 test("P5: on a loopback address, etcd clients have the rights of the node's client", async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   stage.node.role = 'writer:a/';
   expect(await stage.put('a/1', '1')).toMatchObject({ header: { revision: '2' } });
   expect(await stage.put('b/1', '1')).toEqual(DENIED);

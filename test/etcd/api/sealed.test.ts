@@ -1,16 +1,16 @@
 /** W21: etcd clients get the same answers whether or not values are sealed. */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
-import { missingKey } from '../../../src/client/sealing/seal-error.ts';
+import { describeMissingKey } from '../../../src/client/sealing/seal-error.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
-import { gatewayTo } from '../gateway/voters.ts';
-import { Stage } from './stage.ts';
+import { makeGatewayNode } from '../gateway/voters.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 const sealer = sealerOf(sealingKeys('a', 'one'));
 const openSealed = (
   change: (client: ClusterClient) => Partial<ClusterClient> = () => ({}),
-): Promise<Stage> => Stage.open(null, change, undefined, sealer);
+): Promise<EtcdApiFixture> => EtcdApiFixture.open(null, change, undefined, sealer);
 
 type Request = readonly [method: string, request: object];
 
@@ -63,9 +63,9 @@ function randomRequest(random: Random): Request {
 type Kind = 'node' | 'gateway';
 
 async function sameAnswers(server: Kind, requests: number): Promise<void> {
-  const through = server === 'node' ? undefined : gatewayTo;
-  await using sealed = await Stage.open(null, undefined, through, sealer);
-  await using plain = await Stage.open();
+  const through = server === 'node' ? undefined : makeGatewayNode;
+  await using sealed = await EtcdApiFixture.open(null, undefined, through, sealer);
+  await using plain = await EtcdApiFixture.open();
   const random = new Random(requests);
   const kinds = new Map<string, number>();
   for (let at = 0; at < requests; at++) {
@@ -144,13 +144,13 @@ test('W21: a value that cannot be unsealed is an error only for its readers', as
   await stage.put('a1', 'x');
   await stage.put('b1', 'x');
   // Another server, which has another key.
-  await using other = await Stage.open(
+  await using other = await EtcdApiFixture.open(
     null,
     () => stage.node.client,
     () => stage.node,
     sealerOf(sealingKeys('a', 'two')),
   );
-  const reason = `etcdserver: the value of a1 is ${missingKey(sealingKey('one').id)}`;
+  const reason = `etcdserver: the value of a1 is ${describeMissingKey(sealingKey('one').id)}`;
   expect(await other.call('Range', { key: 'a1' })).toMatchObject({ details: reason });
   const compare = [{ key: 'a1', target: 'VALUE', value: 'y' }];
   expect(await other.call('Txn', { compare })).toMatchObject({ details: reason });
@@ -207,7 +207,7 @@ test('W21: a transaction compares the values of many keys', async () => {
 test('W21: a watch that lacks a key continues once it arrives, and blocks no other watch', async () => {
   await using stage = await openSealed();
   let files = [sealingKeys('a', 'two')];
-  await using other = await Stage.open(
+  await using other = await EtcdApiFixture.open(
     null,
     () => stage.node.client,
     () => stage.node,
@@ -230,7 +230,7 @@ test('W21: a watch that lacks a key continues once it arrives, and blocks no oth
 
 test('W21: a watch ends before a forged value', async () => {
   await using stage = await openSealed();
-  await using keyless = await Stage.open(
+  await using keyless = await EtcdApiFixture.open(
     null,
     () => stage.node.client,
     () => stage.node,

@@ -1,17 +1,17 @@
 import { expect, test, vi } from 'vitest';
-import { failed } from '../../../src/client/explain.ts';
-import { Stage } from './stage.ts';
+import { clientError } from '../../../src/client/explain.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 interface Locked {
   readonly key: string;
 }
 
-async function withLeases(stage: Stage, ...ids: readonly number[]): Promise<void> {
+async function withLeases(stage: EtcdApiFixture, ...ids: readonly number[]): Promise<void> {
   for (const ID of ids) await stage.call('LeaseGrant', { TTL: 60, ID });
 }
 
 test('a lock has one holder, and is passed on in the order of requests', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await withLeases(stage, 1, 2, 3);
   const order: number[] = [];
   const lock = async (lease: number): Promise<string> => {
@@ -31,7 +31,7 @@ test('a lock has one holder, and is passed on in the order of requests', async (
 });
 
 test('an election: the leader proclaims, others see it, and the next one follows', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await withLeases(stage, 1, 2);
   const name = 'e';
   expect(await stage.call('Leader', { name })).toMatchObject({ details: 'election: no leader' });
@@ -49,7 +49,7 @@ test('an election: the leader proclaims, others see it, and the next one follows
 });
 
 test('a key in a queue has the name that client libraries expect, and its last value', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await withLeases(stage, -31);
   const leader = { key: 'e/-1f', lease: '-31' };
   for (const value of ['one', '', ''])
@@ -62,7 +62,7 @@ test('a key in a queue has the name that client libraries expect, and its last v
 });
 
 test('the list of members begins with the local node, and has URLs that the client can dial', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const clientURLs = [`http://${stage.server.address}`];
   expect(await stage.call('MemberList')).toMatchObject({
     members: [
@@ -75,7 +75,7 @@ test('the list of members begins with the local node, and has URLs that the clie
 });
 
 test('calls for features that Tangaroa offers in another way are unimplemented', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const UNIMPLEMENTED = 12;
   for (const name of ['MemberAdd', 'HashKV', 'UserAdd'])
     expect(await stage.call(name)).toMatchObject({ code: UNIMPLEMENTED });
@@ -92,7 +92,7 @@ test('calls for features that Tangaroa offers in another way are unimplemented',
 });
 
 test('the health service reports the present state and its changes', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const serving = { status: 'SERVING' };
   expect(await stage.call('Health.Check')).toEqual(serving);
   expect(await stage.call('Health.Check', { service: 'other' })).toMatchObject({ code: 5 });
@@ -105,7 +105,7 @@ test('the health service reports the present state and its changes', async () =>
 });
 
 test('Q2: a full cluster has an alarm until space is freed, and no way to disarm it', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   stage.node.limits = [{ prefix: '', bytes: 1_000 }];
   const listed = (): Promise<unknown> => stage.call('Alarm');
   const none = { header: { revision: '1' } };
@@ -135,7 +135,7 @@ test('Q2: a full cluster has an alarm until space is freed, and no way to disarm
 });
 
 test("status, health and metrics report the node's problems: no leader, a different state, a lag", async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const page = async (path: string): Promise<string> =>
     (await fetch(`http://${stage.server.address}${path}`)).text();
   expect(await stage.call('Status')).not.toHaveProperty('errors');
@@ -154,11 +154,11 @@ test("status, health and metrics report the node's problems: no leader, a differ
 });
 
 test('the health changes if the node does not answer', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const stream = stage.stream('Health.Watch');
   stream.send({});
   expect(await stream.next()).toEqual({ status: 'SERVING' });
-  vi.spyOn(stage.node, 'ask').mockRejectedValue(failed('unreachable', 'it gets its state'));
+  vi.spyOn(stage.node, 'ask').mockRejectedValue(clientError('unreachable', 'it gets its state'));
   expect(await stream.next()).toEqual({ status: 'NOT_SERVING' });
   expect(await stage.call('Health.Check')).toEqual({ status: 'NOT_SERVING' });
 });

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { encodeCommand } from '../../../src/etcd/machine/command.ts';
 import { toWire } from './etcd-client.ts';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 const STOPPED = { code: 14, details: 'etcdserver: server stopped' };
 
@@ -16,7 +16,7 @@ async function held() {
   let go = (): void => undefined;
   const free = new Promise<void>((resolve) => (go = resolve));
   let begun = 0;
-  const stage = await Stage.open(null, ({ propose }) => ({
+  const stage = await EtcdApiFixture.open(null, ({ propose }) => ({
     propose: (...command) => {
       begun++;
       return free.then(() => propose(...command));
@@ -30,7 +30,7 @@ async function held() {
 }
 
 /** Posts JSON on a connection of the agent. */
-async function post(stage: Stage, agent: Agent, path: string, body: object) {
+async function post(stage: EtcdApiFixture, agent: Agent, path: string, body: object) {
   const options = { agent, method: 'POST' };
   const asked = request(`http://${stage.server.address}${path}`, options);
   asked.end(JSON.stringify(toWire(body)));
@@ -59,7 +59,7 @@ test('W20: writes that are in flight are answered, over gRPC and HTTP/1', async 
 });
 
 test('W20: connections that were opened before the shutdown may still send their requests', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const open = (): Socket => connect(Number(stage.server.address.split(':').at(-1)), '127.0.0.1');
   const first = open();
   await once(first, 'connect');
@@ -124,7 +124,7 @@ test('W20: streams answer the requests that have arrived, and end as unavailable
 });
 
 /** The number of clients that hold or wait for the lock `l`. */
-async function queued({ node }: Stage): Promise<number> {
+async function queued({ node }: EtcdApiFixture): Promise<number> {
   const keys = { isRange: true, start: Buffer.from('l'), end: Buffer.from('m') } as const;
   const page = { at: null, limit: 9, withValues: false, isCounting: true, resume: null };
   const answer = await node.ask({ type: 'range', keys, ...page });
@@ -132,7 +132,7 @@ async function queued({ node }: Stage): Promise<number> {
 }
 
 test('W20: a lock is still granted to a client that waits for it', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const first = (await stage.call('Lock', { name: 'l' })) as { readonly key: string };
   const second = stage.call('Lock', { name: 'l' });
   await expect.poll(() => queued(stage)).toBe(2);
@@ -145,7 +145,7 @@ test('W20: a lock is still granted to a client that waits for it', async () => {
 });
 
 test('W20: a client that waits for too long gets an error, and leaves the queue', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.call('Lock', { name: 'l' });
   const second = stage.call('Lock', { name: 'l' });
   await expect.poll(() => queued(stage)).toBe(2);

@@ -1,8 +1,8 @@
 /** W12: watches lose and repeat no events when answers about the state arrive late, as they do in a gateway. */
 import { expect, test, vi } from 'vitest';
-import type { Answer, Question } from '../../../src/etcd/machine/query.ts';
-import type { Stream } from './etcd-client.ts';
-import { Stage } from './stage.ts';
+import type { EtcdAnswer, EtcdDataQuery } from '../../../src/etcd/machine/query.ts';
+import type { EtcdTestStream } from './etcd-client.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 /** Delays one query, or its answer. */
 class Gate {
@@ -20,16 +20,18 @@ class Gate {
   }
 }
 
-type Asking = (query: Question, usual: () => Promise<Answer>) => Promise<Answer>;
+type Asking = (query: EtcdDataQuery, usual: () => Promise<EtcdAnswer>) => Promise<EtcdAnswer>;
 
-function open(asking: Asking): Promise<Stage> {
-  return Stage.open(null, undefined, (node) => {
+function open(asking: Asking): Promise<EtcdApiFixture> {
+  return EtcdApiFixture.open(null, undefined, (node) => {
     const ask = node.ask.bind(node);
-    return Object.assign(node, { ask: (query: Question) => asking(query, async () => ask(query)) });
+    return Object.assign(node, {
+      ask: (query: EtcdDataQuery) => asking(query, async () => ask(query)),
+    });
   });
 }
 
-async function watch(stage: Stage, create_request: object): Promise<Stream> {
+async function watch(stage: EtcdApiFixture, create_request: object): Promise<EtcdTestStream> {
   const stream = stage.stream('Watch');
   stream.send({ create_request });
   expect(await stream.next()).toMatchObject({ created: true });
@@ -37,7 +39,7 @@ async function watch(stage: Stage, create_request: object): Promise<Stream> {
 }
 
 test('W12: a watch that begins while the history is read for the previous one gets all its events', async () => {
-  const gates = new Map<Question['type'], Gate>();
+  const gates = new Map<EtcdDataQuery['type'], Gate>();
   await using stage = await open(async ({ type }, usual) => {
     const gate = gates.get(type);
     gates.delete(type);

@@ -6,26 +6,26 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { etcdError } from '../../../src/etcd/api/errors.ts';
-import { Headers } from '../../../src/etcd/api/headers.ts';
-import { includes, type Keys } from '../../../src/etcd/machine/write.ts';
-import type { Sent } from '../../../src/etcd/api/messages/types.ts';
-import { wholeOf } from '../../../src/etcd/api/portions.ts';
-import { Cluster } from '../../../src/etcd/api/state/cluster.ts';
-import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
+import { ResponseHeaders } from '../../../src/etcd/api/headers.ts';
+import { selectsKey, type KeySelector } from '../../../src/etcd/machine/write.ts';
+import type { OutboundProto } from '../../../src/etcd/api/messages/types.ts';
+import { joinMessageParts } from '../../../src/etcd/api/chunked-message.ts';
+import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
 import { WatchHub } from '../../../src/etcd/api/watch/hub.ts';
-import { Outbox, type OutboxDeps } from '../../../src/etcd/api/watch/outbox.ts';
-import { Watch } from '../../../src/etcd/api/watch/watch.ts';
+import { WatchOutbox, type WatchOutboxDeps } from '../../../src/etcd/api/watch/outbox.ts';
+import { EtcdWatch } from '../../../src/etcd/api/watch/watch.ts';
 import { MemoryNode } from './memory-node.ts';
 
 const NAMES = ['a', 'b', 'c'];
-const RANGES: readonly Keys[] = [
+const RANGES: readonly KeySelector[] = [
   { isRange: false, key: utf8('a') },
   { isRange: true, start: utf8('b'), end: null },
   { isRange: true, start: utf8('a'), end: utf8('c') },
 ];
 
 /** An outbox that is full with its first event, until `take`. */
-class Narrow extends Outbox {
+class Narrow extends WatchOutbox {
   override get isFull(): boolean {
     return this.bytes > 0;
   }
@@ -34,11 +34,11 @@ class Narrow extends Outbox {
 class Listener {
   readonly #given: (() => void)[] = [];
   readonly heard: number[] = [];
-  readonly outbox: Outbox;
+  readonly outbox: WatchOutbox;
 
-  constructor(hub: WatchHub, Kind: typeof Outbox = Narrow) {
-    const send = (response: Parameters<OutboxDeps['send']>[0]): Promise<void> => {
-      const { events = [] } = wholeOf(response) as Sent<'WatchResponse'>;
+  constructor(hub: WatchHub, Kind: typeof WatchOutbox = Narrow) {
+    const send = (response: Parameters<WatchOutboxDeps['send']>[0]): Promise<void> => {
+      const { events = [] } = joinMessageParts(response) as OutboundProto<'WatchResponse'>;
       for (const { kv } of events) this.heard.push(Number(kv?.mod_revision));
       return new Promise((resolve) => this.#given.push(resolve));
     };
@@ -65,14 +65,19 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 test('W12: a new watch gets its own part of the events that are being read for others', async () => {
   const node = await MemoryNode.open();
   const state = node.openState();
-  const cluster = new Cluster(node.client, state);
-  const headers = new Headers(state, 'test', 'n1');
-  const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_TIME });
+  const cluster = new CommandProposer(node.client, state);
+  const headers = new ResponseHeaders(state, 'test', 'n1');
+  const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
   const watch = (from: number, newest: number): readonly number[] => {
-    const listener = new Listener(hub, Outbox);
-    const options = { id: 0n, keys: RANGES[0] as Keys, skipsPuts: false, skipsDeletions: false };
+    const listener = new Listener(hub, WatchOutbox);
+    const options = {
+      id: 0n,
+      keys: RANGES[0] as KeySelector,
+      skipsPuts: false,
+      skipsDeletions: false,
+    };
     const rest = { withPrevious: true, mayFragment: false, wantsProgress: false };
-    hub.add(new Watch({ ...options, ...rest }, listener.outbox, from, 0), newest);
+    hub.add(new EtcdWatch({ ...options, ...rest }, listener.outbox, from, 0), newest);
     return listener.heard;
   };
   const ask = state.ask.bind(state);
@@ -93,8 +98,8 @@ test('W12: a new watch gets its own part of the events that are being read for o
 test('W12: a watch waits for events that the server knows of and does not have yet', async () => {
   const node = await MemoryNode.open();
   const state = node.openState();
-  const cluster = new Cluster(node.client, state);
-  const headers = new Headers(state, 'test', 'n1');
+  const cluster = new CommandProposer(node.client, state);
+  const headers = new ResponseHeaders(state, 'test', 'n1');
   const ask = state.ask.bind(state);
   let hasEvents = false;
   let questions = 0;
@@ -104,13 +109,18 @@ test('W12: a watch waits for events that the server knows of and does not have y
     if (++questions > 100) throw etcdError('timed-out');
     return { type: 'history', revision: 1, compacted: 0, swept: 0, writes: [], next: null };
   });
-  const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_TIME });
+  const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
   const then = [{ type: 'put', key: utf8('a'), value: utf8('x'), lease: 0n }] as const;
   await cluster.execute({ type: 'transaction', compares: [], then, else: [] });
-  const listener = new Listener(hub, Outbox);
-  const options = { id: 0n, keys: RANGES[0] as Keys, skipsPuts: false, skipsDeletions: false };
+  const listener = new Listener(hub, WatchOutbox);
+  const options = {
+    id: 0n,
+    keys: RANGES[0] as KeySelector,
+    skipsPuts: false,
+    skipsDeletions: false,
+  };
   const rest = { withPrevious: false, mayFragment: false, wantsProgress: false };
-  hub.add(new Watch({ ...options, ...rest }, listener.outbox, 2, 0), 2);
+  hub.add(new EtcdWatch({ ...options, ...rest }, listener.outbox, 2, 0), 2);
   for (let at = 0; at < 5; at++) await turn();
   expect(questions).toBeLessThan(5);
   hasEvents = true;
@@ -124,9 +134,9 @@ test('W12: in any schedule, a watch gets every event once and in order', async (
     fc.asyncProperty(fc.array(action, { maxLength: 40 }), async (actions) => {
       const node = await MemoryNode.open();
       const state = node.openState();
-      const cluster = new Cluster(node.client, state);
-      const headers = new Headers(state, 'test', 'n1');
-      const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_TIME });
+      const cluster = new CommandProposer(node.client, state);
+      const headers = new ResponseHeaders(state, 'test', 'n1');
+      const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
       /** The keys of the revisions from 2 on. */
       const history: string[] = [];
       const puts: Promise<unknown>[] = [];
@@ -135,8 +145,11 @@ test('W12: in any schedule, a watch gets every event once and in order', async (
         puts.push(cluster.execute({ type: 'transaction', compares: [], then, else: [] }));
         history.push(name);
       };
-      const watches: { readonly listener: Listener; readonly keys: Keys; readonly from: number }[] =
-        [];
+      const watches: {
+        readonly listener: Listener;
+        readonly keys: KeySelector;
+        readonly from: number;
+      }[] = [];
       for (const one of actions) {
         if ('put' in one) put(NAMES[one.put] as string);
         else if ('take' in one) watches[one.take]?.listener.take();
@@ -145,17 +158,17 @@ test('W12: in any schedule, a watch gets every event once and in order', async (
           const { revision: newest } = await state.ask({ type: 'state' }, 'known');
           const from = Math.max(1, newest + 1 + one.from);
           const listener = new Listener(hub);
-          const keys = RANGES[one.watch] as Keys;
+          const keys = RANGES[one.watch] as KeySelector;
           const options = { id: 0n, keys, skipsPuts: false, skipsDeletions: false };
           const rest = { withPrevious: true, mayFragment: false, wantsProgress: false };
-          hub.add(new Watch({ ...options, ...rest }, listener.outbox, from, 0), newest);
+          hub.add(new EtcdWatch({ ...options, ...rest }, listener.outbox, from, 0), newest);
           watches.push({ listener, keys, from });
         }
       }
       await Promise.all(puts);
       const expected = watches.map(({ keys, from }) =>
         history.flatMap((name, at) =>
-          at + 2 >= from && includes(keys, utf8(name)) ? [at + 2] : [],
+          at + 2 >= from && selectsKey(keys, utf8(name)) ? [at + 2] : [],
         ),
       );
       const isServed = (): boolean =>

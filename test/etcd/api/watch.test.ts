@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Stream } from './etcd-client.ts';
-import { Stage } from './stage.ts';
+import type { EtcdTestStream } from './etcd-client.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 interface Told {
   readonly header: { readonly revision: string };
@@ -12,7 +12,7 @@ interface Told {
 }
 
 /** Returns texts like `a=1 @2 (was 0)` for the events of the next answer. */
-async function events(stream: Stream): Promise<readonly string[]> {
+async function events(stream: EtcdTestStream): Promise<readonly string[]> {
   const told = (await stream.next()) as Told;
   expect(told).toHaveProperty('events');
   return (told.events ?? []).map(({ type, kv, prev_kv }) => {
@@ -21,7 +21,7 @@ async function events(stream: Stream): Promise<readonly string[]> {
   });
 }
 
-async function watching(stage: Stage, request: object): Promise<Stream> {
+async function watching(stage: EtcdApiFixture, request: object): Promise<EtcdTestStream> {
   const stream = stage.stream('Watch');
   stream.send({ create_request: request });
   expect(await stream.next()).toMatchObject({ created: true });
@@ -29,7 +29,7 @@ async function watching(stage: Stage, request: object): Promise<Stream> {
 }
 
 test('W12: from any revision on, every event once and in order', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.put('a', '1');
   await stage.put('b', '1');
   await stage.put('a', '2');
@@ -43,7 +43,7 @@ test('W12: from any revision on, every event once and in order', async () => {
 });
 
 test('the events of a revision come together, for each watch only its own ones', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.put('b', '1');
   const stream = await watching(stage, { key: 'a', range_end: 'z' });
   const puts = await watching(stage, { key: 'a', range_end: 'z', filters: ['NODELETE'] });
@@ -58,14 +58,14 @@ test('the events of a revision come together, for each watch only its own ones',
 });
 
 test('a watch from a future revision waits for it', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const stream = await watching(stage, { key: 'a', start_revision: 4 });
   for (const value of ['1', '2', '3']) await stage.put('a', value);
   expect(await events(stream)).toEqual(['a=3 @4']);
 });
 
 test('watches of a stream have ids, and end separately', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const stream = await watching(stage, { key: 'a', watch_id: 7 });
   stream.send({ create_request: { key: 'b' } });
   expect(await stream.next()).toEqual({ header: { revision: '1' }, created: true });
@@ -97,7 +97,7 @@ test('watches of a stream have ids, and end separately', async () => {
 });
 
 test('a watch from before the compacted revision is cancelled, but not one from this revision', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   await stage.put('a', '1');
   await stage.put('a', '2');
   await stage.call('DeleteRange', { key: 'a' });
@@ -109,7 +109,7 @@ test('a watch from before the compacted revision is cancelled, but not one from 
 });
 
 test('progress names a revision only after all events up to it were sent', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   for (let at = 0; at < 20; at++) await stage.put('a', String(at));
   const stream = stage.stream('Watch');
   stream.send({ create_request: { key: 'a', start_revision: 1 } });
@@ -120,7 +120,7 @@ test('progress names a revision only after all events up to it were sent', async
 });
 
 test('W13: if the node has installed another state, watches end as compacted', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const stream = await watching(stage, { key: 'a' });
   await stage.put('a', '1');
   expect(await events(stream)).toEqual(['a=1 @2']);
@@ -129,7 +129,7 @@ test('W13: if the node has installed another state, watches end as compacted', a
 });
 
 test('a client that does not read delays no others, and misses no event', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const slow = await watching(stage, { key: 'a' });
   slow.pause();
   const value = 'x'.repeat(500_000);
@@ -144,7 +144,7 @@ test('a client that does not read delays no others, and misses no event', async 
 });
 
 test('large revisions are fragmented for clients that ask for it', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const value = 'x'.repeat(500_000);
   for (const key of ['a', 'b', 'c', 'd']) await stage.put(key, value);
   const stream = await watching(stage, {
@@ -164,7 +164,7 @@ test('large revisions are fragmented for clients that ask for it', async () => {
 });
 
 test('a watch continues after the client has closed its side of the stream', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const stream = await watching(stage, { key: 'a' });
   stream.end();
   await stage.put('a', '1');

@@ -4,7 +4,7 @@ import { Agent, request as ask, type IncomingMessage } from 'node:http';
 import { connect, constants, type IncomingHttpHeaders } from 'node:http2';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { Stage } from './stage.ts';
+import { EtcdApiFixture } from './api-fixture.ts';
 
 interface Asked {
   readonly method?: string;
@@ -80,7 +80,7 @@ async function over2(address: string, asked: Asked): Promise<Answered> {
 test.each(Object.entries(REQUESTS))(
   'W15: %s has the same answer over HTTP/1 and HTTP/2',
   async (_, asked) => {
-    await using stage = await Stage.open();
+    await using stage = await EtcdApiFixture.open();
     await stage.call('LeaseGrant', { ID: 1, TTL: 60 });
     await stage.put('b', 'x'.repeat(500_000));
     const [one, two] = [
@@ -100,7 +100,7 @@ test.each(Object.entries(REQUESTS))(
 );
 
 test('W15: a call over HTTP/2 does not end with another call of its connection', async () => {
-  await using stage = await Stage.open();
+  await using stage = await EtcdApiFixture.open();
   const options = { maxSendHeaderBlockLength: 1_000_000 };
   const session = connect(`http://${stage.server.address}`, options);
   const post = (path: string, body: string) => {

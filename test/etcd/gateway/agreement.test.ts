@@ -4,24 +4,29 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Said } from '../../../src/client/reads/polls.ts';
-import type { Command } from '../../../src/etcd/machine/command.ts';
-import type { Answer, Question, RangeQuery } from '../../../src/etcd/machine/query.ts';
-import { after, type Write, type WriteId } from '../../../src/etcd/machine/write.ts';
+import type { VoterResult } from '../../../src/client/reads/polls.ts';
+import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
+import type { EtcdAnswer, EtcdDataQuery, RangeQuery } from '../../../src/etcd/machine/query.ts';
+import { endOfRevision, type KeyWrite, type WriteId } from '../../../src/etcd/machine/write.ts';
 import {
-  followingIn,
-  keyIn,
-  presentIn,
-  rangeIn,
-  stateIn,
-  writesIn,
+  agreedHistory,
+  agreedKey,
+  agreedCurrentAnswer,
+  agreedRange,
+  agreedState,
+  agreedWrites,
 } from '../../../src/etcd/gateway/agreement.ts';
-import { Etcd, one, put, range, txn } from '../machine/support.ts';
-import { ask, lieAbout, saying, type Lie } from './said.ts';
+import { EtcdMachineFixture, singleKey, put, range, txn } from '../machine/support.ts';
+import {
+  queryVoter,
+  distortAnswer,
+  voterResultOf,
+  type AnswerDistortion,
+} from './voter-results.ts';
 
 const FAULTS = 1;
 
-const lies: fc.Arbitrary<Lie> = fc.record({
+const lies: fc.Arbitrary<AnswerDistortion> = fc.record({
   of: fc.nat(2),
   applied: fc.constantFrom(-3, 0, 1, 1_000),
   revision: fc.constantFrom(-3, 0, 1, 1_000),
@@ -29,11 +34,11 @@ const lies: fc.Arbitrary<Lie> = fc.record({
 });
 
 const names = fc.constantFrom('a', 'b', 'c', 'd');
-const command: fc.Arbitrary<Command> = fc.oneof(
+const command: fc.Arbitrary<EtcdCommand> = fc.oneof(
   { weight: 12, arbitrary: names.map((name) => txn([put(name, 'x')])) },
   {
     weight: 3,
-    arbitrary: names.map((name) => ({ type: 'delete-some', keys: one(name) }) as const),
+    arbitrary: names.map((name) => ({ type: 'delete-some', keys: singleKey(name) }) as const),
   },
   {
     weight: 2,
@@ -46,23 +51,23 @@ const command: fc.Arbitrary<Command> = fc.oneof(
 
 interface Asked {
   /** The answers of the honest nodes, the slowest first. */
-  readonly truth: readonly Said[];
+  readonly truth: readonly VoterResult[];
   readonly slowest: number;
   readonly newest: number;
   /** The newest revision after each log entry. */
   readonly revisions: ReadonlyMap<number, number>;
   /** An honest node, whose state serves as the reference. */
-  readonly node: Etcd;
+  readonly node: EtcdMachineFixture;
 }
 
 /** Sends the same query to three nodes. `queryAt` builds it from the revision of the slowest one. */
 async function askAll(
-  commands: readonly Command[],
+  commands: readonly EtcdCommand[],
   ahead: readonly [number, number],
-  queryAt: (revision: number) => Question,
+  queryAt: (revision: number) => EtcdDataQuery,
 ): Promise<Asked> {
-  const node = await Etcd.open();
-  const truth: Said[] = [];
+  const node = await EtcdMachineFixture.open();
+  const truth: VoterResult[] = [];
   const revisions = new Map<number, number>();
   const first = Math.max(1, commands.length - ahead[0] - ahead[1]);
   const stops = [first, first + ahead[0], commands.length];
@@ -71,7 +76,7 @@ async function askAll(
     for (const stop of stops) {
       if (stop !== at) continue;
       slowest ||= newest;
-      truth.push(await ask(node, queryAt(slowest)));
+      truth.push(await queryVoter(node, queryAt(slowest)));
     }
     if (each === null) continue;
     // Compaction does not pass the slowest node, so that all queried revisions can be read.
@@ -96,10 +101,10 @@ const clusters = fc.record({
  */
 function firstOf<T>(
   { truth }: Asked,
-  { lie, order }: { readonly lie: Lie; readonly order: readonly number[] },
-  judge: (said: readonly Said[], faults: number) => T | null,
+  { lie, order }: { readonly lie: AnswerDistortion; readonly order: readonly number[] },
+  judge: (said: readonly VoterResult[], faults: number) => T | null,
 ): T {
-  const all = [...truth, lieAbout(truth, lie)];
+  const all = [...truth, distortAnswer(truth, lie)];
   const said = order.map((at) => all[at]!);
   for (let count = 1; count <= said.length; count++) {
     const found = judge(said.slice(0, count), FAULTS);
@@ -109,14 +114,14 @@ function firstOf<T>(
 }
 
 /** Without values, the answer does not name previous writes. */
-const shown = (writes: readonly Write[]): readonly object[] =>
+const shown = (writes: readonly KeyWrite[]): readonly object[] =>
   writes.map((write) => ({ ...write, previous: null }));
 
 test('W19: a state is one that the cluster has reached, and not before that of the slowest honest node', async () => {
   await fc.assert(
     fc.asyncProperty(clusters, async ({ commands, ahead, ...rest }) => {
       const asked = await askAll(commands, ahead, () => ({ type: 'state' }));
-      const { revision, index } = firstOf(asked, rest, stateIn);
+      const { revision, index } = firstOf(asked, rest, agreedState);
       expect(revision).toBeGreaterThanOrEqual(asked.slowest);
       expect(revision).toBeLessThanOrEqual(asked.newest);
       expect(index).toBeLessThanOrEqual(asked.node.index);
@@ -129,7 +134,7 @@ test('W19: a single key is shown as it was at the revision that the answer names
     fc.asyncProperty(clusters, names, async ({ commands, ahead, ...rest }, name) => {
       const question = {
         type: 'range',
-        keys: one(name),
+        keys: singleKey(name),
         at: null,
         limit: 1,
         resume: null,
@@ -139,17 +144,19 @@ test('W19: a single key is shown as it was at the revision that the answer names
         withValues: true,
         isCounting: true,
       }));
-      const found = firstOf(asked, rest, (...said) => keyIn(...said) ?? stateIn(...said));
+      const found = firstOf(asked, rest, (...said) => agreedKey(...said) ?? agreedState(...said));
       expect(found.revision).toBeGreaterThanOrEqual(asked.slowest);
       expect(found.revision).toBeLessThanOrEqual(asked.newest);
       if (!('type' in found)) return;
-      expect(shown(found.writes)).toEqual(shown(await asked.node.read(one(name), found.revision)));
+      expect(shown(found.writes)).toEqual(
+        shown(await asked.node.read(singleKey(name), found.revision)),
+      );
     }),
   );
 });
 
 const lists = fc.record({
-  keys: fc.constantFrom(range('', null), range('b', 'd'), one('c')),
+  keys: fc.constantFrom(range('', null), range('b', 'd'), singleKey('c')),
   limit: fc.constantFrom(0, 1, 2, 100),
   withValues: fc.boolean(),
   isCounting: fc.boolean(),
@@ -160,13 +167,13 @@ test('W19: all nodes that have reached a revision show the same range at it, how
     fc.asyncProperty(clusters, lists, async ({ commands, ahead, ...rest }, list) => {
       const queryAt = (revision: number): RangeQuery & { readonly at: WriteId } => ({
         type: 'range',
-        at: after(revision),
+        at: endOfRevision(revision),
         resume: null,
         ...list,
       });
       const asked = await askAll(commands, ahead, queryAt);
       const query = queryAt(asked.slowest);
-      const found = firstOf(asked, rest, (...said) => rangeIn(query, ...said));
+      const found = firstOf(asked, rest, (...said) => agreedRange(query, ...said));
       if (found === 'apart') throw new Error('small ranges fit into a page');
       const all = await asked.node.read(list.keys, asked.slowest);
       const wanted = all.slice(0, list.limit).map((write) => ({
@@ -179,16 +186,16 @@ test('W19: all nodes that have reached a revision show the same range at it, how
   );
 });
 
-const history = (revision: number): Question & { readonly type: 'history' } => ({
+const history = (revision: number): EtcdDataQuery & { readonly type: 'history' } => ({
   type: 'history',
-  from: after(Math.ceil(revision / 2)),
+  from: endOfRevision(Math.ceil(revision / 2)),
 });
 
 test('W19: the history is complete up to its revision, and up to the log entry that it names', async () => {
   await fc.assert(
     fc.asyncProperty(clusters, async ({ commands, ahead, ...rest }) => {
       const asked = await askAll(commands, ahead, history);
-      const { history: found, followed } = firstOf(asked, rest, followingIn);
+      const { history: found, followed } = firstOf(asked, rest, agreedHistory);
       const all = await asked.node.ask(history(asked.slowest));
       expect(found.next).toBe(null);
       expect(found.revision).toBeLessThanOrEqual(asked.newest);
@@ -203,8 +210,8 @@ test('W19: answers of all honest nodes prove how far the history was followed, a
   await fc.assert(
     fc.asyncProperty(clusters, async ({ commands, ahead, lie, order }) => {
       const asked = await askAll(commands, ahead, history);
-      const all = [...asked.truth, lieAbout(asked.truth, lie)];
-      const { followed } = followingIn(
+      const all = [...asked.truth, distortAnswer(asked.truth, lie)];
+      const { followed } = agreedHistory(
         order.map((at) => all[at]!),
         FAULTS,
       )!;
@@ -215,36 +222,39 @@ test('W19: answers of all honest nodes prove how far the history was followed, a
 });
 
 const state = { revision: 7, compacted: 0, swept: 0 };
-const say = (answer: Answer): Said => saying(7, answer);
+const say = (answer: EtcdAnswer): VoterResult => voterResultOf(7, answer);
 
 test('W19: data without a history is accepted only if f+1 nodes report it for the same revision', () => {
-  const judged = (revision: number): Said => say({ type: 'judge', ...state, revision, steps: [1] });
-  expect(presentIn([judged(7), judged(8), judged(9)], FAULTS)).toBe(null);
-  expect(presentIn([judged(7), judged(8), judged(7)], FAULTS)).toMatchObject({ revision: 7 });
+  const judged = (revision: number): VoterResult =>
+    say({ type: 'judge', ...state, revision, steps: [1] });
+  expect(agreedCurrentAnswer([judged(7), judged(8), judged(9)], FAULTS)).toBe(null);
+  expect(agreedCurrentAnswer([judged(7), judged(8), judged(7)], FAULTS)).toMatchObject({
+    revision: 7,
+  });
 });
 
 test('W19: a node that has not applied a write yet does not report it as compacted', () => {
-  const none = (revision: number): Said =>
+  const none = (revision: number): VoterResult =>
     say({ type: 'writes', ...state, revision, writes: [null] });
   const found = (revision: number): object | null =>
-    writesIn([{ revision, place: 0 }], [none(7), none(9)], FAULTS);
+    agreedWrites([{ revision, place: 0 }], [none(7), none(9)], FAULTS);
   expect(found(7)).toMatchObject({ writes: [null] });
   expect(found(8)).toBe(null);
 });
 
 test('W19: a faulty node that truncates its answers does not delay range requests and watches', async () => {
-  const node = await Etcd.open();
+  const node = await EtcdMachineFixture.open();
   for (const name of ['a', 'b', 'c']) await node.run(txn([put(name, 'x')]));
   for (let count = 0; count < 40; count++) await node.run(txn([put('d', `${count}`)]));
   const list = { type: 'range', keys: range('', null), limit: 9, resume: null } as const;
-  const query = { ...list, at: after(4), withValues: true, isCounting: false };
-  const keys = await ask(node, query);
+  const query = { ...list, at: endOfRevision(4), withValues: true, isCounting: false };
+  const keys = await queryVoter(node, query);
   const short = { type: 'range', ...state, revision: 44, writes: [], count: 0 } as const;
   const nothing = say({ ...short, next: Uint8Array.of(1), resume: null });
-  expect(rangeIn(query, [keys, nothing], FAULTS)).toBe(null);
-  expect(rangeIn(query, [keys, nothing, keys], FAULTS)).toMatchObject({ count: 3 });
-  const writes = await ask(node, { type: 'history', from: after(1) });
+  expect(agreedRange(query, [keys, nothing], FAULTS)).toBe(null);
+  expect(agreedRange(query, [keys, nothing, keys], FAULTS)).toMatchObject({ count: 3 });
+  const writes = await queryVoter(node, { type: 'history', from: endOfRevision(1) });
   const old = say({ type: 'history', ...state, revision: 1, writes: [], next: null });
-  expect(followingIn([writes, old], FAULTS)).toBe(null);
-  expect(followingIn([writes, old, writes], FAULTS)).toMatchObject({ history: { revision: 44 } });
+  expect(agreedHistory([writes, old], FAULTS)).toBe(null);
+  expect(agreedHistory([writes, old, writes], FAULTS)).toMatchObject({ history: { revision: 44 } });
 });

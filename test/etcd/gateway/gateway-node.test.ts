@@ -1,19 +1,19 @@
 /** W19: tests the etcd API server without a local node, with four voters of which one lies. */
 import { expect, test } from 'vitest';
-import { Stage } from '../api/stage.ts';
-import { gatewayTo, Voters } from './voters.ts';
+import { EtcdApiFixture } from '../api/api-fixture.ts';
+import { makeGatewayNode, FakeVoters } from './voters.ts';
 
-async function stageWith(change: (voters: Voters) => void = () => undefined): Promise<{
-  readonly stage: Stage;
-  readonly voters: Voters;
+async function stageWith(change: (voters: FakeVoters) => void = () => undefined): Promise<{
+  readonly stage: EtcdApiFixture;
+  readonly voters: FakeVoters;
 }> {
-  let voters: Voters | null = null;
-  const stage = await Stage.open(null, undefined, (node) => {
-    voters = new Voters(node);
+  let voters: FakeVoters | null = null;
+  const stage = await EtcdApiFixture.open(null, undefined, (node) => {
+    voters = new FakeVoters(node);
     change(voters);
-    return gatewayTo(node, voters);
+    return makeGatewayNode(node, voters);
   });
-  return { stage, voters: voters as unknown as Voters };
+  return { stage, voters: voters as unknown as FakeVoters };
 }
 
 test('clients read written values, and the values that they replaced', async () => {

@@ -4,23 +4,23 @@
  */
 import { expect, test } from 'vitest';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
-import type { Polls } from '../../../src/client/reads/polls.ts';
+import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
 import {
   decodeQuery,
-  type Answer,
-  type Question,
+  type EtcdAnswer,
+  type EtcdDataQuery,
   type RangeQuery,
 } from '../../../src/etcd/machine/query.ts';
-import { after, type Keys } from '../../../src/etcd/machine/write.ts';
-import { ClusterState } from '../../../src/etcd/gateway/cluster-state.ts';
-import { Etcd, one, put, range, txn } from '../machine/support.ts';
-import { ask } from './said.ts';
+import { endOfRevision, type KeySelector } from '../../../src/etcd/machine/write.ts';
+import { QuorumStateReader } from '../../../src/etcd/gateway/cluster-state.ts';
+import { EtcdMachineFixture, singleKey, put, range, txn } from '../machine/support.ts';
+import { queryVoter } from './voter-results.ts';
 
 const NAMES: readonly string[] = Array.from({ length: 2_000 }, (_, at) => `k${10_000 + at}`);
 
 /** A node that has written all keys, and then some of them again. */
-async function nodeWith(later: readonly string[]): Promise<Etcd> {
-  const node = await Etcd.open();
+async function nodeWith(later: readonly string[]): Promise<EtcdMachineFixture> {
+  const node = await EtcdMachineFixture.open();
   for (const [names, value] of [
     [NAMES, 'x'],
     [later, 'later'],
@@ -40,12 +40,12 @@ interface Reading {
 }
 
 /** Reads a range at the revision after the first writes, as the server does. */
-function readingFrom(nodes: readonly Etcd[], revision: number): Reading {
+function readingFrom(nodes: readonly EtcdMachineFixture[], revision: number): Reading {
   const asked = { polls: 0, ordered: 0 };
   const answersTo = async (bytes: Uint8Array) => {
     const query = decodeQuery(bytes, 3);
     if (!query.ok) throw new Error(query.reason);
-    return Promise.all(nodes.map((node) => ask(node, query.value as Question)));
+    return Promise.all(nodes.map((node) => queryVoter(node, query.value as EtcdDataQuery)));
   };
   const polls = {
     ask: async ({ query, judge }) => {
@@ -58,15 +58,18 @@ function readingFrom(nodes: readonly Etcd[], revision: number): Reading {
       if (first?.result.type !== 'answer') throw new Error('refused');
       return { index: 1n, result: first.result.bytes, verified: true, node: null };
     },
-  } satisfies Pick<Polls, 'ask' | 'ordered'>;
-  const state = new ClusterState({ polls: polls as unknown as Polls, onLearned: () => undefined });
+  } satisfies Pick<QuorumPoller, 'ask' | 'ordered'>;
+  const state = new QuorumStateReader({
+    polls: polls as unknown as QuorumPoller,
+    onLearned: () => undefined,
+  });
   const read: Reading['read'] = async (wanted) => {
     const names: (string | null)[] = [];
     let count = 0;
     let query: RangeQuery = {
       type: 'range',
       keys: range('', null),
-      at: after(revision),
+      at: endOfRevision(revision),
       limit: 1e6,
       withValues: true,
       isCounting: false,
@@ -74,13 +77,13 @@ function readingFrom(nodes: readonly Etcd[], revision: number): Reading {
       ...wanted,
     };
     for (;;) {
-      const answer = (await state.ask(query, 0)) as Extract<Answer, { readonly type: 'range' }>;
+      const answer = (await state.ask(query, 0)) as Extract<EtcdAnswer, { readonly type: 'range' }>;
       names.push(...answer.writes.map(({ key }) => fromUtf8(key)));
       count += answer.count;
       const { next, resume, writes } = answer;
       const limit = query.limit - writes.length;
       if (next === null || (limit === 0 && !query.isCounting)) return { names, count };
-      const keys: Keys = query.keys.isRange ? { ...query.keys, start: next } : query.keys;
+      const keys: KeySelector = query.keys.isRange ? { ...query.keys, start: next } : query.keys;
       query = { ...query, keys, limit, resume };
     }
   };
@@ -102,14 +105,14 @@ test('W19: a list and a count are complete, wherever each node ends its pages', 
 });
 
 test('W19: a search in the history of a key continues through the log if only one node could continue it', async () => {
-  const nodes: Etcd[] = [];
+  const nodes: EtcdMachineFixture[] = [];
   // The nodes got their states from peers, so they lack the marks that shorten such searches (W3).
   for (const ahead of [0, 1, 2]) {
-    const node = await Etcd.open();
+    const node = await EtcdMachineFixture.open();
     for (let count = 0; count < 2_000 + ahead; count++) await node.run(txn([put('a', `${count}`)]));
     nodes.push(await node.copied());
   }
   const { read, asked } = readingFrom(nodes, 3);
-  expect(await read({ keys: one('a') })).toEqual({ names: ['a'], count: 1 });
+  expect(await read({ keys: singleKey('a') })).toEqual({ names: ['a'], count: 1 });
   expect(asked.ordered).toBeGreaterThan(0);
 });

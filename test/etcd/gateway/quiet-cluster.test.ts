@@ -1,16 +1,20 @@
 /** W4, W12, W19: a gateway finishes its work although nobody writes any more, and the fastest voter lies. */
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { Polls, Said } from '../../../src/client/reads/polls.ts';
+import type { QuorumPoller, VoterResult } from '../../../src/client/reads/polls.ts';
 import { encodeCommand } from '../../../src/etcd/machine/command.ts';
-import { decodeQuery, type Answer, type Question } from '../../../src/etcd/machine/query.ts';
-import type { Stream } from '../api/etcd-client.ts';
+import {
+  decodeQuery,
+  type EtcdAnswer,
+  type EtcdDataQuery,
+} from '../../../src/etcd/machine/query.ts';
+import type { EtcdTestStream } from '../api/etcd-client.ts';
 import type { MemoryNode } from '../api/memory-node.ts';
-import { Stage } from '../api/stage.ts';
-import { saying } from './said.ts';
-import { gatewayTo, Voters } from './voters.ts';
+import { EtcdApiFixture } from '../api/api-fixture.ts';
+import { voterResultOf } from './voter-results.ts';
+import { makeGatewayNode, FakeVoters } from './voters.ts';
 
-type Lie = (truth: Answer, query: Question, isPatient: boolean) => Answer;
+type Lie = (truth: EtcdAnswer, query: EtcdDataQuery, isPatient: boolean) => EtcdAnswer;
 
 const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1));
 
@@ -26,34 +30,34 @@ class Cluster {
     this.#lie = lie;
   }
 
-  open(): Promise<Stage> {
-    return Stage.open(null, undefined, (node) => {
-      const ask: Polls['ask'] = async (poll) => {
+  open(): Promise<EtcdApiFixture> {
+    return EtcdApiFixture.open(null, undefined, (node) => {
+      const ask: QuorumPoller['ask'] = async (poll) => {
         const [lie, honest] = await this.#answers(node, poll);
         return poll.judge([lie, honest], 1) ?? poll.judge([lie, honest, honest], 1);
       };
-      return gatewayTo(node, Object.assign(new Voters(node), { ask }));
+      return makeGatewayNode(node, Object.assign(new FakeVoters(node), { ask }));
     });
   }
 
   async #answers(
     node: MemoryNode,
-    { query, since, isPatient = false }: Parameters<Polls['ask']>[0],
-  ): Promise<readonly [Said, Said]> {
+    { query, since, isPatient = false }: Parameters<QuorumPoller['ask']>[0],
+  ): Promise<readonly [VoterResult, VoterResult]> {
     if (node.applied < (since ?? 0)) {
       this.isAwaited = true;
       await new Promise((resolve) => node.watch(resolve));
     }
     do await turn();
     while (isPatient && this.isSlow);
-    const { value: question } = decodeQuery(query, 3) as { readonly value: Question };
+    const { value: question } = decodeQuery(query, 3) as { readonly value: EtcdDataQuery };
     const truth = await node.ask(question);
     const lie = this.#lie(truth, question, isPatient);
-    return [saying(node.applied, lie), saying(node.applied, truth)];
+    return [voterResultOf(node.applied, lie), voterResultOf(node.applied, truth)];
   }
 
   /** Watches the key `a`. The gateway then receives nothing until `isSlow` is cleared. */
-  async watch(stage: Stage): Promise<Stream> {
+  async watch(stage: EtcdApiFixture): Promise<EtcdTestStream> {
     await put(stage, ['x']);
     const stream = stage.stream('Watch');
     stream.send({ create_request: { key: 'a' } });
@@ -65,7 +69,11 @@ class Cluster {
 }
 
 /** A client of another server writes keys in one transaction. */
-async function put({ node }: Stage, keys: readonly string[], value = utf8('1')): Promise<void> {
+async function put(
+  { node }: EtcdApiFixture,
+  keys: readonly string[],
+  value = utf8('1'),
+): Promise<void> {
   const then = keys.map((key) => ({ type: 'put', key: utf8(key), value, lease: 0n }) as const);
   await node.client.propose(encodeCommand({ type: 'transaction', compares: [], then, else: [] }));
 }

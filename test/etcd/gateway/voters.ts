@@ -1,27 +1,27 @@
 /** A fake cluster for a gateway: four voters share the state of one node in memory, and one of them lies. */
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
-import type { Polls } from '../../../src/client/reads/polls.ts';
+import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
 import {
   decodeQuery,
-  writtenAnswer,
-  type Answer,
-  type Question,
+  etcdAnswerWriter,
+  type EtcdAnswer,
+  type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
-import type { OwnNode } from '../../../src/etcd/api/ports.ts';
-import { REAL_TIME } from '../../../src/etcd/api/state/times.ts';
-import { Writer } from '../../../src/base/writer.ts';
+import type { EtcdBackend } from '../../../src/etcd/api/ports.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
+import { ByteWriter } from '../../../src/base/writer.ts';
 import { Rejected } from '../../../src/machine/api.ts';
 import type { FramedResult } from '../../../src/machine/frame.ts';
 import { GatewayNode } from '../../../src/etcd/gateway/gateway-node.ts';
 import type { MemoryNode } from '../api/memory-node.ts';
 
 /** Adds false content to an answer, and hides some of the true content. */
-function lieAbout(answer: Answer): Answer {
+function lieAbout(answer: EtcdAnswer): EtcdAnswer {
   const revision = answer.revision + 7;
   return 'writes' in answer ? { ...answer, revision, writes: [] } : { ...answer, revision };
 }
 
-export class Voters implements Pick<Polls, 'ask' | 'ordered'> {
+export class FakeVoters implements Pick<QuorumPoller, 'ask' | 'ordered'> {
   readonly #node: MemoryNode;
   /** The number of queries that the voters received. */
   asked = 0;
@@ -48,16 +48,16 @@ export class Voters implements Pick<Polls, 'ask' | 'ordered'> {
     const query = decodeQuery(bytes, 3);
     if (!query.ok) throw new Error(query.reason);
     try {
-      const answer = await this.#node.ask(query.value as Question);
+      const answer = await this.#node.ask(query.value as EtcdDataQuery);
       const said = isLie ? lieAbout(answer) : answer;
-      return { type: 'answer', bytes: Writer.written(writtenAnswer(said)) };
+      return { type: 'answer', bytes: ByteWriter.toBytes(etcdAnswerWriter(said)) };
     } catch (error) {
       if (!(error instanceof Rejected)) throw error;
       return { type: 'rejected', code: error.code, text: '' };
     }
   }
 
-  readonly ask: Polls['ask'] = async ({ query, since, judge }) => {
+  readonly ask: QuorumPoller['ask'] = async ({ query, since, judge }) => {
     this.asked++;
     if (!this.agree) return null;
     if (since !== null && since > this.#node.applied) await this.#reaches(since);
@@ -70,7 +70,7 @@ export class Voters implements Pick<Polls, 'ask' | 'ordered'> {
     );
   };
 
-  readonly ordered: Polls['ordered'] = async (query) => {
+  readonly ordered: QuorumPoller['ordered'] = async (query) => {
     // The query is in the next entry, as the next write will be.
     const index = BigInt(this.#node.applied + 1);
     const result = await this.#answer(query, false);
@@ -79,11 +79,17 @@ export class Voters implements Pick<Polls, 'ask' | 'ordered'> {
   };
 }
 
-export function gatewayTo(node: MemoryNode, voters: Voters = new Voters(node)): OwnNode {
+export function makeGatewayNode(
+  node: MemoryNode,
+  voters: FakeVoters = new FakeVoters(node),
+): EtcdBackend {
   return new GatewayNode({
-    client: { polls: voters as unknown as Polls, known: voters.configuration as Configuration },
+    client: {
+      polls: voters as unknown as QuorumPoller,
+      known: voters.configuration as Configuration,
+    },
     status: () => node.status(),
     leadership: () => node.progress,
-    time: REAL_TIME,
+    time: REAL_SERVER_CLOCK,
   });
 }

@@ -1,20 +1,20 @@
 /** W12, W19: one voter that lies must not make the watches of a gateway lose events. */
 import { expect, test, vi } from 'vitest';
-import type { Polls } from '../../../src/client/reads/polls.ts';
-import { decodeQuery, type Answer } from '../../../src/etcd/machine/query.ts';
-import type { Write } from '../../../src/etcd/machine/write.ts';
-import type { Stream } from '../api/etcd-client.ts';
-import { Stage } from '../api/stage.ts';
-import { saying } from './said.ts';
-import { gatewayTo, Voters } from './voters.ts';
+import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
+import { decodeQuery, type EtcdAnswer } from '../../../src/etcd/machine/query.ts';
+import type { KeyWrite } from '../../../src/etcd/machine/write.ts';
+import type { EtcdTestStream } from '../api/etcd-client.ts';
+import { EtcdApiFixture } from '../api/api-fixture.ts';
+import { voterResultOf } from './voter-results.ts';
+import { makeGatewayNode, FakeVoters } from './voters.ts';
 
-type History = Extract<Answer, { readonly type: 'history' }>;
+type History = Extract<EtcdAnswer, { readonly type: 'history' }>;
 
 test('a faulty node repeats the answer of a voter that is behind, and names a later revision', async () => {
-  await using stage = await Stage.open(null, undefined, (node) => {
-    const voters = new Voters(node);
+  await using stage = await EtcdApiFixture.open(null, undefined, (node) => {
+    const voters = new FakeVoters(node);
     const { ask: usual } = voters;
-    const ask: Polls['ask'] = async (poll) => {
+    const ask: QuorumPoller['ask'] = async (poll) => {
       const query = decodeQuery(poll.query, 3);
       if (!query.ok || query.value.type !== 'history') return usual(poll);
       while (node.applied < (poll.since ?? 0) + 1)
@@ -24,10 +24,10 @@ test('a faulty node repeats the answer of a voter that is behind, and names a la
       const writes = fast.writes.filter((one) => one.revision <= revision);
       const slow = { ...fast, revision, writes };
       const { applied } = node;
-      const lie = saying(applied, { ...slow, revision: 1_000 });
-      return poll.judge([saying(applied - 1, slow), lie, saying(applied, fast)], 1);
+      const lie = voterResultOf(applied, { ...slow, revision: 1_000 });
+      return poll.judge([voterResultOf(applied - 1, slow), lie, voterResultOf(applied, fast)], 1);
     };
-    return gatewayTo(node, Object.assign(voters, { ask }));
+    return makeGatewayNode(node, Object.assign(voters, { ask }));
   });
   const stream = stage.stream('Watch');
   stream.send({ create_request: { key: 'a' } });
@@ -49,19 +49,19 @@ test('a faulty node repeats the answer of a voter that is behind, and names a la
 });
 
 test('P2: a new role shows what was hidden before, although the gateway has followed the history', async () => {
-  let voters: Voters | null = null;
-  await using stage = await Stage.open(null, undefined, (node) => {
+  let voters: FakeVoters | null = null;
+  await using stage = await EtcdApiFixture.open(null, undefined, (node) => {
     const ask = node.ask.bind(node);
-    const hidden = (write: Write): boolean =>
+    const hidden = (write: KeyWrite): boolean =>
       voters?.configuration.epoch === 1 && write.key[0] === 98;
     vi.spyOn(node, 'ask').mockImplementation(async (query) => {
       const answer = await ask(query);
       if (answer.type !== 'history') return answer;
       return { ...answer, writes: answer.writes.filter((write) => !hidden(write)) };
     });
-    return gatewayTo(node, (voters = new Voters(node)));
+    return makeGatewayNode(node, (voters = new FakeVoters(node)));
   });
-  const open = async (key: string, start_revision?: number): Promise<Stream> => {
+  const open = async (key: string, start_revision?: number): Promise<EtcdTestStream> => {
     const stream = stage.stream('Watch');
     stream.send({ create_request: { key, start_revision } });
     expect(await stream.next()).toMatchObject({ created: true });
@@ -71,7 +71,7 @@ test('P2: a new role shows what was hidden before, although the gateway has foll
   await stage.put('b', 'hidden');
   await stage.put('a', '1');
   expect(await first.next()).toMatchObject({ events: [{ kv: { value: '1' } }] });
-  (voters as unknown as Voters).configuration.epoch = 2;
+  (voters as unknown as FakeVoters).configuration.epoch = 2;
   const second = await open('b', 2);
   expect(await second.next()).toMatchObject({ events: [{ kv: { value: 'hidden' } }] });
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import { encodeHeaders, HeaderReader, type HeaderBlock } from '../../../src/etcd/http2/hpack.ts';
+import { encodeHeaders, HpackDecoder, type HeaderBlock } from '../../../src/etcd/http2/hpack.ts';
 
 const text = (...lines: string[]): Buffer => Buffer.from(lines.join('').replaceAll(' ', ''), 'hex');
 
@@ -82,7 +82,7 @@ test.each([
     3960d5af27087f3672c1ab270fb5291f9587316065c003ed4ee5b1063d5007`,
   ],
 ])('RFC 7541, %s', (_, expected, ...blocks) => {
-  const reader = new HeaderReader();
+  const reader = new HpackDecoder();
   const read = blocks.map((block) => reader.read(text(block.replaceAll(/\s/gu, ''))).headers);
   expect(read).toEqual(expected);
 });
@@ -91,7 +91,7 @@ test('written headers are read again', () => {
   const value = fc.string({ maxLength: 300, unit: 'binary-ascii' });
   fc.assert(
     fc.property(fc.dictionary(fc.stringMatching(/^[a-z-]{1,20}$/u), value), (headers) => {
-      const read = new HeaderReader().read(encodeHeaders(headers));
+      const read = new HpackDecoder().read(encodeHeaders(headers));
       expect(read).toEqual({ headers: Object.entries(headers), isTooLong: false });
     }),
   );
@@ -110,7 +110,7 @@ test('a block may be split anywhere, also in a header that is too long', () => {
     return { texts, isTooLong };
   };
   /** The newest header in the reader's dynamic table. */
-  const newest = (reader: HeaderReader): unknown => {
+  const newest = (reader: HpackDecoder): unknown => {
     try {
       return summary(reader.read(Buffer.of(0xbe)));
     } catch (error) {
@@ -119,7 +119,7 @@ test('a block may be split anywhere, also in a header that is too long', () => {
   };
   fc.assert(
     fc.property(fc.array(block, { maxLength: 4 }), (blocks) => {
-      const [whole, parts] = [new HeaderReader(), new HeaderReader()];
+      const [whole, parts] = [new HpackDecoder(), new HpackDecoder()];
       for (const { headers, cuts } of blocks) {
         const bytes = Buffer.concat(
           headers.map(({ name, value }) => encodeKept('n'.repeat(name), 'v'.repeat(value))),
@@ -149,11 +149,11 @@ test.each([
   ['the text of a header ends in the middle of a code', '4181 00'],
   ['a header has a code that does not exist', '4184 ffffffff'],
 ])('refuses a block: %s', (message, block) => {
-  expect(() => new HeaderReader().read(text(block))).toThrow(`http2: ${message}`);
+  expect(() => new HpackDecoder().read(text(block))).toThrow(`http2: ${message}`);
 });
 
 test('a block that becomes too large by decoding keeps only what fits', () => {
-  const reader = new HeaderReader();
+  const reader = new HpackDecoder();
   reader.read(encodeKept('x', 'y'.repeat(4_000)));
   for (const [references, isTooLong] of [
     [16, false],

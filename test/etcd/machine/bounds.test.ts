@@ -3,16 +3,16 @@ import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type {
-  Compare,
-  Operation,
+  EtcdCompare,
+  EtcdOperation,
   Transaction,
 } from '../../../src/etcd/machine/transaction-layout.ts';
-import type { Query } from '../../../src/etcd/machine/query.ts';
-import { Etcd, one, put, range, txn } from './support.ts';
+import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
+import { EtcdMachineFixture, singleKey, put, range, txn } from './support.ts';
 
 const MIB = 'v'.repeat(limits.valueBytesMax);
 
-const exists = (start: string, end: string | null): Compare => ({
+const exists = (start: string, end: string | null): EtcdCompare => ({
   target: 'created',
   keys: range(start, end),
   relation: 'greater',
@@ -20,22 +20,24 @@ const exists = (start: string, end: string | null): Compare => ({
 });
 
 /** Both branches have the same shape, so that each level doubles the number of operations. */
-function doubled(levels: number, leaf: () => Operation): Transaction {
-  const branch = (): readonly Operation[] => [levels === 0 ? leaf() : doubled(levels - 1, leaf)];
+function doubled(levels: number, leaf: () => EtcdOperation): Transaction {
+  const branch = (): readonly EtcdOperation[] => [
+    levels === 0 ? leaf() : doubled(levels - 1, leaf),
+  ];
   return txn(branch(), [], branch());
 }
 
 test('both branches of a transaction count, because the state machine scans both', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   let names = 0;
-  const leaf = (): Operation => put(`k${names++}`, '');
+  const leaf = (): EtcdOperation => put(`k${names++}`, '');
   const many = txn(Array.from({ length: 5 }, () => doubled(9, leaf)));
   expect(await etcd.run(many)).toBe('too-many-operations');
 });
 
 test('transactions with more ranges than an entry may have are refused', async () => {
-  const etcd = await Etcd.open();
-  const ranges = (letter: string): Operation[] =>
+  const etcd = await EtcdMachineFixture.open();
+  const ranges = (letter: string): EtcdOperation[] =>
     Array.from({ length: limits.operationsPerTransactionMax }, (_, at) => ({
       type: 'delete',
       keys: range(`${letter}${at}`, `${letter}${at}`),
@@ -48,17 +50,17 @@ test('transactions with more ranges than an entry may have are refused', async (
 });
 
 test('in a query, the ranges of its transaction count', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   const compares = Array.from({ length: limits.operationsPerTransactionMax }, () =>
     exists('a', 'b'),
   );
   const inner = (): Transaction => txn([], compares);
-  const query: Query = { type: 'judge', transaction: txn(Array.from({ length: 4 }, inner)) };
+  const query: EtcdQuery = { type: 'judge', transaction: txn(Array.from({ length: 4 }, inner)) };
   expect(await etcd.askRaw(query)).toBe('too-many-operations');
 });
 
 test('a put that keeps the value counts as a write of this value', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   const names = Array.from({ length: 17 }, (_, at) => `k${at}`);
   for (const name of names) await etcd.run(txn([put(name, MIB)]));
   const keep = (some: readonly string[]): Transaction => txn(some.map((name) => put(name, null)));
@@ -70,11 +72,11 @@ test('a put that keeps the value counts as a write of this value', async () => {
 });
 
 test('compared values count', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   await etcd.run(txn([put('k', MIB)]));
-  const compare: Compare = {
+  const compare: EtcdCompare = {
     target: 'value',
-    keys: one('k'),
+    keys: singleKey('k'),
     relation: 'greater',
     value: utf8(''),
   };
@@ -88,9 +90,9 @@ test('compared values count', async () => {
 });
 
 test('the search for an earlier value of a key continues in the next query after too many reads', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   for (let at = 0; at < 17; at++) await etcd.run(txn([put('k', MIB)]));
-  const query = { type: 'range', keys: one('k'), at: { revision: 3, place: 0 } } as const;
+  const query = { type: 'range', keys: singleKey('k'), at: { revision: 3, place: 0 } } as const;
   const options = { limit: 1, withValues: false, isCounting: false, resume: null };
   const unmarked = await etcd.copied();
   const first = await unmarked.ask({ ...query, ...options });
@@ -100,18 +102,18 @@ test('the search for an earlier value of a key continues in the next query after
 });
 
 test('a sweep reads only a few megabytes, and continues there the next time', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   for (let at = 0; at < 6; at++) await etcd.run(txn([put('k', MIB)]));
   await etcd.run({ type: 'compact', revision: 7 });
   expect(await etcd.run({ type: 'sweep', from: 0 })).toMatchObject({ steps: [1] });
   const { swept } = await etcd.ask({ type: 'state' });
   expect(swept).toBe(5);
   expect(await etcd.run({ type: 'sweep', from: swept })).toMatchObject({ steps: [0] });
-  expect((await etcd.read(one('k'))).map(({ version }) => version)).toEqual([6]);
+  expect((await etcd.read(singleKey('k'))).map(({ version }) => version)).toEqual([6]);
 });
 
 test('an answer has space for the longest key from which the next one continues', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   const half = 'v'.repeat(limits.resultBytesMax / 2 - 150);
   const long = 'k'.repeat(limits.keyBytesMax);
   await etcd.run(txn([put('a', half)]));

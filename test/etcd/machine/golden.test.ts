@@ -2,20 +2,23 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
-import type { Command } from '../../../src/etcd/machine/command.ts';
-import type { Operation, Edition } from '../../../src/etcd/machine/transaction-layout.ts';
-import type { Query } from '../../../src/etcd/machine/query.ts';
-import { Etcd, one, put, range, txn } from './support.ts';
+import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
+import type {
+  EtcdOperation,
+  EtcdFormatVersion,
+} from '../../../src/etcd/machine/transaction-layout.ts';
+import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
+import { EtcdMachineFixture, singleKey, put, range, txn } from './support.ts';
 
 const KEYS = ['a', 'ab', 'b', 'c', 'd'];
 const LEASES = [0n, 0n, 1n, 2n, -3n];
 
-function operation(random: Random, depth: number): Operation {
+function operation(random: Random, depth: number): EtcdOperation {
   const key = random.pick(KEYS);
   const lease = random.pick(LEASES);
   switch (random.below(6)) {
     case 0:
-      return { type: 'delete', keys: random.chance(1, 2) ? one(key) : range(key, 'c') };
+      return { type: 'delete', keys: random.chance(1, 2) ? singleKey(key) : range(key, 'c') };
     case 1:
       return put(key, null, lease);
     case 2:
@@ -25,7 +28,7 @@ function operation(random: Random, depth: number): Operation {
   }
 }
 
-function command(random: Random, index: number): Command {
+function command(random: Random, index: number): EtcdCommand {
   const lease = random.pick(LEASES.slice(2));
   switch (random.below(12)) {
     case 0:
@@ -43,13 +46,18 @@ function command(random: Random, index: number): Command {
     default: {
       const operations = Array.from({ length: 1 + random.below(3) }, () => operation(random, 2));
       const number = BigInt(random.below(3));
-      const compare = { target: 'version', keys: one('a'), relation: 'less', number } as const;
+      const compare = {
+        target: 'version',
+        keys: singleKey('a'),
+        relation: 'less',
+        number,
+      } as const;
       return txn(operations, random.chance(1, 2) ? [compare] : [], [put('b', 'else')]);
     }
   }
 }
 
-function question(random: Random, revision: number): Query {
+function question(random: Random, revision: number): EtcdQuery {
   const at = { revision: random.below(revision + 1), place: random.below(2) };
   switch (random.below(6)) {
     case 0:
@@ -63,7 +71,7 @@ function question(random: Random, revision: number): Query {
     default:
       return {
         type: 'range',
-        keys: random.chance(1, 2) ? one(random.pick(KEYS)) : range(random.pick(KEYS), null),
+        keys: random.chance(1, 2) ? singleKey(random.pick(KEYS)) : range(random.pick(KEYS), null),
         at: random.chance(1, 2) ? null : at,
         limit: random.below(4),
         withValues: random.chance(1, 2),
@@ -74,9 +82,9 @@ function question(random: Random, revision: number): Query {
 }
 
 /** Returns the digest of the state, which contains all results, and that of the answers to queries on the way there. */
-async function play(edition: Edition, seed: number): Promise<readonly [string, string]> {
+async function play(edition: EtcdFormatVersion, seed: number): Promise<readonly [string, string]> {
   const random = new Random(seed);
-  const etcd = await Etcd.open(edition);
+  const etcd = await EtcdMachineFixture.open(edition);
   const answers = createHash('sha256');
   for (let entry = 0; entry < 300; entry++) {
     const commands = Array.from({ length: 1 + random.below(4) }, () => command(random, etcd.index));
@@ -89,7 +97,7 @@ async function play(edition: Edition, seed: number): Promise<readonly [string, s
 /** With these commands, the first two format versions have the same results. */
 const EVER = '3c726dc589acfe74bc640ee1f489cd86164f75b83583c599ccf0354a35329dda';
 
-test.each<[Edition, string]>([
+test.each<[EtcdFormatVersion, string]>([
   [1, EVER],
   [2, EVER],
   [3, 'd0dd2b26b2267a58195864e148608fe6a42eb5a98868e66339405b7e0b96fc7f'],

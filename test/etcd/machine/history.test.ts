@@ -5,26 +5,30 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { Command } from '../../../src/etcd/machine/command.ts';
-import type { Compare, Operation, Relation } from '../../../src/etcd/machine/transaction-layout.ts';
-import { NO_LEASE, type Keys, type Write } from '../../../src/etcd/machine/write.ts';
+import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
+import type {
+  EtcdCompare,
+  EtcdOperation,
+  CompareRelation,
+} from '../../../src/etcd/machine/transaction-layout.ts';
+import { NO_LEASE, type KeySelector, type KeyWrite } from '../../../src/etcd/machine/write.ts';
 import {
   EtcdModel,
-  Refused,
-  textOf,
-  type Item,
-  type Items,
+  EtcdModelRefusal,
+  toAbbreviatedText,
+  type EtcdModelItem,
+  type EtcdModelState,
 } from '../../../src/tools/simulator/checkers/etcd-model.ts';
-import { Etcd, one, put, range, txn } from './support.ts';
+import { EtcdMachineFixture, singleKey, put, range, txn } from './support.ts';
 
 const names = fc.constantFrom('a', 'b', 'ba', 'c');
 const lease = fc.constantFrom(NO_LEASE, NO_LEASE, 1n, 2n);
-const keys: fc.Arbitrary<Keys> = fc.oneof(
-  names.map(one),
+const keys: fc.Arbitrary<KeySelector> = fc.oneof(
+  names.map(singleKey),
   fc.tuple(names, fc.option(names)).map(([start, end]) => range(start, end)),
 );
-const relation = fc.constantFrom<Relation>('equal', 'not-equal', 'greater', 'less');
-const compare: fc.Arbitrary<Compare> = fc.oneof(
+const relation = fc.constantFrom<CompareRelation>('equal', 'not-equal', 'greater', 'less');
+const compare: fc.Arbitrary<EtcdCompare> = fc.oneof(
   fc.record({
     target: fc.constant('value' as const),
     keys,
@@ -43,18 +47,20 @@ const compare: fc.Arbitrary<Compare> = fc.oneof(
     number: fc.bigInt(0n, 4n),
   }),
 );
-const simple: fc.Arbitrary<Operation> = fc.oneof(
+const simple: fc.Arbitrary<EtcdOperation> = fc.oneof(
   fc
     .tuple(names, fc.option(fc.constantFrom('x', 'y'), { freq: 5 }), fc.option(lease, { freq: 5 }))
     .map(([name, value, of]) => put(name, value, of)),
   fc.record({ type: fc.constant('delete' as const), keys }),
 );
 const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 3 });
-const transaction = (operation: fc.Arbitrary<Operation>): fc.Arbitrary<ReturnType<typeof txn>> =>
+const transaction = (
+  operation: fc.Arbitrary<EtcdOperation>,
+): fc.Arbitrary<ReturnType<typeof txn>> =>
   fc
     .tuple(few(operation), few(compare), few(operation))
     .map(([then, compares, otherwise]) => txn(then, compares, otherwise));
-const command: fc.Arbitrary<Command> = fc.oneof(
+const command: fc.Arbitrary<EtcdCommand> = fc.oneof(
   {
     weight: 6,
     arbitrary: transaction(fc.oneof({ weight: 5, arbitrary: simple }, transaction(simple))),
@@ -85,29 +91,36 @@ const step = fc.record({
   isSweeping: fc.boolean(),
 });
 
-async function everything(etcd: Etcd, revision: number): Promise<Items> {
+async function everything(etcd: EtcdMachineFixture, revision: number): Promise<EtcdModelState> {
   const writes = await etcd.read(range('', null), revision);
-  return new Map(writes.map((write) => [textOf(write.key), itemOf(write)]));
+  return new Map(writes.map((write) => [toAbbreviatedText(write.key), itemOf(write)]));
 }
 
-function itemOf({ key, value, revision: modified, created, version, lease: of }: Write): Item {
-  const written = { key: textOf(key), value: value && textOf(value) };
+function itemOf({
+  key,
+  value,
+  revision: modified,
+  created,
+  version,
+  lease: of,
+}: KeyWrite): EtcdModelItem {
+  const written = { key: toAbbreviatedText(key), value: value && toAbbreviatedText(value) };
   return { ...written, created, modified, version, lease: of };
 }
 
 /** A refused command changes nothing. */
-function tryOn(model: EtcdModel, ordered: Command): void {
+function tryOn(model: EtcdModel, ordered: EtcdCommand): void {
   try {
     model.apply(ordered, 0);
   } catch (error) {
-    if (!(error instanceof Refused)) throw error;
+    if (!(error instanceof EtcdModelRefusal)) throw error;
   }
 }
 
 test('W2 to W5: the machine and a simple model agree at every remaining revision', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), async (steps) => {
-      const etcd = await Etcd.open();
+      const etcd = await EtcdMachineFixture.open();
       const model = new EtcdModel();
       for (const { commands, compact, isSweeping } of steps) {
         await etcd.runAll(commands);

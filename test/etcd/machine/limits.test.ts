@@ -1,8 +1,8 @@
 /** Q1, Q2: tests limits for prefixes of keys. The history counts until it is compacted. */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
-import type { Command } from '../../../src/etcd/machine/command.ts';
-import { Etcd, one, put, range, textOf, txn } from './support.ts';
+import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
+import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from './support.ts';
 
 const RECORD = 64;
 const LIMITS = [
@@ -11,7 +11,7 @@ const LIMITS = [
 ];
 
 test('Q2: overwriting needs space, compaction frees some, and commands that free space always pass', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   etcd.limits = LIMITS;
   const used = (): number | undefined => etcd.usedSpace.find(({ prefix }) => prefix === 'a/')?.used;
   await etcd.run({ type: 'grant', lease: 7n, ttl: 5, prefix: 'a/' });
@@ -23,7 +23,9 @@ test('Q2: overwriting needs space, compaction frees some, and commands that free
   expect(await etcd.run(txn([put('b/1', '1')]))).toMatchObject({ revision: 4 });
   expect(await etcd.run({ type: 'grant', lease: 8n, ttl: 5, prefix: 'a/' })).toBe('no-space');
   expect(await etcd.run({ type: 'renew', lease: 7n })).toMatchObject({ steps: [5] });
-  expect(await etcd.run({ type: 'delete-some', keys: one('a/1') })).toMatchObject({ steps: [1] });
+  expect(await etcd.run({ type: 'delete-some', keys: singleKey('a/1') })).toMatchObject({
+    steps: [1],
+  });
   expect(await etcd.run({ type: 'end', lease: 7n, renewed: null })).toMatchObject({
     steps: [0, 0],
   });
@@ -35,7 +37,7 @@ test('Q2: overwriting needs space, compaction frees some, and commands that free
 });
 
 test('Q2: the largest deletion, end of a lease and sweep pass even if all limits are reached', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   await etcd.run({ type: 'grant', lease: 7n, ttl: 5 });
   const keys = Array.from({ length: 2_048 }, (_, at) => `a/${10_000 + at}`);
   for (let from = 0; from < keys.length; from += 128)
@@ -57,14 +59,14 @@ test('Q2: the largest deletion, end of a lease and sweep pass even if all limits
 
 test('Q3: the sums contain writes with a value, and leases', async () => {
   const random = new Random(7);
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   const key = (): string => random.pick(['a/1', 'a/2', 'a/3', 'b']);
   for (let entry = 0; entry < 300; entry++) {
     etcd.limits = random.chance(1, 9) ? LIMITS.slice(0, 1) : LIMITS;
     const { swept, revision } = await etcd.ask({ type: 'state' });
-    const command = random.pick<Command>([
+    const command = random.pick<EtcdCommand>([
       txn([put(key(), 'v'.repeat(random.below(9)), random.pick([0n, 1n, 2n]))]),
-      { type: 'delete-some', keys: one(key()) },
+      { type: 'delete-some', keys: singleKey(key()) },
       { type: 'grant', lease: random.pick([1n, 2n]), ttl: 9, prefix: 'a/' },
       { type: 'end', lease: random.pick([1n, 2n]), renewed: null },
       { type: 'compact', revision: random.below(revision) },

@@ -1,13 +1,13 @@
 /** Tests each command of the etcd machine. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { Operation } from '../../../src/etcd/machine/transaction-layout.ts';
-import { CHANGES_MAX } from '../../../src/etcd/machine/ranges.ts';
-import { Etcd, one, put, range, textOf, txn } from './support.ts';
+import type { EtcdOperation } from '../../../src/etcd/machine/transaction-layout.ts';
+import { CHANGED_KEYS_MAX } from '../../../src/etcd/machine/ranges.ts';
+import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from './support.ts';
 
-let etcd: Etcd;
+let etcd: EtcdMachineFixture;
 beforeEach(async () => {
-  etcd = await Etcd.open();
+  etcd = await EtcdMachineFixture.open();
 });
 
 /** Each key with its value, its creation and last revision, and its version. */
@@ -28,7 +28,7 @@ describe('W2: revisions', () => {
     expect((await etcd.ask({ type: 'state' })).revision).toBe(1);
     expect(await etcd.run(txn([put('a', '1'), put('b', '2')]))).toEqual(done(2, 1));
     expect(await etcd.run(txn([]))).toEqual(done(2, 1));
-    expect(await etcd.run(txn([{ type: 'delete', keys: one('c') }]))).toEqual(done(2, 1, 0));
+    expect(await etcd.run(txn([{ type: 'delete', keys: singleKey('c') }]))).toEqual(done(2, 1, 0));
     expect(await etcd.run(txn([put('a', '3')]))).toEqual(done(3, 1));
     expect(await readAll()).toEqual({ a: ['3', 2, 3, 2], b: ['2', 2, 2, 1] });
     expect(await readAll(range('', null), 2)).toEqual({ a: ['1', 2, 2, 1], b: ['2', 2, 2, 1] });
@@ -37,15 +37,15 @@ describe('W2: revisions', () => {
   test('conditions in a transaction are checked before its first write', async () => {
     const inner = txn(
       [put('b', 'seen')],
-      [{ target: 'version', keys: one('a'), relation: 'equal', number: 0n }],
+      [{ target: 'version', keys: singleKey('a'), relation: 'equal', number: 0n }],
       [put('b', 'not seen')],
     );
     expect(await etcd.run(txn([put('a', '1'), inner]))).toEqual(done(2, 1, 1));
-    expect(await readAll(one('b'))).toEqual({ b: ['seen', 2, 2, 1] });
+    expect(await readAll(singleKey('b'))).toEqual({ b: ['seen', 2, 2, 1] });
   });
 
   test('a command may write a key only once, and a refused one changes nothing', async () => {
-    const remove = (keys = one('a')): Operation => ({ type: 'delete', keys });
+    const remove = (keys = singleKey('a')): EtcdOperation => ({ type: 'delete', keys });
     const twice = [
       txn([put('b', '1'), put('a', '1'), put('a', '2')]),
       txn([put('a', '1'), remove()]),
@@ -58,7 +58,7 @@ describe('W2: revisions', () => {
     const once = txn([
       txn([put('a', '1')], [], [put('a', '2')]),
       remove(range('b', 'c')),
-      remove(one('b')),
+      remove(singleKey('b')),
     ]);
     expect(await etcd.run(once)).toEqual(done(2, 1, 1, 0, 0));
   });
@@ -77,9 +77,11 @@ test('a comparison must hold for all keys of a range, and a missing key has no v
   ]);
   const created = { target: 'created', number: 0n, relation: 'equal' };
   expect((await judge({ ...created, keys: range('b', 'c') })).steps).toEqual([1]);
-  expect((await judge({ ...created, keys: one('a1') })).steps).toEqual([0]);
-  expect((await judge({ ...created, keys: one('a1'), relation: 'greater' })).steps).toEqual([1]);
-  expect((await judge({ ...created, keys: one('a1'), relation: 'less' })).steps).toEqual([0]);
+  expect((await judge({ ...created, keys: singleKey('a1') })).steps).toEqual([0]);
+  expect((await judge({ ...created, keys: singleKey('a1'), relation: 'greater' })).steps).toEqual([
+    1,
+  ]);
+  expect((await judge({ ...created, keys: singleKey('a1'), relation: 'less' })).steps).toEqual([0]);
 });
 
 test('a put may keep the value or the lease of an existing key', async () => {
@@ -88,15 +90,15 @@ test('a put may keep the value or the lease of an existing key', async () => {
   await etcd.run({ type: 'grant', lease: 7n, ttl: 5 });
   await etcd.run(txn([put('a', 'x', 7n)]));
   await etcd.run(txn([put('a', 'y', null)]));
-  expect((await etcd.read(one('a')))[0]).toMatchObject({ lease: 7n, version: 2 });
+  expect((await etcd.read(singleKey('a')))[0]).toMatchObject({ lease: 7n, version: 2 });
   await etcd.run(txn([put('a', null)]));
-  expect((await etcd.read(one('a')))[0]).toMatchObject({ lease: 0n, value: utf8('y') });
+  expect((await etcd.read(singleKey('a')))[0]).toMatchObject({ lease: 0n, value: utf8('y') });
   expect((await etcd.ask({ type: 'lease', lease: 7n, from: null })).keys).toEqual([]);
 });
 
 describe('W5: batches', () => {
   test('a deletion reports where it stopped, even after many deleted keys', async () => {
-    const count = 2 * CHANGES_MAX + 10;
+    const count = 2 * CHANGED_KEYS_MAX + 10;
     const names = Array.from({ length: count }, (_, i) => `k${String(i).padStart(5, '0')}`);
     for (let i = 0; i < count; i += 128)
       await etcd.run(txn(names.slice(i, i + 128).map((name) => put(name, ''))));
@@ -112,8 +114,8 @@ describe('W5: batches', () => {
       from = outcome.next;
     }
     expect(portions).toEqual([
-      [1, CHANGES_MAX],
-      [2, CHANGES_MAX],
+      [1, CHANGED_KEYS_MAX],
+      [2, CHANGED_KEYS_MAX],
       [3, 10],
     ]);
     expect(await etcd.read(range('', null))).toEqual([]);
@@ -143,14 +145,14 @@ describe('W6: leases', () => {
 
   test('a lease that is being revoked in batches accepts no renewals and no keys', async () => {
     await etcd.run({ type: 'grant', lease: -1n, ttl: 5 });
-    const count = CHANGES_MAX + 3;
+    const count = CHANGED_KEYS_MAX + 3;
     for (let i = 0; i < count; i += 128)
       await etcd.run(
         txn(Array.from({ length: Math.min(128, count - i) }, (_, k) => put(`k${i + k}`, '', -1n))),
       );
     const { revision } = await etcd.ask({ type: 'state' });
     const end = { type: 'end', lease: -1n, renewed: null } as const;
-    expect(await etcd.run(end)).toEqual(done(revision + 1, CHANGES_MAX, 1));
+    expect(await etcd.run(end)).toEqual(done(revision + 1, CHANGED_KEYS_MAX, 1));
     expect(await etcd.run({ type: 'renew', lease: -1n })).toBe('lease-not-found');
     expect(await etcd.run(txn([put('late', '', -1n)]))).toBe('lease-not-found');
     expect(await etcd.run(end)).toEqual(done(revision + 2, 3, 0));
@@ -164,12 +166,12 @@ describe('W4: compaction', () => {
     expect(await etcd.run({ type: 'compact', revision: 5 })).toBe('future-revision 4');
     expect(await etcd.run({ type: 'compact', revision: 3 })).toEqual(done(4));
     expect(await etcd.run({ type: 'compact', revision: 3 })).toBe('compacted 3');
-    await expect(etcd.read(one('a'), 2)).rejects.toThrow('compacted 3');
-    await expect(etcd.read(one('a'), 5)).rejects.toThrow('future-revision 4');
+    await expect(etcd.read(singleKey('a'), 2)).rejects.toThrow('compacted 3');
+    await expect(etcd.read(singleKey('a'), 5)).rejects.toThrow('future-revision 4');
     await expect(etcd.ask({ type: 'history', from: { revision: 2, place: 0 } })).rejects.toThrow(
       'compacted 3',
     );
-    expect(await readAll(one('a'), 3)).toEqual({ a: ['2', 2, 3, 2] });
+    expect(await readAll(singleKey('a'), 3)).toEqual({ a: ['2', 2, 3, 2] });
   });
 
   test('sweeps leave one record for each key, and the deletions of the compacted revision', async () => {

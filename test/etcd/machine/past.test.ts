@@ -1,11 +1,11 @@
 /** W3: tests reads of keys at old revisions. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Query } from '../../../src/etcd/machine/query.ts';
-import type { Keys } from '../../../src/etcd/machine/write.ts';
-import { Etcd, one, put, range, textOf, txn } from './support.ts';
+import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
+import type { KeySelector } from '../../../src/etcd/machine/write.ts';
+import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from './support.ts';
 
-const at = (keys: Keys, revision: number): Query => ({
+const at = (keys: KeySelector, revision: number): EtcdQuery => ({
   type: 'range',
   keys,
   at: { revision: revision + 1, place: 0 },
@@ -16,13 +16,13 @@ const at = (keys: Keys, revision: number): Query => ({
 });
 
 test('W3: a read at an old revision needs about as many steps as the newest, even for keys with many writes', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   for (let count = 0; count < 3_000; count += 100)
     await etcd.runAll(Array.from({ length: 100 }, (_, add) => txn([put('a', `${count + add}`)])));
   for (const revision of [2, 3, 500, 1_700, 2_990]) {
-    const query = at(one('a'), revision);
+    const query = at(singleKey('a'), revision);
     expect(await etcd.workOf(query)).toBeLessThan(2_000);
-    const [found] = await etcd.read(one('a'), revision);
+    const [found] = await etcd.read(singleKey('a'), revision);
     expect(textOf(found?.value ?? null)).toBe(`${revision - 2}`);
   }
 });
@@ -31,12 +31,12 @@ test('W3, W7: the answer is the same without marks, and for a query in the log',
   const names = fc.constantFrom('a', 'b', 'c');
   const command = fc.oneof(
     { weight: 9, arbitrary: names.map((name) => txn([put(name, 'x')])) },
-    names.map((name) => ({ type: 'delete-some', keys: one(name) }) as const),
+    names.map((name) => ({ type: 'delete-some', keys: singleKey(name) }) as const),
   );
   const commands = fc.array(command, { minLength: 60, maxLength: 200 });
   await fc.assert(
     fc.asyncProperty(commands, fc.double({ min: 0, max: 1, noNaN: true }), async (all, part) => {
-      const etcd = await Etcd.open();
+      const etcd = await EtcdMachineFixture.open();
       await etcd.runAll(all);
       const { revision } = await etcd.ask({ type: 'state' });
       const compacted = Math.max(1, Math.floor((revision * part) / 2));

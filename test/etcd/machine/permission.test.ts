@@ -1,23 +1,23 @@
 /** P2, P4: tests the commands and queries that a role allows. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { encodeCommand, type Command } from '../../../src/etcd/machine/command.ts';
-import type { Compare } from '../../../src/etcd/machine/transaction-layout.ts';
-import { after, type Keys } from '../../../src/etcd/machine/write.ts';
-import { decodeAnswer, type Query } from '../../../src/etcd/machine/query.ts';
+import { encodeCommand, type EtcdCommand } from '../../../src/etcd/machine/command.ts';
+import type { EtcdCompare } from '../../../src/etcd/machine/transaction-layout.ts';
+import { endOfRevision, type KeySelector } from '../../../src/etcd/machine/write.ts';
+import { decodeAnswer, type EtcdQuery } from '../../../src/etcd/machine/query.ts';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
-import { Etcd, one, put, range, txn } from './support.ts';
+import { EtcdMachineFixture, singleKey, put, range, txn } from './support.ts';
 
 const ROLES = ['writer:a/,reader:b/', 'writer:a', 'reader,writer:a/', 'reader:b/', 'reader', ''];
 
-const remove = (keys: Keys) => ({ type: 'delete', keys }) as const;
-const deleteSome = (keys: Keys): Command => ({ type: 'delete-some', keys });
-const exists = (keys: Keys): Compare => ({
+const remove = (keys: KeySelector) => ({ type: 'delete', keys }) as const;
+const deleteSome = (keys: KeySelector): EtcdCommand => ({ type: 'delete-some', keys });
+const exists = (keys: KeySelector): EtcdCompare => ({
   target: 'version',
   keys,
   relation: 'greater',
   number: 0n,
 });
-const read = (keys: Keys): Query => ({
+const read = (keys: KeySelector): EtcdQuery => ({
   type: 'range',
   keys,
   at: null,
@@ -27,14 +27,14 @@ const read = (keys: Keys): Query => ({
   resume: null,
 });
 
-let etcd: Etcd;
+let etcd: EtcdMachineFixture;
 beforeEach(async () => {
-  etcd = await Etcd.open();
+  etcd = await EtcdMachineFixture.open();
   await etcd.run(txn([put('a/1', '1'), put('b/1', '1')]));
 });
 
 describe('P2: commands', () => {
-  test.each<[string, Command, string]>([
+  test.each<[string, EtcdCommand, string]>([
     ['a key of its own', txn([put('a/1', '2')]), 'yes yes yes no no no'],
     ['one that begins alike', txn([put('ab', '2')]), 'no yes no no no no'],
     ['one that it may read', txn([put('b/1', '2')]), 'no no no no no no'],
@@ -43,11 +43,11 @@ describe('P2: commands', () => {
     ['one that begins before', deleteSome(range('a', 'a0')), 'no yes no no no no'],
     ['one without an end', deleteSome(range('a/', null)), 'no no no no no no'],
     ['one of a transaction', txn([remove(range('a/', null))]), 'no no no no no no'],
-    ['a comparison', txn([], [exists(one('b/1'))]), 'yes no yes yes no no'],
+    ['a comparison', txn([], [exists(singleKey('b/1'))]), 'yes no yes yes no no'],
     ['one of a range', txn([], [exists(range('b/', 'b1'))]), 'no no yes no no no'],
     ['a branch that does not run', txn([], [], [put('b/1', '2')]), 'no no no no no no'],
-    ['a nested branch', txn([txn([], [], [txn([remove(one('b/1'))])])]), 'no no no no no no'],
-    ['a nested comparison', txn([txn([], [exists(one('c'))])]), 'no no yes no no no'],
+    ['a nested branch', txn([txn([], [], [txn([remove(singleKey('b/1'))])])]), 'no no no no no no'],
+    ['a nested comparison', txn([txn([], [exists(singleKey('c'))])]), 'no no yes no no no'],
     ['compaction', { type: 'compact', revision: 2 }, 'no no no no no no'],
     ['a sweep', { type: 'sweep', from: 0 }, 'no no no no no no'],
   ])('%s', async (_, command, expected) => {
@@ -71,19 +71,19 @@ describe('P2: commands', () => {
 });
 
 describe('P2: queries', () => {
-  test.each<[string, Query, string]>([
+  test.each<[string, EtcdQuery, string]>([
     ['nothing', { type: 'nothing' }, 'yes yes yes yes yes no'],
     ['the revision', { type: 'state' }, 'yes yes yes yes yes no'],
-    ['a key', read(one('b/1')), 'yes no yes yes yes no'],
+    ['a key', read(singleKey('b/1')), 'yes no yes yes yes no'],
     ['a range', read(range('b/', 'b0')), 'yes no yes yes yes no'],
     ['one without an end', read(range('b/', null)), 'no no yes no yes no'],
     [
       'a judgement',
-      { type: 'judge', transaction: txn([], [exists(one('a/1'))]) },
+      { type: 'judge', transaction: txn([], [exists(singleKey('a/1'))]) },
       'yes yes yes no yes no',
     ],
-    ['the history', { type: 'history', from: after(1) }, 'yes yes yes yes yes no'],
-    ['writes by name', { type: 'writes', ids: [after(1)] }, 'yes yes yes yes yes no'],
+    ['the history', { type: 'history', from: endOfRevision(1) }, 'yes yes yes yes yes no'],
+    ['writes by name', { type: 'writes', ids: [endOfRevision(1)] }, 'yes yes yes yes yes no'],
     ['all leases', { type: 'leases', from: 0n }, 'yes yes yes yes yes no'],
   ])('%s', async (_, query, expected) => {
     const answers: string[] = [];
@@ -95,7 +95,7 @@ describe('P2: queries', () => {
 
 describe('P2: the answer of one node', () => {
   /** The keys or leases in the answer. */
-  async function shown(query: Query, role: string): Promise<readonly string[]> {
+  async function shown(query: EtcdQuery, role: string): Promise<readonly string[]> {
     const result = await etcd.askRaw(query, role);
     const answer = typeof result === 'string' ? null : decodeAnswer(result);
     if (answer?.ok !== true) throw new Error(String(result));
@@ -105,7 +105,7 @@ describe('P2: the answer of one node', () => {
   }
 
   test('contains only the events, writes and leases that the client may read', async () => {
-    const history = { type: 'history', from: after(1) } as const;
+    const history = { type: 'history', from: endOfRevision(1) } as const;
     const ids = [0, 1].map((place) => ({ revision: 2, place }));
     expect(await shown(history, 'reader:b/')).toEqual(['b/1']);
     expect(await shown(history, 'reader')).toEqual(['a/1', 'b/1']);
@@ -117,19 +117,19 @@ describe('P2: the answer of one node', () => {
   });
 
   test('W7: in the log, such queries are refused, as by earlier releases', async () => {
-    const query = { type: 'history', from: after(1) } as const;
+    const query = { type: 'history', from: endOfRevision(1) } as const;
     expect(await etcd.askInLog(query, 'reader:b/')).toBe('forbidden');
   });
 });
 
 describe('P4: leases', () => {
-  const grant = (lease: bigint, prefix?: string): Command => ({
+  const grant = (lease: bigint, prefix?: string): EtcdCommand => ({
     type: 'grant',
     lease,
     ttl: 9,
     prefix,
   });
-  const attach = (key: string, lease: bigint): Command => txn([put(key, '2', lease)]);
+  const attach = (key: string, lease: bigint): EtcdCommand => txn([put(key, '2', lease)]);
 
   test("only clients that may write a lease's prefix may grant, renew, end or use it", async () => {
     expect(await etcd.run(grant(1n), 'writer:a/')).toBe('forbidden');
@@ -161,7 +161,7 @@ describe('P4: leases', () => {
   });
 
   test('W1: the first format version has no leases with a prefix', async () => {
-    const first = await Etcd.open(1);
+    const first = await EtcdMachineFixture.open(1);
     expect(await first.run(grant(1n, 'a/'))).toBe('invalid-command');
     expect(await first.run(grant(1n))).toMatchObject({ revision: 1 });
   });

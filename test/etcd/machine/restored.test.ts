@@ -1,15 +1,15 @@
 /** W16: tests revisions after a restore. */
 import { expect, test } from 'vitest';
-import { Etcd, one, put, range, textOf, txn } from './support.ts';
+import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from './support.ts';
 
 const DAY_MS = 86_400_000;
 
 test('W16: revisions continue above all revisions of the lost cluster, and older ones are compacted', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   for (const value of ['1', '2', '3']) await etcd.run(txn([put('a', value)]));
-  await etcd.run({ type: 'delete-some', keys: one('gone') });
+  await etcd.run({ type: 'delete-some', keys: singleKey('gone') });
   await etcd.run(txn([put('gone', 'x')]));
-  await etcd.run({ type: 'delete-some', keys: one('gone') });
+  await etcd.run({ type: 'delete-some', keys: singleKey('gone') });
   const backup = await etcd.ask({ type: 'state' });
 
   const restored = await etcd.restored(DAY_MS);
@@ -30,7 +30,7 @@ test('W16: revisions continue above all revisions of the lost cluster, and older
 });
 
 test('W16: this also holds for a cluster that had written nothing yet', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   await etcd.run({ type: 'grant', lease: 7n, ttl: 60 });
   const restored = await etcd.restored(0);
   const { revision, compacted } = await restored.ask({ type: 'state' });

@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
 import { formatSealed, NONCE_BYTES } from '../../../src/base/sealed-value.ts';
-import { Etcd, one, put, txn } from './support.ts';
+import { EtcdMachineFixture, singleKey, put, txn } from './support.ts';
 
 const value = fromUtf8(
   formatSealed({ keyId: '0123abcd', nonce: new Uint8Array(NONCE_BYTES), box: new Uint8Array(48) }),
 );
 
 test('Q4: a transaction with a plain value in any branch changes nothing', async () => {
-  const etcd = await Etcd.open();
+  const etcd = await EtcdMachineFixture.open();
   await etcd.run(txn([put('acme/old', 'plain')]));
   etcd.sealed = ['acme/'];
   const nested = txn([put('c', '1')], [], [put('acme/a', '1')]);
@@ -19,7 +19,7 @@ test('Q4: a transaction with a plain value in any branch changes nothing', async
   // An existing plain value may stay, and get another lease.
   await etcd.run({ type: 'grant', lease: 7n, ttl: 5 });
   expect(await etcd.run(txn([put('acme/old', null, 7n)]))).toMatchObject({ revision: 4 });
-  expect(await etcd.run({ type: 'delete-some', keys: one('acme/old') })).toMatchObject({
+  expect(await etcd.run({ type: 'delete-some', keys: singleKey('acme/old') })).toMatchObject({
     steps: [1],
   });
 });

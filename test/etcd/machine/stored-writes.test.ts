@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import { findNewest, findWrite } from '../../../src/etcd/machine/stored-writes.ts';
+import { findNewestWrite, findWrite } from '../../../src/etcd/machine/stored-writes.ts';
 import { DamagedState, type RawReader } from '../../../src/machine/raw.ts';
 
 test('D1: the error for a damaged record names its key', () => {
@@ -8,5 +8,5 @@ test('D1: the error for a damaged record names its key', () => {
   const id = { revision: 2, place: 0 };
   expect(() => findWrite(state, id)).toThrow(DamagedState);
   expect(() => findWrite(state, id)).toThrow('record of a write (76000000000000000200000000)');
-  expect(() => findNewest(state, utf8('a'))).toThrow('record of a key (6b61)');
+  expect(() => findNewestWrite(state, utf8('a'))).toThrow('record of a key (6b61)');
 });

@@ -1,43 +1,57 @@
 /** Runs the etcd machine in memory, with commands and queries as objects. */
 import { Readable } from 'node:stream';
 import { assert } from '../../../src/base/assert.ts';
-import { restoredItems } from '../../../src/backup/found-cluster.ts';
+import { recordsForRestore } from '../../../src/backup/restored-cluster.ts';
 import { fromUtf8, utf8 } from '../../../src/base/bytes.ts';
 import type { SpaceLimit, UsedSpace } from '../../../src/base/space-limit.ts';
-import { decodeDone, encodeCommand, type Command } from '../../../src/etcd/machine/command.ts';
 import {
-  type Compare,
-  type Operation,
+  decodeCommandResult,
+  encodeCommand,
+  type EtcdCommand,
+} from '../../../src/etcd/machine/command.ts';
+import {
+  type EtcdCompare,
+  type EtcdOperation,
   type Transaction,
-  type Edition,
+  type EtcdFormatVersion,
 } from '../../../src/etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import {
   decodeAnswer,
   encodeQuery,
-  type Answer,
-  type Query,
+  type EtcdAnswer,
+  type EtcdQuery,
 } from '../../../src/etcd/machine/query.ts';
-import { read, upFrom, WRITE, writeKey } from '../../../src/etcd/machine/records.ts';
-import { NO_LEASE, type Keys, type Write, type WriteId } from '../../../src/etcd/machine/write.ts';
-import { decodeFramedResult, encodeFramed } from '../../../src/machine/frame.ts';
-import { itemRange, markKey, RECORDS } from '../../../src/machine/layout.ts';
+import {
+  decodeEtcdRecord,
+  recordRangeFrom,
+  WRITE_RECORD,
+  historyRecordKey,
+} from '../../../src/etcd/machine/records.ts';
+import {
+  NO_LEASE,
+  type KeySelector,
+  type KeyWrite,
+  type WriteId,
+} from '../../../src/etcd/machine/write.ts';
+import { decodeFramedResult, encodeFramedCommand } from '../../../src/machine/frame.ts';
+import { itemRange, markKey, STATE_RECORDS_RANGE } from '../../../src/machine/layout.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
-import { twice } from '../../../src/machine/twice.ts';
+import { withDeterminismCheck } from '../../../src/machine/determinism-check.ts';
 import type { ServiceName } from '../../../src/wire/service.ts';
 import {
   ALICE,
   applyNext,
   entryAt,
-  memory,
+  memoryDatabase,
   open,
   request,
-  type Memory,
+  type MemoryDatabase,
 } from '../../machine/support.ts';
 
-export const one = (name: string): Keys => ({ isRange: false, key: utf8(name) });
+export const singleKey = (name: string): KeySelector => ({ isRange: false, key: utf8(name) });
 
-export function range(start: string, end: string | null): Keys {
+export function range(start: string, end: string | null): KeySelector {
   return { isRange: true, start: utf8(start), end: end === null ? null : utf8(end) };
 }
 
@@ -45,7 +59,7 @@ export function put(
   name: string,
   value: string | null,
   lease: bigint | null = NO_LEASE,
-): Operation {
+): EtcdOperation {
   return {
     type: 'put',
     key: utf8(name),
@@ -55,15 +69,15 @@ export function put(
 }
 
 export function txn(
-  then: readonly Operation[],
-  compares: readonly Compare[] = [],
-  otherwise: readonly Operation[] = [],
+  then: readonly EtcdOperation[],
+  compares: readonly EtcdCompare[] = [],
+  otherwise: readonly EtcdOperation[] = [],
 ): Transaction {
   return { type: 'transaction', compares, then, else: otherwise };
 }
 
 /** The result of a command, or the code of its error or rejection, with its text. */
-export type Outcome =
+export type EtcdCommandOutcome =
   | { readonly revision: number; readonly steps: readonly number[]; readonly next: string | null }
   | string;
 
@@ -80,42 +94,48 @@ function resultOf(bytes: Uint8Array | undefined): Uint8Array | string {
   }
 }
 
-export class Etcd {
+export class EtcdMachineFixture {
   #first = 1n;
   readonly #machine: ReplicatedMachine;
-  readonly #database: Memory;
+  readonly #database: MemoryDatabase;
   /** The limits for prefixes of keys (Q1). */
   limits: readonly SpaceLimit[] = [];
   /** The prefixes that accept only sealed values (Q4). */
   sealed: readonly string[] = [];
 
-  private constructor(machine: ReplicatedMachine, database: Memory) {
+  private constructor(machine: ReplicatedMachine, database: MemoryDatabase) {
     this.#machine = machine;
     this.#database = database;
   }
 
   /** Every command runs twice, and must have the same effect (A4). */
-  static async open(edition: Edition = 3, database: Memory = memory()): Promise<Etcd> {
-    return new Etcd(await open(database, twice(etcdMachine(edition))), database);
+  static async open(
+    edition: EtcdFormatVersion = 3,
+    database: MemoryDatabase = memoryDatabase(),
+  ): Promise<EtcdMachineFixture> {
+    return new EtcdMachineFixture(
+      await open(database, withDeterminismCheck(etcdMachine(edition))),
+      database,
+    );
   }
 
   /** A copy of the state as another node would install it, without marks (W3). */
-  copied(): Promise<Etcd> {
+  copied(): Promise<EtcdMachineFixture> {
     return this.#remade('key-value', 0);
   }
 
   /** The first state of a restored cluster (W16). */
-  restored(elapsedMs: number): Promise<Etcd> {
+  restored(elapsedMs: number): Promise<EtcdMachineFixture> {
     return this.#remade('etcd', elapsedMs);
   }
 
-  async #remade(service: ServiceName, elapsedMs: number): Promise<Etcd> {
+  async #remade(service: ServiceName, elapsedMs: number): Promise<EtcdMachineFixture> {
     const rows = await this.#database.iterator().all();
     const records = (): AsyncIterable<typeof rows> => Readable.from([rows]);
-    const database = memory();
-    for await (const some of restoredItems({ records }, service, elapsedMs))
+    const database = memoryDatabase();
+    for await (const some of recordsForRestore({ records }, service, elapsedMs))
       for (const [key, record] of some) await database.put(key, record);
-    return Etcd.open(3, database);
+    return EtcdMachineFixture.open(3, database);
   }
 
   /** The log index of the last entry. */
@@ -131,13 +151,16 @@ export class Etcd {
     return this.#machine.usedSpace;
   }
 
-  async run(command: Command, role = 'writer'): Promise<Outcome> {
-    return (await this.runAll([command], role))[0] as Outcome;
+  async run(command: EtcdCommand, role = 'writer'): Promise<EtcdCommandOutcome> {
+    return (await this.runAll([command], role))[0] as EtcdCommandOutcome;
   }
 
   /** Runs all commands in one entry. */
-  async runAll(commands: readonly Command[], role = 'writer'): Promise<readonly Outcome[]> {
-    const raw = commands.map((command) => encodeFramed('command', encodeCommand(command)));
+  async runAll(
+    commands: readonly EtcdCommand[],
+    role = 'writer',
+  ): Promise<readonly EtcdCommandOutcome[]> {
+    const raw = commands.map((command) => encodeFramedCommand('command', encodeCommand(command)));
     const first = this.#first;
     this.#first += BigInt(raw.length);
     const parts = { first, acknowledged: first - 1n, raw, role };
@@ -150,7 +173,7 @@ export class Etcd {
     return (outcome?.results ?? []).map((bytes) => {
       const result = resultOf(bytes);
       if (typeof result === 'string') return result;
-      const done = decodeDone(result);
+      const done = decodeCommandResult(result);
       assert(done.ok, 'what a command did');
       const { revision, steps, next } = done.value;
       return { revision, steps, next: next === null ? null : fromUtf8(next) };
@@ -158,43 +181,43 @@ export class Etcd {
   }
 
   /** The raw answer, or the code of an error. */
-  async askRaw(query: Query, role = 'reader'): Promise<Uint8Array | string> {
-    const framed = encodeFramed('query', encodeQuery(query));
+  async askRaw(query: EtcdQuery, role = 'reader'): Promise<Uint8Array | string> {
+    const framed = encodeFramedCommand('query', encodeQuery(query));
     const { result } = await this.#machine.query(framed, { id: ALICE, role });
     return resultOf(result);
   }
 
   /** The raw answer to a query that is ordered in the log. */
-  async askInLog(query: Query, role = 'writer'): Promise<Uint8Array | string> {
-    const raw = [encodeFramed('query', encodeQuery(query))];
+  async askInLog(query: EtcdQuery, role = 'writer'): Promise<Uint8Array | string> {
+    const raw = [encodeFramedCommand('query', encodeQuery(query))];
     const parts = { first: this.#first++, acknowledged: this.#first - 2n, raw, role };
     const [outcome] = await applyNext(this.#machine, request(parts));
     return resultOf(outcome?.results?.[0]);
   }
 
   /** The number of reads for a query. */
-  async workOf(query: Query): Promise<number> {
-    const framed = encodeFramed('query', encodeQuery(query));
+  async workOf(query: EtcdQuery): Promise<number> {
+    const framed = encodeFramedCommand('query', encodeQuery(query));
     return (await this.#machine.query(framed, { id: ALICE, role: 'reader' })).work;
   }
 
-  async ask<T extends Answer['type']>(
-    query: Query & { readonly type: T },
-  ): Promise<Extract<Answer, { readonly type: T }>> {
+  async ask<T extends EtcdAnswer['type']>(
+    query: EtcdQuery & { readonly type: T },
+  ): Promise<Extract<EtcdAnswer, { readonly type: T }>> {
     const result = await this.askRaw(query);
     if (typeof result === 'string') throw new Error(result);
     const answer = decodeAnswer(result);
     assert(answer.ok, answer.ok ? '' : answer.reason);
-    return answer.value as Extract<Answer, { readonly type: T }>;
+    return answer.value as Extract<EtcdAnswer, { readonly type: T }>;
   }
 
   /** All writes in a range at a revision, read in as many pages as necessary. */
-  async read(keys: Keys, revision: number | null = null): Promise<readonly Write[]> {
-    const writes: Write[] = [];
+  async read(keys: KeySelector, revision: number | null = null): Promise<readonly KeyWrite[]> {
+    const writes: KeyWrite[] = [];
     let from = keys;
     let resume: WriteId | null = null;
     for (;;) {
-      const answer: Extract<Answer, { readonly type: 'range' }> = await this.ask({
+      const answer: Extract<EtcdAnswer, { readonly type: 'range' }> = await this.ask({
         type: 'range',
         keys: from,
         at: revision === null ? null : { revision: revision + 1, place: 0 },
@@ -211,15 +234,15 @@ export class Etcd {
   }
 
   /** All writes that are still in the history. */
-  async writes(): Promise<readonly Pick<Write, 'key' | 'value'>[]> {
-    const { start, end } = upFrom(writeKey({ revision: 0, place: 0 }));
+  async writes(): Promise<readonly Pick<KeyWrite, 'key' | 'value'>[]> {
+    const { start, end } = recordRangeFrom(historyRecordKey({ revision: 0, place: 0 }));
     const rows = await this.#database.iterator(itemRange(start, end)).all();
-    return rows.map(([at, record]) => read(at, WRITE, record));
+    return rows.map(([at, record]) => decodeEtcdRecord(at, WRITE_RECORD, record));
   }
 
   /** The number of marked writes (W3). */
   async marks(): Promise<number> {
-    const marks = { gte: markKey(new Uint8Array()), lt: RECORDS.gte };
+    const marks = { gte: markKey(new Uint8Array()), lt: STATE_RECORDS_RANGE.gte };
     return (await this.#database.keys(marks).all()).length;
   }
 

@@ -1,29 +1,29 @@
 /** The etcd state machine, with any bytes that an authorized client can send (W7), one after another on one state. */
 import { equalBytes } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
-import type { Decoded } from '../../../src/base/binary.ts';
+import type { DecodeResult } from '../../../src/base/binary.ts';
 import {
   decodeCommand,
-  decodeDone,
+  decodeCommandResult,
   encodeCommand,
-  type Command,
+  type EtcdCommand,
 } from '../../../src/etcd/machine/command.ts';
-import type { Compare } from '../../../src/etcd/machine/transaction-layout.ts';
+import type { EtcdCompare } from '../../../src/etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import {
   decodeAnswer,
   decodeQuery,
   encodeQuery,
-  type Query,
+  type EtcdQuery,
 } from '../../../src/etcd/machine/query.ts';
-import { decodeFramedResult, encodeFramed } from '../../../src/machine/frame.ts';
+import { decodeFramedResult, encodeFramedCommand } from '../../../src/machine/frame.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
-import { one, put, range, txn } from '../../etcd/machine/support.ts';
-import { ALICE, applyNext, memory, open, request } from '../../machine/support.ts';
+import { singleKey, put, range, txn } from '../../etcd/machine/support.ts';
+import { ALICE, applyNext, memoryDatabase, open, request } from '../../machine/support.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
-import type { Step } from '../steps.ts';
-import { Broken, classOf } from '../target.ts';
-import type { Target, Verdict } from '../target.ts';
+import type { FuzzStep } from '../steps.ts';
+import { FuzzInvariantError, normalizeReason } from '../target.ts';
+import type { FuzzTarget, FuzzVerdict } from '../target.ts';
 import { checkReason } from './codec.ts';
 
 /** The newest format version of commands and queries. */
@@ -32,44 +32,48 @@ const EDITION = 3;
 const KINDS = ['command', 'query', 'ordered query'] as const;
 type Kind = (typeof KINDS)[number];
 
-function kindOf({ kind }: Step): Kind {
+function kindOf({ kind }: FuzzStep): Kind {
   return KINDS[kind % KINDS.length] as Kind;
 }
 
-function step(kind: Kind, bytes: Uint8Array): Step {
+function step(kind: Kind, bytes: Uint8Array): FuzzStep {
   return { kind: KINDS.indexOf(kind), who: 0, bytes };
 }
 
 function checkCanonical<T>(
   bytes: Uint8Array,
-  decoded: Decoded<T>,
+  decoded: DecodeResult<T>,
   encode: (value: T) => Uint8Array,
-): Verdict {
+): FuzzVerdict {
   if (!decoded.ok) return checkReason(decoded.reason);
-  if (!equalBytes(encode(decoded.value), bytes)) throw new Broken('not canonical');
+  if (!equalBytes(encode(decoded.value), bytes)) throw new FuzzInvariantError('not canonical');
   return '';
 }
 
-function checkResult(result: Uint8Array, isCommand: boolean): Verdict {
+function checkResult(result: Uint8Array, isCommand: boolean): FuzzVerdict {
   const framed = decodeFramedResult(result);
-  if (!framed.ok) throw new Broken(`a result that cannot be read: ${framed.reason}`);
+  if (!framed.ok) throw new FuzzInvariantError(`a result that cannot be read: ${framed.reason}`);
   const { value } = framed;
   if (value.type !== 'answer') return value.code;
   // This is the answer to `nothing`.
   if (!isCommand && value.bytes.length === 0) return '';
-  const answer = isCommand ? decodeDone(value.bytes) : decodeAnswer(value.bytes);
-  if (!answer.ok) throw new Broken(`an answer that cannot be read: ${answer.reason}`);
+  const answer = isCommand ? decodeCommandResult(value.bytes) : decodeAnswer(value.bytes);
+  if (!answer.ok) throw new FuzzInvariantError(`an answer that cannot be read: ${answer.reason}`);
   return 'type' in answer.value ? answer.value.type : `${answer.value.steps.length > 0}`;
 }
 
-async function playOne(machine: ReplicatedMachine, first: bigint, played: Step): Promise<Verdict> {
+async function playOne(
+  machine: ReplicatedMachine,
+  first: bigint,
+  played: FuzzStep,
+): Promise<FuzzVerdict> {
   const { bytes } = played;
   const kind = kindOf(played);
   const isCommand = kind === 'command';
   const reason = isCommand
     ? checkCanonical(bytes, decodeCommand(bytes, EDITION), encodeCommand)
     : checkCanonical(bytes, decodeQuery(bytes, EDITION), encodeQuery);
-  const framed = encodeFramed(isCommand ? 'command' : 'query', bytes);
+  const framed = encodeFramedCommand(isCommand ? 'command' : 'query', bytes);
   if (kind === 'query') {
     const { result, work } = await machine.query(framed, { id: ALICE, role: 'reader' });
     checkWork(work);
@@ -83,29 +87,29 @@ async function playOne(machine: ReplicatedMachine, first: bigint, played: Step):
 
 function checkWork(work: number): void {
   if (work > limits.entryReadsMax + limits.operationsPerRequestMax)
-    throw new Broken(`one command did the work of ${work} reads`);
+    throw new FuzzInvariantError(`one command did the work of ${work} reads`);
 }
 
-async function play(input: Uint8Array): Promise<Verdict> {
-  const machine = await open(memory(), etcdMachine(EDITION));
+async function play(input: Uint8Array): Promise<FuzzVerdict> {
+  const machine = await open(memoryDatabase(), etcdMachine(EDITION));
   try {
     let first = 1n;
     let last = '';
     const steps = decodeSteps(input).filter(({ bytes }) => bytes.length <= limits.valueBytesMax);
     for (const played of steps)
       last = `${kindOf(played)}: ${await playOne(machine, first++, played)}`;
-    return classOf(last);
+    return normalizeReason(last);
   } finally {
     await machine.close();
   }
 }
 
 const ALL = range('', null);
-const COMPARES: readonly Compare[] = [
-  { target: 'created', keys: one('a'), relation: 'greater', number: 1n },
+const COMPARES: readonly EtcdCompare[] = [
+  { target: 'created', keys: singleKey('a'), relation: 'greater', number: 1n },
   { target: 'value', keys: range('a', 'c'), relation: 'not-equal', value: new Uint8Array(2) },
 ];
-const COMMANDS: readonly Command[] = [
+const COMMANDS: readonly EtcdCommand[] = [
   { type: 'grant', lease: 7n, ttl: 60 },
   { type: 'grant', lease: 8n, ttl: 60, prefix: 'acme/' },
   txn([put('a', 'one', 7n), put('b', 'two')]),
@@ -121,11 +125,11 @@ const COMMANDS: readonly Command[] = [
 ];
 const at = { revision: 3, place: 0 };
 const RANGE = { limit: 1, withValues: true, isCounting: true, resume: null };
-const QUERIES: readonly Query[] = [
+const QUERIES: readonly EtcdQuery[] = [
   { type: 'nothing' },
   { type: 'state' },
   { type: 'range', keys: ALL, at: null, ...RANGE },
-  { type: 'range', keys: one('a'), at, ...RANGE, resume: at },
+  { type: 'range', keys: singleKey('a'), at, ...RANGE, resume: at },
   { type: 'history', from: at },
   { type: 'writes', ids: [at, { revision: 2, place: 1 }] },
   { type: 'judge', transaction: txn([txn([], COMPARES)], COMPARES) },
@@ -147,7 +151,7 @@ function seeds(): readonly Uint8Array[] {
   );
 }
 
-export const etcdMachineTarget: Target = {
+export const etcdMachineTarget: FuzzTarget = {
   name: 'etcd-machine',
   takes: 'commands and queries of the etcd machine, one after another on one state',
   holds: 'one canonical form; each has a result that can be read, and bounded work',

@@ -4,8 +4,8 @@
 import type { Arbitrary } from 'fast-check';
 import type { ClientMessage, PeerMessage } from '../../../src/consensus/model/message.ts';
 import { Keyring } from '../../../src/crypto/keyring.ts';
-import type { Verdict } from '../../../src/crypto/verdict.ts';
-import { Verifier } from '../../../src/crypto/verify.ts';
+import type { VerificationResult } from '../../../src/crypto/verdict.ts';
+import { MessageVerifier } from '../../../src/crypto/verify.ts';
 import {
   decodeClientMessage,
   decodeNodeToClientMessage,
@@ -18,19 +18,19 @@ import { decodeRaftMessage, encodeRaftMessage } from '../../../src/wire/raft.ts'
 import { clientMessages, nodeToClientMessages, peerMessages } from '../../arbitrary-messages.ts';
 import { fakeEd25519 } from '../../fixtures-crypto.ts';
 import { raftMessages } from '../../consensus/raft/arbitrary.ts';
-import { groundOf, samples } from '../ground.ts';
+import { fuzzClusterOf, samples } from '../fuzz-cluster.ts';
 import { resealFrame } from '../reseal.ts';
-import { decoderBytes } from '../target.ts';
-import type { Mutation, Target } from '../target.ts';
-import { spread, trafficOf } from '../traffic.ts';
-import type { Traffic } from '../traffic.ts';
-import { untruth } from '../truth.ts';
-import { judgeDecoder } from './codec.ts';
+import { decoderAllocationLimit } from '../target.ts';
+import type { Mutation, FuzzTarget } from '../target.ts';
+import { sampleFrames, trafficOf } from '../traffic.ts';
+import type { RecordedTraffic } from '../traffic.ts';
+import { semanticMutation } from '../semantic-mutation.ts';
+import { checkDecoder } from './codec.ts';
 import type { Decoder } from './codec.ts';
 
-interface Frames<T> extends Decoder<T>, Pick<Target, 'name' | 'takes' | 'allocates'> {
+interface Frames<T> extends Decoder<T>, Pick<FuzzTarget, 'name' | 'takes' | 'allocates'> {
   /** A number of recorded frames of each kind, and generated values of each kind. */
-  readonly recorded: (traffic: Traffic) => readonly { readonly frame: Uint8Array }[];
+  readonly recorded: (traffic: RecordedTraffic) => readonly { readonly frame: Uint8Array }[];
   readonly each: number;
   readonly values: Readonly<Record<string, Arbitrary<T>>>;
   readonly protocol?: ProtocolName;
@@ -40,40 +40,40 @@ interface Frames<T> extends Decoder<T>, Pick<Target, 'name' | 'takes' | 'allocat
 /** L3: the garbage of the second check of a quoted signature, which computes with bigints. The first bad one ends a message. */
 const COFACTOR_CHECK_BYTES = 3_145_728;
 
-function frames<T>(options: Frames<T>): Target {
+function frames<T>(options: Frames<T>): FuzzTarget {
   const { name, takes, values, encode, decode, protocol = 'tangaroa' } = options;
-  const reseal: Mutation = (bytes) => resealFrame(bytes, groundOf('tangaroa').keys);
+  const reseal: Mutation = (bytes) => resealFrame(bytes, fuzzClusterOf('tangaroa').keys);
   return {
     name,
     takes,
     holds: 'one canonical form: whatever decodes is encoded to the same bytes',
     shape: 'bytes',
     seeds: async () => [
-      ...spread(options.recorded(await trafficOf(protocol)), options.each),
+      ...sampleFrames(options.recorded(await trafficOf(protocol)), options.each),
       ...Object.values(values).flatMap((value) => samples(value, 3).map(encode)),
     ],
     mutations: options.mutations ?? [reseal],
-    run: (input) => judgeDecoder(options, input),
+    run: (input) => checkDecoder(options, input),
     keeps: (input) => {
       const decoded = decode(input);
       return decoded.ok ? decoded.value : null;
     },
-    allocates: options.allocates ?? decoderBytes,
+    allocates: options.allocates ?? decoderAllocationLimit,
   };
 }
 
-function makeTargets(): readonly Target[] {
-  const { genesis, context, keys } = groundOf('tangaroa');
+function makeTargets(): readonly FuzzTarget[] {
+  const { genesis, context, keys } = fuzzClusterOf('tangaroa');
   const { configuration, entry } = genesis;
   const { clusterId, digest } = context;
   const keyring = new Keyring({ configuration, genesis: entry });
-  const verifier = new Verifier({ keyring, clusterId, digest }, { ed25519: fakeEd25519 });
+  const verifier = new MessageVerifier({ keyring, clusterId, digest }, { ed25519: fakeEd25519 });
   const judgePeer = (message: PeerMessage): string => {
     const verdict = verifier.peerMessage(message);
     const text = 'reason' in verdict ? `${verdict.type} ${verdict.reason}` : verdict.type;
     return text.replaceAll(/\d+|[0-9a-f]{16,}/gu, '#');
   };
-  const judgeClient = (message: ClientMessage): Verdict<unknown> => {
+  const judgeClient = (message: ClientMessage): VerificationResult<unknown> => {
     switch (message.kind) {
       case 'read':
         return verifier.read(message);
@@ -83,7 +83,7 @@ function makeTargets(): readonly Target[] {
         return verifier.change(message.change);
     }
   };
-  const raft = groundOf('raft').context;
+  const raft = fuzzClusterOf('raft').context;
   return [
     frames({
       name: 'peer-frames',
@@ -91,8 +91,8 @@ function makeTargets(): readonly Target[] {
       recorded: ({ peers }) => peers,
       each: 10,
       values: peerMessages,
-      mutations: [(bytes) => resealFrame(bytes, keys), untruth(context, keys)],
-      allocates: (inputBytes) => decoderBytes(inputBytes) + COFACTOR_CHECK_BYTES,
+      mutations: [(bytes) => resealFrame(bytes, keys), semanticMutation(context, keys)],
+      allocates: (inputBytes) => decoderAllocationLimit(inputBytes) + COFACTOR_CHECK_BYTES,
       decode: (bytes) => decodePeerMessage(bytes, context),
       encode: encodePeerMessage,
       describe: (message) => `${message.kind}: ${judgePeer(message)}`,
@@ -132,4 +132,4 @@ function makeTargets(): readonly Target[] {
   ];
 }
 
-export const FRAME_TARGETS: readonly Target[] = makeTargets();
+export const FRAME_TARGETS: readonly FuzzTarget[] = makeTargets();

@@ -1,22 +1,22 @@
 /** The port of the etcd API: frames of HTTP/2 (RFC 9113) in any order, with gRPC calls and JSON in them. */
 import { duplexPair } from 'node:stream';
 import type { Socket } from 'node:net';
-import { GrpcCalls } from '../../../src/etcd/api/grpc/calls.ts';
+import { GrpcDispatcher } from '../../../src/etcd/api/grpc/calls.ts';
 import { LiveCalls } from '../../../src/etcd/api/live-calls.ts';
-import { loadMethods } from '../../../src/etcd/api/messages/schema.ts';
-import { Access } from '../../../src/etcd/api/net/access.ts';
-import { Gateway } from '../../../src/etcd/api/net/gateway.ts';
-import { Http2 } from '../../../src/etcd/api/net/http2.ts';
+import { loadRpcMethods } from '../../../src/etcd/api/messages/schema.ts';
+import { AccessControl } from '../../../src/etcd/api/net/access.ts';
+import { JsonGateway } from '../../../src/etcd/api/net/gateway.ts';
+import { Http2Server } from '../../../src/etcd/api/net/http2.ts';
 import { LeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
-import type { Protocol } from '../../../src/etcd/api/net/listener.ts';
-import { Pools } from '../../../src/etcd/api/pool.ts';
-import { Committed } from '../../../src/etcd/api/state/committed.ts';
+import type { HttpProtocolServer } from '../../../src/etcd/api/net/listener.ts';
+import { MemoryPools } from '../../../src/etcd/api/pool.ts';
+import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
 import { MemoryNode } from '../../etcd/api/memory-node.ts';
-import { Uncaught } from '../oracles.ts';
+import { UncaughtErrorCollector } from '../oracles.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
-import type { Step } from '../steps.ts';
-import { Broken } from '../target.ts';
-import type { Target, Verdict } from '../target.ts';
+import type { FuzzStep } from '../steps.ts';
+import { FuzzInvariantError } from '../target.ts';
+import type { FuzzTarget, FuzzVerdict } from '../target.ts';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, windowUpdate: 8 } as const;
@@ -27,11 +27,11 @@ const TYPES = 10;
 const TURNS = 12;
 
 /** Encodes a frame as a step: its type, its stream, and its flags before its payload. */
-function step(kind: number, who: number, flags: number, payload: Uint8Array): Step {
+function step(kind: number, who: number, flags: number, payload: Uint8Array): FuzzStep {
   return { kind, who, bytes: Uint8Array.from([flags, ...payload]) };
 }
 
-function frameOf({ kind, who, bytes }: Step): Buffer {
+function frameOf({ kind, who, bytes }: FuzzStep): Buffer {
   const header = Buffer.alloc(9);
   header.writeUIntBE(Math.max(0, bytes.length - 1), 0, 3);
   header[3] = kind % TYPES;
@@ -63,7 +63,7 @@ function headersOf(path: string, more: Readonly<Record<string, string>> = {}): B
 const SETTINGS = step(TYPE.settings, 0, 0, new Uint8Array());
 const MESSAGE = Uint8Array.from([0, 0, 0, 0, 0]);
 
-function call(path: string, message: Uint8Array = MESSAGE, more = {}): readonly Step[] {
+function call(path: string, message: Uint8Array = MESSAGE, more = {}): readonly FuzzStep[] {
   return [
     SETTINGS,
     step(TYPE.headers, 1, END_HEADERS, headersOf(path, more)),
@@ -73,7 +73,7 @@ function call(path: string, message: Uint8Array = MESSAGE, more = {}): readonly 
 
 const CHECK = call('/grpc.health.v1.Health/Check');
 const WATCH = call('/grpc.health.v1.Health/Watch');
-const SEEDS: readonly (readonly Step[])[] = [
+const SEEDS: readonly (readonly FuzzStep[])[] = [
   CHECK,
   [...WATCH, step(TYPE.reset, 1, 0, Buffer.of(0, 0, 0, 8))],
   [...CHECK.slice(0, 2), step(TYPE.reset, 3, 0, Buffer.of(0, 0, 0, 8))],
@@ -89,11 +89,11 @@ const SEEDS: readonly (readonly Step[])[] = [
 ];
 
 class Serving {
-  readonly uncaught = new Uncaught();
-  readonly #http2: Protocol;
-  readonly #access: Access;
+  readonly uncaught = new UncaughtErrorCollector();
+  readonly #http2: HttpProtocolServer;
+  readonly #access: AccessControl;
 
-  constructor(http2: Protocol, access: Access) {
+  constructor(http2: HttpProtocolServer, access: AccessControl) {
     this.#http2 = http2;
     this.#access = access;
   }
@@ -105,22 +105,22 @@ class Serving {
       check: () => Promise.resolve(status),
       watch: ({ send }: { readonly send: (one: object) => Promise<void> }) => send(status),
     };
-    const guard = new LeaderGuard(new Committed(node.client));
-    const access = new Access({
+    const guard = new LeaderGuard(new CommitIndexReader(node.client));
+    const access = new AccessControl({
       ownRole: () => 'writer',
       roleOf: null,
       mayUseLease: () => Promise.resolve(true),
     });
-    const parts = { guard, pools: new Pools(), calls: new LiveCalls(), access };
+    const parts = { guard, pools: new MemoryPools(), calls: new LiveCalls(), access };
     const deps = { ...parts, log: () => undefined, services: { Health: health } };
-    const methods = loadMethods();
-    const gateway = new Gateway(methods, { ...deps, pages: new Map() });
-    const grpc = new GrpcCalls(methods, deps);
-    return new Serving(new Http2({ grpc, gateway, log: deps.log }), access);
+    const methods = loadRpcMethods();
+    const gateway = new JsonGateway(methods, { ...deps, pages: new Map() });
+    const grpc = new GrpcDispatcher(methods, deps);
+    return new Serving(new Http2Server({ grpc, gateway, log: deps.log }), access);
   }
 
   /** Returns the types of the frames that answer these steps. */
-  async hear(steps: readonly Step[]): Promise<readonly number[]> {
+  async hear(steps: readonly FuzzStep[]): Promise<readonly number[]> {
     const [near, far] = duplexPair();
     const heard: Buffer[] = [];
     near.on('data', (chunk: Buffer) => void heard.push(chunk)).on('error', () => undefined);
@@ -146,17 +146,18 @@ class Serving {
 
 let serving: Promise<Serving> | null = null;
 
-export const grpcFrames: Target = {
+export const grpcFramesTarget: FuzzTarget = {
   name: 'grpc-frames',
   takes: 'a connection to the port for programs that speak etcd: frames of HTTP/2 in any order',
   holds: 'nothing is thrown, and the next connection is served',
   shape: 'steps',
   seeds: () => SEEDS.map(encodeSteps),
-  run: async (input): Promise<Verdict> => {
+  run: async (input): Promise<FuzzVerdict> => {
     const server = await (serving ??= Serving.start());
     const types = await server.hear(decodeSteps(input));
     const next = await server.hear(CHECK);
-    if (!next.includes(TYPE.data)) throw new Broken('the next connection is not served');
+    if (!next.includes(TYPE.data))
+      throw new FuzzInvariantError('the next connection is not served');
     server.uncaught.check();
     return [...new Set(types)].join(' ');
   },

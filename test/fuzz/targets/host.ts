@@ -1,27 +1,30 @@
 /** One host among peers and clients that send anything, signed with any key. */
 import type { ClientId, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
-import { groundOf } from '../ground.ts';
-import { LoneHost, SELF } from '../lone-host.ts';
+import { fuzzClusterOf } from '../fuzz-cluster.ts';
+import { IsolatedHost, SELF } from '../isolated-host.ts';
 import { resealFrame } from '../reseal.ts';
 import { decodeSteps, encodeSteps, STEPS_MAX } from '../steps.ts';
-import type { Step } from '../steps.ts';
-import type { Mutation, Target, Verdict } from '../target.ts';
+import type { FuzzStep } from '../steps.ts';
+import type { Mutation, FuzzTarget, FuzzVerdict } from '../target.ts';
 import { trafficOf } from '../traffic.ts';
-import type { Traffic } from '../traffic.ts';
-import { untruth } from '../truth.ts';
+import type { RecordedTraffic } from '../traffic.ts';
+import { semanticMutation } from '../semantic-mutation.ts';
 
 /** The kinds of steps. `who` is the peer, the client, or the number of ticks of 25 ms. */
-export const KIND = { peer: 0, client: 1, time: 2 } as const;
+export const HOST_STEP_KIND = { peer: 0, client: 1, time: 2 } as const;
 const TICK_MS = 25;
 
 interface Heard {
   readonly atMs: number;
-  readonly step: Step;
+  readonly step: FuzzStep;
 }
 
 /** The steps that the host got in the recording, in order, with the time between them. */
-export function heardBy(self: NodeId, { peers, toNodes, world }: Traffic): readonly Step[] {
+export function stepsReceivedBy(
+  self: NodeId,
+  { peers, toNodes, world }: RecordedTraffic,
+): readonly FuzzStep[] {
   const { members, clients } = world.genesis.configuration;
   const placeOf = (list: readonly { readonly id: string }[], id: string): number =>
     list.findIndex((each) => each.id === id);
@@ -29,12 +32,18 @@ export function heardBy(self: NodeId, { peers, toNodes, world }: Traffic): reado
     ...peers
       .filter(({ to }) => to === self)
       .map(({ atMs, from, frame }) => {
-        return { atMs, step: { kind: KIND.peer, who: placeOf(members, from), bytes: frame } };
+        return {
+          atMs,
+          step: { kind: HOST_STEP_KIND.peer, who: placeOf(members, from), bytes: frame },
+        };
       }),
     ...toNodes
       .filter(({ node }) => node === self)
       .map(({ atMs, client, frame }) => {
-        return { atMs, step: { kind: KIND.client, who: placeOf(clients, client), bytes: frame } };
+        return {
+          atMs,
+          step: { kind: HOST_STEP_KIND.client, who: placeOf(clients, client), bytes: frame },
+        };
       }),
   ];
   heard.sort((a, b) => a.atMs - b.atMs);
@@ -42,25 +51,27 @@ export function heardBy(self: NodeId, { peers, toNodes, world }: Traffic): reado
   return heard.flatMap(({ atMs, step }) => {
     const ticks = Math.min(255, Math.floor((atMs - now) / TICK_MS));
     now += ticks * TICK_MS;
-    return ticks === 0 ? [step] : [{ kind: KIND.time, who: ticks, bytes: new Uint8Array(0) }, step];
+    return ticks === 0
+      ? [step]
+      : [{ kind: HOST_STEP_KIND.time, who: ticks, bytes: new Uint8Array(0) }, step];
   });
 }
 
 /** Prefixes of the history, because later steps depend on earlier ones. */
-export function histories(steps: readonly Step[]): readonly Uint8Array[] {
+export function historyPrefixes(steps: readonly FuzzStep[]): readonly Uint8Array[] {
   return [20, 60, 150, 300, STEPS_MAX].map((count) => encodeSteps(steps.slice(0, count)));
 }
 
 /** Feeds the steps to a new host. */
-export async function play(lone: LoneHost, steps: readonly Step[]): Promise<void> {
-  const { members, clients } = groundOf(lone.protocol).genesis.configuration;
+export async function runSteps(lone: IsolatedHost, steps: readonly FuzzStep[]): Promise<void> {
+  const { members, clients } = fuzzClusterOf(lone.protocol).genesis.configuration;
   for (const { kind, who, bytes } of steps) {
     if (lone.failure !== null) return;
-    if (kind % 3 === KIND.time) {
+    if (kind % 3 === HOST_STEP_KIND.time) {
       // Lets the host handle the earlier steps between two ticks.
       for (let tick = 0; tick < who % 64; tick++) lone.clock.pass(TICK_MS);
       await lone.settle();
-    } else if (kind % 3 === KIND.peer) {
+    } else if (kind % 3 === HOST_STEP_KIND.peer) {
       const peer = members[who % members.length]?.id as NodeId;
       if (peer !== SELF) lone.fromPeer(peer, bytes);
     } else lone.fromClient(clients[who % clients.length]?.id as ClientId, bytes);
@@ -68,16 +79,16 @@ export async function play(lone: LoneHost, steps: readonly Step[]): Promise<void
   await lone.settle();
 }
 
-async function run(protocol: ProtocolName, input: Uint8Array): Promise<Verdict> {
-  const lone = new LoneHost(protocol);
+async function run(protocol: ProtocolName, input: Uint8Array): Promise<FuzzVerdict> {
+  const lone = new IsolatedHost(protocol);
   await lone.open();
   try {
-    await play(lone, decodeSteps(input));
+    await runSteps(lone, decodeSteps(input));
     // More than f nodes lie here, so a halt with a proof is correct (E5).
     lone.checkAlive(true);
     if (lone.failure !== null) return `halted: ${lone.failure.message.slice(0, 40)}`;
     lone.checkQueues();
-    const client = groundOf(protocol).genesis.configuration.clients[0]?.id as ClientId;
+    const client = fuzzClusterOf(protocol).genesis.configuration.clients[0]?.id as ClientId;
     await lone.checkAnswers(client);
     lone.checkAlive(true);
     const { core, counters } = lone.host.status();
@@ -95,14 +106,14 @@ async function run(protocol: ProtocolName, input: Uint8Array): Promise<Verdict> 
 }
 
 /** Applies a mutation to one step of a kind. */
-export function onStep(kind: number, change: Mutation, kinds = 3): Mutation {
+export function mutationOfKind(kind: number, change: Mutation, kinds = 3): Mutation {
   return (input, random, other) => {
     const steps = [...decodeSteps(input)];
     const places = steps.flatMap((step, at) => (step.kind % kinds === kind ? [at] : []));
     if (places.length === 0) return null;
     const at = random.pick(places);
     const donors = decodeSteps(other()).filter((step) => step.kind % kinds === kind);
-    const step = steps[at] as Step;
+    const step = steps[at] as FuzzStep;
     const donor = donors.length === 0 ? step : random.pick(donors);
     const bytes = change(step.bytes, random, () => donor.bytes);
     if (bytes === null) return null;
@@ -111,8 +122,8 @@ export function onStep(kind: number, change: Mutation, kinds = 3): Mutation {
   };
 }
 
-export function hostTarget(protocol: ProtocolName): Target {
-  const { context, keys } = groundOf(protocol);
+export function hostTarget(protocol: ProtocolName): FuzzTarget {
+  const { context, keys } = fuzzClusterOf(protocol);
   const reseal: Mutation = (bytes) => resealFrame(bytes, keys);
   const isSigned = protocol === 'tangaroa';
   return {
@@ -121,13 +132,13 @@ export function hostTarget(protocol: ProtocolName): Target {
     holds:
       'it does not fail, and halts only for a fork (E5); queues stay within their bounds; an honest client is answered',
     shape: 'steps',
-    seeds: async () => histories(heardBy(SELF, await trafficOf(protocol))),
+    seeds: async () => historyPrefixes(stepsReceivedBy(SELF, await trafficOf(protocol))),
     mutations: isSigned
       ? [
-          onStep(KIND.peer, untruth(context, keys)),
-          onStep(KIND.peer, untruth(context, keys)),
-          onStep(KIND.peer, reseal),
-          onStep(KIND.client, reseal),
+          mutationOfKind(HOST_STEP_KIND.peer, semanticMutation(context, keys)),
+          mutationOfKind(HOST_STEP_KIND.peer, semanticMutation(context, keys)),
+          mutationOfKind(HOST_STEP_KIND.peer, reseal),
+          mutationOfKind(HOST_STEP_KIND.client, reseal),
         ]
       : [],
     run: (input) => run(protocol, input),

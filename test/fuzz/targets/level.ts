@@ -3,14 +3,14 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { openPart } from '../../../src/storage/databases.ts';
+import { openNodeDatabase } from '../../../src/storage/databases.ts';
 import { DiskError } from '../../../src/storage/disk-error.ts';
 import { checkJournal } from '../../../src/storage/journal.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
-import type { Step } from '../steps.ts';
-import { Broken } from '../target.ts';
-import type { Target, Verdict } from '../target.ts';
-import { scan } from '../../../src/storage/log-database.ts';
+import type { FuzzStep } from '../steps.ts';
+import { FuzzInvariantError } from '../target.ts';
+import type { FuzzTarget, FuzzVerdict } from '../target.ts';
+import { scanLogRange } from '../../../src/storage/log-database.ts';
 import { ALL_KEYS } from '../../storage/records.ts';
 
 const OPEN = { keyEncoding: 'view', valueEncoding: 'view' } as const;
@@ -56,7 +56,7 @@ async function filesLike(pattern: RegExp): Promise<readonly Uint8Array[]> {
   return [...(await files())].filter(([name]) => pattern.test(name)).map(([, bytes]) => bytes);
 }
 
-export const journals: Target = {
+export const journalsTarget: FuzzTarget = {
   name: 'journals',
   takes: 'write-ahead logs and manifests: `checkJournal`',
   holds: 'without its unfinished write a journal is as damaged as with it',
@@ -66,16 +66,17 @@ export const journals: Target = {
     const { isDamaged, end } = checkJournal(input);
     const again = checkJournal(input.subarray(0, end));
     if (again.isDamaged !== isDamaged || again.end !== end)
-      throw new Broken('an unfinished write hides damage');
+      throw new FuzzInvariantError('an unfinished write hides damage');
     return `${isDamaged} ${end === input.length}`;
   },
 };
 
-async function openAndRead(directory: string): Promise<Verdict> {
-  const { database, damage } = await openPart(directory, 'log');
+async function openAndRead(directory: string): Promise<FuzzVerdict> {
+  const { database, damage } = await openNodeDatabase(directory, 'log');
   try {
     let bytes = 0;
-    for await (const [key, value] of scan(database, ALL_KEYS)) bytes += key.length + value.length;
+    for await (const [key, value] of scanLogRange(database, ALL_KEYS))
+      bytes += key.length + value.length;
     return `${damage === null ? 'opens' : 'is repaired'}${bytes > 0 ? '' : ' empty'}`;
   } finally {
     await database.close();
@@ -83,14 +84,14 @@ async function openAndRead(directory: string): Promise<Verdict> {
 }
 
 /** Each step is a file. `who` selects it, and the bytes are its content. */
-export const databases: Target = {
+export const databasesTarget: FuzzTarget = {
   name: 'databases',
   takes: 'whole databases: `openPart` after two crashes, and so LevelDB itself (native)',
   holds: 'a database that opens, repaired perhaps, and reads to its end or refuses in words',
   shape: 'steps',
   seeds: async () => {
     const all = [...(await files()).values()];
-    const steps = all.map((bytes, who): Step => ({ kind: 0, who, bytes }));
+    const steps = all.map((bytes, who): FuzzStep => ({ kind: 0, who, bytes }));
     return [encodeSteps(steps), ...steps.map((_, i) => encodeSteps(steps.toSpliced(i, 1)))];
   },
   run: async (input) => {

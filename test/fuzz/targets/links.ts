@@ -4,9 +4,9 @@ import { limits } from '../../../src/base/limits.ts';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import type { HandshakeFrame } from '../../../src/consensus/model/handshake.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { Acceptor } from '../../../src/crypto/acceptor.ts';
+import { HandshakeAcceptor } from '../../../src/crypto/acceptor.ts';
 import type { AcceptorStep } from '../../../src/crypto/acceptor.ts';
-import { Initiator } from '../../../src/crypto/initiator.ts';
+import { HandshakeInitiator } from '../../../src/crypto/initiator.ts';
 import type { InitiatorStep } from '../../../src/crypto/initiator.ts';
 import { NodeLinks } from '../../../src/network/peer-links.ts';
 import { encodeHandshake } from '../../../src/wire/handshake.ts';
@@ -15,16 +15,16 @@ import {
   CLUSTER,
   ed25519,
   epochsAfter,
-  HandClock,
+  SteppedClock,
   handshakeDeps,
   keyOf,
   LOOPBACK,
 } from '../../network/harness.ts';
-import { Uncaught } from '../oracles.ts';
+import { UncaughtErrorCollector } from '../oracles.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
-import type { Step } from '../steps.ts';
-import { Broken } from '../target.ts';
-import type { Target, Verdict } from '../target.ts';
+import type { FuzzStep } from '../steps.ts';
+import { FuzzInvariantError } from '../target.ts';
+import type { FuzzTarget, FuzzVerdict } from '../target.ts';
 
 /** The kinds of steps: write bytes, let the node read, or end the connection. */
 const KIND = { write: 0, wait: 1, end: 2 } as const;
@@ -57,12 +57,12 @@ function wsFrame(opcode: number, payload: Uint8Array, isMasked = true, isLast = 
   return concatBytes(head.subarray(0, isShort ? 2 : 10), new Uint8Array(isMasked ? 4 : 0), payload);
 }
 
-const write = (...parts: readonly Uint8Array[]): Step => ({
+const write = (...parts: readonly Uint8Array[]): FuzzStep => ({
   kind: KIND.write,
   who: 0,
   bytes: concatBytes(...parts),
 });
-const WAIT: Step = { kind: KIND.wait, who: 0, bytes: new Uint8Array(0) };
+const WAIT: FuzzStep = { kind: KIND.wait, who: 0, bytes: new Uint8Array(0) };
 
 /** The next frame of an end, if both ends know the same epochs. */
 function onlyFrame(step: AcceptorStep | InitiatorStep): HandshakeFrame {
@@ -73,12 +73,15 @@ function onlyFrame(step: AcceptorStep | InitiatorStep): HandshakeFrame {
 
 /** The data that an honest client writes: upgrade, Hello, Answer. */
 function proofOf(): { readonly hello: Uint8Array; readonly answer: Uint8Array } {
-  const acceptor = new Acceptor(
+  const acceptor = new HandshakeAcceptor(
     { clusterId: CLUSTER, self: SELF, nonce: Buffer.from(NONCE).toString('hex') },
     handshakeDeps(SELF),
   );
   const client = { role: 'client', id: CLIENT, acceptor: SELF, nonce: '7f'.repeat(32) } as const;
-  const initiator = new Initiator({ clusterId: CLUSTER, ...client }, handshakeDeps('client'));
+  const initiator = new HandshakeInitiator(
+    { clusterId: CLUSTER, ...client },
+    handshakeDeps('client'),
+  );
   const answer = onlyFrame(initiator.receive(onlyFrame(acceptor.receive(initiator.hello))));
   const [hello, proof] = [initiator.hello, answer].map((frame) =>
     wsFrame(OPCODE.binary, encodeHandshake(frame)),
@@ -87,9 +90,9 @@ function proofOf(): { readonly hello: Uint8Array; readonly answer: Uint8Array } 
 }
 
 /** Data after the proof: in one piece and in many, with control frames in between, and all other kinds of frames. */
-function chatter(isMasked: boolean): readonly (readonly Step[])[] {
+function chatter(isMasked: boolean): readonly (readonly FuzzStep[])[] {
   const data = new Uint8Array(300).fill(7);
-  const frame = (opcode: number, payload: Uint8Array, isLast = true): Step =>
+  const frame = (opcode: number, payload: Uint8Array, isLast = true): FuzzStep =>
     write(wsFrame(opcode, payload, isMasked, isLast));
   const { more, text, binary, close, ping, pong } = OPCODE;
   const one = Uint8Array.of(1);
@@ -118,8 +121,8 @@ async function turn(): Promise<void> {
 
 /** The listening node, and the frames that it received. */
 class Listening {
-  readonly #clock = new HandClock();
-  readonly #uncaught = new Uncaught();
+  readonly #clock = new SteppedClock();
+  readonly #uncaught = new UncaughtErrorCollector();
   readonly #links = new NodeLinks(
     { self: SELF, clusterId: CLUSTER, epochs: epochsAfter(), listen: LOOPBACK },
     {
@@ -138,7 +141,8 @@ class Listening {
   async start(): Promise<this> {
     const heard = (_: string, bytes: Uint8Array): void => {
       this.frames++;
-      if (bytes.length > limits.frameBytesMax) throw new Broken('a frame above its bound');
+      if (bytes.length > limits.frameBytesMax)
+        throw new FuzzInvariantError('a frame above its bound');
     };
     const ends = { charge: () => 0, peerConnected: quiet, clientDisconnected: quiet };
     await this.#links.start({ peerFrame: heard, clientFrame: heard, ...ends });
@@ -146,7 +150,7 @@ class Listening {
   }
 
   /** Writes the steps, ends, and waits until the connection is closed. */
-  async hear(input: Uint8Array): Promise<Verdict> {
+  async hear(input: Uint8Array): Promise<FuzzVerdict> {
     this.frames = 0;
     const socket = connect(this.#links.address.port, '127.0.0.1');
     const chunks: Buffer[] = [];
@@ -168,7 +172,8 @@ class Listening {
     for (let turns = 0; turns < 200 && this.#open > 0; turns++)
       await new Promise((resolve) => setTimeout(resolve, 5));
     this.#uncaught.check();
-    if (this.#open > 0) throw new Broken(`${this.#open} connections stay after their end`);
+    if (this.#open > 0)
+      throw new FuzzInvariantError(`${this.#open} connections stay after their end`);
     const read = Buffer.concat(chunks).toString('latin1');
     const end = /\u0088./su.exec(read)?.[0].length ?? 0;
     const amount = Math.min(4, Math.floor(read.length / 120));
@@ -192,7 +197,7 @@ const honest = encodeSteps([...proof, ...(chatter(true)[0] ?? [])]);
 let listening: Promise<Listening> | null = null;
 let cases = 0;
 
-export const acceptedLinks: Target = {
+export const acceptedLinksTarget: FuzzTarget = {
   name: 'accepted-links',
   takes: 'a node that listens (`NodeLinks`, real sockets): HTTP, WebSocket, handshake, data',
   holds:
@@ -216,7 +221,7 @@ export const acceptedLinks: Target = {
     const verdict = await node.hear(input);
     if (++cases % HONEST_EVERY === 0) {
       await node.hear(honest);
-      if (node.frames !== 1) throw new Broken('an honest client is not served');
+      if (node.frames !== 1) throw new FuzzInvariantError('an honest client is not served');
     }
     return verdict;
   },

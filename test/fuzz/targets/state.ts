@@ -1,15 +1,15 @@
 /** The state on a node's disk, whose records have no checksums. */
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
-import { openMachine } from '../../../src/machine/executor.ts';
+import { openExecutor } from '../../../src/machine/executor.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
 import { DamagedState } from '../../../src/machine/raw.ts';
 import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
-import { memory } from '../lone-host.ts';
-import type { Database } from '../lone-host.ts';
+import { memoryDatabase } from '../isolated-host.ts';
+import type { Database } from '../isolated-host.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
-import { classOf } from '../target.ts';
-import type { Target, Verdict } from '../target.ts';
+import { normalizeReason } from '../target.ts';
+import type { FuzzTarget, FuzzVerdict } from '../target.ts';
 
 const CLIENT = 'ab'.repeat(32);
 const PUT = Uint8Array.from([1, 0, 1, 97, 0, 0, 0, 0, 1, 120]);
@@ -18,7 +18,7 @@ const SCAN = Uint8Array.from([5, 0, 0, 0, 0, 0, 0, 9]);
 const ADD = Uint8Array.from([4, 0, 1, 97, 0, 0, 0, 0, 0, 0, 0, 1]);
 
 function opened(database: Database): Promise<ReplicatedMachine> {
-  return openMachine({ database, digest, machine: keyValueMachine() });
+  return openExecutor({ database, digest, machine: keyValueMachine() });
 }
 
 async function apply(
@@ -36,8 +36,8 @@ async function apply(
 /**
  * Each step is a record, and `who` is the length of its key. Afterwards a client asks, and the node applies an entry.
  */
-async function run(input: Uint8Array): Promise<Verdict> {
-  const database = memory();
+async function run(input: Uint8Array): Promise<FuzzVerdict> {
+  const database = memoryDatabase();
   for (const { who, bytes } of decodeSteps(input))
     // A database does not accept an empty key.
     if (who > 0 && bytes.length > 0) await database.put(bytes.slice(0, who), bytes.slice(who));
@@ -53,18 +53,18 @@ async function run(input: Uint8Array): Promise<Verdict> {
     await machine.close();
     return verdicts.join(' ');
   } catch (error) {
-    if (error instanceof DamagedState) return classOf(error.message);
+    if (error instanceof DamagedState) return normalizeReason(error.message);
     throw error;
   }
 }
 
-export const stateRecords: Target = {
+export const stateRecordsTarget: FuzzTarget = {
   name: 'state-records',
   takes: 'the records of the machine’s state: opened, asked, and an entry applied',
   holds: 'DamagedState naming the record, or answers',
   shape: 'steps',
   seeds: async () => {
-    const database = memory();
+    const database = memoryDatabase();
     const machine = await opened(database);
     for (const first of [1n, 3n, 5n, 7n]) await apply(machine, first, [PUT, ADD]);
     const records = await database.iterator().all();

@@ -9,21 +9,21 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { page } from '../../../src/monitoring/port/page.ts';
-import type { Page } from '../../../src/monitoring/port/page.ts';
-import { ROOT } from '../../../scripts/cluster/real-cluster.ts';
+import { loadDashboardFile } from '../../../src/monitoring/port/page.ts';
+import type { DashboardFileLoader } from '../../../src/monitoring/port/page.ts';
+import { REPO_ROOT } from '../../../scripts/cluster/real-cluster.ts';
 import { findBrowser } from '../../docs/browser.ts';
 import { CONFIGURATION, CONTRADICTION } from '../health/reports.ts';
-import { Stage } from '../port/watched.ts';
+import { AdminPortFixture } from '../port/admin-port-fixture.ts';
 
 const browser = findBrowser();
 const why = browser === null ? ': SKIPPED, no browser in PATH (apt-get install chromium)' : '';
 const run = promisify(execFile);
 
 /** Scripts are compiled, and this test runs from the sources. */
-const compiled: Page = async (location) => {
-  if (!location.endsWith('.js')) return page(location);
-  const content = readFileSync(path.join(ROOT, 'dist', location), 'utf8');
+const compiled: DashboardFileLoader = async (location) => {
+  if (!location.endsWith('.js')) return loadDashboardFile(location);
+  const content = readFileSync(path.join(REPO_ROOT, 'dist', location), 'utf8');
   return Promise.resolve({ type: 'text/javascript', content });
 };
 
@@ -46,7 +46,7 @@ test.skipIf(browser === null)(
   `it names the leader, and shows names as text, not as HTML${why}`,
   async () => {
     const name = '<img src=x onerror=alert(1)>';
-    const stage = new Stage(compiled, 0, name);
+    const stage = new AdminPortFixture(compiled, 0, name);
     stage.node.configuration = {
       ...CONFIGURATION,
       clients: CONFIGURATION.clients.map((client) => ({ ...client, name })),
@@ -67,7 +67,7 @@ test.skipIf(browser === null)(
 test.skipIf(browser === null)(
   `it says which node lacks a link, if only that node lacks it${why}`,
   async () => {
-    const stage = new Stage(compiled);
+    const stage = new AdminPortFixture(compiled);
     stage.node.said = { leader: 'node2', missing: { node2: { forMs: 9_000 } } };
     await using running = await stage.start();
     expect(await visit(running.url)).toContain('node1 does not reach node2');
@@ -84,7 +84,7 @@ test.skipIf(browser === null)(
 test.skipIf(browser === null)(
   `its title names the nodes that signed contradictions${why}`,
   async () => {
-    const stage = new Stage(compiled);
+    const stage = new AdminPortFixture(compiled);
     stage.node.said = { evidence: [{ ...CONTRADICTION, culprit: 'node3' }] };
     await using running = await stage.start();
     expect(await visit(running.url)).toContain('Available, but node3 signed contradictions');

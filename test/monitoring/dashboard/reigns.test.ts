@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bandsIn } from '../../../src/monitoring/dashboard/reigns.ts';
+import { findLeaderPeriods } from '../../../src/monitoring/dashboard/reigns.ts';
 import type { NumberedEvent } from '../../../src/monitoring/health/events.ts';
 
 test('for the time when the node was down, no leader and no failure is shown', () => {
@@ -23,7 +23,7 @@ test('for the time when the node was down, no leader and no failure is shown', (
   const samples = [2_000, 3_000, 4_000, 10_000].map((timeMs) => {
     return { timeMs, commandsPerSecond: 0, medianMs: null, slowMs: null };
   });
-  expect(bandsIn({ samples, events }, { fromMs: 0, toMs: 10_000 })).toEqual([
+  expect(findLeaderPeriods({ samples, events }, { fromMs: 0, toMs: 10_000 })).toEqual([
     { ...first, serves: true, fromMs: 1_000, toMs: 3_000 },
     { ...first, serves: false, fromMs: 3_000, toMs: 4_000 },
     { ...second, serves: true, fromMs: 9_000, toMs: 10_000 },

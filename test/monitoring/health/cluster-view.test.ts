@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import {
-  committedIn,
-  cutLinksIn,
-  divergedIn,
-  healthOf,
-  leadershipIn,
-  reserveOf,
+  confirmedCommitIndex,
+  describeBrokenLinks,
+  findDivergedNodes,
+  nodeHealth,
+  confirmedLeadership,
+  remainingTolerance,
 } from '../../../src/monitoring/health/cluster-view.ts';
-import { whyRefused } from '../../../src/monitoring/health/refused.ts';
+import { diagnoseRefusals } from '../../../src/monitoring/health/refused.ts';
 import { CONFIGURATION, viewOf, NODES } from './reports.ts';
-import type { Said } from './reports.ts';
+import type { ReportOverrides } from './reports.ts';
 
 const [, node2, node3, node4] = NODES as [
   (typeof NODES)[0],
@@ -21,38 +21,44 @@ const GONE = { forMs: 9_000 };
 
 test("one node's report is enough to derive the state of the others, and how many more faults are tolerated", () => {
   const whole = viewOf({ node1: {} });
-  expect(NODES.map((id) => healthOf(whole, id).state)).toEqual(['up', 'up', 'up', 'up']);
-  expect(reserveOf(whole)).toEqual({ voters: 4, quorum: 3, healthy: 4, mayStop: 1, mayLie: 1 });
+  expect(NODES.map((id) => nodeHealth(whole, id).state)).toEqual(['up', 'up', 'up', 'up']);
+  expect(remainingTolerance(whole)).toEqual({
+    voters: 4,
+    quorum: 3,
+    healthy: 4,
+    mayStop: 1,
+    mayLie: 1,
+  });
   const less = viewOf({ node1: { missing: { node3: GONE, node4: GONE } } });
-  expect(healthOf(less, node3)).toEqual({
+  expect(nodeHealth(less, node3)).toEqual({
     state: 'silent',
     fault: 'has been unreachable from node1 for 9 s',
   });
-  expect(reserveOf(less)).toMatchObject({ healthy: 2, mayStop: -1, mayLie: 0 });
+  expect(remainingTolerance(less)).toMatchObject({ healthy: 2, mayStop: -1, mayLie: 0 });
 });
 
 test('a node whose link broke a moment ago does not count as silent yet', () => {
   const known = viewOf({ node1: { missing: { node4: { forMs: 1_000 } } } });
-  expect(healthOf(known, node4)).toEqual({ state: 'up', fault: null });
+  expect(nodeHealth(known, node4)).toEqual({ state: 'up', fault: null });
 });
 
 test('a convicted node counts as a fault of the cluster, though it still runs', () => {
   const evidence = [{ id: '7f3a'.padEnd(64, '0'), culprit: 'node2' }];
   const known = viewOf({ node1: { evidence } });
-  expect(healthOf(known, node2)).toEqual({ state: 'faulty', fault: 'is convicted (7f3a)' });
-  expect(reserveOf(known)).toMatchObject({ healthy: 3, mayStop: 0, mayLie: 0 });
+  expect(nodeHealth(known, node2)).toEqual({ state: 'faulty', fault: 'is convicted (7f3a)' });
+  expect(remainingTolerance(known)).toMatchObject({ healthy: 3, mayStop: 0, mayLie: 0 });
 });
 
 test('a node that holds evidence against its own key says so', () => {
   const evidence = [{ id: '7f3a'.padEnd(64, '0'), culprit: 'node1' }];
-  expect(healthOf(viewOf({ node1: { evidence } }), NODES[0]!).state).toBe('faulty');
-  expect(healthOf(viewOf({ node1: { evidence }, node2: {} }), NODES[0]!).state).toBe('up');
+  expect(nodeHealth(viewOf({ node1: { evidence } }), NODES[0]!).state).toBe('faulty');
+  expect(nodeHealth(viewOf({ node1: { evidence }, node2: {} }), NODES[0]!).state).toBe('up');
 });
 
 test('a node counts as dead if a quorum says so', () => {
   const known = viewOf({ node1: { dead: ['node4'], missing: { node4: GONE } } });
   const dying = { ...known, configuration: { ...CONFIGURATION, deadAfterMs: 120_000 } };
-  expect(healthOf(dying, node4)).toEqual({
+  expect(nodeHealth(dying, node4)).toEqual({
     state: 'faulty',
     fault: 'is dead: it has been silent for 2 min',
   });
@@ -61,27 +67,30 @@ test('a node counts as dead if a quorum says so', () => {
 test("G9: a node that responds again does not count as dead, even while the quorum's statements are fresh", () => {
   const known = viewOf({ node1: { dead: ['node4'] }, node2: { dead: ['node4'] } });
   const dying = { ...known, configuration: { ...CONFIGURATION, deadAfterMs: 120_000 } };
-  expect(healthOf(dying, node4)).toEqual({ state: 'up', fault: null });
+  expect(nodeHealth(dying, node4)).toEqual({ state: 'up', fault: null });
 });
 
 test('a node that does not answer this client counts as up if other nodes receive its messages', () => {
   const known = viewOf({ node1: {}, node2: {} }, { node3: 'connect ECONNREFUSED 10.0.0.3:7101' });
-  expect(healthOf(known, node3)).toEqual({
+  expect(nodeHealth(known, node3)).toEqual({
     state: 'up',
     fault: 'does not answer this client (connection refused), though other nodes reach it',
   });
 });
 
 test('a leader counts as gone only if several nodes lost it: a single one may have lost its link', () => {
-  const cutOff: Said = { missing: { node1: GONE } };
-  expect(leadershipIn(viewOf({ node2: cutOff })).leader).toBe('node1');
-  expect(leadershipIn(viewOf({ node2: cutOff, node3: cutOff })).leader).toBeNull();
-  expect(leadershipIn(viewOf({ node2: cutOff }, { node1: 'silent for 3 s' })).leader).toBeNull();
+  const cutOff: ReportOverrides = { missing: { node1: GONE } };
+  expect(confirmedLeadership(viewOf({ node2: cutOff })).leader).toBe('node1');
+  expect(confirmedLeadership(viewOf({ node2: cutOff, node3: cutOff })).leader).toBeNull();
+  expect(
+    confirmedLeadership(viewOf({ node2: cutOff }, { node1: 'silent for 3 s' })).leader,
+  ).toBeNull();
 });
 
 test('the leader is the one that f+1 nodes name in their newest term', () => {
-  const leaderOf = (...said: readonly Said[]): string | null =>
-    leadershipIn(viewOf(Object.fromEntries(NODES.map((id, at) => [id, said[at] ?? null])))).leader;
+  const leaderOf = (...said: readonly ReportOverrides[]): string | null =>
+    confirmedLeadership(viewOf(Object.fromEntries(NODES.map((id, at) => [id, said[at] ?? null]))))
+      .leader;
   const newer = { term: 6, leader: null };
   expect(leaderOf({}, {}, {}, newer)).toBe('node1');
   expect(leaderOf({}, {}, newer, newer)).toBeNull();
@@ -94,44 +103,50 @@ test('the leader is the one that f+1 nodes name in their newest term', () => {
 
 test('what nodes say of a leader, or of a dead node, counts in one epoch only', () => {
   // node1 is behind: in the last epoch, node3 led the same term, and node2 was dead.
-  const behind: Said = {
+  const behind: ReportOverrides = {
     epoch: 1,
     term: 9,
     leader: 'node3',
     dead: ['node2'],
     missing: { node2: GONE },
   };
-  const present: Said = { epoch: 2, term: 9, leader: 'node2' };
-  const liar: Said = { ...behind, epoch: 2 };
+  const present: ReportOverrides = { epoch: 2, term: 9, leader: 'node2' };
+  const liar: ReportOverrides = { ...behind, epoch: 2 };
   const view = viewOf({ node1: behind, node2: null, node3: present, node4: liar });
-  expect(leadershipIn(view)).toMatchObject({ epoch: 2, term: 9, leader: null });
+  expect(confirmedLeadership(view)).toMatchObject({ epoch: 2, term: 9, leader: null });
   const dying = { ...view, configuration: { ...CONFIGURATION, deadAfterMs: 1_000 } };
-  expect(healthOf(dying, node2).state).toBe('silent');
+  expect(nodeHealth(dying, node2).state).toBe('silent');
 });
 
 test('a faulty voter and a faulty learner do not add up to f+1 reports', () => {
-  const lie: Said = { term: 9, leader: 'node3', committed: 10 ** 9 };
+  const lie: ReportOverrides = { term: 9, leader: 'node3', committed: 10 ** 9 };
   const view = viewOf({ node1: {}, node2: {}, node3: {}, node4: lie, node5: lie });
-  expect(leadershipIn(view)).toMatchObject({ term: 5, leader: 'node1' });
-  expect(committedIn(view)).toBe(811);
+  expect(confirmedLeadership(view)).toMatchObject({ term: 5, leader: 'node1' });
+  expect(confirmedCommitIndex(view)).toBe(811);
 });
 
 test('different states count as a divergence only at the same index', () => {
   const other = { rest: { stateDigest: 'ff' } };
-  expect(divergedIn(viewOf({ node1: {}, node2: other, node3: {}, node4: other }))).toEqual(NODES);
-  expect(divergedIn(viewOf({ node1: {}, node2: { ...other, committed: 9 } }))).toEqual([]);
+  expect(findDivergedNodes(viewOf({ node1: {}, node2: other, node3: {}, node4: other }))).toEqual(
+    NODES,
+  );
+  expect(findDivergedNodes(viewOf({ node1: {}, node2: { ...other, committed: 9 } }))).toEqual([]);
 });
 
 test('a broken link between two nodes is named if both report it, or if only one of them answers', () => {
-  const one: Said = { missing: { node3: GONE } };
-  const three: Said = { missing: { node1: GONE } };
+  const one: ReportOverrides = { missing: { node3: GONE } };
+  const three: ReportOverrides = { missing: { node1: GONE } };
   const cut = ['node1 and node3 do not reach each other'];
-  expect(cutLinksIn(viewOf({ node1: one, node2: {}, node3: three, node4: {} }))).toEqual(cut);
-  expect(cutLinksIn(viewOf({ node1: one, node2: {}, node3: {}, node4: {} }))).toEqual([]);
+  expect(describeBrokenLinks(viewOf({ node1: one, node2: {}, node3: three, node4: {} }))).toEqual(
+    cut,
+  );
+  expect(describeBrokenLinks(viewOf({ node1: one, node2: {}, node3: {}, node4: {} }))).toEqual([]);
   const unanswered = { node3: 'silent for 3 s' };
-  expect(cutLinksIn(viewOf({ node1: one, node2: {}, node4: {} }, unanswered))).toEqual(cut);
+  expect(describeBrokenLinks(viewOf({ node1: one, node2: {}, node4: {} }, unanswered))).toEqual(
+    cut,
+  );
   const stopped = viewOf({ node1: one, node2: one, node4: one }, unanswered);
-  expect(cutLinksIn(stopped)).toEqual([]);
+  expect(describeBrokenLinks(stopped)).toEqual([]);
 });
 
 test("a refused request is explained by the client's role, or else by the last refusal, preferably of this client", () => {
@@ -149,14 +164,14 @@ test("a refused request is explained by the client's role, or else by the last r
     },
   ];
   const known = viewOf({ node1: {}, node2: { rest: { refused } }, node3: { rest: { refused } } });
-  expect(whyRefused(known, reader!)?.code).toBe('forbidden');
-  expect(whyRefused(known, writer!)?.text).toBe(
+  expect(diagnoseRefusals(known, reader!)?.code).toBe('forbidden');
+  expect(diagnoseRefusals(known, writer!)?.text).toBe(
     'node2 refused a request of writer 4 s ago (overloaded): send it again in a while, the last of 3 such refusals',
   );
-  expect(whyRefused(known, admin!)?.text).toBe(
+  expect(diagnoseRefusals(known, admin!)?.text).toBe(
     'node2 refused a request of admin 1 s ago (too-large): too large',
   );
-  expect(whyRefused(viewOf({ node1: {} }), writer!)).toBeNull();
+  expect(diagnoseRefusals(viewOf({ node1: {} }), writer!)).toBeNull();
 });
 
 test('a refusal by the machine is explained by the role, or by the limits', () => {
@@ -166,7 +181,7 @@ test('a refusal by the machine is explained by the role, or by the limits', () =
     const refused = [{ code, count: 1, client: writer.id, detail: 'no', agoMs: 1_000 }];
     const view = viewOf({ node1: { rest: { refused } } });
     const limited = { ...view, configuration: { ...CONFIGURATION, limits } };
-    return whyRefused(limited, writer)?.text;
+    return diagnoseRefusals(limited, writer)?.text;
   };
   const text = 'node1 refused a request of writer 1 s ago';
   expect(refusedAs('no-space')).toBe(`${text} (no-space): no; acme/ uses 0.0 of 1 KiB`);
@@ -180,12 +195,16 @@ test('Q2: a refusal is explained by the full prefix, and with a history by the n
   const view = { ...reports, configuration: { ...CONFIGURATION, limits } };
   const writer = CONFIGURATION.clients[1]!;
   const wayOut = ', or: tangaroa change set --limit acme/=2MiB';
-  expect(whyRefused(view, writer)?.text).toContain(
+  expect(diagnoseRefusals(view, writer)?.text).toContain(
     `/ is full: 1.0 of 1 MiB. Delete keys there${wayOut}`,
   );
-  expect(whyRefused(view, writer, true)?.text).toContain(`Delete keys there and compact${wayOut}`);
+  expect(diagnoseRefusals(view, writer, true)?.text).toContain(
+    `Delete keys there and compact${wayOut}`,
+  );
   // If the limit is far below the usage, doubling it would not be enough.
   const low = [{ prefix: 'acme/', bytes: 65_536 }];
   const lowered = { ...view, configuration: { ...CONFIGURATION, limits: low } };
-  expect(whyRefused(lowered, writer)?.text).toContain('tangaroa change set --limit acme/=2MiB');
+  expect(diagnoseRefusals(lowered, writer)?.text).toContain(
+    'tangaroa change set --limit acme/=2MiB',
+  );
 });

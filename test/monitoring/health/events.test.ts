@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { eventsBetween } from '../../../src/monitoring/health/events.ts';
-import { FakeNode } from '../port/watched.ts';
+import { FakeMonitoredNode } from '../port/admin-port-fixture.ts';
 import { CONTRADICTION } from './reports.ts';
 
 test('an outage is reported when it begins and when it ends', () => {
-  const node = new FakeNode();
+  const node = new FakeMonitoredNode();
   const before = node.overview();
   const missing = { node3: { forMs: 9_000 }, node4: { forMs: 9_000 } };
   node.said = { missing };
@@ -20,7 +20,7 @@ test('an outage is reported when it begins and when it ends', () => {
 });
 
 test('evidence, a divergence and the node that became faulty by it are reported once', () => {
-  const node = new FakeNode();
+  const node = new FakeMonitoredNode();
   const before = node.overview();
   expect(eventsBetween(before, null).map(({ text }) => text)).toEqual([
     'node1 starts in term 5',
@@ -45,7 +45,7 @@ test('evidence, a divergence and the node that became faulty by it are reported 
 });
 
 test('G10: a node reports which standby replaced a voter, and again at its start until that is resolved', () => {
-  const node = new FakeNode();
+  const node = new FakeMonitoredNode();
   const before = node.overview();
   const node4 = 'node4' as NodeId;
   const voters = node.configuration.voters.filter((id) => id !== node4);

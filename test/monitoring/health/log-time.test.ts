@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { whyLogAhead } from '../../../src/monitoring/health/log-time.ts';
+import { diagnoseLogClockSkew } from '../../../src/monitoring/health/log-time.ts';
 import { NODES, viewOf } from './reports.ts';
 
 const clockMs = Date.parse('2026-03-01T09:00:00Z');
 const causeOf = (...aheadMs: readonly number[]) =>
-  whyLogAhead(
+  diagnoseLogClockSkew(
     viewOf(
       Object.fromEntries(
         NODES.map((id, at) => [id, { timeMs: clockMs + (aheadMs[at] ?? 0), rest: { clockMs } }]),

@@ -1,16 +1,19 @@
 /** Makes reports like those of nodes, for a cluster that the test describes. */
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import { DEFAULT_PARAMETERS, INITIAL } from '../../../src/consensus/model/configuration.ts';
+import {
+  DEFAULT_PARAMETERS,
+  GENESIS_DEFAULTS,
+} from '../../../src/consensus/model/configuration.ts';
 import type { ClusterView } from '../../../src/monitoring/health/cluster-view.ts';
-import { faultsOf } from '../../../src/wire/protocol.ts';
-import { readReport } from '../../../src/wire/report.ts';
+import { faultModelOf } from '../../../src/wire/protocol.ts';
+import { parseStatusReport } from '../../../src/wire/report.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 
 export const NODES = ['node1', 'node2', 'node3', 'node4'] as NodeId[];
 
 export const CONFIGURATION: Configuration = {
-  ...INITIAL,
+  ...GENESIS_DEFAULTS,
   voters: NODES,
   members: NODES.map((id, at) => ({
     id,
@@ -36,7 +39,7 @@ export const CONTRADICTION = {
   index: 412,
 };
 
-export interface Said {
+export interface ReportOverrides {
   readonly role?: string;
   readonly epoch?: number;
   readonly term?: number;
@@ -54,7 +57,10 @@ export interface Said {
   readonly rest?: Readonly<Record<string, unknown>>;
 }
 
-export function reportOf(node: string, said: Said = {}): Readonly<Record<string, unknown>> {
+export function reportOf(
+  node: string,
+  said: ReportOverrides = {},
+): Readonly<Record<string, unknown>> {
   const { committed = 811, accepted = committed, prepared = committed, missing = {} } = said;
   const leader = said.leader === undefined ? 'node1' : said.leader;
   return {
@@ -90,19 +96,19 @@ export function reportOf(node: string, said: Said = {}): Readonly<Record<string,
 
 /** `said` is null for a node that does not answer. `unanswered` has the errors of links to other nodes. */
 export function viewOf(
-  said: Readonly<Record<string, Said | null>>,
+  said: Readonly<Record<string, ReportOverrides | null>>,
   unanswered: Readonly<Record<string, string>> = {},
   protocol: ProtocolName = 'tangaroa',
 ): ClusterView {
   const reports = Object.entries(said).flatMap(([node, each]) =>
-    each === null ? [] : [[node as NodeId, readReport(reportOf(node, each))] as const],
+    each === null ? [] : [[node as NodeId, parseStatusReport(reportOf(node, each))] as const],
   );
   const silent = Object.entries(unanswered).map(
     ([node, reason]) => [node as NodeId, { message: 'no answer', missing: [{ reason }] }] as const,
   );
   return {
     configuration: CONFIGURATION,
-    faults: faultsOf(protocol),
+    faults: faultModelOf(protocol),
     keySince: () => 0 as Epoch,
     replacementOf: () => null,
     reports: new Map(reports),

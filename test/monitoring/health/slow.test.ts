@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import {
-  countedBetween,
+  histogramDelta,
   DURATION_BOUNDS_MS,
-  Durations,
+  DurationHistogram,
   meanMs,
   quantileMs,
 } from '../../../src/base/durations.ts';
-import { lastSlowLeader, whySlow } from '../../../src/monitoring/health/slow.ts';
-import type { Said } from './reports.ts';
+import { lastSlowLeader, diagnoseSlowness } from '../../../src/monitoring/health/slow.ts';
+import type { ReportOverrides } from './reports.ts';
 import { viewOf } from './reports.ts';
 
 interface Pace {
@@ -21,10 +21,10 @@ interface Pace {
 /** A node's reports before and after a second in which it did ten operations of each kind. */
 function second(
   { syncMs = 2, commitMs = 200, busyMs = 100, load = 0 }: Pace,
-  missing: Said['missing'] = {},
-): readonly [Said, Said] {
-  const [syncs, commits] = [new Durations(), new Durations()];
-  const said = (thread: object): Said => ({
+  missing: ReportOverrides['missing'] = {},
+): readonly [ReportOverrides, ReportOverrides] {
+  const [syncs, commits] = [new DurationHistogram(), new DurationHistogram()];
+  const said = (thread: object): ReportOverrides => ({
     missing,
     rest: { timings: { syncs: syncs.read(), commits: commits.read() }, thread },
   });
@@ -38,13 +38,13 @@ function second(
 function why(paces: Readonly<Record<string, Pace | null>>) {
   const all = Object.entries(paces);
   const gone = all.flatMap(([node, pace]) => (pace === null ? [[node, { forMs: 60_000 }]] : []));
-  const missing = Object.fromEntries(gone) as Said['missing'];
+  const missing = Object.fromEntries(gone) as ReportOverrides['missing'];
   const moments = all.map(
     ([node, pace]) => [node, pace === null ? [null, null] : second(pace, missing)] as const,
   );
   const at = (moment: 0 | 1) =>
     viewOf(Object.fromEntries(moments.map(([node, two]) => [node, two[moment] ?? null])));
-  return whySlow(at(1), at(0));
+  return diagnoseSlowness(at(1), at(0));
 }
 
 test('nothing is slow', () => {
@@ -85,7 +85,7 @@ test('a host that other programs keep busy', () => {
 
 test('a leader that changes often', () => {
   const all = (term: number) => viewOf({ node1: { term }, node2: { term }, node3: { term } });
-  expect(whySlow(all(9), all(7))?.text).toContain('term 7 became term 9');
+  expect(diagnoseSlowness(all(9), all(7))?.text).toContain('term 7 became term 9');
 });
 
 test('S5: a slow leader that was replaced, if f+1 voters report it', () => {
@@ -103,29 +103,29 @@ test('S5: a slow leader that was replaced, if f+1 voters report it', () => {
     });
   };
   const earlier = viewOf({ node1: { term: 7 }, node2: { term: 7 }, node3: { term: 7 } });
-  expect(whySlow(seenBy(['node2', 'node3']), earlier)).toMatchObject({
+  expect(diagnoseSlowness(seenBy(['node2', 'node3']), earlier)).toMatchObject({
     code: 'slow-leader',
     text: 'leader node1 was replaced for being slow 2 s ago. As node2 measured, writes to its log took 180 ms or more, and the limit was 40 ms. Check its disk',
   });
-  expect(whySlow(seenBy(['node2']), earlier)?.code).toBe('elections');
+  expect(diagnoseSlowness(seenBy(['node2']), earlier)?.code).toBe('elections');
   expect(lastSlowLeader(seenBy(['node2', 'node3'], 600_000))).toBeNull();
 });
 
 test('durations between two reports have a mean and quantiles', () => {
-  const durations = new Durations();
+  const durations = new DurationHistogram();
   durations.add(4);
   const before = durations.read();
   durations.add(8, 90);
   durations.add(400, 10);
   durations.add(-3);
-  const between = countedBetween(durations.read(), before);
+  const between = histogramDelta(durations.read(), before);
   expect(meanMs(between)).toBeCloseTo((8 * 90 + 4_000) / 101);
   expect(quantileMs(between, 0.5)).toBeGreaterThan(7);
   expect(quantileMs(between, 0.5)).toBeLessThanOrEqual(10);
   expect(quantileMs(between, 0.99)).toBeGreaterThan(300);
-  expect(meanMs(countedBetween(before, before))).toBeNull();
+  expect(meanMs(histogramDelta(before, before))).toBeNull();
   // The process restarted, so its counts are lower than before.
-  expect(countedBetween(before, durations.read())).toEqual(before);
+  expect(histogramDelta(before, durations.read())).toEqual(before);
   durations.add(10 ** 6, 1_000);
   expect(quantileMs(durations.read(), 0.9)).toBe(DURATION_BOUNDS_MS.at(-1));
 });

@@ -2,15 +2,15 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { DOCUMENT } from '../../../src/monitoring/port/document.ts';
+import { DASHBOARD_HTML } from '../../../src/monitoring/port/document.ts';
 import { limits } from '../../../src/base/limits.ts';
-import type { Overview } from '../../../src/monitoring/health/overview.ts';
-import { Stage, until } from './watched.ts';
+import type { ClusterOverview } from '../../../src/monitoring/health/overview.ts';
+import { AdminPortFixture, until } from './admin-port-fixture.ts';
 
 const LOST = { node3: { forMs: 41_000 }, node4: { forMs: 7_000 } };
 
 test('the port reports whether the node is live and ready, and if not, why', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   expect(stage.log[0]).toMatch(
     /^admin-listening: .* at http:\/\/127\.0\.0\.1:\d+\/, for this machine$/u,
   );
@@ -25,19 +25,19 @@ test('the port reports whether the node is live and ready, and if not, why', asy
 });
 
 test('a node without a link to the leader reports that, not that writes are impossible', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   stage.node.said = { leader: 'node2', missing: { node2: { forMs: 9_000 } } };
   await until(async () => (await stage.get('/readyz')).status === 503);
   expect((await stage.get('/readyz')).text).toBe(
     'not ready\nthe node has no link to node2, which leads\n',
   );
-  const { stalled, leader } = JSON.parse((await stage.get('/status')).text) as Overview;
+  const { stalled, leader } = JSON.parse((await stage.get('/status')).text) as ClusterOverview;
   expect({ stalled, leader }).toEqual({ stalled: null, leader: 'node2' });
   expect((await stage.get('/metrics')).text).toMatch(/^tangaroa_has_leader\{.*\} 0$/mu);
 });
 
 test('W1: a node whose client is refused is not ready, and reports when its certificate expires', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   stage.node.ownClient = { cutOff: 'node3 (refused)', certificateEndMs: 1_800_000_000_000 };
   await until(async () => (await stage.get('/readyz')).status === 503);
   expect((await stage.get('/readyz')).text).toBe(
@@ -49,14 +49,14 @@ test('W1: a node whose client is refused is not ready, and reports when its cert
 });
 
 test('a node is not ready before all its ports are open', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   stage.node.missing = () => ['the port for programs is not open'];
   await until(async () => (await stage.get('/readyz')).status === 503);
   expect((await stage.get('/readyz')).text).toBe('not ready\nthe port for programs is not open\n');
 });
 
 test('K6: a node that downloads its state is not ready, and reports the progress', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   stage.node.snapshots = { logFrom: 1, stable: null, fetching: { index: 5_120, percent: 45 } };
   await until(async () => (await stage.get('/readyz')).status === 503);
   expect((await stage.get('/readyz')).text).toBe(
@@ -65,7 +65,7 @@ test('K6: a node that downloads its state is not ready, and reports the progress
 });
 
 test('a node that is far behind is not ready, but a single lying peer cannot make it seem so', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   const far = (node: string) => ({ node, accepted: 9_000, prepared: 9_000 });
   stage.node.said = { progress: [far('node2')] };
   await until(async () => (await stage.get('/status')).text.includes('"prepared":9000'));
@@ -78,7 +78,7 @@ test('a node that is far behind is not ready, but a single lying peer cannot mak
 });
 
 test('a node that is still opening is live, but not ready', async () => {
-  await using stage = await new Stage().start(false);
+  await using stage = await new AdminPortFixture().start(false);
   expect(await stage.get('/livez')).toMatchObject({ status: 200 });
   expect(await stage.get('/readyz')).toMatchObject({
     status: 503,
@@ -97,12 +97,12 @@ test('a node that is still opening is live, but not ready', async () => {
 });
 
 test('the status has what the node knows of each member, and how old that is', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   stage.node.said = {
     progress: [{ node: 'node2', accepted: 800, prepared: 790 }],
     missing: { node4: { forMs: 7_000 } },
   };
-  const read = async () => JSON.parse((await stage.get('/status')).text) as Overview;
+  const read = async () => JSON.parse((await stage.get('/status')).text) as ClusterOverview;
   await until(async () => (await read()).members[3]?.state === 'silent');
   const { members, leader, reserve } = await read();
   expect({ leader, reserve }).toMatchObject({
@@ -118,7 +118,7 @@ test('the status has what the node knows of each member, and how old that is', a
 });
 
 test('answers may not be cached, framed or shared with other sites', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   for (const path of ['/livez', '/status', '/nothing']) {
     const { headers } = await stage.get(path);
     expect(headers.get('cache-control')).toBe('no-store');
@@ -129,9 +129,9 @@ test('answers may not be cached, framed or shared with other sites', async () =>
 });
 
 test('a port in use is an error that names it', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   const port = Number(new URL(stage.url).port);
-  const second = new Stage(undefined, port);
+  const second = new AdminPortFixture(undefined, port);
   await expect(second.start()).rejects.toMatchObject({
     code: 'address-in-use',
     message: `the admin port: 127.0.0.1:${port} is taken by another process`,
@@ -140,7 +140,7 @@ test('a port in use is an error that names it', async () => {
 });
 
 test('the number of connections and the size of a request are limited', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   const { port } = new URL(stage.url);
   const large = { 'x-large': 'x'.repeat(limits.adminRequestBytesMax) };
   expect((await stage.get('/livez', large)).status).toBe(431);
@@ -159,7 +159,7 @@ test('the number of connections and the size of a request are limited', async ()
 });
 
 test('errors of the admin port are logged, and do not stop the node', async () => {
-  const stage = new Stage();
+  const stage = new AdminPortFixture();
   stage.node.report = () => {
     throw new Error('no status');
   };
@@ -169,6 +169,6 @@ test('errors of the admin port are logged, and do not stop the node', async () =
 });
 
 test('the dashboard works below a path of a proxy, because all its links are relative', () => {
-  expect(DOCUMENT).toMatch(/(?:href|src)="[a-z]/u);
-  expect(DOCUMENT).not.toMatch(/(?:href|src)="\//u);
+  expect(DASHBOARD_HTML).toMatch(/(?:href|src)="[a-z]/u);
+  expect(DASHBOARD_HTML).not.toMatch(/(?:href|src)="\//u);
 });

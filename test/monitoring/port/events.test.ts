@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { EventStreams } from '../../../src/monitoring/port/event-streams.ts';
-import { Stage, until } from './watched.ts';
+import { AdminPortFixture, until } from './admin-port-fixture.ts';
 
 interface Told {
   readonly id: string;
@@ -12,7 +12,7 @@ interface Told {
 }
 
 /** Listens like a browser until `enough` events have come. */
-async function listen(stage: Stage, enough: number, lastId?: string) {
+async function listen(stage: AdminPortFixture, enough: number, lastId?: string) {
   const stop = new AbortController();
   const headers = lastId === undefined ? {} : { 'last-event-id': lastId };
   const response = await fetch(`${stage.url}/events`, { headers, signal: stop.signal });
@@ -31,7 +31,7 @@ async function listen(stage: Stage, enough: number, lastId?: string) {
 }
 
 test('a client that reconnects with the id of its last event gets the later events once', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   // A client that has received no event yet reconnects with this id.
   const { lastId: begin } = await listen(stage, 0);
   const change = async (said: typeof stage.node.said): Promise<void> => {
@@ -55,7 +55,7 @@ test('a client that reconnects with the id of its last event gets the later even
 });
 
 test('after an id of another run or of a forgotten event, the client gets a gap and all known events', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   const known = stage.admin.events.kept.length;
   const { told } = await listen(stage, known + 1, 'mxvj-7');
   expect(told.map(({ event }) => event)).toEqual(['gap', 'term', 'leader']);
@@ -64,14 +64,14 @@ test('after an id of another run or of a forgotten event, the client gets a gap 
 test('the number of stored events is limited', () => {
   const streams = new EventStreams(0);
   for (let count = 0; count < limits.adminEventsMax + 5; count++)
-    streams.tell({ type: 'term', text: String(count), detail: {} }, count);
+    streams.publish({ type: 'term', text: String(count), detail: {} }, count);
   expect(streams.kept).toHaveLength(limits.adminEventsMax);
   expect(streams.kept[0]?.text).toBe('5');
   streams.close();
 });
 
 test('the number of listeners and their unread data are limited', async () => {
-  await using stage = await new Stage().start();
+  await using stage = await new AdminPortFixture().start();
   const port = Number(new URL(stage.url).port);
   const sockets = Array.from({ length: limits.adminStreamsMax }, () => connect(port, '127.0.0.1'));
   for (const socket of sockets) {
@@ -84,7 +84,7 @@ test('the number of listeners and their unread data are limited', async () => {
   const { events } = stage.admin;
   const text = 'x'.repeat(limits.adminStreamBytesMax);
   await until(() => {
-    events.tell({ type: 'term', text, detail: {} }, 0);
+    events.publish({ type: 'term', text, detail: {} }, 0);
     return !events.isFull;
   });
   for (const socket of sockets) socket.destroy();

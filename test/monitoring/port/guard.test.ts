@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { denialOf } from '../../../src/monitoring/port/guard.ts';
+import { checkAdminRequest } from '../../../src/monitoring/port/guard.ts';
 
 const NAMES = ['0.0.0.0', 'n1.example.org'];
 const ask = (headers: Readonly<Record<string, string>>, method = 'GET') =>
-  denialOf({ method, headers: { host: '127.0.0.1:8101', ...headers } }, NAMES)?.status ?? 200;
+  checkAdminRequest({ method, headers: { host: '127.0.0.1:8101', ...headers } }, NAMES)?.status ??
+  200;
 
 test.each(['127.0.0.1:8101', '[::1]:8101', '10.1.2.3', 'localhost:8101', 'a.localhost'])(
   'a request may name the node by an address or as localhost: %s',
@@ -26,9 +27,9 @@ test.each([
 );
 
 test('a request without a Host header is accepted, because only load balancers with HTTP/1.0 send it', () => {
-  expect(denialOf({ method: 'GET', headers: {} }, NAMES)).toBeNull();
+  expect(checkAdminRequest({ method: 'GET', headers: {} }, NAMES)).toBeNull();
   expect(
-    denialOf({ method: 'GET', headers: { origin: 'http://evil.example' } }, NAMES),
+    checkAdminRequest({ method: 'GET', headers: { origin: 'http://evil.example' } }, NAMES),
   ).not.toBeNull();
 });
 

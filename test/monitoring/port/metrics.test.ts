@@ -1,10 +1,10 @@
 import process from 'node:process';
 import { expect, test } from 'vitest';
-import { formatMetrics, histogram } from '../../../src/monitoring/port/exposition.ts';
-import { Metrics } from '../../../src/monitoring/port/metrics.ts';
+import { formatMetrics, histogramSamples } from '../../../src/monitoring/port/exposition.ts';
+import { PrometheusMetrics } from '../../../src/monitoring/port/metrics.ts';
 
 test('labels are escaped, and the buckets of a histogram are cumulative', () => {
-  const samples = histogram([0.5, 2], { counts: [1, 0, 3], sum: Infinity });
+  const samples = histogramSamples([0.5, 2], { counts: [1, 0, 3], sum: Infinity });
   const text = formatMetrics([{ name: 'a', help: 'b\n"c"', type: 'histogram', samples }], {
     of: '"\\\n',
   });
@@ -23,7 +23,7 @@ test('labels are escaped, and the buckets of a histogram are cumulative', () => 
 test.runIf(process.platform === 'linux')(
   'the process has all metrics of 0.3.0, with values',
   async () => {
-    const metrics = new Metrics({ node: 'n1', cluster: 'c' });
+    const metrics = new PrometheusMetrics({ node: 'n1', cluster: 'c' });
     const scrapeAfterGarbage = (): Promise<string> => {
       Array.from({ length: 200_000 }, (_, n) => [n]);
       return metrics.scrape(null);

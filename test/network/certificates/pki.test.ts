@@ -10,49 +10,65 @@ import { isIP } from 'node:net';
 import { OctetString } from 'asn1js';
 import { Certificate, Extension } from 'pkijs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { certify, certifySelf, makeRoot } from '../../../src/network/certificates/authority.ts';
+import {
+  issueFromRoot,
+  issueOwnCertificate,
+  createRootAuthority,
+} from '../../../src/network/certificates/authority.ts';
 import {
   nodeTlsFiles,
-  readParts,
-  renewNode,
-  writeRoot,
+  readCertificateAndKey,
+  renewNodeCertificates,
+  writeRootAuthority,
 } from '../../../src/network/certificates/files.ts';
-import { acceptAnswer, answerFile, takeAnswer } from '../../../src/network/certificates/answers.ts';
 import {
-  answerOrder,
-  readOrder,
+  installCertificate,
+  certificateAnswerPath,
+  installPendingCertificate,
+} from '../../../src/network/certificates/answers.ts';
+import {
+  issuePendingCertificate,
+  readPendingCertificate,
   requestCertificate,
 } from '../../../src/network/certificates/requests.ts';
-import { issue, makeRequest, newKey, readRequest } from '../../../src/network/certificates/x509.ts';
-import type { Holder } from '../../../src/network/certificates/x509.ts';
+import {
+  issueCertificate,
+  createCertificateRequest,
+  generateTlsKeyPair,
+  parseCertificateRequest,
+} from '../../../src/network/certificates/x509.ts';
+import type { CertificateAndKey } from '../../../src/network/certificates/x509.ts';
 import { readCredentials } from '../../../src/network/tls/credentials.ts';
-import { namesIn } from '../../../src/network/tls/owner.ts';
-import { derOf, pemOf } from '../../../src/network/tls/pem.ts';
-import { listening } from '../harness.ts';
+import { subjectAltNamesOf } from '../../../src/network/tls/owner.ts';
+import { pemToDer, derToPem } from '../../../src/network/tls/pem.ts';
+import { listenOnLoopback } from '../harness.ts';
 
 const DAY_MS = 86_400_000;
 
 let directory: string;
-let root: Holder;
+let root: CertificateAndKey;
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'tangaroa-pki-'));
-  root = await makeRoot('acme.example');
-  await writeRoot(directory, root);
+  root = await createRootAuthority('acme.example');
+  await writeRootAuthority(directory, root);
 });
 afterEach(async () => {
   vi.useRealTimers();
   await rm(directory, { recursive: true });
 });
 
-async function authorityOf(name: string, hosts: readonly string[]): Promise<Holder> {
-  const { key, publicKey } = newKey();
-  return { certificate: await certify({ kind: 'node', name, hosts, publicKey }, root), key };
+async function authorityOf(name: string, hosts: readonly string[]): Promise<CertificateAndKey> {
+  const { key, publicKey } = generateTlsKeyPair();
+  return { certificate: await issueFromRoot({ kind: 'node', name, hosts, publicKey }, root), key };
 }
 
 /** Whether a client that trusts the root accepts a server with this certificate, and if not, why. */
-async function verdictOn({ certificate: cert, key }: Holder, host: string): Promise<string> {
+async function verdictOn(
+  { certificate: cert, key }: CertificateAndKey,
+  host: string,
+): Promise<string> {
   const server = createServer({ cert, key });
-  const { port } = await listening(server);
+  const { port } = await listenOnLoopback(server);
   const servername = isIP(host) === 0 ? host : '';
   return new Promise((resolve) => {
     const options = { port, host: '127.0.0.1', servername, ca: root.certificate };
@@ -65,8 +81,8 @@ async function verdictOn({ certificate: cert, key }: Holder, host: string): Prom
 
 it('a node can certify itself for its own hosts', async () => {
   const issuer = await authorityOf('n1', ['n1.example']);
-  const own = await certifySelf('n1', issuer);
-  expect(namesIn(new X509Certificate(own.certificate))).toEqual({
+  const own = await issueOwnCertificate('n1', issuer);
+  expect(subjectAltNamesOf(new X509Certificate(own.certificate))).toEqual({
     uris: ['spiffe://acme.example/node/n1'],
     hosts: ['n1.example'],
   });
@@ -82,10 +98,10 @@ it.each([
   [['10.0.0.1'], ['fd00::1']],
 ])('the authority of a node at %j cannot certify %j', async (hosts, others) => {
   const issuer = await authorityOf('n1', hosts);
-  const { key, publicKey } = newKey();
+  const { key, publicKey } = generateTlsKeyPair();
   const names = { uri: 'spiffe://acme.example/node/n1', hosts: others };
   const order = { type: 'end', subject: 'Node n1', publicKey, days: 1, ...names } as const;
-  const certificate = (await issue(order, issuer)) + issuer.certificate;
+  const certificate = (await issueCertificate(order, issuer)) + issuer.certificate;
   const verdict = await verdictOn({ certificate, key }, others[0] ?? '');
   expect(verdict).toMatch(/SUBTREE|PERMITTED|EXCLUDED|UNSPECIFIED/u);
 });
@@ -97,26 +113,26 @@ it('W1: a node also certifies its client, and renews that at half its lifetime',
   const { certificate, key } = await authorityOf('n1', ['n1.example']);
   await writeFile(issuer, certificate + key);
   await writeFile(ca, root.certificate);
-  await renewNode(home, 'n1');
+  await renewNodeCertificates(home, 'n1');
   // A node that does not serve the etcd API has no client.
   expect(existsSync(client)).toBe(false);
   await mkdir(join(home, 'clients'));
   await writeFile(join(home, 'clients/n1.key'), '');
-  await renewNode(home, 'n1');
+  await renewNodeCertificates(home, 'n1');
   const files = { ca, own: { cert: client, key: client } };
   const owner = { kind: 'client', name: 'n1', host: null } as const;
   const first = await readCredentials(files, owner);
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 44 * DAY_MS });
-  await renewNode(home, 'n1');
+  await renewNodeCertificates(home, 'n1');
   expect(await readCredentials(files, owner, first)).toBe(first);
   vi.setSystemTime(Date.now() + 2 * DAY_MS);
-  await renewNode(home, 'n1');
+  await renewNodeCertificates(home, 'n1');
   expect((await readCredentials(files, owner)).endMs).toBeGreaterThan(first.endMs + 45 * DAY_MS);
 });
 
-async function answerRequest(...of: Parameters<typeof readOrder>) {
-  const order = await readOrder(...of);
-  return { ...order, answer: await answerOrder(order) };
+async function answerRequest(...of: Parameters<typeof readPendingCertificate>) {
+  const order = await readPendingCertificate(...of);
+  return { ...order, answer: await issuePendingCertificate(order) };
 }
 
 it("the root answers a node's request, and no secret leaves the node", async () => {
@@ -131,23 +147,25 @@ it("the root answers a node's request, and no secret leaves the node", async () 
   expect(answer).not.toContain('PRIVATE');
 
   const files = { ca, own: issuer };
-  await takeAnswer(home, 'n5', files);
-  expect((await readParts(issuer)).certificate).toBe('');
-  await writeFile(answerFile(home, 'n5'), answer);
+  await installPendingCertificate(home, 'n5', files);
+  expect((await readCertificateAndKey(issuer)).certificate).toBe('');
+  await writeFile(certificateAnswerPath(home, 'n5'), answer);
   const others = { ca, own: join(home, 'other.pem') };
   await requestCertificate(others.own, 'n5', hosts);
-  await expect(takeAnswer(home, 'n5', others)).rejects.toThrow('does not answer the request');
-  const empty = acceptAnswer(new Uint8Array(), 'n5.answer', files);
+  await expect(installPendingCertificate(home, 'n5', others)).rejects.toThrow(
+    'does not answer the request',
+  );
+  const empty = installCertificate(new Uint8Array(), 'n5.answer', files);
   await expect(empty).rejects.toThrow('run cert issue again');
-  await takeAnswer(home, 'n5', files);
-  await expect(readFile(answerFile(home, 'n5'))).rejects.toThrow('ENOENT');
-  await renewNode(home, 'n5');
+  await installPendingCertificate(home, 'n5', files);
+  await expect(readFile(certificateAnswerPath(home, 'n5'))).rejects.toThrow('ENOENT');
+  await renewNodeCertificates(home, 'n5');
   expect(await readFile(ca, 'utf8')).toBe(root.certificate);
-  expect(await verdictOn(await readParts(node), 'n5.example')).toBe('good');
+  expect(await verdictOn(await readCertificateAndKey(node), 'n5.example')).toBe('good');
 });
 
 /** A root made by another program. Its certificate names its key in another way. */
-async function foreignRoot(pair: KeyPairKeyObjectResult, uri: string): Promise<Holder> {
+async function foreignRoot(pair: KeyPairKeyObjectResult, uri: string): Promise<CertificateAndKey> {
   const key = pair.privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
   const publicKey = pair.publicKey.export({ type: 'spki', format: 'pem' }) as string;
   const order = {
@@ -158,34 +176,34 @@ async function foreignRoot(pair: KeyPairKeyObjectResult, uri: string): Promise<H
     hosts: [],
     days: 9,
   } as const;
-  const certificate = Certificate.fromBER(derOf(await issue(order, { key })));
+  const certificate = Certificate.fromBER(pemToDer(await issueCertificate(order, { key })));
   const [subjectKey, authorityKey, ...others] = certificate.extensions ?? [];
   expect([subjectKey?.extnID, authorityKey?.extnID]).toEqual(['2.5.29.14', '2.5.29.35']);
   const extnValue = new OctetString({ valueHex: Uint8Array.of(1, 2, 3, 4).buffer }).toBER();
   certificate.extensions = [new Extension({ extnID: '2.5.29.14', extnValue }), ...others];
   const name = pair.publicKey.asymmetricKeyType === 'rsa' ? 'RSASSA-PKCS1-v1_5' : 'ECDSA';
   const curve = { name, namedCurve: 'P-384', hash: 'SHA-256' };
-  const signer = await webcrypto.subtle.importKey('pkcs8', derOf(key), curve, false, ['sign']);
+  const signer = await webcrypto.subtle.importKey('pkcs8', pemToDer(key), curve, false, ['sign']);
   await certificate.sign(signer, 'SHA-256');
-  return { certificate: pemOf('CERTIFICATE', certificate.toSchema(true).toBER()), key };
+  return { certificate: derToPem('CERTIFICATE', certificate.toSchema(true).toBER()), key };
 }
 
 it.each([
   ['RSA', generateKeyPairSync('rsa', { modulusLength: 2_048 })],
   ['P-384', generateKeyPairSync('ec', { namedCurve: 'P-384' })],
 ])('an authority made by another program can certify nodes as well: %s', async (_, pair) => {
-  await writeRoot(directory, await foreignRoot(pair, 'spiffe://acme.example/db'));
+  await writeRootAuthority(directory, await foreignRoot(pair, 'spiffe://acme.example/db'));
   const { issuer, ca, node } = nodeTlsFiles(join(directory, 'n5'));
   const request = await requestCertificate(issuer, 'n5', ['n5.example']);
   const { answer } = await answerRequest(directory, request, 'n5.request');
-  await writeFile(answerFile(join(directory, 'n5'), 'n5'), answer);
-  await takeAnswer(join(directory, 'n5'), 'n5', { ca, own: issuer });
-  await renewNode(join(directory, 'n5'), 'n5');
+  await writeFile(certificateAnswerPath(join(directory, 'n5'), 'n5'), answer);
+  await installPendingCertificate(join(directory, 'n5'), 'n5', { ca, own: issuer });
+  await renewNodeCertificates(join(directory, 'n5'), 'n5');
   const files = { ca, own: { cert: node, key: node } };
   const owner = { kind: 'node', name: 'n5', host: null } as const;
   expect((await readCredentials(files, owner)).family).toBe('spiffe://acme.example/db');
 
-  await writeRoot(directory, await foreignRoot(pair, ''));
+  await writeRootAuthority(directory, await foreignRoot(pair, ''));
   await expect(answerRequest(directory, request, 'n5.request')).rejects.toThrow(
     'must have exactly one URI',
   );
@@ -193,21 +211,29 @@ it.each([
 
 it('dates from 2050 on have years of four digits (RFC 5280, 4.1.2.5)', async () => {
   vi.useFakeTimers({ toFake: ['Date'], now: Date.parse('2031-02-03T04:05:06.789Z') });
-  const { certificate } = await makeRoot('later');
+  const { certificate } = await createRootAuthority('later');
   const { validFrom, validTo } = new X509Certificate(certificate);
   expect([validFrom, validTo].map((text) => new Date(text).toISOString())).toEqual([
     '2031-02-03T03:05:06.000Z',
     '2051-01-29T04:05:06.000Z',
   ]);
-  expect(Buffer.from(derOf(certificate)).includes('20510129040506Z')).toBe(true);
+  expect(Buffer.from(pemToDer(certificate)).includes('20510129040506Z')).toBe(true);
 });
 
 it('an altered request is invalid', async () => {
-  const { key, publicKey } = newKey();
-  const request = await makeRequest({ subject: 'n1', hosts: ['h'], publicKey }, key);
-  expect(await readRequest(request)).toEqual({ subject: 'n1', hosts: ['h'], publicKey });
-  const other = await makeRequest({ subject: 'n2', hosts: ['h'], publicKey }, newKey().key);
-  for (const text of [other, root.certificate, '']) expect(await readRequest(text)).toBeNull();
+  const { key, publicKey } = generateTlsKeyPair();
+  const request = await createCertificateRequest({ subject: 'n1', hosts: ['h'], publicKey }, key);
+  expect(await parseCertificateRequest(request)).toEqual({
+    subject: 'n1',
+    hosts: ['h'],
+    publicKey,
+  });
+  const other = await createCertificateRequest(
+    { subject: 'n2', hosts: ['h'], publicKey },
+    generateTlsKeyPair().key,
+  );
+  for (const text of [other, root.certificate, ''])
+    expect(await parseCertificateRequest(text)).toBeNull();
 });
 
 it('a node renews its certificate at half its lifetime, as long as its authority is valid', async () => {
@@ -215,10 +241,10 @@ it('a node renews its certificate at half its lifetime, as long as its authority
   const files = nodeTlsFiles(home);
   await requestCertificate(files.issuer, 'n1', ['n1.example']);
   const { certificate } = await authorityOf('n1', ['n1.example']);
-  const { key } = await readParts(files.issuer);
+  const { key } = await readCertificateAndKey(files.issuer);
   await writeFile(files.issuer, certificate + key);
   const renewed = async (): Promise<string> => {
-    await renewNode(home, 'n1');
+    await renewNodeCertificates(home, 'n1');
     return readFile(files.node, 'utf8');
   };
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 200 * DAY_MS });

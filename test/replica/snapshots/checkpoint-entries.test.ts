@@ -2,16 +2,16 @@
 import { expect, test } from 'vitest';
 import type { Member } from '../../../src/consensus/model/configuration.ts';
 import { checkpointOf } from '../../../src/consensus/model/entry.ts';
-import type { BaseRecord } from '../../../src/consensus/model/record.ts';
+import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
-import { Net, nodes } from './nodes-with-states.ts';
-import type { Four, Node } from './nodes-with-states.ts';
+import { SnapshotTestNetwork, nodes } from './nodes-with-states.ts';
+import type { FourNodes, SnapshotTestNode } from './nodes-with-states.ts';
 
-const dueAt = ({ due }: Node) => due && checkpointOf(due.checkpoints).index;
+const dueAt = ({ due }: SnapshotTestNode) => due && checkpointOf(due.checkpoints).index;
 
 test('K4: a stable snapshot deletes nothing until its checkpoint entry is committed', async () => {
-  const net = new Net();
+  const net = new SnapshotTestNetwork();
   net.ordersCheckpoints = false;
   await net.run(1, 50);
   for (const node of net.nodes) {
@@ -21,8 +21,8 @@ test('K4: a stable snapshot deletes nothing until its checkpoint entry is commit
 });
 
 test('K4: the log names a snapshot only once the disk proves its checkpoint entry', async () => {
-  const net = new Net();
-  const [node] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [node] = net.nodes as FourNodes;
   node.certifiedUpTo = 17;
   await net.run(1, 20);
   expect(node.cuts).toEqual([]);
@@ -32,8 +32,8 @@ test('K4: the log names a snapshot only once the disk proves its checkpoint entr
 });
 
 test('K4: the end of the epoch serves as a certificate', async () => {
-  const net = new Net();
-  const [node] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [node] = net.nodes as FourNodes;
   node.certifiedUpTo = 0;
   await net.run(1, 20);
   node.enterNextEpoch();
@@ -42,7 +42,7 @@ test('K4: the end of the epoch serves as a certificate', async () => {
 });
 
 test('K3, B2: no checkpoint entry follows backups until another entry does', async () => {
-  const net = new Net();
+  const net = new SnapshotTestNetwork();
   await net.run(1, 4);
   for (const index of [5, 6]) {
     for (const node of net.nodes) node.apply(index, true);
@@ -54,8 +54,8 @@ test('K3, B2: no checkpoint entry follows backups until another entry does', asy
 });
 
 test('K3: a voter forwards the entry that it times to a leader that lacks a Checkpoint', async () => {
-  const net = new Net();
-  const [leader, voter, away, liar] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [leader, voter, away, liar] = net.nodes as FourNodes;
   net.up.delete(away.id);
   net.ordersCheckpoints = false;
   leader.ignore(liar);
@@ -69,8 +69,8 @@ test('K3: a voter forwards the entry that it times to a leader that lacks a Chec
 });
 
 test('K3: forwarded Checkpoints of less than a quorum make no entry due', async () => {
-  const net = new Net();
-  const [node, liar, , away] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [node, liar, , away] = net.nodes as FourNodes;
   net.up.delete(away.id);
   net.ordersCheckpoints = false;
   await net.run(1, 17);
@@ -83,8 +83,8 @@ test('K3: forwarded Checkpoints of less than a quorum make no entry due', async 
 });
 
 test('K3: a restarted voter times no entry, because it may have applied that entry before', async () => {
-  const net = new Net();
-  const [node] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [node] = net.nodes as FourNodes;
   await net.run(1, 33);
   net.ordersCheckpoints = false;
   node.restart();
@@ -98,8 +98,8 @@ test.each([
 ])(
   'K3: the first entry waits for an hour while a node of an earlier release %s',
   async (_, isLinked) => {
-    const net = new Net();
-    const [node, , , old] = net.nodes as Four;
+    const net = new SnapshotTestNetwork();
+    const [node, , , old] = net.nodes as FourNodes;
     net.old.add(old.id);
     old.snapshots.stop();
     if (!isLinked) net.up.delete(old.id);
@@ -116,8 +116,8 @@ test.each([
 );
 
 test('K3: the first entry never comes while fewer nodes than a quorum know it', async () => {
-  const net = new Net();
-  const [node, , ...old] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [node, , ...old] = net.nodes as FourNodes;
   for (const { id } of old) net.old.add(id);
   await net.run(1, 16);
   node.apply(17);
@@ -128,8 +128,8 @@ test('K3: the first entry never comes while fewer nodes than a quorum know it', 
 
 test('K3: one voter’s forward does not end the wait for earlier releases, but that of f+1 does', async () => {
   // The same history without an earlier release yields the Checkpoints.
-  const [net, upgraded] = [new Net(), new Net()];
-  const [leader, first, second, poser] = net.nodes as Four;
+  const [net, upgraded] = [new SnapshotTestNetwork(), new SnapshotTestNetwork()];
+  const [leader, first, second, poser] = net.nodes as FourNodes;
   net.old.add(poser.id);
   poser.snapshots.stop();
   for (const each of [net, upgraded]) {
@@ -145,10 +145,10 @@ test('K3: one voter’s forward does not end the wait for earlier releases, but 
 });
 
 test('K4: the log of an earlier release gets an entry for the snapshot that it names, in a later epoch', async () => {
-  const net = new Net();
+  const net = new SnapshotTestNetwork();
   await net.run(1, 52);
   for (const node of net.nodes) {
-    node.cuts.push({ ...(node.cuts.at(-1) as BaseRecord), commit: undefined });
+    node.cuts.push({ ...(node.cuts.at(-1) as CompactionRecord), commit: undefined });
     node.restart();
     node.enterNextEpoch();
   }
@@ -165,8 +165,8 @@ test.each([
 ])(
   'K4: a node that restarts after each snapshot deletes as much as the others, %s',
   async (_, hasStandby) => {
-    const net = new Net();
-    const [restarts, runs] = net.nodes as Four;
+    const net = new SnapshotTestNetwork();
+    const [restarts, runs] = net.nodes as FourNodes;
     const standby = makeTestCluster(5).configuration.members.find(
       ({ id }) => !nodes.includes(id),
     ) as Member;

@@ -1,6 +1,6 @@
 /** K6, D6: a host either has a replica or catches up. The replicas of these tests only start and end. */
 import { expect, test, vi } from 'vitest';
-import type { Recovered } from '../../../src/consensus/model/record.ts';
+import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { ClientId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
@@ -8,21 +8,21 @@ import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { HostFailure } from '../../../src/replica/failure.ts';
 import { Host } from '../../../src/replica/host.ts';
 import type { AnyReplica, HostDeps } from '../../../src/replica/host.ts';
-import type { Successor } from '../../../src/replica/replica.ts';
-import type { Snapshots } from '../../../src/replica/snapshots/snapshots.ts';
-import type { Arrived } from '../../../src/replica/snapshots/ports.ts';
+import type { NextEpochState } from '../../../src/replica/replica.ts';
+import type { SnapshotManager } from '../../../src/replica/snapshots/snapshots.ts';
+import type { DownloadedSnapshot } from '../../../src/replica/snapshots/ports.ts';
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
-import { epochsOf, proofAfter } from '../../epochs.ts';
+import { epochsOf, proveNextEpoch } from '../../epochs.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
 
 const cluster = makeTestCluster();
-const arrived = { manifest: {}, checkpoints: [] } as unknown as Arrived;
-const recovered = { commit: null } as Recovered;
+const arrived = { manifest: {}, checkpoints: [] } as unknown as DownloadedSnapshot;
+const recovered = { commit: null } as RecoveredState;
 
 /** A replica that ends on request, with `successor` if there is one by then. */
 class LazyReplica {
-  successor: Successor | null = null;
-  readonly stopped: Promise<Successor | null>;
+  successor: NextEpochState | null = null;
+  readonly stopped: Promise<NextEpochState | null>;
   end!: (error?: Error) => void;
 
   constructor() {
@@ -34,7 +34,7 @@ class LazyReplica {
   start = (): void => undefined;
   resign = (): void => undefined;
   announce = (): void => undefined;
-  stop = (): Promise<Successor | null> => {
+  stop = (): Promise<NextEpochState | null> => {
     this.end();
     return this.stopped;
   };
@@ -45,7 +45,7 @@ function makeHost(own: Partial<HostDeps> = {}) {
   const epochs = epochsOf(cluster.configuration);
   const secretOf = (id: NodeId): Uint8Array => cluster.secretKeys.get(id) as Uint8Array;
   const { clusterId, ed25519 } = cluster;
-  const proof = proofAfter(epochs, {}, { clusterId, ed25519, secretOf });
+  const proof = proveNextEpoch(epochs, {}, { clusterId, ed25519, secretOf });
   /** The proofs of epochs that the links got. */
   const entered: EpochProof[] = [];
   /** Frames of clients that arrived without a replica. */
@@ -58,9 +58,9 @@ function makeHost(own: Partial<HostDeps> = {}) {
     settled: null as Epoch | null,
   };
   /** Ends the current catch-up with a result, or with null to wait for more. */
-  let waiting: (result: Recovered | null) => void = () => undefined;
+  let waiting: (result: RecoveredState | null) => void = () => undefined;
   const take = vi.fn<HostDeps['catchUp']['take']>();
-  const caughtUp = (result: Recovered | null): void => waiting(result);
+  const caughtUp = (result: RecoveredState | null): void => waiting(result);
   const catchUp = { hasArrived: false };
   const host = new Host({
     catchUp: {
@@ -83,11 +83,11 @@ function makeHost(own: Partial<HostDeps> = {}) {
     epochs,
     machine: { applied: { index: 1, hash: '' } },
     links: { peers: () => new Map(), enter: (each) => void entered.push(each) },
-    snapshots: snapshots as unknown as Snapshots,
+    snapshots: snapshots as unknown as SnapshotManager,
     whileAbsent: (_, frame) => void answered.push(frame),
     ...own,
   });
-  const successor: Successor = { proof, recovered };
+  const successor: NextEpochState = { proof, recovered };
   const heard = { take, entered, answered };
   return { host, replicas, caughtUp, catchUp, snapshots, epochs, successor, ...heard };
 }

@@ -1,15 +1,15 @@
 /** K4: tests truncations of the log that complete after a later state was installed. */
 import { expect, test } from 'vitest';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
-import type { BaseRecord } from '../../../src/consensus/model/record.ts';
-import { Net } from './nodes-with-states.ts';
-import type { Four } from './nodes-with-states.ts';
+import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
+import { SnapshotTestNetwork } from './nodes-with-states.ts';
+import type { FourNodes } from './nodes-with-states.ts';
 
 test.each([16, 32])(
   'K4: a snapshot at %i that ends while a later state is installed leaves the log as it is',
   async (slow) => {
-    const net = new Net();
-    const [late, other] = net.nodes as Four;
+    const net = new SnapshotTestNetwork();
+    const [late, other] = net.nodes as FourNodes;
     await net.run(1, slow - 1);
     late.parts.stands = true;
     await net.run(slow, slow);
@@ -31,14 +31,14 @@ test.each([16, 32])(
 );
 
 test('K4: a delayed truncation never moves the beginning of the log back', async () => {
-  const net = new Net();
-  const [late] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [late] = net.nodes as FourNodes;
   await net.run(1, 34);
   let end = (): void => undefined;
   late.catchingUp = new Promise((resolve) => (end = resolve));
   await net.run(35, 50);
   // D6: a node whose log has lost entries may install a state below its own.
-  const { header, checkpoints } = late.cuts.at(-1) as BaseRecord;
+  const { header, checkpoints } = late.cuts.at(-1) as CompactionRecord;
   late.cuts.push({ header: { ...header, index: 40 as LogIndex }, checkpoints });
   end();
   await net.settle();

@@ -1,8 +1,8 @@
 import type { Hash } from '../../../src/consensus/model/ids.ts';
-import type { PartStore } from '../../../src/replica/snapshots/ports.ts';
+import type { SnapshotPartStore } from '../../../src/replica/snapshots/ports.ts';
 
 /** A store for parts in memory. */
-export class MemoryParts implements PartStore {
+export class MemoryPartStore implements SnapshotPartStore {
   readonly all = new Map<Hash, Uint8Array>();
 
   has(digest: Hash): boolean {

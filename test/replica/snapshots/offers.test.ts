@@ -5,21 +5,26 @@ import { limits } from '../../../src/base/limits.ts';
 import { checkpointOf, positionOf } from '../../../src/consensus/model/entry.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
-import type { BaseRecord } from '../../../src/consensus/model/record.ts';
-import { WORK_US } from '../../../src/replica/work.ts';
+import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
+import { WORK_COST_US } from '../../../src/replica/work.ts';
 import {
   decodeManifest,
   decodeSnapshotFrame,
   encodeManifest,
   encodeSnapshotFrame,
 } from '../../../src/wire/snapshot.ts';
-import type { Offer } from '../../../src/wire/snapshot.ts';
+import type { SnapshotOffer } from '../../../src/wire/snapshot.ts';
 import { entryOn } from '../../fixtures-crypto.ts';
-import { certificateFor, cluster, context, Net } from './nodes-with-states.ts';
-import type { Four, Node } from './nodes-with-states.ts';
+import { certificateFor, cluster, context, SnapshotTestNetwork } from './nodes-with-states.ts';
+import type { FourNodes, SnapshotTestNode } from './nodes-with-states.ts';
 
 /** The faulty node sends this offer, and the headers of these entries. */
-function offer(liar: Node, to: Node, offered: Offer, entries: readonly Entry[]): void {
+function offer(
+  liar: SnapshotTestNode,
+  to: SnapshotTestNode,
+  offered: SnapshotOffer,
+  entries: readonly Entry[],
+): void {
   const receive = liar.snapshots.peerFrame.bind(liar.snapshots);
   liar.snapshots.peerFrame = (from, frame) => {
     const asked = decodeSnapshotFrame(frame, context);
@@ -35,22 +40,22 @@ function offer(liar: Node, to: Node, offered: Offer, entries: readonly Entry[]):
 }
 
 /** The snapshot that the node can offer, according to its log. */
-function offerOf({ cuts, deleted }: Node): Offer {
-  const { checkpoints, commit } = cuts.at(-1) as BaseRecord;
+function offerOf({ cuts, deleted }: SnapshotTestNode): SnapshotOffer {
+  const { checkpoints, commit } = cuts.at(-1) as CompactionRecord;
   return { keepsFrom: (deleted + 1) as LogIndex, checkpoints, commit: commit! };
 }
 
 /** Three nodes apply entries while the third of four is offline. */
-async function withoutC(entries: number): Promise<[Net, ...Four]> {
-  const net = new Net();
-  const four = net.nodes as Four;
+async function withoutC(entries: number): Promise<[SnapshotTestNetwork, ...FourNodes]> {
+  const net = new SnapshotTestNetwork();
+  const four = net.nodes as FourNodes;
   net.up.delete(four[2].id);
   await net.run(1, entries);
   return [net, ...four];
 }
 
 /** Only these nodes run from now on. */
-function only(net: Net, ...running: readonly Node[]): void {
+function only(net: SnapshotTestNetwork, ...running: readonly SnapshotTestNode[]): void {
   net.up.clear();
   for (const { id } of running) net.up.add(id);
 }
@@ -72,7 +77,7 @@ test.each([
   net.up.delete(liar.id);
   for (const node of [a, b]) node.restart();
   c.ignore(liar);
-  if (isShown) for (const { id } of [a, b]) liar.snapshots.meet(id);
+  if (isShown) for (const { id } of [a, b]) liar.snapshots.onPeerConnected(id);
   await net.meet(c);
   expect(c.took).toHaveLength(1);
 });
@@ -143,8 +148,8 @@ test('K6: a download continues although each part takes longer than the node’s
 });
 
 test('K6, K7: a node with a wrong state takes an offer if its peers have deleted the right one', async () => {
-  const net = new Net();
-  const [wrong, ...others] = net.nodes as Four;
+  const net = new SnapshotTestNetwork();
+  const [wrong, ...others] = net.nodes as FourNodes;
   await net.run(1, 15);
   wrong.state.set('key 3', 'a flipped bit');
   net.partMs = Infinity;
@@ -160,7 +165,7 @@ test('K6, K7: a node with a wrong state takes an offer if its peers have deleted
 });
 
 /** A thief has all keys of epoch 0, and offers another state at the true entry. */
-async function forgedOffer(): Promise<[Net, Node]> {
+async function forgedOffer(): Promise<[SnapshotTestNetwork, SnapshotTestNode]> {
   const [net, , , c, thief] = await withoutC(52);
   const { keepsFrom, checkpoints: real, commit } = offerOf(thief);
   const decoded = decodeManifest(thief.parts.all.get(checkpointOf(real).snapshot)!);
@@ -216,7 +221,16 @@ test('K6: a node gets the true state although the epoch ends during the download
   expect(c.took).toEqual([48]);
 });
 
-test.each<[string, (offered: Offer, net: Net, liar: Node) => Partial<Offer>]>([
+test.each<
+  [
+    string,
+    (
+      offered: SnapshotOffer,
+      net: SnapshotTestNetwork,
+      liar: SnapshotTestNode,
+    ) => Partial<SnapshotOffer>,
+  ]
+>([
   [
     'a stable snapshot without a checkpoint entry',
     (_, net, liar) => ({
@@ -260,12 +274,12 @@ test('K6: logs of an earlier release offer the snapshot that f+1 voters have sig
   const [net, a, b, c] = await withoutC(50);
   net.ordersCheckpoints = false;
   for (const node of [a, b]) {
-    node.cuts.push({ ...(node.cuts.at(-1) as BaseRecord), commit: undefined });
+    node.cuts.push({ ...(node.cuts.at(-1) as CompactionRecord), commit: undefined });
     node.restart();
   }
   only(net, a, b, c);
   await net.pass(250);
-  for (const node of [a, b]) node.snapshots.meet(c.id);
+  for (const node of [a, b]) node.snapshots.onPeerConnected(c.id);
   await net.pass(250);
   expect(c.arrived).toMatchObject([{ manifest: { header: { index: 48 } }, commit: undefined }]);
 });
@@ -279,7 +293,7 @@ test('L2: a peer may walk down the log once for free, and is then charged for th
     await net.settle();
     return server.charged.get(peer.id)! - before;
   };
-  const entryUs = net.chain.at(50).payload.length * WORK_US.byteAnswered;
+  const entryUs = net.chain.at(50).payload.length * WORK_COST_US.byteAnswered;
   expect(await usOf(46, 50)).toBeLessThan(entryUs / 100);
   expect(await usOf(41, 45)).toBeLessThan(entryUs / 100);
   expect(await usOf(41, 50)).toBeGreaterThan(10 * entryUs);

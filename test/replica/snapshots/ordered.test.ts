@@ -6,13 +6,13 @@ import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import { SNAPSHOT_COMMAND } from '../../../src/machine/host-query.ts';
 import type { RawMachine } from '../../../src/machine/raw.ts';
-import { Applier } from '../../../src/replica/applier.ts';
-import { rolesOf } from '../../../src/replica/machine-entry.ts';
-import { aboutSnapshot } from '../../../src/wire/snapshot-query.ts';
+import { EntryApplier } from '../../../src/replica/applier.ts';
+import { createRoleLookup } from '../../../src/replica/machine-entry.ts';
+import { snapshotInfoCodec } from '../../../src/wire/snapshot-query.ts';
 import { batchOf, entryOn, makeTestCluster, requestOf } from '../../fixtures-crypto.ts';
-import { entryAt, memory, open, request } from '../../machine/support.ts';
+import { entryAt, memoryDatabase, open, request } from '../../machine/support.ts';
 import { FakeStore } from '../harness.ts';
-import { Net } from './nodes-with-states.ts';
+import { SnapshotTestNetwork } from './nodes-with-states.ts';
 
 const cluster = makeTestCluster(4, { administrators: 1 });
 const ADMIN = cluster.clients.length - 1;
@@ -22,14 +22,14 @@ const order = requestOf(cluster, { from: ADMIN }, [SNAPSHOT_COMMAND]);
 async function orderedIn(...batches: readonly (readonly (typeof order)[])[]): Promise<number[]> {
   const entries: Entry[] = [cluster.genesis];
   for (const batch of batches) entries.push(entryOn(entries.at(-1) as Entry, batchOf(...batch)));
-  const machine = await open(memory());
+  const machine = await open(memoryDatabase());
   const ordered: number[] = [];
   await new Promise<void>((onIdle, reject) => {
-    const applier = new Applier({
+    const applier = new EntryApplier({
       machine,
       store: new FakeStore(),
       configuration: cluster.configuration,
-      roleOf: rolesOf(cluster.configuration),
+      roleOf: createRoleLookup(cluster.configuration),
       onApplied: () => undefined,
       onWritten: () => undefined,
       onExecuted: () => undefined,
@@ -70,7 +70,7 @@ test('B1: the state machine does not see the order, and the answer is always the
   };
   const raw = [SNAPSHOT_COMMAND, Uint8Array.of(1)];
   const results = await Promise.all(
-    [await open(memory(), machine), await open(memory())].map(async (each) => {
+    [await open(memoryDatabase(), machine), await open(memoryDatabase())].map(async (each) => {
       const [outcome] = await each.apply(entryAt(1, [request({ first: 1n, raw })]));
       return outcome?.results?.[0];
     }),
@@ -80,7 +80,7 @@ test('B1: the state machine does not see the order, and the answer is always the
 });
 
 test('B1: an ordered snapshot replaces one that is in progress', async () => {
-  const net = new Net();
+  const net = new SnapshotTestNetwork();
   for (const node of net.nodes) node.parts.stands = true;
   await net.run(1, 16);
   for (const node of net.nodes) node.apply(17, true);
@@ -93,13 +93,13 @@ test('B1: an ordered snapshot replaces one that is in progress', async () => {
 });
 
 test('B2: an administrator learns how far a node has read its state, and then what the node has signed', async () => {
-  const net = new Net();
+  const net = new SnapshotTestNetwork();
   const [node] = net.nodes;
   const ask = async () => {
     const query = { type: 'about', index: 17 as LogIndex } as const;
     const asker = { id: 'admin', role: 'admin' };
     const { result } = (await node?.snapshots.answer(query, asker, 'ours')) ?? {};
-    const about = aboutSnapshot.decode(result ?? new Uint8Array());
+    const about = snapshotInfoCodec.decode(result ?? new Uint8Array());
     return about.ok ? about.value : null;
   };
   for (const { parts } of net.nodes) parts.stands = true;
@@ -118,7 +118,7 @@ test('B2: an administrator learns how far a node has read its state, and then wh
 });
 
 test('B2: a node signs the name of a part only for the bytes of that part', async () => {
-  const net = new Net();
+  const net = new SnapshotTestNetwork();
   await net.run(1, 16);
   const [node] = net.nodes;
   const ask = (digest: Hash) => {

@@ -4,7 +4,11 @@ import { limits } from '../../../src/base/limits.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
 import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
-import { Cutter, PartWriter, RecordReader } from '../../../src/replica/snapshots/parts.ts';
+import {
+  SnapshotChunker,
+  SnapshotPartWriter,
+  SnapshotRecordReader,
+} from '../../../src/replica/snapshots/parts.ts';
 import type { StateRecord } from '../../../src/replica/snapshots/parts.ts';
 import {
   decodeManifest,
@@ -12,16 +16,16 @@ import {
   encodeManifest,
   encodeSnapshotFrame,
 } from '../../../src/wire/snapshot.ts';
-import type { Manifest } from '../../../src/wire/snapshot.ts';
+import type { SnapshotManifest } from '../../../src/wire/snapshot.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
 
 function partsOf(records: readonly StateRecord[]): readonly Uint8Array[] {
-  const cutter = new Cutter();
+  const cutter = new SnapshotChunker();
   return [...records.flatMap((record) => cutter.add(record)), ...cutter.end()];
 }
 
 function recordsOf(parts: readonly Uint8Array[]): readonly StateRecord[] {
-  const reader = new RecordReader();
+  const reader = new SnapshotRecordReader();
   const records = parts.flatMap((part) => reader.take(part));
   expect(reader.isAtEnd).toBe(true);
   return records;
@@ -84,7 +88,7 @@ describe('K2: a snapshot is complete', () => {
         open.set(name, resolve);
         most = Math.max(most, open.size);
       });
-    const writer = new PartWriter({ has: () => false, write }, digest);
+    const writer = new SnapshotPartWriter({ has: () => false, write }, digest);
     let hasEnded = false;
     const ended = writer
       .add(state(40, 300_000))
@@ -108,7 +112,7 @@ describe('K2: a snapshot is complete', () => {
     let count = 0;
     const write = (): Promise<void> =>
       ++count === 3 ? Promise.reject(new Error('disk full')) : Promise.resolve();
-    const writer = new PartWriter({ has: () => false, write }, digest);
+    const writer = new SnapshotPartWriter({ has: () => false, write }, digest);
     const ended = writer.add(state(20, 300_000)).then(() => writer.end(of));
     await expect(ended).rejects.toThrow('disk full');
   });
@@ -116,7 +120,7 @@ describe('K2: a snapshot is complete', () => {
 
 test('K1: the largest manifest fits into a frame, and a larger one is refused', () => {
   const { genesis, context } = makeTestCluster();
-  const manifestOf = (count: number): Manifest => ({
+  const manifestOf = (count: number): SnapshotManifest => ({
     header: genesis.header,
     stateDigest: ZERO_HASH,
     bytes: 0,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import { isDue } from '../../../src/replica/snapshots/state-cutter.ts';
+import { isSnapshotDue } from '../../../src/replica/snapshots/snapshot-builder.ts';
 
 /** The indexes after which a node makes a snapshot, for a state and entries of these sizes. */
 function dueIn(from: number, to: number, entryBytes: number, stateBytes: number): number[] {
@@ -9,7 +9,7 @@ function dueIn(from: number, to: number, entryBytes: number, stateBytes: number)
   let entries = 0;
   for (let index = from; index <= to; index++) {
     entries++;
-    if (!isDue(index, { entries, bytes: entries * entryBytes, stateBytes })) continue;
+    if (!isSnapshotDue(index, { entries, bytes: entries * entryBytes, stateBytes })) continue;
     due.push(index);
     entries = 0;
   }

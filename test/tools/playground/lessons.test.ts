@@ -1,9 +1,9 @@
 /** Tests that the real nodes do in each lesson what its text says. */
 import { expect, test } from 'vitest';
 import type { Lesson } from '../../../src/tools/playground/lessons/lesson.ts';
-import { actionsOf, Tour } from '../../../src/tools/playground/lessons/lesson.ts';
+import { lessonActions, LessonProgress } from '../../../src/tools/playground/lessons/lesson.ts';
 import { LESSONS } from '../../../src/tools/playground/lessons/lessons.ts';
-import { Run } from '../../../src/tools/playground/run/run.ts';
+import { PlaygroundRun } from '../../../src/tools/playground/run/run.ts';
 import { NODE_RUNTIME } from '../simulator/node-runtime.ts';
 
 /** A time longer than any step. */
@@ -13,18 +13,20 @@ const SEEDS = 400;
 
 /** The claims of the first failed step that did not come true. */
 async function missing(lesson: Lesson, seed: number): Promise<readonly string[]> {
-  const run = new Run({
+  const run = new PlaygroundRun({
     setup: { ...lesson.setup, seed },
     protocols: lesson.protocols,
     runtime: NODE_RUNTIME,
-    planned: actionsOf(lesson),
+    planned: lessonActions(lesson),
   });
-  const tour = new Tour(lesson, run);
+  const tour = new LessonProgress(lesson, run);
   await tour.begin();
   for (;;) {
     await tour.advance(run.nowMs + STEP_MS);
     if (!tour.isDone || tour.isLast)
-      return tour.step.sights.filter((sight) => !tour.hasSeen(sight)).map(({ text }) => text);
+      return tour.step.expectedEvents
+        .filter((sight) => !tour.hasSeen(sight))
+        .map(({ text }) => text);
     await tour.next();
   }
 }
@@ -33,7 +35,7 @@ async function otherSeed(): Promise<string> {
   for (let seed = 1; seed <= SEEDS; seed++) {
     let tells = true;
     for (const lesson of LESSONS) tells = tells && (await missing(lesson, seed)).length === 0;
-    if (tells) return `seed ${seed} tells all lessons (src/tools/playground/lessons/cast.ts)`;
+    if (tells) return `seed ${seed} tells all lessons (src/tools/playground/lessons/common.ts)`;
   }
   return `none of ${SEEDS} seeds tells all lessons`;
 }

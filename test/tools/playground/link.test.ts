@@ -1,25 +1,33 @@
 /** Tests that a link restores its run, and that any other text there is refused with a reason or is a run. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Place } from '../../../src/tools/playground/run/link.ts';
-import { LinkError, linkTo, readLink } from '../../../src/tools/playground/run/link.ts';
-import type { Action, Setup } from '../../../src/tools/playground/run/setup.ts';
-import { CLIENTS, nodeNames, TEXT } from '../../../src/tools/playground/run/setup.ts';
-import { NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
+import type { PageRoute } from '../../../src/tools/playground/run/link.ts';
+import {
+  PlaygroundLinkError,
+  formatRoute,
+  parseRoute,
+} from '../../../src/tools/playground/run/link.ts';
+import type { PlaygroundAction, PlaygroundSetup } from '../../../src/tools/playground/run/setup.ts';
+import {
+  CLIENT_NAMES,
+  allNodeNames,
+  TEXT_LIMITS,
+} from '../../../src/tools/playground/run/setup.ts';
+import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 
-const setup: Setup = { seed: 41, nodes: 4 };
-const node = fc.constantFrom(...nodeNames(setup));
+const setup: PlaygroundSetup = { seed: 41, nodes: 4 };
+const node = fc.constantFrom(...allNodeNames(setup));
 const two = fc.uniqueArray(node, { minLength: 2, maxLength: 2 }).map(([a, b]) => [a!, b!] as const);
 const characters = (max: number): fc.Arbitrary<string> =>
   fc
     .string({ unit: 'grapheme', minLength: 1, maxLength: max })
     .filter((text) => [...text].length <= max);
-const key = characters(TEXT.keyMax).filter((text) => !/\s/u.test(text));
-const value = characters(TEXT.valueMax).filter((text) => text.trim() === text);
-const client = fc.constantFrom(...CLIENTS);
+const key = characters(TEXT_LIMITS.keyMax).filter((text) => !/\s/u.test(text));
+const value = characters(TEXT_LIMITS.valueMax).filter((text) => text.trim() === text);
+const client = fc.constantFrom(...CLIENT_NAMES);
 const asked = fc.option(node);
 
-const action: fc.Arbitrary<Action> = fc.oneof(
+const action: fc.Arbitrary<PlaygroundAction> = fc.oneof(
   fc.record({ type: fc.constant('write' as const), client, node: asked, key, value }),
   fc.record({ type: fc.constant('read' as const), client, node: asked, key }),
   fc.record({
@@ -44,24 +52,24 @@ test('a link restores its run', () => {
   fc.assert(
     fc.property(fc.array(timed, { maxLength: 8 }), fc.nat(60_000), (some, atMs) => {
       const actions = some.sort((a, b) => a.atMs - b.atMs);
-      const place: Place = { type: 'run', setup, actions, atMs };
-      expect(readLink(linkTo(place))).toEqual(place);
+      const place: PageRoute = { type: 'run', setup, actions, atMs };
+      expect(parseRoute(formatRoute(place))).toEqual(place);
     }),
   );
 });
 
 test('a value may have several lines', () => {
   for (const lines of ['a\nb', 'a\u2028b']) {
-    const who = { client: CLIENTS[0], node: null };
+    const who = { client: CLIENT_NAMES[0], node: null };
     const write = { type: 'write', ...who, key: 'k', value: lines } as const;
-    const place: Place = { type: 'run', setup, actions: [{ atMs: 0, action: write }], atMs: 0 };
-    expect(readLink(linkTo(place))).toEqual(place);
+    const place: PageRoute = { type: 'run', setup, actions: [{ atMs: 0, action: write }], atMs: 0 };
+    expect(parseRoute(formatRoute(place))).toEqual(place);
   }
 });
 
 test('links restore lessons, and seeds with the options of npm run sim', () => {
   const fixed = {
-    ...NOTHING_FIXED,
+    ...NO_PLAN_OVERRIDES,
     nodes: 4,
     traitors: 1,
     attacks: ['equivocate', 'echo'],
@@ -72,11 +80,11 @@ test('links restore lessons, and seeds with the options of npm run sim', () => {
   };
   for (const place of [
     { type: 'lesson', name: 'same-lie' },
-    { type: 'seed', seed: 402, fixed: NOTHING_FIXED },
+    { type: 'seed', seed: 402, fixed: NO_PLAN_OVERRIDES },
     { type: 'seed', seed: 3, fixed },
   ] as const)
-    expect(readLink(linkTo(place))).toEqual(place);
-  expect(readLink('')).toBeNull();
+    expect(parseRoute(formatRoute(place))).toEqual(place);
+  expect(parseRoute('')).toBeNull();
 });
 
 test('any other text is refused with a reason', () => {
@@ -88,16 +96,16 @@ test('any other text is refused with a reason', () => {
       ),
       (text) => {
         try {
-          readLink(`#${text}`);
+          parseRoute(`#${text}`);
         } catch (error) {
-          expect(error).toBeInstanceOf(LinkError);
+          expect(error).toBeInstanceOf(PlaygroundLinkError);
         }
       },
     ),
   );
-  expect(() => readLink('#seed=1&do=5 kill n9')).toThrow('no such action: “5 kill n9”');
-  expect(() => readLink('#seed=x')).toThrow('“seed” is “x”; it is a number from 0 to 4294967295');
-  expect(() => readLink('#seed=1&do=9 heal&do=8 heal')).toThrow('not in the order');
-  expect(() => readLink('#sim=1&attacks=kindness')).toThrow('which the simulator does not have');
-  expect(() => readLink('#sim=1&nodes=3&traitors=3')).toThrow('there must be an honest node');
+  expect(() => parseRoute('#seed=1&do=5 kill n9')).toThrow('no such action: “5 kill n9”');
+  expect(() => parseRoute('#seed=x')).toThrow('“seed” is “x”; it is a number from 0 to 4294967295');
+  expect(() => parseRoute('#seed=1&do=9 heal&do=8 heal')).toThrow('not in the order');
+  expect(() => parseRoute('#sim=1&attacks=kindness')).toThrow('which the simulator does not have');
+  expect(() => parseRoute('#sim=1&nodes=3&traitors=3')).toThrow('there must be an honest node');
 });

@@ -12,9 +12,9 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LESSONS } from '../../../src/tools/playground/lessons/lessons.ts';
-import { linkTo } from '../../../src/tools/playground/run/link.ts';
-import { nodeNames } from '../../../src/tools/playground/run/setup.ts';
-import { NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
+import { formatRoute } from '../../../src/tools/playground/run/link.ts';
+import { allNodeNames } from '../../../src/tools/playground/run/setup.ts';
+import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import { runSeed } from '../../../src/tools/simulator/run.ts';
 import { findBrowser, visit } from '../../docs/browser.ts';
 import { NODE_RUNTIME } from '../simulator/node-runtime.ts';
@@ -71,7 +71,7 @@ test.skipIf(browser === null).for(LESSONS)(
   `lesson $name ends as described in its text${why}`,
   async (lesson) => {
     const steps = await open(
-      linkTo({ type: 'lesson', name: lesson.name }),
+      formatRoute({ type: 'lesson', name: lesson.name }),
       `const steps = [];
     for (;;) {
       const title = await until(() => document.querySelector('#guide h2'));
@@ -94,7 +94,9 @@ test.skipIf(browser === null).for(LESSONS)(
       await until(() => document.querySelector('#guide h2') !== title && !button('Next step'));
     }`,
     );
-    expect(steps).toEqual(lesson.steps.map(({ title, sights }) => [title, sights.length]));
+    expect(steps).toEqual(
+      lesson.steps.map(({ title, expectedEvents: sights }) => [title, sights.length]),
+    );
   },
 );
 
@@ -104,10 +106,10 @@ test.skipIf(browser === null).for([
 ] as const)(
   `seed $seed of $protocol is the same run as in Node${why}`,
   async ({ protocol, seed }) => {
-    const fixed = { ...NOTHING_FIXED, protocol };
+    const fixed = { ...NO_PLAN_OVERRIDES, protocol };
     const { steps, schedule } = await runSeed(seed, NODE_RUNTIME, fixed);
     const said = await open(
-      linkTo({ type: 'seed', seed, fixed }),
+      formatRoute({ type: 'seed', seed, fixed }),
       `return until(() => textsOf('#outcome').find((text) => text.includes('schedule')));`,
     );
     expect(said).toContain(`steps ${steps}, schedule ${schedule}.`);
@@ -118,7 +120,7 @@ test.skipIf(browser === null)(
   `the time continues after a minute, and can start again${why}`,
   async () => {
     const said = await open(
-      linkTo({ type: 'run', setup: { seed: 41, nodes: 4 }, actions: [], atMs: 59_990 }),
+      formatRoute({ type: 'run', setup: { seed: 41, nodes: 4 }, actions: [], atMs: 59_990 }),
       `const shown = () => parseFloat(document.querySelector('#clock .time')?.textContent);
     await until(() => shown() > 60);
     const legend = document.querySelector('.legend').textContent;
@@ -139,12 +141,12 @@ test.skipIf(browser === null)(
 
 test.skipIf(browser === null)(`the last node that can be added can be removed${why}`, async () => {
   const setup = { seed: 41, nodes: 4 };
-  const spare = nodeNames(setup).slice(setup.nodes);
+  const spare = allNodeNames(setup).slice(setup.nodes);
   const actions = spare.map((node, i) => {
     return { atMs: 600 + 900 * i, action: { type: 'add', node } } as const;
   });
   const said = await open(
-    linkTo({ type: 'run', setup, actions, atMs: 4_000 }),
+    formatRoute({ type: 'run', setup, actions, atMs: 4_000 }),
     `const boxes = () => $$('.choices input');
     await until(() => boxes().length === 7);
     const last = boxes()[6];
@@ -171,7 +173,7 @@ test.skipIf(browser === null)(
       value: '<img src=x>',
     } as const;
     const said = await open(
-      linkTo({ type: 'run', setup, actions: [{ atMs: 100, action }], atMs: 300 }),
+      formatRoute({ type: 'run', setup, actions: [{ atMs: 100, action }], atMs: 300 }),
       `await until(() => textsOf('.clients .name').some((text) => text.includes('<img')));
     return [$$('main img, main b b').length, textsOf('.clients .name')[0]];`,
     );

@@ -4,35 +4,38 @@
  */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { Run } from '../../../src/tools/playground/run/run.ts';
-import { leaderIn, splitsIn } from '../../../src/tools/playground/run/scene.ts';
-import type { Scene } from '../../../src/tools/playground/run/scene.ts';
-import type { Action } from '../../../src/tools/playground/run/setup.ts';
+import { PlaygroundRun } from '../../../src/tools/playground/run/run.ts';
+import { findLeaderView, findDivergedIndexes } from '../../../src/tools/playground/run/scene.ts';
+import type { ClusterScene } from '../../../src/tools/playground/run/scene.ts';
+import type { PlaygroundAction } from '../../../src/tools/playground/run/setup.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { NODE_RUNTIME } from '../simulator/node-runtime.ts';
 
 const [N1, N2, N5] = ['n1', 'n2', 'n5'] as readonly string[] as readonly [NodeId, NodeId, NodeId];
-const WRITE: Action = { type: 'write', client: 'Ana', node: null, key: 'x', value: '1' };
-const LIE: Action = {
+const WRITE: PlaygroundAction = { type: 'write', client: 'Ana', node: null, key: 'x', value: '1' };
+const LIE: PlaygroundAction = {
   type: 'lie',
   node: N1,
   attacks: { raft: 'double-talk', tangaroa: 'equivocate' },
 };
 
-function begin(protocols: readonly ProtocolName[] = ['raft', 'tangaroa'], nodes = 4): Run {
-  return new Run({ setup: { seed: 41, nodes }, protocols, runtime: NODE_RUNTIME });
+function begin(
+  protocols: readonly ProtocolName[] = ['raft', 'tangaroa'],
+  nodes = 4,
+): PlaygroundRun {
+  return new PlaygroundRun({ setup: { seed: 41, nodes }, protocols, runtime: NODE_RUNTIME });
 }
 
 /** All data for the pictures up to a moment. */
-function shownOf({ clusters }: Run, untilMs: number): unknown {
+function shownOf({ clusters }: PlaygroundRun, untilMs: number): unknown {
   return clusters.map(({ watcher: { record } }) => ({
     moments: record.moments.filter(({ atMs }) => atMs <= untilMs),
     flights: record.flights.filter(({ sentMs }) => sentMs <= untilMs),
   }));
 }
 
-function sceneIn({ clusters, nowMs }: Run): Scene {
-  return (clusters.at(-1) as Run['clusters'][0]).watcher.record.sceneAt(nowMs);
+function sceneIn({ clusters, nowMs }: PlaygroundRun): ClusterScene {
+  return (clusters.at(-1) as PlaygroundRun['clusters'][0]).watcher.record.sceneAt(nowMs);
 }
 
 test('the same actions at the same times look the same, even with many stops on the way', async () => {
@@ -57,10 +60,9 @@ test('an attack changes nothing before it begins', async () => {
   expect(shownOf(run, 899)).toEqual(before);
   await run.act({ ...WRITE, value: '2' });
   await run.advance(1_100);
-  expect(run.clusters.map(({ watcher }) => splitsIn(watcher.record.sceneAt(1_100)))).toEqual([
-    [4],
-    [],
-  ]);
+  expect(
+    run.clusters.map(({ watcher }) => findDivergedIndexes(watcher.record.sceneAt(1_100))),
+  ).toEqual([[4], []]);
 });
 
 test('a node that breaks a rule is named with the rule, from that moment on', async () => {
@@ -70,13 +72,13 @@ test('a node that breaks a rule is named with the rule, from that moment on', as
   await run.act(WRITE);
   await run.advance(1_100);
   const [raft, tangaroa] = run.clusters.map(({ watcher }) => watcher.record);
-  expect(tangaroa?.brokenAt(700)).toEqual([]);
-  expect(tangaroa?.brokenAt(1_100)[0]).toEqual({
+  expect(tangaroa?.violationsAt(700)).toEqual([]);
+  expect(tangaroa?.violationsAt(1_100)[0]).toEqual({
     node: N1,
     rule: 'N1',
     says: 'A leader proposes a single chain, of entries of its own term.',
   });
-  expect(raft?.brokenAt(1_100)).toEqual([]);
+  expect(raft?.violationsAt(1_100)).toEqual([]);
 });
 
 test('an action at an earlier moment replaces all later ones', async () => {
@@ -137,7 +139,9 @@ test('a disconnected leader is replaced, and follows the new one after its links
   await run.advance(700);
   await run.act({ type: 'split', nodes: [N1] });
   await run.advance(2_500);
-  const leaders = run.clusters.map(({ watcher }) => leaderIn(watcher.record.sceneAt(run.nowMs)));
+  const leaders = run.clusters.map(({ watcher }) =>
+    findLeaderView(watcher.record.sceneAt(run.nowMs)),
+  );
   for (const leader of leaders) expect([N1, undefined]).not.toContain(leader?.id);
   await run.act({ type: 'heal' });
   await run.advance(3_200);

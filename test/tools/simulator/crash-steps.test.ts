@@ -1,31 +1,31 @@
 /** D6, G3, G6, G7, G9, G10: tests that a change completes even if a node crashes at any of its writes and messages. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { ChangePlan } from '../../../src/tools/simulator/changes/change-plan.ts';
-import type { NextChange } from '../../../src/tools/simulator/changes/next-change.ts';
+import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/change-plan.ts';
+import type { ConfigurationChanger } from '../../../src/tools/simulator/changes/next-change.ts';
 import {
   addClient,
-  changeFirst,
+  changeFirstLeader,
   removeClient,
 } from '../../../src/tools/simulator/changes/next-change.ts';
-import { demandProgress, isDone } from '../../../src/tools/simulator/liveness.ts';
+import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
 import {
-  addStandby,
-  aim,
-  rotateKeys,
+  addRandomStandby,
+  replaceRandomVoters,
+  rotateRandomVoterKeys,
 } from '../../../src/tools/simulator/changes/next-node-change.ts';
-import { changesWith, leaderOf, faultlessCluster } from './faultless-cluster.ts';
-import type { World } from '../../../src/tools/simulator/world.ts';
+import { reconfigurationPlanWith, leaderOf, faultlessCluster } from './faultless-cluster.ts';
+import type { SimCluster } from '../../../src/tools/simulator/world.ts';
 
 const JOINING = 'm1' as NodeId;
 const BOUND_MS = 120_000;
 const DOWN_MS = 300;
 
-const CHANGES = changesWith(JOINING);
+const CHANGES = reconfigurationPlanWith(JOINING);
 
 /** A change with a node that joins, but never becomes ready. */
-const HOPELESS: ChangePlan = {
+const HOPELESS: ReconfigurationPlan = {
   ...CHANGES,
   traitors: [
     {
@@ -40,7 +40,11 @@ const HOPELESS: ChangePlan = {
 /**
  * Crashes the node after a number of steps. The returned function says whether this happened before the end of the run.
  */
-function crashAfter(node: SimNode, steps: number, { random, scheduler }: World): () => boolean {
+function crashAfter(
+  node: SimNode,
+  steps: number,
+  { random, scheduler }: SimCluster,
+): () => boolean {
   let hasCrashed = false;
   node.interrupt(steps, () => {
     hasCrashed = true;
@@ -50,12 +54,12 @@ function crashAfter(node: SimNode, steps: number, { random, scheduler }: World):
   return () => hasCrashed;
 }
 
-async function completes(world: World, change?: NextChange): Promise<void> {
+async function completes(world: SimCluster, change?: ConfigurationChanger): Promise<void> {
   world.clients.administrator?.conclude(change);
   await world.run(world.scheduler.nowMs + 1_000);
   world.clients.pause();
-  await world.run(world.scheduler.nowMs + BOUND_MS, () => isDone(world));
-  demandProgress(world, BOUND_MS);
+  await world.run(world.scheduler.nowMs + BOUND_MS, () => hasClusterConverged(world));
+  assertLiveness(world, BOUND_MS);
 }
 
 type Who = 'the leader' | 'the joining node';
@@ -64,7 +68,7 @@ type Who = 'the leader' | 'the joining node';
  */
 type Play = (steps: number) => Promise<boolean>;
 
-function changing(change: NextChange, who: Who = 'the leader', changes = CHANGES): Play {
+function changing(change: ConfigurationChanger, who: Who = 'the leader', changes = CHANGES): Play {
   return async (steps) => {
     const world = await faultlessCluster(changes);
     const node = who === 'the leader' ? leaderOf(world) : world.node(JOINING);
@@ -95,7 +99,7 @@ const goesBack: Play = async (steps) => {
   voter.backUp();
   await world.run(world.scheduler.nowMs + 1_000);
   const hasCrashed = crashAfter(leaderOf(world), steps, world);
-  voter.goBack();
+  voter.restartFromOldDisk();
   await completes(world, addClient);
   world.checkers.finished();
   expect(world.trace.lines.filter((line) => line.includes('loses its disk'))).toHaveLength(1);
@@ -119,7 +123,7 @@ const losesEntry: Play = async (steps) => {
 /** G9: a voter is cut off until a standby has replaced it. */
 const exchange: Play = async (steps) => {
   const world = await faultlessCluster(CHANGES);
-  await completes(world, addStandby);
+  await completes(world, addRandomStandby);
   const { history, network, nodes } = world;
   const leader = leaderOf(world);
   const dead = history.configuration.voters.find((id) => id !== leader.id);
@@ -140,7 +144,7 @@ const conviction: Play = async (steps) => {
   const liar = { node: 3, attacks: [lying], twin: false, rollsBack: false };
   const world = await faultlessCluster({ ...CHANGES, replacesConvicted: true }, 1, null, [liar]);
   const hasCrashed = crashAfter(leaderOf(world), steps, world);
-  world.clients.administrator?.conclude(addStandby);
+  world.clients.administrator?.conclude(addRandomStandby);
   await world.run(world.scheduler.nowMs + 30_000, () => isVoter(world, JOINING));
   expect(world.history.configuration).toMatchObject({ suspended: ['n4'], standbys: [] });
   // The faulty node keeps the leader busy, so later steps are skipped.
@@ -150,24 +154,27 @@ const conviction: Play = async (steps) => {
   return isInTime;
 };
 
-function isVoter({ history }: World, id: NodeId): boolean {
+function isVoter({ history }: SimCluster, id: NodeId): boolean {
   return history.configuration.voters.includes(id);
 }
 
 const KINDS: readonly (readonly [string, Play])[] = [
   ['the leader, while a client is added', changing(addClient)],
   ['the leader, while a client is removed', changing(removeClient)],
-  ['the leader, while a node is added', changing(aim(0, 1))],
-  ['the node that is added', changing(aim(0, 1), 'the joining node')],
-  ['the leader, while a node is removed', changing(aim(1, 0))],
-  ['the leader, while a node is replaced', changing(aim(1, 1))],
-  ['the node that replaces another', changing(aim(1, 1), 'the joining node')],
+  ['the leader, while a node is added', changing(replaceRandomVoters(0, 1))],
+  ['the node that is added', changing(replaceRandomVoters(0, 1), 'the joining node')],
+  ['the leader, while a node is removed', changing(replaceRandomVoters(1, 0))],
+  ['the leader, while a node is replaced', changing(replaceRandomVoters(1, 1))],
+  ['the node that replaces another', changing(replaceRandomVoters(1, 1), 'the joining node')],
   ['a node that returns without its log', comesBack],
   ['a node whose log lacks an entry', losesEntry],
-  ['the leader, while keys are rotated', changing(rotateKeys)],
-  ['the leader, while another one is named', changing(changeFirst)],
-  ['a standby that is added', changing(addStandby, 'the joining node')],
-  ['the leader, while a change is turned back', changing(aim(0, 1), 'the leader', HOPELESS)],
+  ['the leader, while keys are rotated', changing(rotateRandomVoterKeys)],
+  ['the leader, while another one is named', changing(changeFirstLeader)],
+  ['a standby that is added', changing(addRandomStandby, 'the joining node')],
+  [
+    'the leader, while a change is turned back',
+    changing(replaceRandomVoters(0, 1), 'the leader', HOPELESS),
+  ],
   ['the leader, while a dead voter is exchanged', exchange],
   ['the leader, while a convicted voter is exchanged', conviction],
 ];

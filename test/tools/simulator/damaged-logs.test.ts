@@ -4,23 +4,27 @@
  */
 import { expect, test } from 'vitest';
 import { addClient } from '../../../src/tools/simulator/changes/next-change.ts';
-import { demandProgress, isDone } from '../../../src/tools/simulator/liveness.ts';
+import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
-import type { World } from '../../../src/tools/simulator/world.ts';
+import type { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { positionOfKey } from '../../../src/storage/log-records.ts';
-import { changesWith, faultlessCluster, FREQUENT_SNAPSHOTS } from './faultless-cluster.ts';
+import {
+  reconfigurationPlanWith,
+  faultlessCluster,
+  FREQUENT_SNAPSHOTS,
+} from './faultless-cluster.ts';
 
 const BOUND_MS = 60_000;
 
 /** Starts the nodes with their damaged disks, and expects that the cluster makes progress. */
-async function goOn(world: World): Promise<void> {
+async function goOn(world: SimCluster): Promise<void> {
   const { nodes, scheduler, checkers, clients } = world;
   scheduler.after(100, () => nodes.forEach((node) => node.start()));
   clients.administrator?.conclude(addClient);
   await world.run(scheduler.nowMs + 2_000);
   clients.pause();
-  await world.run(scheduler.nowMs + BOUND_MS, () => isDone(world));
-  demandProgress(world, BOUND_MS);
+  await world.run(scheduler.nowMs + BOUND_MS, () => hasClusterConverged(world));
+  assertLiveness(world, BOUND_MS);
   checkers.finished();
 }
 
@@ -28,7 +32,7 @@ test(
   'nodes whose logs lack different entries serve these to each other, and continue',
   { tags: 'long' },
   async () => {
-    const world = await faultlessCluster(changesWith());
+    const world = await faultlessCluster(reconfigurationPlanWith());
     const { nodes, random, checkers } = world;
     const { highest } = checkers.agreement;
     expect(highest).toBeGreaterThan(nodes.length + 1);
@@ -49,7 +53,7 @@ test(
   'nodes also continue if two lack an entry that both others have deleted (K4)',
   { tags: 'long' },
   async () => {
-    const world = await faultlessCluster(changesWith(), 2, FREQUENT_SNAPSHOTS);
+    const world = await faultlessCluster(reconfigurationPlanWith(), 2, FREQUENT_SNAPSHOTS);
     const { nodes, random, scheduler, checkers } = world;
     const [one, two, three, four] = nodes as [SimNode, SimNode, SimNode, SimNode];
     // These nodes delete old entries last.

@@ -2,19 +2,19 @@
 import { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { TraitorPlan } from '../../../src/tools/simulator/adversary/drawing.ts';
-import type { ChangePlan } from '../../../src/tools/simulator/changes/change-plan.ts';
-import { CALM } from '../../../src/tools/simulator/network.ts';
+import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/change-plan.ts';
+import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
-import { drawPlan, NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
-import type { SnapshotPlan } from '../../../src/tools/simulator/snapshot-plan.ts';
-import { World } from '../../../src/tools/simulator/world.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import type { SimSnapshotPlan } from '../../../src/tools/simulator/snapshot-plan.ts';
+import { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 /** Longer than any of these runs. */
 const NEVER_MS = 1_000_000_000;
 
 /** A plan with an administrator that makes only the changes of the test. */
-export function changesWith(...newcomers: readonly string[]): ChangePlan {
+export function reconfigurationPlanWith(...newcomers: readonly string[]): ReconfigurationPlan {
   return {
     pauseMsMax: NEVER_MS,
     newcomers: newcomers as readonly NodeId[],
@@ -26,7 +26,7 @@ export function changesWith(...newcomers: readonly string[]): ChangePlan {
 }
 
 /** Nodes make a snapshot every few entries, and no disk loses anything. */
-export const FREQUENT_SNAPSHOTS: SnapshotPlan = {
+export const FREQUENT_SNAPSHOTS: SimSnapshotPlan = {
   sizes: { spacingBytesMin: 512, spacingOfState: 0, partBytesMin: 64, partBytesMax: 128 },
   losesStates: false,
   damagesLogs: false,
@@ -38,23 +38,29 @@ export const FREQUENT_SNAPSHOTS: SnapshotPlan = {
 
 /** Starts four nodes, and their clients. */
 export async function faultlessCluster(
-  changes: ChangePlan,
+  changes: ReconfigurationPlan,
   clients = 1,
-  snapshots: SnapshotPlan | null = null,
+  snapshots: SimSnapshotPlan | null = null,
   traitors: readonly TraitorPlan[] = [],
-): Promise<World> {
-  const drawn = drawPlan(1, { ...NOTHING_FIXED, nodes: 4, traitors: 0 });
-  const quick = { syncMsMax: 1, skewMs: 0, driftPpm: 0, network: CALM, thinkMsMax: 200 };
+): Promise<SimCluster> {
+  const drawn = drawSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
+  const quick = {
+    syncMsMax: 1,
+    skewMs: 0,
+    driftPpm: 0,
+    network: NO_NETWORK_FAULTS,
+    thinkMsMax: 200,
+  };
   const none = { programs: 0, rogueClients: 0, etcd: null };
   const plan = { ...drawn, ...quick, ...none, clients, traitors, changes, snapshots };
-  const world = new World(plan, new Random(1), NODE_RUNTIME);
+  const world = new SimCluster(plan, new Random(1), NODE_RUNTIME);
   for (const node of world.nodes) node.start();
   world.clients.resume();
   await world.run(1_500);
   return world;
 }
 
-export function leaderOf({ nodes }: World): SimNode {
+export function leaderOf({ nodes }: SimCluster): SimNode {
   const leader = nodes.find(({ status }) => status.role === 'leader');
   if (leader === undefined) throw new Error('nobody leads');
   return leader;

@@ -9,22 +9,22 @@ import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { isProtocolName, PROTOCOL_NAMES } from '../../../src/wire/protocol.ts';
-import { CHECKERS } from '../../../src/tools/simulator/checkers/checker.ts';
-import { PROFILES } from '../../../src/tools/simulator/protocol-profiles.ts';
-import { attacksIn } from '../../../src/tools/simulator/adversary/drawing.ts';
-import type { Fixed } from '../../../src/tools/simulator/plan.ts';
-import { FEATURES } from '../../../src/tools/simulator/features.ts';
+import { CHECKER_DESCRIPTIONS } from '../../../src/tools/simulator/checkers/checker.ts';
+import { PROTOCOL_PROFILES } from '../../../src/tools/simulator/protocol-profiles.ts';
+import { listAllAttacks } from '../../../src/tools/simulator/adversary/drawing.ts';
+import type { SimPlanOverrides } from '../../../src/tools/simulator/plan.ts';
+import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
 import { reportContrast } from './raft/contrast-report.ts';
-import type { Outcome } from '../../../src/tools/simulator/run.ts';
+import type { SimRunResult } from '../../../src/tools/simulator/run.ts';
 import { SimFailure } from '../../../src/tools/simulator/run.ts';
 import { compileScript, isScriptPath, ScriptError } from '../../../scripts/attack/script-file.ts';
 import type { CompiledScript } from '../../../scripts/attack/script-file.ts';
 import { runScripted, scriptVerdicts } from './run-scripted.ts';
 import { shrink } from './shrink.ts';
-import { summary } from './summary.ts';
+import { summarizeRuns } from './summary.ts';
 
 type Answer =
-  | { readonly type: 'outcome'; readonly outcome: Outcome }
+  | { readonly type: 'outcome'; readonly outcome: SimRunResult }
   | { readonly type: 'failure' | 'script-error'; readonly seed: number; readonly text: string };
 
 /**
@@ -86,7 +86,7 @@ type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'
 
 /** The options of the run, in one object that a worker can receive, too. */
 interface Job {
-  readonly fixed: Fixed;
+  readonly fixed: SimPlanOverrides;
   readonly scripts: readonly CompiledScript[];
 }
 
@@ -144,17 +144,17 @@ function readProtocol({ protocol = 'tangaroa' }: Values): ProtocolName {
   return fail(`no protocol ${protocol}: there are ${PROTOCOL_NAMES.join(' and ')}`);
 }
 
-function readFixed(values: Values): Fixed {
+function readFixed(values: Values): SimPlanOverrides {
   const protocol = readProtocol(values);
-  const { arsenal } = PROFILES[protocol];
-  const known = attacksIn(arsenal);
+  const { catalogue: arsenal } = PROTOCOL_PROFILES[protocol];
+  const known = listAllAttacks(arsenal);
   const attacks = values.attacks?.split(',') ?? null;
   for (const name of attacks ?? [])
     if (!isScriptPath(name) && !known.some((kind) => kind.name === name))
       fail(`no attack ${name}; --list names them`);
   const without = values.without?.split(',') ?? [];
   for (const name of without)
-    if (FEATURES[name] === undefined && !known.some((kind) => kind.name === name))
+    if (SIM_FEATURES[name] === undefined && !known.some((kind) => kind.name === name))
       fail(`nothing to leave out is called ${name}`);
   const nodes = readNumber(values, 'nodes');
   const traitors =
@@ -170,14 +170,14 @@ function readFixed(values: Values): Fixed {
 }
 
 function list(protocol: ProtocolName): string {
-  const kinds = attacksIn(PROFILES[protocol].arsenal);
-  const features = Object.entries(FEATURES)
+  const kinds = listAllAttacks(PROTOCOL_PROFILES[protocol].catalogue);
+  const features = Object.entries(SIM_FEATURES)
     .filter(([, feature]) => [null, protocol].includes(feature.protocol))
     .map(([name, { what }]) => [name, what]);
   const sections = {
     'Attacks, for --attacks and --without': kinds.map(({ name, tries }) => [name, tries]),
     'Features, which each seed draws independently, for --without': features,
-    'Checkers, which look at every step of every honest node': Object.entries(CHECKERS),
+    'Checkers, which look at every step of every honest node': Object.entries(CHECKER_DESCRIPTIONS),
   };
   return Object.entries(sections)
     .map(([title, rows]) => `${title}:\n${rows.map(rowOf).join('')}`)
@@ -248,7 +248,7 @@ interface Many {
 }
 
 async function runMany({ from, seeds, untilMs, job }: Many): Promise<void> {
-  const outcomes: Outcome[] = [];
+  const outcomes: SimRunResult[] = [];
   const failures: string[] = [];
   const scriptErrors: string[] = [];
   const startedMs = performance.now();
@@ -272,7 +272,7 @@ async function runMany({ from, seeds, untilMs, job }: Many): Promise<void> {
     process.exitCode = 2;
     return;
   }
-  process.stdout.write(summary(outcomes, (performance.now() - startedMs) / 1000));
+  process.stdout.write(summarizeRuns(outcomes, (performance.now() - startedMs) / 1000));
   if (failures.length === 0)
     return void process.stdout.write(scriptVerdicts(job.scripts, outcomes));
   process.stderr.write(`${failures.join('\n\n')}\n`);

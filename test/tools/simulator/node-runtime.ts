@@ -1,10 +1,10 @@
 /** The runtime for simulated runs in a process of Node. */
 import { nativeDigest } from '../../../src/platform/native-crypto.ts';
-import { openPrograms } from '../../../src/tools/simulator/etcd/programs.ts';
-import type { Runtime } from '../../../src/tools/simulator/runtime.ts';
+import { openEtcdWorkload } from '../../../src/tools/simulator/etcd/programs.ts';
+import type { SimRuntime } from '../../../src/tools/simulator/runtime.ts';
 
-export const NODE_RUNTIME: Runtime = {
+export const NODE_RUNTIME: SimRuntime = {
   digest: nativeDigest,
-  openPrograms,
+  openPrograms: openEtcdWorkload,
   settled: () => new Promise((resolve) => setImmediate(resolve)),
 };

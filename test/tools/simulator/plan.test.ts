@@ -1,7 +1,7 @@
 /** Tests the random plans of seeds: some seed of an ordinary run has each combination of two features. */
 import { expect, test } from 'vitest';
-import { FEATURES } from '../../../src/tools/simulator/features.ts';
-import { drawPlan, NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
+import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import { PROTOCOL_NAMES } from '../../../src/wire/protocol.ts';
 
 /** The number of seeds that `npm run sim` runs. */
@@ -9,9 +9,9 @@ const SEEDS = 100;
 
 test.each(PROTOCOL_NAMES)('an ordinary run of %s has every pair of its features', (protocol) => {
   const plans = Array.from({ length: SEEDS }, (_, i) =>
-    drawPlan(i + 1, { ...NOTHING_FIXED, protocol }),
+    drawSimPlan(i + 1, { ...NO_PLAN_OVERRIDES, protocol }),
   );
-  const features = Object.entries(FEATURES).filter(([, feature]) =>
+  const features = Object.entries(SIM_FEATURES).filter(([, feature]) =>
     [null, protocol].includes(feature.protocol),
   );
   const missing = features.flatMap(([one, a], i) =>

@@ -1,10 +1,10 @@
 /** Counts what a put costs the nodes in messages: alone, and among those of many clients (N1, N3, C4, C7, C10). */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
-import { openLibrary } from '../../../src/tools/simulator/clients/library.ts';
-import { CALM } from '../../../src/tools/simulator/network.ts';
-import { drawPlan, NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
-import { World } from '../../../src/tools/simulator/world.ts';
+import { openClientInSimulator } from '../../../src/tools/simulator/clients/library.ts';
+import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 /** By then, all clients are linked, and know who leads. */
@@ -12,14 +12,24 @@ const SETTLED_MS = 2_000;
 
 /** Clients of a cluster without faults, each with one put at a time. Returns the cost of a put. */
 async function costOf(clients: number, seconds: number) {
-  const drawn = drawPlan(1, { ...NOTHING_FIXED, nodes: 4, traitors: 0 });
-  const quick = { syncMsMax: 1, skewMs: 0, driftPpm: 0, network: CALM, batchesWait: true };
+  const drawn = drawSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
+  const quick = {
+    syncMsMax: 1,
+    skewMs: 0,
+    driftPpm: 0,
+    network: NO_NETWORK_FAULTS,
+    batchesWait: true,
+  };
   const none = { programs: 0, rogueClients: 0, etcd: null, changes: null, snapshots: null };
-  const world = new World({ ...drawn, ...quick, ...none, clients }, new Random(1), NODE_RUNTIME);
+  const world = new SimCluster(
+    { ...drawn, ...quick, ...none, clients },
+    new Random(1),
+    NODE_RUNTIME,
+  );
   for (const node of world.nodes) node.start();
   const libraries = world.genesis.configuration.clients
     .slice(0, clients)
-    .map(({ id }) => openLibrary(id, world));
+    .map(({ id }) => openClientInSimulator(id, world));
   let puts = 0;
   let isOver = false;
   const live = async (client: (typeof libraries)[number], name: number): Promise<void> => {
@@ -30,7 +40,7 @@ async function costOf(clients: number, seconds: number) {
   };
   const lives = libraries.map(live);
   const counted = () => {
-    const all = world.nodes.flatMap((node) => node.look() ?? []);
+    const all = world.nodes.flatMap((node) => node.poll() ?? []);
     const sum = (name: 'framesIn' | 'requests' | 'reads' | 'replies') =>
       all.reduce((total, { counters }) => total + counters[name], 0);
     const entries = all[0]?.applied.index ?? 0;

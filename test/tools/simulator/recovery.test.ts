@@ -7,19 +7,19 @@ import { Random } from '../../../src/base/random.ts';
 import { auditLog } from '../../../src/backup/audit-log.ts';
 import { BackupError } from '../../../src/backup/backup-error.ts';
 import { chooseChain } from '../../../src/backup/choose-chain.ts';
-import type { Choice } from '../../../src/backup/choose-chain.ts';
-import { readStoppedLog } from '../../../src/backup/stopped-log.ts';
-import type { LogCopy, StoppedLog } from '../../../src/backup/stopped-log.ts';
+import type { ChosenChain } from '../../../src/backup/choose-chain.ts';
+import { readOfflineLog } from '../../../src/backup/offline-log.ts';
+import type { LogCopy, OfflineLog } from '../../../src/backup/offline-log.ts';
 import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Epoch } from '../../../src/consensus/model/ids.ts';
-import { LostEntries } from '../../../src/storage/log-errors.ts';
+import { LostEntriesError } from '../../../src/storage/log-errors.ts';
 import { fakeEd25519 } from '../../../src/tools/simulator/fake-ed25519.ts';
-import { Storm } from '../../../src/tools/simulator/faults.ts';
+import { FaultInjector } from '../../../src/tools/simulator/faults.ts';
 import type { DiskImage } from '../../../src/tools/simulator/node/disk.ts';
-import { drawPlan, NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
-import { World } from '../../../src/tools/simulator/world.ts';
-import { memory } from '../../machine/support.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { SimCluster } from '../../../src/tools/simulator/world.ts';
+import { memoryDatabase } from '../../machine/support.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 const SEEDS = 6;
@@ -38,18 +38,18 @@ async function copyOf(
   image: DiskImage,
   proofs: readonly EpochProof[] = [],
 ): Promise<LogCopy> {
-  const database = memory();
+  const database = memoryDatabase();
   await database.open();
   await database.batch(image.map(([key, value]) => ({ type: 'put', key, value })));
   return { path, database, damage: null, proofs };
 }
 
-function hashAt({ log, tail }: Choice, index: number): string | undefined {
+function hashAt({ log, tail }: ChosenChain, index: number): string | undefined {
   return [...log.recovered.recent, ...tail].find(({ header }) => header.index === index)?.hash;
 }
 
 /** The highest index that the node itself knows a quorum to have accepted. */
-function knownTo({ recovered: { committed, prepared } }: StoppedLog): number {
+function knownTo({ recovered: { committed, prepared } }: OfflineLog): number {
   return Math.max(committed.index, prepared === null ? 0 : certifiedPosition(prepared).index);
 }
 
@@ -61,11 +61,16 @@ test(
     for (let seed = 1; seed <= SEEDS; seed++) {
       const random = new Random(seed);
       const without = ['changes', 'snapshots', 'etcd'];
-      const plan = drawPlan(seed, { ...NOTHING_FIXED, nodes: 4, stormMs: STORM_MS, without });
-      const world = new World(plan, random, NODE_RUNTIME);
+      const plan = drawSimPlan(seed, {
+        ...NO_PLAN_OVERRIDES,
+        nodes: 4,
+        stormMs: STORM_MS,
+        without,
+      });
+      const world = new SimCluster(plan, random, NODE_RUNTIME);
       for (const node of world.nodes) node.start();
       world.clients.resume();
-      new Storm(world, random.fork(), STORM_MS);
+      new FaultInjector(world, random.fork(), STORM_MS);
       await world.run(STORM_MS);
       const { context, genesis, checkers } = world;
       const judge = { genesis: genesis.entry, context, ed25519: fakeEd25519 };
@@ -73,8 +78,8 @@ test(
       for (const { id, directory } of world.candidates) images.set(id, await directory.log.image());
       for (const ids of pairsOf([...images.keys()])) {
         const copies = await Promise.all(ids.map((id) => copyOf(id, images.get(id) ?? [])));
-        const logs: StoppedLog[] = [];
-        for (const copy of copies) logs.push(await readStoppedLog(copy, copies, judge));
+        const logs: OfflineLog[] = [];
+        for (const copy of copies) logs.push(await readOfflineLog(copy, copies, judge));
         const choice = await chooseChain(logs, judge);
         for (const log of logs.filter(({ node }) => world.isHonest(node))) {
           let index = Math.min(knownTo(log), checkers.agreement.highest);
@@ -96,7 +101,8 @@ test(
  */
 function isLoss(error: unknown): boolean {
   return (
-    error instanceof LostEntries || (error instanceof BackupError && error.code === 'unreadable')
+    error instanceof LostEntriesError ||
+    (error instanceof BackupError && error.code === 'unreadable')
   );
 }
 
@@ -110,16 +116,16 @@ test(
     for (const seed of [521, 502, 503, 506, 507, 509]) {
       const random = new Random(seed);
       const fixed = {
-        ...NOTHING_FIXED,
+        ...NO_PLAN_OVERRIDES,
         stormMs: STORM_MS,
         changes: true,
         snapshots: true,
         without: ['etcd'],
       };
-      const world = new World(drawPlan(seed, fixed), random, NODE_RUNTIME);
+      const world = new SimCluster(drawSimPlan(seed, fixed), random, NODE_RUNTIME);
       for (const node of world.nodes) node.start();
       world.clients.resume();
-      new Storm(world, random.fork(), STORM_MS);
+      new FaultInjector(world, random.fork(), STORM_MS);
       await world.run(STORM_MS);
       const { context, genesis, history } = world;
       const judge = { genesis: genesis.entry, context, ed25519: fakeEd25519 };
@@ -132,8 +138,8 @@ test(
         try {
           const copies = await Promise.all(some.map(([id, image]) => copyOf(id, image, proofs)));
           const others = copies.length === 1 ? null : copies;
-          const logs: StoppedLog[] = [];
-          for (const copy of copies) logs.push(await readStoppedLog(copy, others, judge));
+          const logs: OfflineLog[] = [];
+          for (const copy of copies) logs.push(await readOfflineLog(copy, others, judge));
           await chooseChain(logs, judge);
           for (const log of logs) await auditLog(log, judge, () => undefined);
           judged++;

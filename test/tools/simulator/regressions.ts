@@ -2,11 +2,11 @@
  * Seeds that once found a bug, with its cause. `npm run check` runs all of them. Their schedules change with the
  * simulator, so the bugs themselves have tests or mutants as well.
  */
-import type { Fixed } from '../../../src/tools/simulator/plan.ts';
+import type { SimPlanOverrides } from '../../../src/tools/simulator/plan.ts';
 
 export interface Regression {
   readonly seed: number;
-  readonly fixed: Partial<Fixed>;
+  readonly fixed: Partial<SimPlanOverrides>;
   readonly cause: string;
 }
 

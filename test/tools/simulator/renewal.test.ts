@@ -1,22 +1,25 @@
 /** G4, G7: tests a cluster that grows, gets new keys for all nodes, and shrinks, while its clients write (C1, C3). */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { NextChange } from '../../../src/tools/simulator/changes/next-change.ts';
+import type { ConfigurationChanger } from '../../../src/tools/simulator/changes/next-change.ts';
 import { rekeyClient } from '../../../src/tools/simulator/changes/next-change.ts';
-import { demandProgress, isDone } from '../../../src/tools/simulator/liveness.ts';
-import { aim, rotateKeysOf } from '../../../src/tools/simulator/changes/next-node-change.ts';
-import { changesWith, faultlessCluster } from './faultless-cluster.ts';
-import type { World } from '../../../src/tools/simulator/world.ts';
+import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
+import {
+  replaceRandomVoters,
+  rotateVoterKeys,
+} from '../../../src/tools/simulator/changes/next-node-change.ts';
+import { reconfigurationPlanWith, faultlessCluster } from './faultless-cluster.ts';
+import type { SimCluster } from '../../../src/tools/simulator/world.ts';
 
 const BOUND_MS = 120_000;
 /** The time between two changes. */
 const WORK_MS = 500;
 
-const answeredIn = ({ clients }: World): number =>
+const answeredIn = ({ clients }: SimCluster): number =>
   clients.honest.reduce((sum, { answered }) => sum + answered, 0);
 
 /** Makes a change while clients keep writing, and expects that they get answers. */
-async function change(world: World, next: NextChange): Promise<void> {
+async function change(world: SimCluster, next: ConfigurationChanger): Promise<void> {
   const { scheduler, clients } = world;
   const before = answeredIn(world);
   clients.administrator?.conclude(next);
@@ -30,27 +33,27 @@ test(
   "from four nodes to seven, and back to four with other keys, the clients' results are linearizable",
   { tags: 'long' },
   async () => {
-    const world = await faultlessCluster(changesWith('m1', 'm2', 'p1'), 3);
+    const world = await faultlessCluster(reconfigurationPlanWith('m1', 'm2', 'p1'), 3);
     const { history } = world;
     const keysOf = (id: NodeId): unknown =>
       history.configuration.members.find((member) => member.id === id)?.publicKey;
 
-    await change(world, aim(0, 3));
+    await change(world, replaceRandomVoters(0, 3));
     const { voters } = history.configuration;
     expect(voters).toHaveLength(7);
     for (const id of voters) {
       const before = keysOf(id);
-      await change(world, rotateKeysOf([id]));
+      await change(world, rotateVoterKeys([id]));
       expect(keysOf(id)).not.toEqual(before);
     }
     for (const number of [1, 2, 3])
       await change(world, rekeyClient(`client-${number}`, `guest-${number}`));
-    await change(world, aim(3, 0));
+    await change(world, replaceRandomVoters(3, 0));
     expect(history.configuration.voters).toHaveLength(4);
 
     world.clients.pause();
-    await world.run(world.scheduler.nowMs + BOUND_MS, () => isDone(world));
-    demandProgress(world, BOUND_MS);
+    await world.run(world.scheduler.nowMs + BOUND_MS, () => hasClusterConverged(world));
+    assertLiveness(world, BOUND_MS);
     // This includes the check of linearizability.
     world.checkers.finished();
   },

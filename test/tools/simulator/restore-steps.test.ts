@@ -1,22 +1,22 @@
 /** K6: tests what remains after a crash, and what readers see, while a state is replaced. */
 import { expect, test } from 'vitest';
 import type { Random } from '../../../src/base/random.ts';
-import { Writer } from '../../../src/base/writer.ts';
+import { ByteWriter } from '../../../src/base/writer.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
-import { Cutter } from '../../../src/replica/snapshots/parts.ts';
+import { SnapshotChunker } from '../../../src/replica/snapshots/parts.ts';
 import type { StateRecord } from '../../../src/replica/snapshots/parts.ts';
-import { APPLIED, APPLIED_KEY } from '../../../src/machine/layout.ts';
+import { APPLIED_LAYOUT, APPLIED_KEY } from '../../../src/machine/layout.ts';
 import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
-import { DistantNode, type DistantNodeDeps } from '../../../src/server/etcd/distant-node.ts';
-import { SharedNumbers, shareProgress } from '../../../src/server/etcd/shared.ts';
-import { ProgressFeed } from '../../../src/server/progress.ts';
-import { dropUnfinished, restoreState } from '../../../src/storage/restore-state.ts';
-import type { Manifest } from '../../../src/wire/snapshot.ts';
+import { NodeProxy, type NodeProxyDeps } from '../../../src/server/etcd/node-proxy.ts';
+import { SharedProgress, shareProgress } from '../../../src/server/etcd/shared-progress.ts';
+import { NodeProgressFeed } from '../../../src/server/progress.ts';
+import { dropIncompleteState, restoreState } from '../../../src/storage/restore-state.ts';
+import type { SnapshotManifest } from '../../../src/wire/snapshot.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
-import { MemoryParts } from '../../replica/snapshots/memory-parts.ts';
+import { MemoryPartStore } from '../../replica/snapshots/memory-parts.ts';
 import { SimDisk } from '../../../src/tools/simulator/node/disk.ts';
 import type { DiskImage } from '../../../src/tools/simulator/node/disk.ts';
-import { Scheduler } from '../../../src/tools/simulator/scheduler.ts';
+import { VirtualTimeScheduler } from '../../../src/tools/simulator/scheduler.ts';
 
 /** Large enough that the new state needs several writes. */
 const VALUE_BYTES = 500_000;
@@ -31,12 +31,12 @@ function recordsOf(state: number): readonly StateRecord[] {
 /** The disk's content after the entry with this index. */
 function imageOf(state: number): DiskImage {
   const hash = digest(Uint8Array.of(state));
-  const position = APPLIED.encode(new Writer(), { index: state, hash, digest: hash });
+  const position = APPLIED_LAYOUT.encode(new ByteWriter(), { index: state, hash, digest: hash });
   return [[APPLIED_KEY, position], ...recordsOf(state)];
 }
 
-async function snapshotOf(state: number, store: MemoryParts): Promise<Manifest> {
-  const cutter = new Cutter();
+async function snapshotOf(state: number, store: MemoryPartStore): Promise<SnapshotManifest> {
+  const cutter = new SnapshotChunker();
   const parts: Hash[] = [];
   const cut = recordsOf(state).flatMap((record) => cutter.add(record));
   for (const part of [...cut, ...cutter.end()]) {
@@ -48,20 +48,20 @@ async function snapshotOf(state: number, store: MemoryParts): Promise<Manifest> 
 }
 
 test('K6: a crash while a state is replaced leaves the old one, the new one, or none', async () => {
-  const store = new MemoryParts();
+  const store = new MemoryPartStore();
   const manifest = await snapshotOf(2, store);
   const [before, after] = [imageOf(1), imageOf(2)];
   const found = new Set<DiskImage>();
   const none: DiskImage = [];
   let writes = Infinity;
   for (let lost = 0; lost < writes; lost++) {
-    const disk = new SimDisk(new Scheduler(), { syncMs: () => 0 });
+    const disk = new SimDisk(new VirtualTimeScheduler(), { syncMs: () => 0 });
     await disk.load(before);
     const database = disk.open();
     expect(await restoreState(manifest, digest(Uint8Array.of(2)), { database, store })).toBe(true);
     // How many of the writes had not reached the disk yet.
     disk.crash({ below: (count: number) => ((writes = count), lost) } as unknown as Random);
-    await dropUnfinished(disk.open());
+    await dropIncompleteState(disk.open());
     const image = await disk.image();
     const [is] = [before, after, none].filter((each) => isSame(each, image));
     expect(is, `after a crash that takes ${lost} writes back`).toBeDefined();
@@ -76,27 +76,27 @@ function isSame(one: DiskImage, other: DiskImage): boolean {
 }
 
 test('K6: the etcd server knows of a new state as soon as it can read it, before any message says so', async () => {
-  const store = new MemoryParts();
+  const store = new MemoryPartStore();
   const manifest = await snapshotOf(2, store);
-  const disk = new SimDisk(new Scheduler(), { syncMs: () => 0 });
+  const disk = new SimDisk(new VirtualTimeScheduler(), { syncMs: () => 0 });
   await disk.load(imageOf(1));
   const database = disk.open();
-  const progress = new ProgressFeed({
+  const progress = new NodeProgressFeed({
     applied: () => 1,
     leader: () => null,
     defer: () => undefined,
   });
-  const shared = new SharedNumbers();
+  const shared = new SharedProgress();
   shareProgress(progress, shared, () => undefined);
-  const node = new DistantNode(
+  const node = new NodeProxy(
     { progress: progress.now, shared: shared.buffer },
-    {} as DistantNodeDeps,
+    {} as NodeProxyDeps,
   );
   const seen = new Set<string>();
   const look = (): void => {
     const position = database.getSync(APPLIED_KEY);
     if (position === undefined) return;
-    const { index } = APPLIED.decode(APPLIED_KEY, position);
+    const { index } = APPLIED_LAYOUT.decode(APPLIED_KEY, position);
     seen.add(`state ${index} after ${node.progress.statesInstalled} replacements`);
   };
   const onEmptied = (): void => {

@@ -1,9 +1,13 @@
 /** Runs seeds in which traitors follow attack scripts (docs/attacks.md). */
 import { loadScript, ScriptError } from '../../../scripts/attack/script-file.ts';
 import type { CompiledScript } from '../../../scripts/attack/script-file.ts';
-import type { Fixed } from '../../../src/tools/simulator/plan.ts';
-import { replayOf, runSeed, type Outcome } from '../../../src/tools/simulator/run.ts';
-import type { World } from '../../../src/tools/simulator/world.ts';
+import type { SimPlanOverrides } from '../../../src/tools/simulator/plan.ts';
+import {
+  formatReplayCommand,
+  runSeed,
+  type SimRunResult,
+} from '../../../src/tools/simulator/run.ts';
+import type { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 /**
@@ -13,20 +17,20 @@ import { NODE_RUNTIME } from './node-runtime.ts';
  */
 export async function runScripted(
   seed: number,
-  fixed: Fixed,
+  fixed: SimPlanOverrides,
   compiled: readonly CompiledScript[],
   log: (line: string) => void = () => undefined,
-): Promise<Outcome> {
+): Promise<SimRunResult> {
   const errors: ScriptError[] = [];
   const onError = (error: ScriptError): void => void errors.push(error);
   const scripts = new Map(compiled.map((script) => [script.typed, loadScript(script, onError)]));
-  const worlds: World[] = [];
+  const worlds: SimCluster[] = [];
   const running = runSeed(seed, { ...NODE_RUNTIME, scripts }, fixed, (world) => worlds.push(world));
   await running.catch(() => undefined);
   const [error] = errors;
   if (error !== undefined)
     throw new ScriptError(
-      `the script failed at ${error.message}\nreplay: ${replayOf(seed, fixed)}`,
+      `the script failed at ${error.message}\nreplay: ${formatReplayCommand(seed, fixed)}`,
     );
   const marks = [...scripts.values()].map(({ tangaroa }) => `traitor (${tangaroa.name}): `);
   for (const line of worlds.flatMap(({ trace }) => trace.lines))
@@ -37,7 +41,7 @@ export async function runScripted(
 /** Describes the result of each script in a sentence, after all seeds have passed. */
 export function scriptVerdicts(
   scripts: readonly CompiledScript[],
-  outcomes: readonly Outcome[],
+  outcomes: readonly SimRunResult[],
 ): string {
   const verdicts = scripts.map(({ name }) => {
     const seeds = outcomes.filter(({ attacks }) => attacks[name] !== undefined).length;

@@ -1,28 +1,28 @@
 /** Simplifies a failing seed: leaves out features while the same checker still fails. */
 import type { CompiledScript } from '../../../scripts/attack/script-file.ts';
-import type { Fixed, Plan } from '../../../src/tools/simulator/plan.ts';
-import { FEATURES } from '../../../src/tools/simulator/features.ts';
-import { drawPlan } from '../../../src/tools/simulator/plan.ts';
+import type { SimPlanOverrides, SimPlan } from '../../../src/tools/simulator/plan.ts';
+import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
+import { drawSimPlan } from '../../../src/tools/simulator/plan.ts';
 import { SimFailure } from '../../../src/tools/simulator/run.ts';
 import { runScripted } from './run-scripted.ts';
 
-export interface Shrunk {
-  readonly fixed: Fixed;
+export interface ShrunkRun {
+  readonly fixed: SimPlanOverrides;
   readonly failure: SimFailure;
 }
 
 /** The simplest failing run after leaving out one feature after another; null if the seed does not fail. */
 export async function shrink(
   seed: number,
-  fixed: Fixed,
+  fixed: SimPlanOverrides,
   say: (text: string) => void,
   scripts: readonly CompiledScript[] = [],
-): Promise<Shrunk | null> {
+): Promise<ShrunkRun | null> {
   let best = await failureOf(seed, fixed, scripts);
   if (best === null) return null;
   let smallest = fixed;
   for (;;) {
-    const smaller = candidates(drawPlan(seed, smallest), smallest);
+    const smaller = candidates(drawSimPlan(seed, smallest), smallest);
     let found = false;
     for (const candidate of smaller) {
       const failure = await failureOf(seed, candidate, scripts);
@@ -39,7 +39,7 @@ export async function shrink(
 
 async function failureOf(
   seed: number,
-  fixed: Fixed,
+  fixed: SimPlanOverrides,
   scripts: readonly CompiledScript[],
 ): Promise<SimFailure | null> {
   try {
@@ -52,10 +52,10 @@ async function failureOf(
 }
 
 /** The features that could be left out next. Those that simplify the trace most come first. */
-function candidates(plan: Plan, fixed: Fixed): readonly Fixed[] {
+function candidates(plan: SimPlan, fixed: SimPlanOverrides): readonly SimPlanOverrides[] {
   const shorter = Math.floor(plan.stormMs / 2_000) * 1_000;
   const names = [
-    ...Object.keys(FEATURES).filter((name) => FEATURES[name]?.isOn(plan) === true),
+    ...Object.keys(SIM_FEATURES).filter((name) => SIM_FEATURES[name]?.isOn(plan) === true),
     ...[...plan.traitors, ...(plan.changes?.traitors ?? [])]
       .flatMap(({ attacks }) => attacks)
       .concat(plan.changes?.attacks ?? [], plan.snapshots?.attacks ?? [])

@@ -5,14 +5,14 @@
  */
 import { expect, test } from 'vitest';
 import { faultsTolerated } from '../../../src/consensus/model/quorum.ts';
-import type { Fixed } from '../../../src/tools/simulator/plan.ts';
-import { NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
+import type { SimPlanOverrides } from '../../../src/tools/simulator/plan.ts';
+import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import { REGRESSIONS } from './regressions.ts';
 import { runSeed, SimFailure } from '../../../src/tools/simulator/run.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 test.for(REGRESSIONS)('regression: seed $seed, $cause', async ({ seed, fixed }) => {
-  await runSeed(seed, NODE_RUNTIME, { ...NOTHING_FIXED, ...fixed });
+  await runSeed(seed, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, ...fixed });
 });
 
 test('the same seed gives the same run of plain Raft', async () => {
@@ -43,7 +43,7 @@ test('seeds of plain Raft have forked logs, old entries, and leaders that step d
 test('the same seed gives the same run, with traitors and without', async () => {
   const traitors = new Set<boolean>();
   for (const seed of [5, 6, 7, 8]) {
-    const fixed = { ...NOTHING_FIXED, etcd: seed > 6 };
+    const fixed = { ...NO_PLAN_OVERRIDES, etcd: seed > 6 };
     const outcome = await runSeed(seed, NODE_RUNTIME, fixed);
     expect(await runSeed(seed, NODE_RUNTIME, fixed)).toEqual(outcome);
     traitors.add(outcome.plan.traitors.length > 0);
@@ -64,7 +64,7 @@ test.for([
   // An entry is lost every two seconds, and not each one is needed.
   { of: 'entries', what: ['damaged logs', 'logs repaired'], lies: ['poison'], stormMs: 12_000 },
 ])('nodes recover missing $of despite $lies', async ({ what, lies, stormMs }) => {
-  const fixed: Fixed = { ...NOTHING_FIXED, ...CUTTING, attacks: lies, stormMs };
+  const fixed: SimPlanOverrides = { ...NO_PLAN_OVERRIDES, ...CUTTING, attacks: lies, stormMs };
   const sums = new Map([...what, ...lies].map((name) => [name, 0]));
   for (let seed = 3; seed <= 10 && !areMet(sums); seed++) {
     const { tallies, faults, attacks } = await runSeed(seed, NODE_RUNTIME, fixed);
@@ -77,10 +77,10 @@ test.for([
 /** With changes of epochs, which the proof of a state has to outlast (K6). */
 const CUTTING = { snapshots: true, changes: true, nodes: 4, traitors: 1 };
 
-const RAFT: Fixed = { ...NOTHING_FIXED, protocol: 'raft' };
+const RAFT: SimPlanOverrides = { ...NO_PLAN_OVERRIDES, protocol: 'raft' };
 
 /** The first seed up to `seedsMax` that breaks agreement, or null. */
-async function breaksAgreement(fixed: Fixed, seedsMax: number): Promise<number | null> {
+async function breaksAgreement(fixed: SimPlanOverrides, seedsMax: number): Promise<number | null> {
   for (let seed = 1; seed <= seedsMax; seed++) {
     const failure = await runSeed(seed, NODE_RUNTIME, fixed).then(
       () => null,
@@ -92,8 +92,8 @@ async function breaksAgreement(fixed: Fixed, seedsMax: number): Promise<number |
 }
 
 test('negative control: with more than f traitors, agreement breaks', async () => {
-  const fixed: Fixed = {
-    ...NOTHING_FIXED,
+  const fixed: SimPlanOverrides = {
+    ...NO_PLAN_OVERRIDES,
     nodes: 4,
     traitors: faultsTolerated(4) + 1,
     attacks: ['equivocate', 'echo'],

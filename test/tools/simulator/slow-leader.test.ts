@@ -3,38 +3,38 @@ import { describe, expect, test } from 'vitest';
 import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { TraitorPlan } from '../../../src/tools/simulator/adversary/drawing.ts';
-import { changesWith } from './faultless-cluster.ts';
+import { reconfigurationPlanWith } from './faultless-cluster.ts';
 import {
-  atMbits,
-  delaying,
+  transmissionTime,
+  senderDelay,
   HOP_MS,
-  orderingLate,
-  queued,
-  throttled,
+  requestDelay,
+  queueingDelay,
+  throttlingDelay,
   TimedCluster,
 } from './timed-cluster.ts';
-import type { Delay, Hop } from './timed-cluster.ts';
+import type { FrameDelay, FrameHop } from './timed-cluster.ts';
 
 const LONG = { tags: 'long' };
 const { requestTimeoutMs } = DEFAULT_PARAMETERS;
 const N1 = 'n1' as NodeId;
 /** Just before the request timeout. */
 const STALL_MS = 1_100;
-const untilStallEnds = ({ sentMs }: Hop): number => STALL_MS - (sentMs % STALL_MS);
+const untilStallEnds = ({ sentMs }: FrameHop): number => STALL_MS - (sentMs % STALL_MS);
 
 type Fault = (cluster: TimedCluster) => void;
 const by =
-  (make: () => Delay): Fault =>
+  (make: () => FrameDelay): Fault =>
   (cluster) =>
     void (cluster.delay = make());
 
 const FAULTS: readonly (readonly [string, Fault, boundMs: number, cause: string])[] = [
-  ['stalls', by(() => orderingLate([N1], untilStallEnds)), 3_000, 'ordering'],
-  ['delays everything by 50 ms', by(() => delaying(N1, 50)), 3_000, 'ping'],
-  ['delays everything by 200 ms', by(() => delaying(N1, 200)), 3_000, 'ping'],
-  ['delays everything by 500 ms', by(() => delaying(N1, 500)), 3_000, 'ping'],
-  ['is stopped for 90 ms of 100', by(() => throttled(() => N1, 100, 10)), 7_000, 'ping'],
-  ['is stopped for 270 ms of 300', by(() => throttled(() => N1, 300, 30)), 7_000, 'ping'],
+  ['stalls', by(() => requestDelay([N1], untilStallEnds)), 3_000, 'ordering'],
+  ['delays everything by 50 ms', by(() => senderDelay(N1, 50)), 3_000, 'ping'],
+  ['delays everything by 200 ms', by(() => senderDelay(N1, 200)), 3_000, 'ping'],
+  ['delays everything by 500 ms', by(() => senderDelay(N1, 500)), 3_000, 'ping'],
+  ['is stopped for 90 ms of 100', by(() => throttlingDelay(() => N1, 100, 10)), 7_000, 'ping'],
+  ['is stopped for 270 ms of 300', by(() => throttlingDelay(() => N1, 300, 30)), 7_000, 'ping'],
   ['syncs for up to 200 ms', ({ world }) => void (world.node(N1).syncMsMax = 200), 7_000, 'disk'],
 ];
 
@@ -82,7 +82,7 @@ test('S1, S5: a leader whose disk hangs is replaced, although it sends heartbeat
 });
 
 describe('S5, C11: malicious leaders', () => {
-  async function meanUnder(delay: Delay, clients = 1): Promise<number> {
+  async function meanUnder(delay: FrameDelay, clients = 1): Promise<number> {
     const cluster = await new TimedCluster({ clients }).start();
     await cluster.run(200);
     cluster.delay = delay;
@@ -94,13 +94,13 @@ describe('S5, C11: malicious leaders', () => {
     'one that serves only broadcast requests gains little against %i clients',
     LONG,
     async (clients) => {
-      const hiddenLate = orderingLate([N1], ({ kind }) => (kind === 'request' ? 200 : 0));
+      const hiddenLate = requestDelay([N1], ({ kind }) => (kind === 'request' ? 200 : 0));
       expect(await meanUnder(hiddenLate, clients)).toBeLessThan(60);
     },
   );
 
   test('one that leaves a voter out and withholds its Responses gains little', async () => {
-    const starving: Delay = ({ from, to, kind }) => {
+    const starving: FrameDelay = ({ from, to, kind }) => {
       const isEntry = kind === 'append-entries' || kind === 'entries';
       const isWithheld = kind === 'append-entries-response' || (isEntry && to === 'n4');
       return from === N1 && isWithheld ? 550 : HOP_MS;
@@ -111,7 +111,7 @@ describe('S5, C11: malicious leaders', () => {
   test('one that raises its delay gradually is replaced', async () => {
     const cluster = await new TimedCluster().start();
     const sinceMs = cluster.nowMs;
-    cluster.delay = orderingLate([N1], ({ sentMs }) => Math.round((sentMs - sinceMs) / 20));
+    cluster.delay = requestDelay([N1], ({ sentMs }) => Math.round((sentMs - sinceMs) / 20));
     await cluster.run(8_000, () => cluster.elections > 0);
     expect(cluster.findings).toEqual(['n1 ordering']);
   });
@@ -119,7 +119,7 @@ describe('S5, C11: malicious leaders', () => {
   test('two of seven that stall are replaced within 7 s', LONG, async () => {
     const cluster = await new TimedCluster({ nodes: 7 }).start();
     await cluster.run(200);
-    cluster.delay = orderingLate(['n1', 'n2'], untilStallEnds);
+    cluster.delay = requestDelay(['n1', 'n2'], untilStallEnds);
     await cluster.run(7_000, () => cluster.elections > 1);
     await cluster.run(500);
     expect([cluster.elections, cluster.leader]).toEqual([2, 'n3']);
@@ -142,7 +142,7 @@ describe('S5: honest leaders stay', () => {
     [110, 90, 60, 0],
   ];
   const regionOf = (id: string): number => (id.length === 2 ? Number(id[1]) - 1 : 1);
-  const acrossRegions: Delay = ({ from, to }) =>
+  const acrossRegions: FrameDelay = ({ from, to }) =>
     HOP_MS + (REGIONS[regionOf(from)]?.[regionOf(to)] ?? 0);
 
   test(
@@ -154,7 +154,7 @@ describe('S5: honest leaders stay', () => {
       await cluster.start();
       await cluster.run(3_000);
       const shown = (): number =>
-        cluster.world.node('n4' as NodeId).look()?.counters.requests ?? NaN;
+        cluster.world.node('n4' as NodeId).poll()?.counters.requests ?? NaN;
       const before = shown();
       await expectStable(cluster, 60_000);
       expect(shown() - before).toBe(0);
@@ -162,8 +162,14 @@ describe('S5: honest leaders stay', () => {
   );
 
   test.for([
-    ['a leader that pauses for 200 ms every 2 s', by(() => throttled(() => N1, 2_000, 1_800))],
-    ['a follower that is stopped for 270 ms of 300', by(() => throttled(() => 'n3', 300, 30))],
+    [
+      'a leader that pauses for 200 ms every 2 s',
+      by(() => throttlingDelay(() => N1, 2_000, 1_800)),
+    ],
+    [
+      'a follower that is stopped for 270 ms of 300',
+      by(() => throttlingDelay(() => 'n3', 300, 30)),
+    ],
     [
       'a distant follower',
       by(
@@ -190,9 +196,9 @@ describe('S5: honest leaders stay', () => {
   );
 
   /** Each leader needs a millisecond for each request, and turns of its event loop take `turnMs`. Followers idle. */
-  function saturated(cluster: TimedCluster, turnMs: number): Delay {
-    const turns = throttled(() => cluster.leader, turnMs, 1);
-    const requests = queued(
+  function saturated(cluster: TimedCluster, turnMs: number): FrameDelay {
+    const turns = throttlingDelay(() => cluster.leader, turnMs, 1);
+    const requests = queueingDelay(
       ({ to, kind }) => (to === cluster.leader && kind === 'request' ? to : null),
       () => 1,
     );
@@ -220,14 +226,14 @@ describe('S5: honest leaders stay', () => {
   });
 
   test.for([
-    ['the uplink of each node', ({ from }: Hop) => (from.length === 2 ? from : null)],
+    ['the uplink of each node', ({ from }: FrameHop) => (from.length === 2 ? from : null)],
     [
       'each link between nodes',
-      ({ from, to }: Hop) => (from.length + to.length === 4 ? from + to : null),
+      ({ from, to }: FrameHop) => (from.length + to.length === 4 ? from + to : null),
     ],
   ] as const)('large values that fill %s, of 10 Mbit/s', LONG, async ([, queueOf]) => {
     const cluster = await new TimedCluster({ clients: 8 }).start(10_000);
-    cluster.delay = queued(queueOf, atMbits(10));
+    cluster.delay = queueingDelay(queueOf, transmissionTime(10));
     await cluster.run(5_000);
     expect(cluster.elections).toBe(0);
     expect(cluster.states.flatMap(({ suspects }) => [...suspects.keys()])).toEqual([]);
@@ -235,7 +241,10 @@ describe('S5: honest leaders stay', () => {
 
   test('a follower behind a slow link does not suspect the leader', LONG, async () => {
     const cluster = await new TimedCluster().start(1_000);
-    cluster.delay = queued(({ from, to }) => (from === N1 && to === 'n4' ? to : null), atMbits(1));
+    cluster.delay = queueingDelay(
+      ({ from, to }) => (from === N1 && to === 'n4' ? to : null),
+      transmissionTime(1),
+    );
     await cluster.run(3_000);
     expect(cluster.debtMsMax).toBeLessThan(requestTimeoutMs / 2);
   });
@@ -247,7 +256,7 @@ describe('S5: honest leaders stay', () => {
     'an administrator chooses n3, %i ms from all others, and %s leads in the end',
     LONG,
     async ([ms, leader]) => {
-      const cluster = new TimedCluster({ changes: changesWith() });
+      const cluster = new TimedCluster({ changes: reconfigurationPlanWith() });
       cluster.delay = ({ from, to }) => ([from, to].includes('n3') ? ms : HOP_MS);
       await cluster.start();
       cluster.world.clients.administrator?.conclude(() => ({ first: 'n3' as NodeId }));

@@ -1,14 +1,17 @@
 /** G10, V1: tests that signatures of a former key cost no voter its vote. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { NextChange } from '../../../src/tools/simulator/changes/next-change.ts';
-import { addStandby, rotateKeysOf } from '../../../src/tools/simulator/changes/next-node-change.ts';
-import type { World } from '../../../src/tools/simulator/world.ts';
-import { changesWith, faultlessCluster } from './faultless-cluster.ts';
+import type { ConfigurationChanger } from '../../../src/tools/simulator/changes/next-change.ts';
+import {
+  addRandomStandby,
+  rotateVoterKeys,
+} from '../../../src/tools/simulator/changes/next-node-change.ts';
+import type { SimCluster } from '../../../src/tools/simulator/world.ts';
+import { reconfigurationPlanWith, faultlessCluster } from './faultless-cluster.ts';
 
 const [THIEF, ROBBED, OTHER] = ['n1', 'n2', 'n3'] as [NodeId, NodeId, NodeId];
 
-async function change(world: World, next: NextChange): Promise<void> {
+async function change(world: SimCluster, next: ConfigurationChanger): Promise<void> {
   world.clients.administrator?.conclude(next);
   await world.run(world.scheduler.nowMs + 4_000, () => world.clients.administrator?.idle === true);
   await world.run(world.scheduler.nowMs + 300);
@@ -18,10 +21,10 @@ test('G10, execution 18: a stolen former key costs no vote, although the voters 
   let isOn = false;
   const attacks = [{ name: 'former-key', trigger: { type: 'switch', isOn: () => isOn } }] as const;
   const thief = { node: 0, attacks, twin: false, rollsBack: false };
-  const changes = { ...changesWith('m1'), replacesConvicted: true };
+  const changes = { ...reconfigurationPlanWith('m1'), replacesConvicted: true };
   const world = await faultlessCluster(changes, 1, null, [thief]);
-  await change(world, rotateKeysOf([ROBBED]));
-  await change(world, addStandby);
+  await change(world, rotateVoterKeys([ROBBED]));
+  await change(world, addRandomStandby);
   await change(world, () => ({ first: THIEF }));
   expect(world.node(THIEF).status.role).toBe('leader');
 

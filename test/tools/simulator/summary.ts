@@ -1,8 +1,8 @@
 /** Summarizes the events of many seeds, so that a run without events is noticed. */
-import type { Outcome } from '../../../src/tools/simulator/run.ts';
+import type { SimRunResult } from '../../../src/tools/simulator/run.ts';
 
-export function summary(outcomes: readonly Outcome[], seconds: number): string {
-  const sum = (of: (outcome: Outcome) => number): number =>
+export function summarizeRuns(outcomes: readonly SimRunResult[], seconds: number): string {
+  const sum = (of: (outcome: SimRunResult) => number): number =>
     outcomes.reduce((total, outcome) => total + of(outcome), 0);
   const rate = (outcomes.length / seconds).toFixed(1);
   const slowest = Math.max(0, ...outcomes.map((o) => o.healedMs));
@@ -57,7 +57,7 @@ function row(name: string, value: string | number): string {
   return `${name.padEnd(NAME_WIDTH)}${value}\n`;
 }
 
-function tallied(outcomes: readonly Outcome[]): readonly string[] {
+function tallied(outcomes: readonly SimRunResult[]): readonly string[] {
   const sums = new Map<string, number>();
   for (const { tallies } of outcomes)
     for (const [name, count] of Object.entries(tallies))

@@ -4,19 +4,19 @@ import type { TangaroaClient } from '../../../src/client/client.ts';
 import { tickMsOf } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import type { State } from '../../../src/consensus/tangaroa/state.ts';
+import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
 import { RoundTripTimer } from '../../../src/network/connection.ts';
 import { TICKS_PER_PING } from '../../../src/replica/replica.ts';
-import { openLibrary } from '../../../src/tools/simulator/clients/library.ts';
-import { CALM } from '../../../src/tools/simulator/network.ts';
-import type { Shaper } from '../../../src/tools/simulator/network.ts';
-import { drawPlan, NOTHING_FIXED } from '../../../src/tools/simulator/plan.ts';
-import type { Plan } from '../../../src/tools/simulator/plan.ts';
-import { World } from '../../../src/tools/simulator/world.ts';
+import { openClientInSimulator } from '../../../src/tools/simulator/clients/library.ts';
+import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
+import type { LatencyModel } from '../../../src/tools/simulator/network.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import type { SimPlan } from '../../../src/tools/simulator/plan.ts';
+import { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { decodePeerMessage } from '../../../src/wire/peer.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
-export interface Hop {
+export interface FrameHop {
   readonly from: string;
   readonly to: string;
   readonly bytes: number;
@@ -25,29 +25,39 @@ export interface Hop {
 }
 
 /** Returns how long a frame takes. */
-export type Delay = (hop: Hop) => number;
+export type FrameDelay = (hop: FrameHop) => number;
 
 export const HOP_MS = 1;
 /** By then, a leader is elected and all clients are linked. */
 const SETTLED_MS = 1_000;
 
-export class TimedCluster implements Shaper {
-  readonly world: World;
+export class TimedCluster implements LatencyModel {
+  readonly world: SimCluster;
   readonly clientIds: readonly string[];
-  delay: Delay = () => HOP_MS;
+  delay: FrameDelay = () => HOP_MS;
   /** The highest accumulated delay of a leader at any honest voter (S5). */
   debtMsMax = 0;
   readonly #timers = new Map<string, RoundTripTimer>();
   #libraries: readonly TangaroaClient[] = [];
   #answers: { readonly client: number; readonly atMs: number; readonly tookMs: number }[] = [];
 
-  constructor(overrides: Partial<Plan> = {}) {
-    const drawn = drawPlan(1, { ...NOTHING_FIXED, nodes: overrides.nodes ?? 4, traitors: 0 });
-    const quick = { syncMsMax: 1, skewMs: 0, driftPpm: 0, network: CALM, batchesWait: true };
+  constructor(overrides: Partial<SimPlan> = {}) {
+    const drawn = drawSimPlan(1, {
+      ...NO_PLAN_OVERRIDES,
+      nodes: overrides.nodes ?? 4,
+      traitors: 0,
+    });
+    const quick = {
+      syncMsMax: 1,
+      skewMs: 0,
+      driftPpm: 0,
+      network: NO_NETWORK_FAULTS,
+      batchesWait: true,
+    };
     const none = { programs: 0, rogueClients: 0, etcd: null, changes: null, snapshots: null };
     const plan = { ...drawn, ...quick, ...none, clients: 1, ...overrides };
     // The checkers would take most of the time. Random seeds run the same rules under them.
-    this.world = new World(plan, new Random(1), NODE_RUNTIME, { isChecked: false });
+    this.world = new SimCluster(plan, new Random(1), NODE_RUNTIME, { isChecked: false });
     const { clients } = this.world.genesis.configuration;
     this.clientIds = clients.flatMap(({ id }) => (this.world.kindOf(id) === 'honest' ? [id] : []));
     this.world.network.shaper = this;
@@ -58,7 +68,7 @@ export class TimedCluster implements Shaper {
     const { world } = this;
     for (const node of world.nodes) node.start();
     this.#ping();
-    this.#libraries = this.clientIds.map((id) => openLibrary(id as never, world));
+    this.#libraries = this.clientIds.map((id) => openClientInSimulator(id as never, world));
     await this.run(SETTLED_MS);
     const value = 'x'.repeat(valueBytes);
     for (const [client, library] of this.#libraries.entries())
@@ -93,15 +103,17 @@ export class TimedCluster implements Shaper {
 
   /** The causes for which voters replaced slow leaders, such as `n1 disk`. */
   get findings(): readonly string[] {
-    const all = this.world.nodes.flatMap((node) => node.look()?.slowLeaders ?? []);
+    const all = this.world.nodes.flatMap((node) => node.poll()?.slowLeaders ?? []);
     return [...new Set(all.map(({ leader, cause }) => `${leader} ${cause}`))].sort();
   }
 
-  get states(): readonly State[] {
-    return this.world.honestNodes.flatMap(({ core }) => (core ? [core.core.state as State] : []));
+  get states(): readonly TangaroaState[] {
+    return this.world.honestNodes.flatMap(({ core }) =>
+      core ? [core.core.state as TangaroaState] : [],
+    );
   }
 
-  /** Runs for `ms`, or until `isDone`. Returns the time that has passed. */
+  /** Runs for `ms`, or until `hasClusterConverged`. Returns the time that has passed. */
   async run(ms: number, isDone = (): boolean => false): Promise<number> {
     const sinceMs = this.nowMs;
     await this.world.run(sinceMs + ms, () => {
@@ -125,7 +137,7 @@ export class TimedCluster implements Shaper {
     };
   }
 
-  delayMs({ from, to, frame }: Parameters<Shaper['delayMs']>[0]): number {
+  delayMs({ from, to, frame }: Parameters<LatencyModel['delayMs']>[0]): number {
     const { nodeIds, context } = this.world;
     const isNode = (id: string): boolean => nodeIds.includes(id as never);
     return this.delay({
@@ -170,12 +182,16 @@ export class TimedCluster implements Shaper {
 }
 
 /** Everything that a node sends takes `ms` longer. */
-export function delaying(node: string, ms: number): Delay {
+export function senderDelay(node: string, ms: number): FrameDelay {
   return ({ from }) => HOP_MS + (from === node ? ms : 0);
 }
 
 /** A node reads and sends only in the last `runMs` of every period. */
-export function throttled(node: () => string | undefined, periodMs: number, runMs: number): Delay {
+export function throttlingDelay(
+  node: () => string | undefined,
+  periodMs: number,
+  runMs: number,
+): FrameDelay {
   const waitMs = (id: string, atMs: number): number =>
     id === node() ? Math.max(0, periodMs - runMs - (atMs % periodMs)) : 0;
   return ({ from, to, sentMs }) => {
@@ -185,10 +201,10 @@ export function throttled(node: () => string | undefined, periodMs: number, runM
 }
 
 /** Frames queue in the order of their sending. `queueOf` names the queue of a frame, or null for none. */
-export function queued(
-  queueOf: (hop: Hop) => string | null,
-  serviceMs: (hop: Hop) => number,
-): Delay {
+export function queueingDelay(
+  queueOf: (hop: FrameHop) => string | null,
+  serviceMs: (hop: FrameHop) => number,
+): FrameDelay {
   const freeAtMs = new Map<string, number>();
   return (hop) => {
     const queue = queueOf(hop);
@@ -200,12 +216,12 @@ export function queued(
 }
 
 /** The time of a frame on a link of so many Mbit/s. */
-export function atMbits(mbits: number): (hop: Hop) => number {
+export function transmissionTime(mbits: number): (hop: FrameHop) => number {
   return ({ bytes }) => bytes / (125 * mbits);
 }
 
 /** Nodes get requests, also forwarded ones, only after `ms(hop)`. They do everything else in time. */
-export function orderingLate(nodes: readonly string[], ms: (hop: Hop) => number): Delay {
+export function requestDelay(nodes: readonly string[], ms: (hop: FrameHop) => number): FrameDelay {
   return (hop) => {
     const isHeld = nodes.includes(hop.to) && (hop.kind === 'request' || hop.kind === 'forward');
     return HOP_MS + (isHeld ? ms(hop) : 0);

@@ -1,41 +1,47 @@
 /** One gRPC call: from its headers to its status. */
 import type { Socket } from 'node:net';
-import { CODE } from '../../http2/failure.ts';
-import type { Headers } from '../../http2/request.ts';
-import type { Receiver, ServerStream } from '../../http2/stream.ts';
-import { answerWhole, callOf, type Caller, type Exchange, type Services } from '../calls.ts';
-import { endOf, EtcdError, etcdError } from '../errors.ts';
+import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
+import type { Http2Headers } from '../../http2/request.ts';
+import type { StreamReceiver, ServerStream } from '../../http2/stream.ts';
+import {
+  retryOnLostView,
+  findCallHandler,
+  type EtcdCaller,
+  type CallStream,
+  type EtcdServices,
+} from '../calls.ts';
+import { retrySafeError, EtcdError, etcdError } from '../errors.ts';
 import type { LiveCall, LiveCalls } from '../live-calls.ts';
-import type { Message, Method } from '../messages/schema.ts';
-import { toFailure } from '../net/failure.ts';
-import type { Access } from '../net/access.ts';
-import { placeOf } from '../net/listener.ts';
+import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
+import { toCallError } from '../net/failure.ts';
+import type { AccessControl } from '../net/access.ts';
+import { localEndpointOf } from '../net/listener.ts';
 import type { LeaderGuard } from '../net/leader-guard.ts';
-import type { Log, Place } from '../ports.ts';
-import { SHORT_BYTES_MAX, type Pools, type Share } from '../pool.ts';
-import { partsOf, Portions } from '../portions.ts';
-import { encodeParts, Measured, prefix } from './encode.ts';
-import { readTimeout } from './metadata.ts';
-import { Reply } from './reply.ts';
-import { Requests } from './requests.ts';
+import type { EtcdLogger, Endpoint } from '../ports.ts';
+import { SHORT_RESPONSE_BYTES_MAX, type MemoryPools, type MemoryReservation } from '../pool.ts';
+import { toMessageParts, ChunkedMessage } from '../chunked-message.ts';
+import { encodeMessageParts, MeasuredMessage, grpcLengthPrefix } from './encode.ts';
+import { parseGrpcTimeout } from './metadata.ts';
+import { GrpcResponseWriter } from './reply.ts';
+import { GrpcRequestReader } from './requests.ts';
 
-export interface CallDeps {
-  readonly services: Services;
-  readonly access: Access;
+export interface GrpcCallDeps {
+  readonly services: EtcdServices;
+  readonly access: AccessControl;
   readonly guard: LeaderGuard;
-  readonly pools: Pools;
+  readonly pools: MemoryPools;
   readonly calls: LiveCalls;
-  readonly log: Log;
+  readonly log: EtcdLogger;
 }
 
-export class GrpcCall implements Caller, Receiver, LiveCall {
-  readonly #deps: CallDeps;
+export class GrpcCall implements EtcdCaller, StreamReceiver, LiveCall {
+  readonly #deps: GrpcCallDeps;
   readonly #stream: ServerStream;
   readonly #connection: Socket;
-  readonly #sent: Share;
-  readonly #received: Share;
-  readonly #reply: Reply;
-  readonly #requests: Requests;
+  readonly #sent: MemoryReservation;
+  readonly #received: MemoryReservation;
+  readonly #reply: GrpcResponseWriter;
+  readonly #requests: GrpcRequestReader;
   writes = 0;
   isOver = false;
   #isCounted = false;
@@ -45,14 +51,14 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
   #streaming: AbortController | null = null;
   #deadline: NodeJS.Timeout | undefined;
 
-  constructor(stream: ServerStream, connection: Socket, deps: CallDeps) {
+  constructor(stream: ServerStream, connection: Socket, deps: GrpcCallDeps) {
     this.#deps = deps;
     this.#stream = stream;
     this.#connection = connection;
     this.#received = deps.pools.requests.open((error) => this.end(error));
-    this.#sent = deps.pools.answers.open(() => this.#cut());
-    this.#reply = new Reply(stream, this.#sent);
-    this.#requests = new Requests(stream, this.#received);
+    this.#sent = deps.pools.answers.open(() => this.#reset());
+    this.#reply = new GrpcResponseWriter(stream, this.#sent);
+    this.#requests = new GrpcRequestReader(stream, this.#received);
     stream.receiver = this;
   }
 
@@ -88,8 +94,8 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
     return this.#controller.signal;
   }
 
-  get reached(): Place {
-    return placeOf(this.#connection);
+  get reached(): Endpoint {
+    return localEndpointOf(this.#connection);
   }
 
   get role(): string {
@@ -115,7 +121,7 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
    * Ends the call with an error. Messages that were already written stay buffered until the caller has received them.
    */
   end(error: EtcdError): void {
-    this.#reply.fail(endOf(error, this));
+    this.#reply.fail(retrySafeError(error, this));
     this.#finish();
   }
 
@@ -123,17 +129,19 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
    * Resets a call whose caller does not read the response. W18: client libraries retry after REFUSED_STREAM, so that
    * code is only sent if nothing was executed.
    */
-  #cut(): void {
-    this.#reply.reset(this.writes === 0 ? CODE.refusedStream : CODE.internal);
+  #reset(): void {
+    this.#reply.reset(
+      this.writes === 0 ? HTTP2_ERROR_CODE.refusedStream : HTTP2_ERROR_CODE.internal,
+    );
   }
 
-  async run(method: Method, headers: Headers): Promise<void> {
+  async run(method: RpcMethod, headers: Http2Headers): Promise<void> {
     const { guard, calls, log } = this.#deps;
     try {
       if (method.responseStream) this.#streaming = new AbortController();
       calls.enter(this);
       this.#isCounted = true;
-      const timeoutMs = readTimeout(headers.get('grpc-timeout'));
+      const timeoutMs = parseGrpcTimeout(headers.get('grpc-timeout'));
       if (timeoutMs !== null) this.#deadline = setTimeout(() => this.#expire(), timeoutMs);
       const isGuarded = headers.get('hasleader') === 'true';
       if (!method.responseStream) {
@@ -141,13 +149,13 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
         await this.#answer(method);
       } else {
         const handled = this.#exchange(method);
-        await (isGuarded ? guard.whileLed(handled) : handled);
-        if (this.#requests.isCut) throw etcdError('stopped');
+        await (isGuarded ? guard.whileLeaderExists(handled) : handled);
+        if (this.#requests.isInterrupted) throw etcdError('stopped');
         this.#reply.end();
       }
     } catch (error) {
       // Errors after the caller has disconnected do not count as failures.
-      if (!this.isOver) this.end(toFailure(error, method.name, log));
+      if (!this.isOver) this.end(toCallError(error, method.name, log));
     }
     this.#isDone = true;
     this.#leave();
@@ -157,16 +165,16 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
     this.end(new EtcdError('DEADLINE_EXCEEDED', 'context deadline exceeded'));
   }
 
-  async #answer(method: Method): Promise<void> {
+  async #answer(method: RpcMethod): Promise<void> {
     const { services, access } = this.#deps;
     const bytes = await this.#requests.next();
     if (bytes === null) throw new EtcdError('INTERNAL', 'grpc: the call has no request');
     const request = decode(method, bytes);
     await access.check(this.#connection, method.name, request);
-    await answerWhole(this, async () => {
-      const answered = await callOf(method, services)(request as never, this);
-      if (answered instanceof Portions) await this.#send(method, answered);
-      else this.#reply.end(encodeParts(method.response, [answered as Message]));
+    await retryOnLostView(this, async () => {
+      const answered = await findCallHandler(method, services)(request as never, this);
+      if (answered instanceof ChunkedMessage) await this.#send(method, answered);
+      else this.#reply.end(encodeMessageParts(method.response, [answered as ProtoMessage]));
     });
   }
 
@@ -174,34 +182,34 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
    * Reads a response to learn its length. W17: a long response must reserve memory. If none is free, the call drops
    * what it has read, and reads it again later.
    */
-  async #measure({ response }: Method, portions: Portions): Promise<Measured> {
-    let room: Promise<void> | null = null;
+  async #measure({ response }: RpcMethod, portions: ChunkedMessage): Promise<MeasuredMessage> {
+    let reservation: Promise<void> | null = null;
     let isLong = false;
-    const first = new Measured(response, portions, this.#sent);
+    const first = new MeasuredMessage(response, portions, this.#sent);
     await first.measure((bytes) => {
-      if (!isLong && bytes > SHORT_BYTES_MAX) {
+      if (!isLong && bytes > SHORT_RESPONSE_BYTES_MAX) {
         isLong = true;
-        room = this.#sent.takeLong();
+        reservation = this.#sent.takeLong();
       }
-      return this.isOver || room !== null;
+      return this.isOver || reservation !== null;
     });
-    if (room === null) return first;
+    if (reservation === null) return first;
     first.drop();
-    return this.#measureAgain(response, portions, room);
+    return this.#measureAgain(response, portions, reservation);
   }
 
   async #measureAgain(
-    response: Method['response'],
-    portions: Portions,
-    room: Promise<void>,
-  ): Promise<Measured> {
-    await room;
-    const measured = new Measured(response, portions, this.#sent);
+    response: RpcMethod['response'],
+    portions: ChunkedMessage,
+    reservation: Promise<void>,
+  ): Promise<MeasuredMessage> {
+    await reservation;
+    const measured = new MeasuredMessage(response, portions, this.#sent);
     if (!this.isOver) await measured.measure(() => this.isOver);
     return measured;
   }
 
-  async #send(method: Method, portions: Portions): Promise<void> {
+  async #send(method: RpcMethod, portions: ChunkedMessage): Promise<void> {
     const measured = await this.#measure(method, portions);
     if (this.isOver) return;
     const { whole, length } = measured;
@@ -210,7 +218,7 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
       return;
     }
     let left = length;
-    await this.#reply.write({ buffers: [prefix(length)], ownBytes: 0 });
+    await this.#reply.write({ buffers: [grpcLengthPrefix(length)], ownBytes: 0 });
     try {
       for await (const part of measured.encoded()) {
         left -= part.length;
@@ -220,28 +228,29 @@ export class GrpcCall implements Caller, Receiver, LiveCall {
     } catch (error) {
       // The response breaks off within a message. No status is sent, because some clients would treat the partial
       // message as complete.
-      toFailure(error, method.name, this.#deps.log);
+      toCallError(error, method.name, this.#deps.log);
     }
     if (left === 0) this.#reply.end();
-    else this.#reply.reset(CODE.internal);
+    else this.#reply.reset(HTTP2_ERROR_CODE.internal);
   }
 
-  #exchange(method: Method): Promise<unknown> {
+  #exchange(method: RpcMethod): Promise<unknown> {
     const { services, access } = this.#deps;
     const { signal } = this.#streaming as AbortController;
-    const check = (request: Message): Promise<void> =>
+    const check = (request: ProtoMessage): Promise<void> =>
       access.check(this.#connection, method.name, request);
-    const exchange: Exchange<Message, Message> = {
+    const exchange: CallStream<ProtoMessage, ProtoMessage> = {
       role: this.role,
       requests: messagesOf(method, this.#requests, check),
-      send: (response) => this.#reply.write(encodeParts(method.response, partsOf(response))),
+      send: (response) =>
+        this.#reply.write(encodeMessageParts(method.response, toMessageParts(response))),
       signal,
     };
-    return callOf(method, services)(exchange as never, this);
+    return findCallHandler(method, services)(exchange as never, this);
   }
 }
 
-function decode({ request }: Method, bytes: Buffer): Message {
+function decode({ request }: RpcMethod, bytes: Buffer): ProtoMessage {
   try {
     return request.decode(bytes);
   } catch (error) {
@@ -251,10 +260,10 @@ function decode({ request }: Method, bytes: Buffer): Message {
 }
 
 async function* messagesOf(
-  method: Method,
-  requests: Requests,
-  check: (request: Message) => Promise<void>,
-): AsyncGenerator<Message, void> {
+  method: RpcMethod,
+  requests: GrpcRequestReader,
+  check: (request: ProtoMessage) => Promise<void>,
+): AsyncGenerator<ProtoMessage, void> {
   for (;;) {
     const bytes = await requests.next();
     if (bytes === null) return;

@@ -1,26 +1,26 @@
 /** Begins the gRPC calls that arrive on HTTP/2 connections. */
 import type { Socket } from 'node:net';
 import { limits } from '../../../base/limits.ts';
-import type { Headers } from '../../http2/request.ts';
+import type { Http2Headers } from '../../http2/request.ts';
 import type { ServerStream } from '../../http2/stream.ts';
 import { EtcdError } from '../errors.ts';
-import type { Method } from '../messages/schema.ts';
-import { GrpcCall, type CallDeps } from './call.ts';
+import type { RpcMethod } from '../messages/schema.ts';
+import { GrpcCall, type GrpcCallDeps } from './call.ts';
 
-export function isGrpc(headers: Headers): boolean {
+export function isGrpc(headers: Http2Headers): boolean {
   return headers.get('content-type')?.startsWith('application/grpc') === true;
 }
 
-export class GrpcCalls {
-  readonly #deps: CallDeps;
-  readonly #methods: ReadonlyMap<string, Method>;
+export class GrpcDispatcher {
+  readonly #deps: GrpcCallDeps;
+  readonly #methods: ReadonlyMap<string, RpcMethod>;
 
-  constructor(methods: readonly Method[], deps: CallDeps) {
+  constructor(methods: readonly RpcMethod[], deps: GrpcCallDeps) {
     this.#deps = deps;
     this.#methods = new Map(methods.map((method) => [method.path, method]));
   }
 
-  begin(stream: ServerStream, headers: Headers, socket: Socket): void {
+  begin(stream: ServerStream, headers: Http2Headers, socket: Socket): void {
     const call = new GrpcCall(stream, socket, this.#deps);
     const path = headers.get(':path') ?? '';
     const method = this.#methods.get(path);

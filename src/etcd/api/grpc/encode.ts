@@ -1,50 +1,54 @@
 /** Encodes gRPC messages with their length prefix, whole or in chunks. */
 import protobuf from 'protobufjs';
-import type { Message } from '../messages/schema.ts';
-import { Nested, Shared, type Portions } from '../portions.ts';
-import type { Share } from '../pool.ts';
-import { PREFIX_BYTES } from './requests.ts';
+import type { ProtoMessage } from '../messages/schema.ts';
+import { ChunkedField, SharedMessagePart, type ChunkedMessage } from '../chunked-message.ts';
+import type { MemoryReservation } from '../pool.ts';
+import { GRPC_PREFIX_BYTES } from './requests.ts';
 
 /** Messages up to this size are read once, and kept in memory until they are sent. */
 const KEPT_BYTES_MAX = 16_777_216;
 /** Smaller pieces are copied into one array, because each array costs a write. */
 const COPIED_BYTES_MAX = 16_384;
 /** The protobuf wire type of nested messages and bytes. */
-const WITH_LENGTH = 2;
+const LENGTH_DELIMITED = 2;
 
-export function prefix(length: number): Buffer {
-  const bytes = Buffer.alloc(PREFIX_BYTES);
+export function grpcLengthPrefix(length: number): Buffer {
+  const bytes = Buffer.alloc(GRPC_PREFIX_BYTES);
   bytes.writeUInt32BE(length, 1);
   return bytes;
 }
 
-function encode(type: protobuf.Type, message: Message | Shared): Uint8Array {
-  if (message instanceof Shared) return (message.encoded ??= encode(type, message.message));
+function encode(type: protobuf.Type, message: ProtoMessage | SharedMessagePart): Uint8Array {
+  if (message instanceof SharedMessagePart)
+    return (message.encoded ??= encode(type, message.message));
   return type.encode(message).finish();
 }
 
-export interface Encoded {
+export interface EncodedMessage {
   readonly buffers: readonly Uint8Array[];
   /** The size without the parts that many messages share, because those are counted elsewhere. */
   readonly ownBytes: number;
 }
 
 /** Encodes the parts as one message with its length prefix. */
-export function encodeParts(type: protobuf.Type, parts: readonly (Message | Shared)[]): Encoded {
+export function encodeMessageParts(
+  type: protobuf.Type,
+  parts: readonly (ProtoMessage | SharedMessagePart)[],
+): EncodedMessage {
   let length = 0;
   let sharedBytes = 0;
   const encoded = parts.map((part) => {
     const bytes = encode(type, part);
     length += bytes.length;
-    if (part instanceof Shared) sharedBytes += bytes.length;
+    if (part instanceof SharedMessagePart) sharedBytes += bytes.length;
     return bytes;
   });
   const whole = joined(length, encoded);
   return length <= COPIED_BYTES_MAX ? whole : { ...whole, ownBytes: length - sharedBytes };
 }
 
-function joined(length: number, encoded: readonly Uint8Array[]): Encoded {
-  const all = [prefix(length), ...encoded];
+function joined(length: number, encoded: readonly Uint8Array[]): EncodedMessage {
+  const all = [grpcLengthPrefix(length), ...encoded];
   return { buffers: length <= COPIED_BYTES_MAX ? [Buffer.concat(all)] : all, ownBytes: length };
 }
 
@@ -52,7 +56,7 @@ function joined(length: number, encoded: readonly Uint8Array[]): Encoded {
 function headOf(type: protobuf.Type, field: string, length: number): Uint8Array {
   const id = type.fields[field]?.id ?? 0;
   return protobuf.Writer.create()
-    .uint32((id << 3) | WITH_LENGTH)
+    .uint32((id << 3) | LENGTH_DELIMITED)
     .uint32(length)
     .finish();
 }
@@ -62,10 +66,10 @@ function typeOf(type: protobuf.Type, field: string): protobuf.Type {
 }
 
 /** Measures a chunked message, and encodes it once its length is known. */
-export class Measured {
+export class MeasuredMessage {
   readonly #type: protobuf.Type;
-  readonly #portions: Portions;
-  readonly #share: Pick<Share, 'add' | 'give' | 'isScarce'>;
+  readonly #portions: ChunkedMessage;
+  readonly #share: Pick<MemoryReservation, 'add' | 'give' | 'isScarce'>;
   readonly #lengths: number[] = [];
   /** The encoded message; null if it is too large to be kept. */
   #kept: Uint8Array[] | null = [];
@@ -77,8 +81,8 @@ export class Measured {
   /** The bytes that are kept in memory are charged to `share`. */
   constructor(
     type: protobuf.Type,
-    portions: Portions,
-    share: Pick<Share, 'add' | 'give' | 'isScarce'>,
+    portions: ChunkedMessage,
+    share: Pick<MemoryReservation, 'add' | 'give' | 'isScarce'>,
     keptBytesMax: number = KEPT_BYTES_MAX,
   ) {
     this.#keptBytesMax = keptBytesMax;
@@ -94,14 +98,14 @@ export class Measured {
 
   async #measure(
     type: protobuf.Type,
-    portions: Portions,
+    portions: ChunkedMessage,
     isOver: (bytes: number) => boolean,
   ): Promise<number> {
     let length = 0;
     for await (const part of portions.read()) {
-      if (part instanceof Nested) {
+      if (part instanceof ChunkedField) {
         const at = this.#lengths.push(0) - 1;
-        const head = this.#kept?.push(prefix(0));
+        const head = this.#kept?.push(grpcLengthPrefix(0));
         const nested = await this.#measure(typeOf(type, part.field), part, isOver);
         this.#lengths[at] = nested;
         const encoded = headOf(type, part.field, nested);
@@ -133,7 +137,7 @@ export class Measured {
   }
 
   /** The message with its prefix; null if it was too large to be kept, so that it has to be read again. */
-  get whole(): Encoded | null {
+  get whole(): EncodedMessage | null {
     return this.#kept && joined(this.length, this.#kept);
   }
 
@@ -144,11 +148,11 @@ export class Measured {
 
   async *#encode(
     type: protobuf.Type,
-    portions: Portions,
+    portions: ChunkedMessage,
     lengths: Iterator<number>,
   ): AsyncGenerator<Uint8Array, void, undefined> {
     for await (const part of portions.read())
-      if (part instanceof Nested) {
+      if (part instanceof ChunkedField) {
         yield headOf(type, part.field, Number(lengths.next().value));
         yield* this.#encode(typeOf(type, part.field), part, lengths);
       } else yield encode(type, part);

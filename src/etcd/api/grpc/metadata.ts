@@ -1,7 +1,7 @@
 /** Parses `grpc-timeout` and encodes `grpc-message`. */
 import { EtcdError } from '../errors.ts';
 
-export const MILLISECONDS: Readonly<Record<string, number>> = {
+export const MS_PER_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
   S: 1_000,
@@ -10,16 +10,16 @@ export const MILLISECONDS: Readonly<Record<string, number>> = {
   n: 0.000_001,
 };
 /** The longest delay that a timer supports. Later deadlines are ignored. */
-export const DELAY_MS_MAX = 2_147_483_647;
+export const TIMER_DELAY_MS_MAX = 2_147_483_647;
 
 /** The timeout in milliseconds; null if the header sets no deadline. @throws EtcdError */
-export function readTimeout(header: string | undefined): number | null {
+export function parseGrpcTimeout(header: string | undefined): number | null {
   if (header === undefined) return null;
   const [, digits, unit = ''] = /^(\d{1,8})([HMSmun])$/u.exec(header) ?? [];
   if (digits === undefined)
     throw new EtcdError('INTERNAL', `malformed grpc-timeout: ${header.slice(0, 20)}`);
-  const timeoutMs = Number(digits) * (MILLISECONDS[unit] ?? 0);
-  return timeoutMs > DELAY_MS_MAX ? null : timeoutMs;
+  const timeoutMs = Number(digits) * (MS_PER_TIMEOUT_UNIT[unit] ?? 0);
+  return timeoutMs > TIMER_DELAY_MS_MAX ? null : timeoutMs;
 }
 
 /**
@@ -29,7 +29,7 @@ export function readTimeout(header: string | undefined): number | null {
 const MESSAGE_CHARACTERS_MAX = 1_000;
 
 /** Encodes a status message. All characters except printable ASCII get a percent encoding. */
-export function encodeMessage(text: string): string {
+export function encodeStatusMessage(text: string): string {
   return text
     .slice(0, MESSAGE_CHARACTERS_MAX)
     .replace(/[^ -$&-~]+/gu, (part) =>

@@ -2,23 +2,23 @@
 import { encodeHeaders } from '../../http2/hpack.ts';
 import type { ServerStream } from '../../http2/stream.ts';
 import type { EtcdError } from '../errors.ts';
-import type { Share } from '../pool.ts';
-import { STATUS } from '../status.ts';
-import type { Encoded } from './encode.ts';
-import { encodeMessage } from './metadata.ts';
+import type { MemoryReservation } from '../pool.ts';
+import { GRPC_STATUS } from '../status.ts';
+import type { EncodedMessage } from './encode.ts';
+import { encodeStatusMessage } from './metadata.ts';
 
 const HEADERS = encodeHeaders({ ':status': '200', 'content-type': 'application/grpc' });
-const SUCCESS = encodeHeaders({ 'grpc-status': String(STATUS.OK) });
+const SUCCESS = encodeHeaders({ 'grpc-status': String(GRPC_STATUS.OK) });
 
-export class Reply {
+export class GrpcResponseWriter {
   readonly #stream: ServerStream;
-  readonly #share: Share;
+  readonly #share: MemoryReservation;
   #hasBegun = false;
   /** The number of writes that flow control still holds back. */
-  #untaken = 0;
+  #unflushed = 0;
   #isOver = false;
 
-  constructor(stream: ServerStream, share: Share) {
+  constructor(stream: ServerStream, share: MemoryReservation) {
     this.#stream = stream;
     this.#share = share;
   }
@@ -28,10 +28,10 @@ export class Reply {
   }
 
   /** Sends a message, or a part of one. Resolves once it is flushed, or the call has ended. */
-  write({ buffers, ownBytes }: Encoded): Promise<void> {
+  write({ buffers, ownBytes }: EncodedMessage): Promise<void> {
     if (this.#isGone) return Promise.resolve();
     this.#begin();
-    return this.#stream.write(buffers) ? Promise.resolve() : this.#taken(ownBytes);
+    return this.#stream.write(buffers) ? Promise.resolve() : this.#flushed(ownBytes);
   }
 
   #begin(): void {
@@ -40,13 +40,13 @@ export class Reply {
   }
 
   /** Resolves when the pending writes are flushed. Until then, `bytes` count against the call's memory. */
-  #taken(bytes: number): Promise<void> {
+  #flushed(bytes: number): Promise<void> {
     this.#share.add(bytes);
-    if (this.#untaken++ === 0) this.#share.awaitCaller();
+    if (this.#unflushed++ === 0) this.#share.awaitCaller();
     return new Promise((resolve) => {
-      this.#stream.whenTaken(() => {
+      this.#stream.whenFlushed(() => {
         this.#share.give(bytes);
-        if (--this.#untaken === 0) this.#share.proceed();
+        if (--this.#unflushed === 0) this.#share.proceed();
         else this.#share.awaitCaller();
         resolve();
       });
@@ -54,12 +54,12 @@ export class Reply {
   }
 
   /** Ends a call that succeeded, with its last message if there is one. */
-  end(last: Encoded | null = null): void {
+  end(last: EncodedMessage | null = null): void {
     if (this.#isGone) return;
     this.#isOver = true;
     this.#begin();
     this.#stream.end(SUCCESS, last?.buffers);
-    if (last !== null && !this.#stream.isTaken) void this.#taken(last.ownBytes);
+    if (last !== null && !this.#stream.isFlushed) void this.#flushed(last.ownBytes);
   }
 
   /** Ends a call that failed. The status follows what was written before. */
@@ -68,7 +68,7 @@ export class Reply {
     this.#isOver = true;
     const status = encodeHeaders({
       'grpc-status': String(code),
-      'grpc-message': encodeMessage(message),
+      'grpc-message': encodeStatusMessage(message),
     });
     if (!this.#hasBegun) this.#stream.respond(Buffer.concat([HEADERS, status]));
     this.#stream.end(this.#hasBegun ? status : null);

@@ -4,21 +4,21 @@
  */
 import type { ServerStream } from '../../http2/stream.ts';
 import { EtcdError } from '../errors.ts';
-import type { Share } from '../pool.ts';
+import type { MemoryReservation } from '../pool.ts';
 
 /** Etcd's limit for a request, including its overhead. */
-export const MESSAGE_BYTES_MAX = 2_097_152;
-export const PREFIX_BYTES = 5;
+export const GRPC_MESSAGE_BYTES_MAX = 2_097_152;
+export const GRPC_PREFIX_BYTES = 5;
 
-interface Waiting {
+interface PendingRead {
   readonly resolve: (message: Buffer | null) => void;
   readonly reject: (error: EtcdError) => void;
 }
 
-export class Requests {
+export class GrpcRequestReader {
   readonly #stream: ServerStream;
-  readonly #share: Share;
-  #waiting: Waiting | null = null;
+  readonly #share: MemoryReservation;
+  #waiting: PendingRead | null = null;
   /** The received bytes of this message and the next ones. */
   #chunks: Buffer[] = [];
   #bytes = 0;
@@ -27,9 +27,9 @@ export class Requests {
   #hasEnded = false;
   #isStopped = false;
   /** Whether the requests ended because the server is stopping, and not because the caller had no more. */
-  isCut = false;
+  isInterrupted = false;
 
-  constructor(stream: ServerStream, share: Share) {
+  constructor(stream: ServerStream, share: MemoryReservation) {
     this.#stream = stream;
     this.#share = share;
   }
@@ -90,16 +90,16 @@ export class Requests {
 
   /** Takes the next message from the received bytes: undefined while it is incomplete, null after the last one. */
   #read(): Buffer | null | undefined {
-    if (this.#length === 0 && this.#bytes >= PREFIX_BYTES) this.#begin();
+    if (this.#length === 0 && this.#bytes >= GRPC_PREFIX_BYTES) this.#begin();
     if (this.#length > 0 && this.#bytes >= this.#length) {
       const all = this.#joined();
       this.#chunks = this.#bytes > this.#length ? [all.subarray(this.#length)] : [];
       this.#bytes -= this.#length;
-      return all.subarray(PREFIX_BYTES, this.#length);
+      return all.subarray(GRPC_PREFIX_BYTES, this.#length);
     }
     if (!this.#hasEnded) {
-      this.isCut = this.#isStopped;
-      if (this.isCut) return null;
+      this.isInterrupted = this.#isStopped;
+      if (this.isInterrupted) return null;
       if (this.#bytes > 0) this.#share.awaitCaller();
       return undefined;
     }
@@ -113,19 +113,19 @@ export class Requests {
     if (first[0] !== 0)
       throw new EtcdError('INTERNAL', 'grpc: compressed flag set with identity or empty encoding');
     const bytes = first.readUInt32BE(1);
-    if (bytes > MESSAGE_BYTES_MAX) {
-      const text = `grpc: received message larger than max (${bytes} vs. ${MESSAGE_BYTES_MAX})`;
+    if (bytes > GRPC_MESSAGE_BYTES_MAX) {
+      const text = `grpc: received message larger than max (${bytes} vs. ${GRPC_MESSAGE_BYTES_MAX})`;
       throw new EtcdError('RESOURCE_EXHAUSTED', text);
     }
-    this.#length = PREFIX_BYTES + bytes;
+    this.#length = GRPC_PREFIX_BYTES + bytes;
     if (this.#bytes >= this.#length) {
       this.#share.add(this.#length);
       return;
     }
-    const room = this.#share.take(this.#length);
-    if (room === null) return;
+    const reservation = this.#share.take(this.#length);
+    if (reservation === null) return;
     this.#stream.pause();
-    room.then(
+    reservation.then(
       () => {
         this.#share.awaitCaller();
         this.#stream.resume();

@@ -3,30 +3,33 @@
  * (W10).
  */
 import { assert } from '../../../base/assert.ts';
-import type { Done } from '../../machine/command.ts';
-import { after, type Keys, type WriteId } from '../../machine/write.ts';
+import type { CommandResult } from '../../machine/command.ts';
+import { endOfRevision, type KeySelector, type WriteId } from '../../machine/write.ts';
 import { EtcdError } from '../errors.ts';
-import type { Message } from '../messages/schema.ts';
-import type { Received, Sent } from '../messages/types.ts';
-import { Nested, type Part } from '../portions.ts';
-import type { View } from '../state/view.ts';
-import { readPages } from './history.ts';
-import { keyValue } from './key-value.ts';
-import { keysOf } from './keys.ts';
-import type { Ranges } from './range.ts';
+import type { ProtoMessage } from '../messages/schema.ts';
+import type { InboundProto, OutboundProto } from '../messages/types.ts';
+import { ChunkedField, type MessagePart } from '../chunked-message.ts';
+import type { RevisionView } from '../state/view.ts';
+import { readRangePages } from './history.ts';
+import { toKeyValue } from './key-value.ts';
+import { toKeySelector } from './keys.ts';
+import type { RangeReader } from './range.ts';
 
-type Parts = AsyncGenerator<Part, void, undefined>;
+type Parts = AsyncGenerator<MessagePart, void, undefined>;
 
-export class Answers {
-  readonly #view: View;
-  readonly #ranges: Ranges;
+export class WriteResponseBuilder {
+  readonly #view: RevisionView;
+  readonly #ranges: RangeReader;
 
-  constructor(view: View, ranges: Ranges) {
+  constructor(view: RevisionView, ranges: RangeReader) {
     this.#view = view;
     this.#ranges = ranges;
   }
 
-  async put({ key, prev_kv }: Received<'PutRequest'>, at: WriteId): Promise<Sent<'PutResponse'>> {
+  async put(
+    { key, prev_kv }: InboundProto<'PutRequest'>,
+    at: WriteId,
+  ): Promise<OutboundProto<'PutResponse'>> {
     const header = { revision: at.revision };
     if (!prev_kv) return { header };
     for await (const [previous] of this.before({ isRange: false, key }, at, 1))
@@ -36,12 +39,12 @@ export class Answers {
 
   /** Yields the values that were overwritten by the write `at` and the writes after it. @throws EtcdError */
   async *before(
-    keys: Keys,
+    keys: KeySelector,
     at: WriteId,
     limit: number,
-  ): AsyncGenerator<readonly Sent<'KeyValue'>[], void, undefined> {
-    const pages = readPages(this.#view, { keys, at, limit, withValues: true });
-    for await (const { writes } of written(pages)) yield writes.map(keyValue);
+  ): AsyncGenerator<readonly OutboundProto<'KeyValue'>[], void, undefined> {
+    const pages = readRangePages(this.#view, { keys, at, limit, withValues: true });
+    for await (const { writes } of readAfterWrite(pages)) yield writes.map(toKeyValue);
   }
 
   /**
@@ -50,8 +53,8 @@ export class Answers {
    * read only once all writes are counted, because a transaction without writes has no revision of its own.
    */
   transaction(
-    request: Received<'TxnRequest'>,
-    { revision, steps }: Pick<Done, 'revision' | 'steps'>,
+    request: InboundProto<'TxnRequest'>,
+    { revision, steps }: Pick<CommandResult, 'revision' | 'steps'>,
   ): () => Parts {
     let next = 0;
     let writes = 0;
@@ -60,11 +63,13 @@ export class Answers {
       assert(one !== undefined, 'a transaction has a step for all that it did');
       return one;
     };
-    const operate = (operation: Received<'RequestOp'>): (() => Promise<Part> | Part) => {
+    const operate = (
+      operation: InboundProto<'RequestOp'>,
+    ): (() => Promise<MessagePart> | MessagePart) => {
       const { request_range, request_put, request_delete_range, request_txn } = operation;
       const place = writes;
-      const at = (): WriteId => (writes === 0 ? after(revision) : { revision, place });
-      const seen = (): Sent<'ResponseHeader'> => ({
+      const at = (): WriteId => (writes === 0 ? endOfRevision(revision) : { revision, place });
+      const seen = (): OutboundProto<'ResponseHeader'> => ({
         revision: writes > 0 && place === 0 ? revision - 1 : revision,
       });
       if (request_put !== null) {
@@ -80,7 +85,7 @@ export class Answers {
           if (!prev_kv || deleted === 0)
             return response({ response_delete_range: { header, deleted } });
           return largeResponse('response_delete_range', () =>
-            this.#deletion({ header, deleted }, keysOf(key, range_end), at()),
+            this.#deletion({ header, deleted }, toKeySelector(key, range_end), at()),
           );
         };
       }
@@ -89,13 +94,13 @@ export class Answers {
           largeResponse('response_range', () =>
             this.#range(request_range, at(), seen(), writes > 0),
           );
-      const nested = run(request_txn as Received<'TxnRequest'>);
+      const nested = run(request_txn as InboundProto<'TxnRequest'>);
       return () => largeResponse('response_txn', () => nested({ header: {} }));
     };
-    const run = ({ success, failure }: Received<'TxnRequest'>) => {
+    const run = ({ success, failure }: InboundProto<'TxnRequest'>) => {
       const succeeded = step() === 1;
       const answers = (succeeded ? success : failure).map(operate);
-      return async function* (first: Message): Parts {
+      return async function* (first: ProtoMessage): Parts {
         yield { ...first, succeeded };
         for (const answer of answers) yield await answer();
       };
@@ -104,31 +109,32 @@ export class Answers {
     return () => all({});
   }
 
-  async *#deletion(answer: Message, keys: Keys, at: WriteId): Parts {
+  async *#deletion(answer: ProtoMessage, keys: KeySelector, at: WriteId): Parts {
     yield answer;
     const { deleted } = answer as { readonly deleted: number };
     for await (const prev_kvs of this.before(keys, at, deleted)) yield { prev_kvs };
   }
 
   async *#range(
-    request: Received<'RangeRequest'>,
+    request: InboundProto<'RangeRequest'>,
     at: WriteId,
-    header: Sent<'ResponseHeader'>,
+    header: OutboundProto<'ResponseHeader'>,
     hasWritten: boolean,
   ): Parts {
     yield { header };
     const parts = this.#ranges.read(request, at);
-    for await (const { revision: _, ...part } of hasWritten ? written(parts) : parts) yield part;
+    for await (const { revision: _, ...part } of hasWritten ? readAfterWrite(parts) : parts)
+      yield part;
   }
 }
 
-function response(answer: Sent<'ResponseOp'>): Part {
+function response(answer: OutboundProto<'ResponseOp'>): MessagePart {
   return { responses: [answer] };
 }
 
-function largeResponse(field: string, read: () => Parts): Part {
-  return new Nested('responses', async function* () {
-    yield new Nested(field, read);
+function largeResponse(field: string, read: () => Parts): MessagePart {
+  return new ChunkedField('responses', async function* () {
+    yield new ChunkedField(field, read);
   });
 }
 
@@ -136,7 +142,7 @@ function largeResponse(field: string, read: () => Parts): Part {
  * Reads the state that an executed command saw. This fails if the state was compacted, if there is no memory for it, or
  * if it is too large to be sorted.
  */
-async function* written<T>(parts: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
+async function* readAfterWrite<T>(parts: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
   try {
     yield* parts;
   } catch (error) {

@@ -1,74 +1,86 @@
 /** etcd's KV service. */
-import type { Done } from '../../machine/command.ts';
-import type { Operation, Transaction } from '../../machine/transaction-layout.ts';
-import type { Keys, WriteId } from '../../machine/write.ts';
-import type { Caller } from '../calls.ts';
-import type { Compaction } from '../compaction.ts';
+import type { CommandResult } from '../../machine/command.ts';
+import type { EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import type { KeySelector, WriteId } from '../../machine/write.ts';
+import type { EtcdCaller } from '../calls.ts';
+import type { HistoryCompactor } from '../compaction.ts';
 import { etcdError } from '../errors.ts';
-import type { Headers } from '../headers.ts';
-import type { Received, Sent } from '../messages/types.ts';
-import { Portions, type Part } from '../portions.ts';
-import type { Cluster } from '../state/cluster.ts';
-import type { OwnState } from '../state/own-state.ts';
-import type { View } from '../state/view.ts';
-import { Answers } from './answers.ts';
-import { checkKeys, checkPut, checkRange, checkRevision, checkTransaction } from './check.ts';
-import { isReadOnly, isSerializable, operationsOf, toPut, toTransaction } from './command.ts';
-import { keysFrom, keysOf } from './keys.ts';
-import { PageCounts } from './page-counts.ts';
-import { queryOfOne, Ranges, shown } from './range.ts';
+import type { ResponseHeaders } from '../headers.ts';
+import type { InboundProto, OutboundProto } from '../messages/types.ts';
+import { ChunkedMessage, type MessagePart } from '../chunked-message.ts';
+import type { CommandProposer } from '../state/proposer.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
+import type { RevisionView } from '../state/view.ts';
+import { WriteResponseBuilder } from './answers.ts';
+import {
+  checkKeyRange,
+  checkPutRequest,
+  checkRangeRequest,
+  checkRevision,
+  checkTransaction,
+} from './check.ts';
+import {
+  isReadOnly,
+  isSerializable,
+  flattenOperations,
+  toPutOperation,
+  toTransaction,
+} from './command.ts';
+import { withRangeStart, toKeySelector } from './keys.ts';
+import { PageCountCache } from './page-counts.ts';
+import { singleKeyQuery, RangeReader, toResponseKeyValues } from './range.ts';
 
-export interface KeyValueDeps {
-  readonly state: OwnState;
-  readonly cluster: Cluster;
-  readonly headers: Headers;
-  readonly compaction: Compaction;
+export interface KeyValueServiceDeps {
+  readonly state: EtcdStateReader;
+  readonly cluster: CommandProposer;
+  readonly headers: ResponseHeaders;
+  readonly compaction: HistoryCompactor;
 }
 
 interface Deletion {
-  readonly keys: Keys;
+  readonly keys: KeySelector;
   readonly at: WriteId;
   readonly count: number;
 }
 
 export class KeyValueService {
-  readonly #deps: KeyValueDeps;
-  readonly #counts = new PageCounts();
+  readonly #deps: KeyValueServiceDeps;
+  readonly #counts = new PageCountCache();
 
-  constructor(deps: KeyValueDeps) {
+  constructor(deps: KeyValueServiceDeps) {
     this.#deps = deps;
   }
 
-  #answersFrom(view: View): Answers {
-    return new Answers(view, new Ranges(view, this.#counts));
+  #answersFrom(view: RevisionView): WriteResponseBuilder {
+    return new WriteResponseBuilder(view, new RangeReader(view, this.#counts));
   }
 
   /** Builds responses from a state that contains the caller's write (W10). */
-  #answersAfter(caller: Caller): Answers {
+  #answersAfter(caller: EtcdCaller): WriteResponseBuilder {
     return this.#answersFrom(this.#deps.state.view('known', caller));
   }
 
   async range(
-    request: Received<'RangeRequest'>,
-    caller: Caller,
-  ): Promise<Portions | Sent<'RangeResponse'>> {
-    checkRange(request);
+    request: InboundProto<'RangeRequest'>,
+    caller: EtcdCaller,
+  ): Promise<ChunkedMessage | OutboundProto<'RangeResponse'>> {
+    checkRangeRequest(request);
     const { headers, state } = this.#deps;
     const view = state.view(request.serializable ? 'known' : 'newest', caller);
-    const one = queryOfOne(request);
+    const one = singleKeyQuery(request);
     const found = one && (await view.ask(one));
     if (found !== null && found.next === null) {
-      const kvs = shown(found.writes, request);
+      const kvs = toResponseKeyValues(found.writes, request);
       return { header: headers.of(found.revision), kvs, count: found.count };
     }
-    return this.#inPortions(request, view);
+    return this.#inChunks(request, view);
   }
 
-  #inPortions(request: Received<'RangeRequest'>, view: View): Portions {
+  #inChunks(request: InboundProto<'RangeRequest'>, view: RevisionView): ChunkedMessage {
     const { headers } = this.#deps;
-    const ranges = new Ranges(view, this.#counts);
-    let header: Sent<'ResponseHeader'> | null = null;
-    return new Portions(async function* (): AsyncGenerator<Part, void, undefined> {
+    const ranges = new RangeReader(view, this.#counts);
+    let header: OutboundProto<'ResponseHeader'> | null = null;
+    return new ChunkedMessage(async function* (): AsyncGenerator<MessagePart, void, undefined> {
       let isFirst = true;
       for await (const { revision, ...part } of ranges.read(request, null)) {
         header ??= headers.of(revision);
@@ -78,9 +90,12 @@ export class KeyValueService {
     });
   }
 
-  async put(request: Received<'PutRequest'>, caller: Caller): Promise<Sent<'PutResponse'>> {
-    checkPut(request);
-    const then = [toPut(request)];
+  async put(
+    request: InboundProto<'PutRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'PutResponse'>> {
+    checkPutRequest(request);
+    const then = [toPutOperation(request)];
     const command = { type: 'transaction', compares: [], then, else: [] } as const;
     const { revision } = await this.#deps.cluster.execute(command, caller);
     const header = this.#deps.headers.of(revision);
@@ -89,31 +104,34 @@ export class KeyValueService {
   }
 
   /** Deletes in as many batches as necessary, even if the caller stops waiting (W5). */
-  async deleteRange(request: Received<'DeleteRangeRequest'>, caller: Caller): Promise<Portions> {
-    checkKeys(request);
+  async deleteRange(
+    request: InboundProto<'DeleteRangeRequest'>,
+    caller: EtcdCaller,
+  ): Promise<ChunkedMessage> {
+    checkKeyRange(request);
     const { cluster, headers } = this.#deps;
     const answers = this.#answersAfter(caller);
     const deletions: Deletion[] = [];
-    let keys: Keys | null = keysOf(request.key, request.range_end);
+    let keys: KeySelector | null = toKeySelector(request.key, request.range_end);
     let deleted = 0;
     let revision = 0;
     while (keys !== null) {
-      const done: Done = await cluster.execute({ type: 'delete-some', keys }, caller);
+      const done: CommandResult = await cluster.execute({ type: 'delete-some', keys }, caller);
       const [count = 0] = done.steps;
       ({ revision } = done);
       deleted += count;
       if (count > 0 && request.prev_kv) deletions.push({ keys, at: { revision, place: 0 }, count });
-      keys = done.next === null ? null : keysFrom(keys, done.next);
+      keys = done.next === null ? null : withRangeStart(keys, done.next);
     }
     const header = headers.of(revision);
-    return new Portions(async function* (): AsyncGenerator<Part, void, undefined> {
+    return new ChunkedMessage(async function* (): AsyncGenerator<MessagePart, void, undefined> {
       yield { header, deleted };
       for (const { keys: some, at, count } of deletions)
         for await (const prev_kvs of answers.before(some, at, count)) yield { prev_kvs };
     });
   }
 
-  async txn(request: Received<'TxnRequest'>, caller: Caller): Promise<Portions> {
+  async txn(request: InboundProto<'TxnRequest'>, caller: EtcdCaller): Promise<ChunkedMessage> {
     checkTransaction(request);
     const command = toTransaction(request);
     const { cluster, state, headers } = this.#deps;
@@ -125,16 +143,16 @@ export class KeyValueService {
       : await cluster.execute(command, caller);
     const header = headers.of(done.revision);
     const read = this.#answersFrom(view).transaction(request, done);
-    return new Portions(async function* (): AsyncGenerator<Part, void, undefined> {
+    return new ChunkedMessage(async function* (): AsyncGenerator<MessagePart, void, undefined> {
       yield { header };
       yield* read();
     });
   }
 
   async compact(
-    request: Received<'CompactionRequest'>,
-    caller: Caller,
-  ): Promise<Sent<'CompactionResponse'>> {
+    request: InboundProto<'CompactionRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'CompactionResponse'>> {
     const { compaction, headers } = this.#deps;
     const wanted = request.revision.toNumber();
     checkRevision(wanted);
@@ -150,11 +168,11 @@ export class KeyValueService {
  * @throws EtcdError
  */
 async function checkRevisions(
-  request: Received<'TxnRequest'>,
+  request: InboundProto<'TxnRequest'>,
   command: Transaction,
-  state: OwnState,
+  state: EtcdStateReader,
 ): Promise<void> {
-  const revisions = operationsOf(request).map(({ request_range }) => request_range?.revision);
+  const revisions = flattenOperations(request).map(({ request_range }) => request_range?.revision);
   if (!revisions.some((revision) => (revision?.toNumber() ?? 0) > 0)) return;
   const transaction = withoutWrites(command);
   const judge = { type: 'judge', transaction } as const;
@@ -166,7 +184,7 @@ async function checkRevisions(
 }
 
 function withoutWrites(transaction: Transaction): Transaction {
-  const within = (operations: readonly Operation[]): readonly Operation[] =>
+  const within = (operations: readonly EtcdOperation[]): readonly EtcdOperation[] =>
     operations.flatMap((each) => (each.type === 'transaction' ? [withoutWrites(each)] : []));
   return { ...transaction, then: within(transaction.then), else: within(transaction.else) };
 }
@@ -176,7 +194,7 @@ function withoutWrites(transaction: Transaction): Transaction {
  * chosen branch.
  */
 function* revisionsIn(
-  { success, failure }: Received<'TxnRequest'>,
+  { success, failure }: InboundProto<'TxnRequest'>,
   steps: Iterator<number>,
 ): Generator<number, void, undefined> {
   for (const { request_range, request_txn } of steps.next().value === 1 ? success : failure) {

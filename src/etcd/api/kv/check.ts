@@ -1,11 +1,11 @@
 /** Validates requests before they reach the cluster. The errors and their order are those of etcd. */
 import { limits } from '../../../base/limits.ts';
-import { OPERATIONS_MAX } from '../../machine/transaction-layout.ts';
+import { TRANSACTION_OPERATIONS_MAX } from '../../machine/transaction-layout.ts';
 import { etcdError } from '../errors.ts';
-import type { Received } from '../messages/types.ts';
+import type { InboundProto } from '../messages/types.ts';
 import { isValidSort } from './order.ts';
 
-type Named = Pick<Received<'RangeRequest'>, 'key' | 'range_end'>;
+type RequestedKeys = Pick<InboundProto<'RangeRequest'>, 'key' | 'range_end'>;
 
 /** A key that is too long gets the error of a request that is too large. */
 export function checkKey(key: Uint8Array): void {
@@ -14,12 +14,12 @@ export function checkKey(key: Uint8Array): void {
 }
 
 /** The bounds of a range may be longer than a key. */
-export function checkKeys({ key, range_end }: Named): void {
+export function checkKeyRange({ key, range_end }: RequestedKeys): void {
   if (range_end.length === 0 || key.length === 0) checkKey(key);
 }
 
-export function checkRange(request: Received<'RangeRequest'>): void {
-  checkKeys(request);
+export function checkRangeRequest(request: InboundProto<'RangeRequest'>): void {
+  checkKeyRange(request);
   if (!isValidSort(request)) throw etcdError('invalid-sort');
   checkRevision(request.revision.toNumber());
 }
@@ -29,26 +29,26 @@ export function checkRevision(revision: number): void {
   if (revision >= Number.MAX_SAFE_INTEGER) throw etcdError('future-revision');
 }
 
-export function checkPut(request: Received<'PutRequest'>): void {
+export function checkPutRequest(request: InboundProto<'PutRequest'>): void {
   const { key, value, lease, ignore_value, ignore_lease } = request;
   checkKey(key);
   if (ignore_value && value.length > 0) throw etcdError('value-provided');
   if (ignore_lease && lease.toBigInt() !== 0n) throw etcdError('lease-provided');
-  checkValue(value);
+  checkValueSize(value);
 }
 
-export function checkValue(value: Uint8Array): void {
+export function checkValueSize(value: Uint8Array): void {
   if (value.length > limits.valueBytesMax) throw etcdError('too-large');
 }
 
 /** The machine checks that each key is written once (W2). */
-export function checkTransaction(request: Received<'TxnRequest'>): void {
+export function checkTransaction(request: InboundProto<'TxnRequest'>): void {
   checkOperations(request, limits.operationsPerTransactionMax);
-  if (countOf(request) > OPERATIONS_MAX) throw etcdError('too-many-operations');
+  if (countOf(request) > TRANSACTION_OPERATIONS_MAX) throw etcdError('too-many-operations');
 }
 
 /** Counts as the state machine does: all compares, and the operations of both branches (W5). */
-function countOf({ compare, success, failure }: Received<'TxnRequest'>): number {
+function countOf({ compare, success, failure }: InboundProto<'TxnRequest'>): number {
   const within = [...success, ...failure].map(({ request_txn }) =>
     request_txn === null ? 1 : countOf(request_txn),
   );
@@ -56,19 +56,19 @@ function countOf({ compare, success, failure }: Received<'TxnRequest'>): number 
 }
 
 /** As in etcd, the limit for a nested transaction is `max` minus the length of the outer transaction's longest list. */
-function checkOperations(request: Received<'TxnRequest'>, max: number): void {
+function checkOperations(request: InboundProto<'TxnRequest'>, max: number): void {
   const { compare, success, failure } = request;
   const longest = Math.max(compare.length, success.length, failure.length);
   if (longest > max) throw etcdError('too-many-operations');
-  for (const one of compare) checkKeys(one);
+  for (const one of compare) checkKeyRange(one);
   for (const operation of [...success, ...failure]) checkOperation(operation, max - longest);
 }
 
-function checkOperation(operation: Received<'RequestOp'>, max: number): void {
+function checkOperation(operation: InboundProto<'RequestOp'>, max: number): void {
   const { request_range, request_put, request_delete_range, request_txn } = operation;
-  if (request_range !== null) checkRange(request_range);
-  else if (request_put !== null) checkPut(request_put);
-  else if (request_delete_range !== null) checkKeys(request_delete_range);
+  if (request_range !== null) checkRangeRequest(request_range);
+  else if (request_put !== null) checkPutRequest(request_put);
+  else if (request_delete_range !== null) checkKeyRange(request_delete_range);
   else if (request_txn !== null) checkOperations(request_txn, max);
   else throw etcdError('key-not-found');
 }

@@ -3,21 +3,27 @@
  * (W10).
  */
 import type {
-  Compare,
-  Operation,
-  Put,
-  Relation,
+  EtcdCompare,
+  EtcdOperation,
+  PutOperation,
+  CompareRelation,
   Transaction,
 } from '../../machine/transaction-layout.ts';
 import { EtcdError } from '../errors.ts';
-import type { Received } from '../messages/types.ts';
-import { keysOf } from './keys.ts';
+import type { InboundProto } from '../messages/types.ts';
+import { toKeySelector } from './keys.ts';
 
 /** Indexed by etcd's enum values. */
-const RELATIONS: readonly Relation[] = ['equal', 'greater', 'less', 'not-equal'];
-const TARGETS: readonly Compare['target'][] = ['version', 'created', 'modified', 'value', 'lease'];
+const RELATIONS: readonly CompareRelation[] = ['equal', 'greater', 'less', 'not-equal'];
+const TARGETS: readonly EtcdCompare['target'][] = [
+  'version',
+  'created',
+  'modified',
+  'value',
+  'lease',
+];
 
-export function toPut(request: Received<'PutRequest'>): Put {
+export function toPutOperation(request: InboundProto<'PutRequest'>): PutOperation {
   const { key, value, lease, ignore_value, ignore_lease } = request;
   return {
     type: 'put',
@@ -27,8 +33,8 @@ export function toPut(request: Received<'PutRequest'>): Put {
   };
 }
 
-function toCompare(request: Received<'Compare'>): Compare {
-  const keys = keysOf(request.key, request.range_end);
+function toCompare(request: InboundProto<'Compare'>): EtcdCompare {
+  const keys = toKeySelector(request.key, request.range_end);
   const relation = RELATIONS[request.result];
   const target = TARGETS[request.target];
   if (relation === undefined || target === undefined)
@@ -43,17 +49,17 @@ function toCompare(request: Received<'Compare'>): Compare {
   return { target, keys, relation, number: number.toBigInt() };
 }
 
-function toOperation(operation: Received<'RequestOp'>): readonly Operation[] {
+function toOperation(operation: InboundProto<'RequestOp'>): readonly EtcdOperation[] {
   const { request_put, request_delete_range, request_txn } = operation;
-  if (request_put !== null) return [toPut(request_put)];
+  if (request_put !== null) return [toPutOperation(request_put)];
   if (request_delete_range !== null) {
     const { key, range_end } = request_delete_range;
-    return [{ type: 'delete', keys: keysOf(key, range_end) }];
+    return [{ type: 'delete', keys: toKeySelector(key, range_end) }];
   }
   return request_txn === null ? [] : [toTransaction(request_txn)];
 }
 
-export function toTransaction(request: Received<'TxnRequest'>): Transaction {
+export function toTransaction(request: InboundProto<'TxnRequest'>): Transaction {
   const { compare, success, failure } = request;
   return {
     type: 'transaction',
@@ -67,22 +73,24 @@ export function toTransaction(request: Received<'TxnRequest'>): Transaction {
  * Flattens the operations of both branches, including nested ones. A nested transaction without operations is kept,
  * because it still compares.
  */
-export function operationsOf(request: Received<'TxnRequest'>): readonly Received<'RequestOp'>[] {
+export function flattenOperations(
+  request: InboundProto<'TxnRequest'>,
+): readonly InboundProto<'RequestOp'>[] {
   return [...request.success, ...request.failure].flatMap((operation) => {
-    const within = operation.request_txn === null ? [] : operationsOf(operation.request_txn);
+    const within = operation.request_txn === null ? [] : flattenOperations(operation.request_txn);
     return within.length > 0 ? within : [operation];
   });
 }
 
-export function isReadOnly(request: Received<'TxnRequest'>): boolean {
-  return operationsOf(request).every(
+export function isReadOnly(request: InboundProto<'TxnRequest'>): boolean {
+  return flattenOperations(request).every(
     ({ request_range, request_txn }) => request_range !== null || request_txn !== null,
   );
 }
 
 /** Whether a stale state suffices. A transaction that only compares needs the newest state. */
-export function isSerializable(request: Received<'TxnRequest'>): boolean {
-  const operations = operationsOf(request);
+export function isSerializable(request: InboundProto<'TxnRequest'>): boolean {
+  const operations = flattenOperations(request);
   const isStale = operations.every(({ request_range }) => request_range?.serializable === true);
   return isStale && operations.length > 0;
 }

@@ -1,13 +1,13 @@
 /** Reads ranges page by page, at the revision of a view or at an earlier one (W11). */
-import type { Keys, Write, WriteId } from '../../machine/write.ts';
-import type { AnswerTo, View } from '../state/view.ts';
-import { keysFrom } from './keys.ts';
+import type { KeySelector, KeyWrite, WriteId } from '../../machine/write.ts';
+import type { AnswerToQuery, RevisionView } from '../state/view.ts';
+import { withRangeStart } from './keys.ts';
 
 /** Queries encode the limit in 32 bits. */
 const LIMIT_MAX = 0xffff_ffff;
 
-export interface Wanted {
-  readonly keys: Keys;
+export interface RangeReadOptions {
+  readonly keys: KeySelector;
   /** Reads the state before this write; null for the view's revision. */
   readonly at: WriteId | null;
   readonly limit: number;
@@ -16,41 +16,44 @@ export interface Wanted {
   readonly isCounting?: boolean;
 }
 
-export interface Found {
+export interface RangeReadResult {
   /** The revision of the view. */
   readonly revision: number;
-  readonly writes: readonly Write[];
+  readonly writes: readonly KeyWrite[];
   /** The number of keys found. Without counting, only those up to the limit. */
   readonly count: number;
 }
 
 /** @throws EtcdError if the wanted state was compacted, or lies in the future */
-export async function* readPages(
-  view: View,
-  wanted: Wanted,
-): AsyncGenerator<Found, void, undefined> {
+export async function* readRangePages(
+  view: RevisionView,
+  wanted: RangeReadOptions,
+): AsyncGenerator<RangeReadResult, void, undefined> {
   let limit = Math.min(wanted.limit, LIMIT_MAX);
   const { at, isCounting = false, withValues } = wanted;
   let { keys } = wanted;
   let resume: WriteId | null = null;
   for (;;) {
     const query = { type: 'range', keys, at, limit, withValues, isCounting, resume } as const;
-    const answer: AnswerTo<'range'> = await view.ask(query);
+    const answer: AnswerToQuery<'range'> = await view.ask(query);
     const { revision, writes, count, next } = answer;
     limit -= writes.length;
     yield { revision, writes, count };
     if (next === null || (limit <= 0 && !isCounting)) return;
-    keys = keysFrom(keys, next);
+    keys = withRangeStart(keys, next);
     ({ resume } = answer);
   }
 }
 
 /** Reads all pages into one result, so it is only suitable for small ranges. */
-export async function readRange(view: View, wanted: Wanted): Promise<Found> {
-  const writes: Write[] = [];
+export async function readRange(
+  view: RevisionView,
+  wanted: RangeReadOptions,
+): Promise<RangeReadResult> {
+  const writes: KeyWrite[] = [];
   let revision = 0;
   let count = 0;
-  for await (const page of readPages(view, wanted)) {
+  for await (const page of readRangePages(view, wanted)) {
     for (const write of page.writes) writes.push(write);
     ({ revision } = page);
     count += page.count;

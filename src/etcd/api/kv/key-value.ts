@@ -1,16 +1,16 @@
 /** Converts writes of the history to etcd's messages. */
-import type { Write } from '../../machine/write.ts';
+import type { KeyWrite } from '../../machine/write.ts';
 import { int64 } from '../messages/numbers.ts';
-import type { Sent } from '../messages/types.ts';
+import type { OutboundProto } from '../messages/types.ts';
 
-export function keyValue({
+export function toKeyValue({
   key,
   value,
   revision,
   created,
   version,
   lease,
-}: Write): Sent<'KeyValue'> {
+}: KeyWrite): OutboundProto<'KeyValue'> {
   return {
     key,
     mod_revision: revision,

@@ -1,13 +1,13 @@
 /** Converts the `key` and `range_end` of a request to the state machine's key ranges. */
 import { prefixRange } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
-import type { Keys } from '../../machine/write.ts';
+import type { KeySelector } from '../../machine/write.ts';
 
 /**
  * The range that `key` and `end` describe. An empty end means the single key, and an end of one zero byte means all
  * keys from `key` on.
  */
-export function keysOf(key: Uint8Array, end: Uint8Array): Keys {
+export function toKeySelector(key: Uint8Array, end: Uint8Array): KeySelector {
   if (end.length === 0) return { isRange: false, key };
   const isOpen = end.length === 1 && end[0] === 0;
   return { isRange: true, start: boundOf(key) ?? key, end: isOpen ? null : boundOf(end) };
@@ -22,13 +22,13 @@ function boundOf(bytes: Uint8Array): Uint8Array | null {
   return bytes.length <= keyBytesMax ? bytes : prefixRange(bytes.subarray(0, keyBytesMax)).end;
 }
 
-export function keyAfter(key: Uint8Array): Uint8Array {
+export function nextPossibleKey(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;
 }
 
 /** Narrows a range so that it begins at `start`. */
-export function keysFrom(keys: Keys, start: Uint8Array): Keys {
+export function withRangeStart(keys: KeySelector, start: Uint8Array): KeySelector {
   return keys.isRange ? { ...keys, start } : keys;
 }

@@ -1,30 +1,37 @@
 /** Answers range requests in chunks, both standalone ones and those in transactions. */
 import type { RangeQuery } from '../../machine/query.ts';
-import { after, type Write, type WriteId } from '../../machine/write.ts';
-import type { Received, Sent } from '../messages/types.ts';
+import { endOfRevision, type KeyWrite, type WriteId } from '../../machine/write.ts';
+import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import { etcdError } from '../errors.ts';
-import { unopenedIn } from '../state/sealing.ts';
-import type { View } from '../state/view.ts';
-import { readPages, type Found } from './history.ts';
-import { keyValue } from './key-value.ts';
-import { keysOf } from './keys.ts';
-import { filter, isFiltered, isSorted, readsAll, sort, TARGET } from './order.ts';
-import type { PageCounts } from './page-counts.ts';
+import { unsealErrorOf } from '../state/sealing.ts';
+import type { RevisionView } from '../state/view.ts';
+import { readRangePages, type RangeReadResult } from './history.ts';
+import { toKeyValue } from './key-value.ts';
+import { toKeySelector } from './keys.ts';
+import {
+  filterByRevision,
+  hasRevisionFilter,
+  needsSorting,
+  mustReadWholeRange,
+  sortWrites,
+  SORT_TARGET,
+} from './order.ts';
+import type { PageCountCache } from './page-counts.ts';
 import { readValues } from './values.ts';
 
 const NO_VALUE = new Uint8Array();
 /** The memory for a key that is kept for sorting, without its value. */
 const SORTED_BYTES = 512;
 
-export type RangePart = Sent<'RangeResponse'> & { readonly revision: number };
+export type RangeResponsePart = OutboundProto<'RangeResponse'> & { readonly revision: number };
 
-export type RangeParts = AsyncGenerator<RangePart, void, undefined>;
+export type RangeResponseParts = AsyncGenerator<RangeResponsePart, void, undefined>;
 
-export class Ranges {
-  readonly #view: View;
-  readonly #counts: PageCounts;
+export class RangeReader {
+  readonly #view: RevisionView;
+  readonly #counts: PageCountCache;
 
-  constructor(view: View, counts: PageCounts) {
+  constructor(view: RevisionView, counts: PageCountCache) {
     this.#view = view;
     this.#counts = counts;
   }
@@ -33,20 +40,20 @@ export class Ranges {
    * Yields at least one part. If the request names no revision, it sees the state before `at`, or the view's if `at` is
    * null.
    */
-  read(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+  read(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     const revision = request.revision.toNumber();
-    const moment = revision > 0 ? after(revision) : at;
+    const moment = revision > 0 ? endOfRevision(revision) : at;
     if (request.count_only) return this.#count(request, moment);
-    if (isSorted(request)) return this.#sort(request, moment);
-    return isFiltered(request) ? this.#filter(request, moment) : this.#list(request, moment);
+    if (needsSorting(request)) return this.#sort(request, moment);
+    return hasRevisionFilter(request) ? this.#filter(request, moment) : this.#list(request, moment);
   }
 
-  async *#count(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
-    const keys = keysOf(request.key, request.range_end);
+  async *#count(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
+    const keys = toKeySelector(request.key, request.range_end);
     const wanted = { keys, at, limit: 0, withValues: false, isCounting: true };
     let count = 0;
     let revision = 0;
-    for await (const page of readPages(this.#view, wanted)) {
+    for await (const page of readRangePages(this.#view, wanted)) {
       count += page.count;
       ({ revision } = page);
       yield { revision };
@@ -58,9 +65,9 @@ export class Ranges {
    * Lists keys in key order, with their total count. For a later page, the count is derived from that of the previous
    * page.
    */
-  async *#list(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+  async *#list(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     const limit = limitOf(request);
-    const keys = keysOf(request.key, request.range_end);
+    const keys = toKeySelector(request.key, request.range_end);
     const { statesInstalled } = this.#view;
     const known = at === null ? null : this.#counts.take(keys, { at, statesInstalled });
     const withValues = !request.keys_only;
@@ -71,33 +78,33 @@ export class Ranges {
     let count = 0;
     let revision = 0;
     let last: Uint8Array | null = null;
-    for await (const page of readPages(this.#view, wanted)) {
+    for await (const page of readRangePages(this.#view, wanted)) {
       const writes = page.writes.slice(0, left);
       left -= writes.length;
       more ||= page.writes.length > writes.length;
       last = writes.at(-1)?.key ?? last;
       count += page.count;
       ({ revision } = page);
-      yield { revision, kvs: shown(writes, request) };
+      yield { revision, kvs: toResponseKeyValues(writes, request) };
     }
     if (known !== null) count = known;
-    const state = { at: at ?? after(revision), statesInstalled };
+    const state = { at: at ?? endOfRevision(revision), statesInstalled };
     if (more && last !== null) this.#counts.keep(keys, state, last, count - limit);
     yield { revision, more, count };
   }
 
   /** Reads all keys without values, and then the values of those that remain. */
-  async *#filter(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+  async *#filter(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     let left = limitOf(request);
     let more = false;
     let count = 0;
     let revision = 0;
-    const keys = keysOf(request.key, request.range_end);
+    const keys = toKeySelector(request.key, request.range_end);
     const wanted = { keys, at, limit: Infinity, withValues: false };
-    for await (const page of readPages(this.#view, wanted)) {
+    for await (const page of readRangePages(this.#view, wanted)) {
       count += page.count;
       ({ revision } = page);
-      const found = filter(page.writes, request);
+      const found = filterByRevision(page.writes, request);
       const writes = found.slice(0, left);
       left -= writes.length;
       more ||= found.length > writes.length;
@@ -111,36 +118,36 @@ export class Ranges {
    * Sorts keys, all of which must be in memory. Their values are read afterwards, unless the values determine the
    * order.
    */
-  async *#sort(request: Received<'RangeRequest'>, at: WriteId | null): RangeParts {
+  async *#sort(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     const limit = limitOf(request);
-    const byValue = request.sort_target === TARGET.value;
-    const keys = keysOf(request.key, request.range_end);
+    const byValue = request.sort_target === SORT_TARGET.value;
+    const keys = toKeySelector(request.key, request.range_end);
     const wanted = {
       keys,
       at,
       withValues: byValue,
-      limit: readsAll(request) ? Infinity : limit + 1,
+      limit: mustReadWholeRange(request) ? Infinity : limit + 1,
       isCounting: true,
     };
     const { pool } = this.#view;
     const share = pool.open(() => undefined);
     try {
-      let writes: Write[] = [];
+      let writes: KeyWrite[] = [];
       let count = 0;
       let revision = 0;
-      for await (const page of readPages(this.#view, wanted)) {
+      for await (const page of readRangePages(this.#view, wanted)) {
         count += page.count;
         ({ revision } = page);
-        const found = filter(page.writes, request);
+        const found = filterByRevision(page.writes, request);
         share.add(found.reduce((sum, { value }) => sum + SORTED_BYTES + (value?.length ?? 0), 0));
         if (share.bytes > pool.bytesMax) throw etcdError('too-large');
         writes = writes.concat(found);
         yield { revision };
       }
-      sort(writes, request);
+      sortWrites(writes, request);
       const more = writes.length > limit;
       if (more) writes.length = limit;
-      if (byValue) yield { revision, kvs: shown(writes, request) };
+      if (byValue) yield { revision, kvs: toResponseKeyValues(writes, request) };
       else yield* this.#withValues(writes, request, revision);
       yield { revision, more, count };
     } finally {
@@ -149,14 +156,14 @@ export class Ranges {
   }
 
   async *#withValues(
-    writes: readonly Write[],
-    request: Received<'RangeRequest'>,
+    writes: readonly KeyWrite[],
+    request: InboundProto<'RangeRequest'>,
     revision: number,
-  ): RangeParts {
-    if (request.keys_only) yield { revision, kvs: shown(writes, request) };
+  ): RangeResponseParts {
+    if (request.keys_only) yield { revision, kvs: toResponseKeyValues(writes, request) };
     else
       for await (const some of readValues(this.#view, writes))
-        yield { revision, kvs: shown(some, request) };
+        yield { revision, kvs: toResponseKeyValues(some, request) };
   }
 }
 
@@ -164,28 +171,28 @@ export class Ranges {
  * The fast path for the most common request, which reads the current state of a single key. Returns null for all other
  * requests.
  */
-export function queryOfOne(request: Received<'RangeRequest'>): RangeQuery | null {
+export function singleKeyQuery(request: InboundProto<'RangeRequest'>): RangeQuery | null {
   const { key, range_end, revision, count_only, keys_only } = request;
   if (range_end.length > 0 || count_only || revision.toNumber() > 0) return null;
-  if (isSorted(request) || isFiltered(request)) return null;
+  if (needsSorting(request) || hasRevisionFilter(request)) return null;
   const keys = { isRange: false, key } as const;
   const withValues = !keys_only;
   return { type: 'range', keys, at: null, limit: 1, withValues, isCounting: true, resume: null };
 }
 
-function limitOf({ limit }: Received<'RangeRequest'>): number {
+function limitOf({ limit }: InboundProto<'RangeRequest'>): number {
   const wanted = limit.toNumber();
   return wanted > 0 ? wanted : Infinity;
 }
 
 /** @throws EtcdError if the request asks for a single value, which is sealed and cannot be opened here (W21) */
-export function shown(
-  writes: Found['writes'],
-  { keys_only, range_end }: Received<'RangeRequest'>,
-): readonly Sent<'KeyValue'>[] {
-  if (keys_only) return writes.map((write) => keyValue({ ...write, value: NO_VALUE }));
+export function toResponseKeyValues(
+  writes: RangeReadResult['writes'],
+  { keys_only, range_end }: InboundProto<'RangeRequest'>,
+): readonly OutboundProto<'KeyValue'>[] {
+  if (keys_only) return writes.map((write) => toKeyValue({ ...write, value: NO_VALUE }));
   const [first] = writes;
-  const unopened = first && range_end.length === 0 ? unopenedIn(first) : null;
+  const unopened = first && range_end.length === 0 ? unsealErrorOf(first) : null;
   if (unopened !== null) throw unopened;
-  return writes.map(keyValue);
+  return writes.map(toKeyValue);
 }

@@ -1,59 +1,59 @@
 /** etcd's Lease service. */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { mayAccess, onlyKey } from '../../../base/role.ts';
-import { TTL_MAX } from '../../machine/command.ts';
+import { mayAccess, singleKeyRange } from '../../../base/role.ts';
+import { LEASE_TTL_MAX } from '../../machine/command.ts';
 import { NO_LEASE } from '../../machine/write.ts';
-import type { Caller, Exchange } from '../calls.ts';
+import type { EtcdCaller, CallStream } from '../calls.ts';
 import { asEtcdError, etcdError } from '../errors.ts';
-import type { Headers } from '../headers.ts';
-import { STATUS } from '../status.ts';
+import type { ResponseHeaders } from '../headers.ts';
+import { GRPC_STATUS } from '../status.ts';
 import { int64 } from '../messages/numbers.ts';
-import type { Received, Sent } from '../messages/types.ts';
-import type { Cluster } from '../state/cluster.ts';
-import type { OwnState } from '../state/own-state.ts';
-import type { AnswerTo } from '../state/view.ts';
-import type { Time } from '../state/times.ts';
-import type { Countdown } from './countdown.ts';
+import type { InboundProto, OutboundProto } from '../messages/types.ts';
+import type { CommandProposer } from '../state/proposer.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
+import type { AnswerToQuery } from '../state/view.ts';
+import type { ServerClock } from '../state/times.ts';
+import type { LeaseExpirer } from './countdown.ts';
 import { grantLease } from './rights.ts';
 
-const TTL_MIN = 2;
-const RENEWALS_MAX = 64;
+const TTL_SECONDS_MIN = 2;
+const CONCURRENT_RENEWALS_MAX = 64;
 
-type KeepAliveRequest = Received<'LeaseKeepAliveRequest'>;
-type KeepAliveResponse = Sent<'LeaseKeepAliveResponse'>;
+type KeepAliveRequest = InboundProto<'LeaseKeepAliveRequest'>;
+type KeepAliveResponse = OutboundProto<'LeaseKeepAliveResponse'>;
 
-export interface LeaseDeps {
-  readonly state: OwnState;
-  readonly cluster: Cluster;
-  readonly headers: Headers;
-  readonly countdown: Countdown;
-  readonly time: Time;
+export interface LeaseServiceDeps {
+  readonly state: EtcdStateReader;
+  readonly cluster: CommandProposer;
+  readonly headers: ResponseHeaders;
+  readonly countdown: LeaseExpirer;
+  readonly time: ServerClock;
 }
 
 export class LeaseService {
-  readonly #deps: LeaseDeps;
+  readonly #deps: LeaseServiceDeps;
 
-  constructor(deps: LeaseDeps) {
+  constructor(deps: LeaseServiceDeps) {
     this.#deps = deps;
   }
 
   async leaseGrant(
-    request: Received<'LeaseGrantRequest'>,
-    caller: Caller,
-  ): Promise<Sent<'LeaseGrantResponse'>> {
+    request: InboundProto<'LeaseGrantRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'LeaseGrantResponse'>> {
     const wanted = request.TTL.toNumber();
-    if (wanted > TTL_MAX) throw etcdError('ttl-too-large');
-    const ttl = Math.max(wanted, TTL_MIN);
+    if (wanted > LEASE_TTL_MAX) throw etcdError('ttl-too-large');
+    const ttl = Math.max(wanted, TTL_SECONDS_MIN);
     const lease = request.ID.toBigInt() || makeLeaseId();
     const { revision } = await grantLease({ lease, ttl }, caller, this.#deps.cluster);
     return { header: this.#deps.headers.of(revision), ID: int64(lease), TTL: ttl };
   }
 
   async leaseRevoke(
-    { ID }: Received<'LeaseRevokeRequest'>,
-    caller: Caller,
-  ): Promise<Sent<'LeaseRevokeResponse'>> {
+    { ID }: InboundProto<'LeaseRevokeRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'LeaseRevokeResponse'>> {
     const lease = ID.toBigInt();
     if (lease === NO_LEASE) throw etcdError('lease-not-found');
     const revision = await this.#deps.countdown.end(lease, null, caller);
@@ -62,12 +62,12 @@ export class LeaseService {
 
   /** Many leases may share a stream: they are renewed concurrently, and answered in their order. */
   async leaseKeepAlive(
-    { requests, send }: Exchange<KeepAliveRequest, KeepAliveResponse>,
-    caller: Caller,
+    { requests, send }: CallStream<KeepAliveRequest, KeepAliveResponse>,
+    caller: EtcdCaller,
   ): Promise<void> {
     const renew = (request: KeepAliveRequest): Promise<KeepAliveResponse> =>
       this.#renew(request, caller);
-    const answers = Readable.from(requests).map(renew, { concurrency: RENEWALS_MAX });
+    const answers = Readable.from(requests).map(renew, { concurrency: CONCURRENT_RENEWALS_MAX });
     for await (const answer of answers as AsyncIterable<KeepAliveResponse>) await send(answer);
   }
 
@@ -75,7 +75,7 @@ export class LeaseService {
    * Renews a lease through the log. The response gives the TTL minus the whole seconds that the command took (W6), but
    * at least 1. A TTL of 0 would mean that the lease does not exist, and the client would stop renewing it.
    */
-  async #renew({ ID }: KeepAliveRequest, caller: Caller): Promise<KeepAliveResponse> {
+  async #renew({ ID }: KeepAliveRequest, caller: EtcdCaller): Promise<KeepAliveResponse> {
     const { state, cluster, headers, time } = this.#deps;
     const lease = ID.toBigInt();
     const beganMs = time.now();
@@ -85,16 +85,16 @@ export class LeaseService {
       const seconds = Math.floor((time.now() - beganMs) / 1_000);
       return { header: headers.of(revision), ID, TTL: Math.max(1, (steps[0] ?? 0) - seconds) };
     } catch (error) {
-      if (asEtcdError(error)?.code !== STATUS.NOT_FOUND) throw error;
+      if (asEtcdError(error)?.code !== GRPC_STATUS.NOT_FOUND) throw error;
       const { revision } = await state.ask({ type: 'state' }, 'newest');
       return { header: headers.of(revision), ID, TTL: 0 };
     }
   }
 
   async leaseTimeToLive(
-    { ID, keys: withKeys }: Received<'LeaseTimeToLiveRequest'>,
-    { role }: Pick<Caller, 'role'>,
-  ): Promise<Sent<'LeaseTimeToLiveResponse'>> {
+    { ID, keys: withKeys }: InboundProto<'LeaseTimeToLiveRequest'>,
+    { role }: Pick<EtcdCaller, 'role'>,
+  ): Promise<OutboundProto<'LeaseTimeToLiveResponse'>> {
     const { state, headers, countdown } = this.#deps;
     const view = state.view('newest');
     const asked = { type: 'lease', lease: ID.toBigInt() } as const;
@@ -105,17 +105,18 @@ export class LeaseService {
     if (!withKeys) return left;
     const keys = [...first.keys];
     for (let from = first.next; from !== null;) {
-      const more: AnswerTo<'lease'> = await view.ask({ ...asked, from });
+      const more: AnswerToQuery<'lease'> = await view.ask({ ...asked, from });
       for (const key of more.keys) keys.push(key);
       from = more.next;
     }
     // The right to the lease's prefix does not imply the right to read all its keys, because another client may have
     // attached some.
-    if (!keys.every((key) => mayAccess(role, 'read', onlyKey(key)))) throw etcdError('forbidden');
+    if (!keys.every((key) => mayAccess(role, 'read', singleKeyRange(key))))
+      throw etcdError('forbidden');
     return { ...left, keys };
   }
 
-  async leaseLeases(): Promise<Sent<'LeaseLeasesResponse'>> {
+  async leaseLeases(): Promise<OutboundProto<'LeaseLeasesResponse'>> {
     const { headers, countdown } = this.#deps;
     const { revision, leases: all } = await countdown.all('newest');
     const leases = all.filter(({ hasEnded }) => !hasEnded);

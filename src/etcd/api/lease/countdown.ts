@@ -5,42 +5,42 @@
  */
 import { mayUseLease } from '../../machine/permission.ts';
 import type { Lease } from '../../machine/query.ts';
-import type { Caller } from '../calls.ts';
-import { reasonOf } from '../errors.ts';
-import type { Cluster } from '../state/cluster.ts';
-import type { OwnState } from '../state/own-state.ts';
-import type { AnswerTo, Freshness } from '../state/view.ts';
-import { pause, type Time } from '../state/times.ts';
-import type { Log } from '../ports.ts';
+import type { EtcdCaller } from '../calls.ts';
+import { etcdErrorMessage } from '../errors.ts';
+import type { CommandProposer } from '../state/proposer.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
+import type { AnswerToQuery, ReadFreshness } from '../state/view.ts';
+import { sleepOnClock, type ServerClock } from '../state/times.ts';
+import type { EtcdLogger } from '../ports.ts';
 
 /** The pause between the end of a reading and the next one. So two readings are never closer together. */
 const SECOND_MS = 1_000;
 /** The leader's server ends expired leases. Other servers step in after this many further readings. */
-const PATIENCE = 2;
+const GRACE_READINGS = 2;
 
-interface Counted {
+interface RenewalAge {
   readonly renewed: number;
   /** How many readings showed this renewal. */
   readonly readings: number;
 }
 
-export interface CountdownDeps {
-  readonly state: Pick<OwnState, 'ask' | 'progress'>;
-  readonly cluster: Pick<Cluster, 'execute'>;
-  readonly time: Time;
-  readonly log: Log;
+export interface LeaseExpirerDeps {
+  readonly state: Pick<EtcdStateReader, 'ask' | 'progress'>;
+  readonly cluster: Pick<CommandProposer, 'execute'>;
+  readonly time: ServerClock;
+  readonly log: EtcdLogger;
   readonly own: string;
   /** Returns the role of the node's client, which ends leases. */
   readonly ownRole: () => string | null;
 }
 
-export class Countdown {
-  readonly #deps: CountdownDeps;
+export class LeaseExpirer {
+  readonly #deps: LeaseExpirerDeps;
   readonly #closing = new AbortController();
-  #counted: ReadonlyMap<bigint, Counted> = new Map();
+  #counted: ReadonlyMap<bigint, RenewalAge> = new Map();
   readonly #ending = new Map<bigint, Promise<void>>();
 
-  constructor(deps: CountdownDeps) {
+  constructor(deps: LeaseExpirerDeps) {
     this.#deps = deps;
   }
 
@@ -53,27 +53,27 @@ export class Countdown {
   async run(): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
-      await this.look().catch((error: unknown) => this.#report(error));
-      await pause(this.#deps.time, SECOND_MS, signal);
+      await this.poll().catch((error: unknown) => this.#report(error));
+      await sleepOnClock(this.#deps.time, SECOND_MS, signal);
     }
   }
 
   /** Makes one reading. A lease ends if its last renewal has stayed the same for longer than its TTL. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     // While there are no leases, the server sends no query to the cluster. So counting for the first lease may begin a
     // second late.
     if (this.#counted.size === 0 && (await this.all('known')).leases.length === 0) return;
     const { leases } = await this.all('newest');
     const isFirst = this.#deps.state.progress.leader === this.#deps.own;
     const role = this.#deps.ownRole() ?? '';
-    const counted = new Map<bigint, Counted>();
+    const counted = new Map<bigint, RenewalAge>();
     for (const one of leases) {
       const { lease, renewed, ttl, hasEnded } = one;
       const before = this.#counted.get(lease);
       const readings = before?.renewed === renewed ? before.readings + 1 : 1;
       counted.set(lease, { renewed, readings });
-      const patience = isFirst ? 0 : PATIENCE;
-      const isOver = readings > (hasEnded ? 0 : ttl) + patience;
+      const grace = isFirst ? 0 : GRACE_READINGS;
+      const isOver = readings > (hasEnded ? 0 : ttl) + grace;
       // P4: a server only ends leases that its client may write. Other servers end the remaining ones.
       if (isOver && mayUseLease(role, 'write', one)) this.#begin(one);
     }
@@ -81,12 +81,14 @@ export class Countdown {
   }
 
   /** Returns all leases, and the revision of their first page. */
-  async all(freshness: Freshness): Promise<Pick<AnswerTo<'leases'>, 'revision' | 'leases'>> {
+  async all(
+    freshness: ReadFreshness,
+  ): Promise<Pick<AnswerToQuery<'leases'>, 'revision' | 'leases'>> {
     const { state } = this.#deps;
     const { revision, leases, next } = await state.ask({ type: 'leases', from: 0n }, freshness);
     const all = [...leases];
     for (let from = next; from !== null;) {
-      const more: AnswerTo<'leases'> = await state.ask({ type: 'leases', from }, 'known');
+      const more: AnswerToQuery<'leases'> = await state.ask({ type: 'leases', from }, 'known');
       for (const one of more.leases) all.push(one);
       from = more.next;
     }
@@ -110,7 +112,7 @@ export class Countdown {
    * Ends a lease and deletes its keys, in as many batches as necessary (W5). If `renewed` is given, the lease only ends
    * if that is still its last renewal. Returns the newest revision.
    */
-  async end(lease: bigint, renewed: number | null, caller?: Caller): Promise<number> {
+  async end(lease: bigint, renewed: number | null, caller?: EtcdCaller): Promise<number> {
     const { cluster, state } = this.#deps;
     let last = renewed;
     for (;;) {
@@ -128,7 +130,7 @@ export class Countdown {
 
   /** Logs a failure. The next reading tries again. */
   #report(error: unknown): void {
-    this.#deps.log('debug', 'etcd-leases-failed', reasonOf(error));
+    this.#deps.log('debug', 'etcd-leases-failed', etcdErrorMessage(error));
   }
 
   close(): void {

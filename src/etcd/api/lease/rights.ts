@@ -1,13 +1,13 @@
 /** P4, P5: checks which leases a program may create and use. */
 import { limits } from '../../../base/limits.ts';
-import { prefixesIn, type Access } from '../../../base/role.ts';
+import { permittedPrefixes, type AccessMode } from '../../../base/role.ts';
 import { TangaroaError } from '../../../client/errors.ts';
-import type { Done, Grant } from '../../machine/command.ts';
+import type { CommandResult, LeaseGrantCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
-import type { Caller } from '../calls.ts';
+import type { EtcdCaller } from '../calls.ts';
 import { etcdError } from '../errors.ts';
-import type { Cluster } from '../state/cluster.ts';
-import type { OwnState } from '../state/own-state.ts';
+import type { CommandProposer } from '../state/proposer.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
 
 /** A start key after all keys of a lease, for queries that need only the lease itself. */
 const NO_KEYS = new Uint8Array(limits.keyBytesMax).fill(0xff);
@@ -15,7 +15,7 @@ const NO_KEYS = new Uint8Array(limits.keyBytesMax).fill(0xff);
 /** The first prefix that the role may write; undefined for all keys. @throws EtcdError if there is none */
 function prefixFor(role: string): string | undefined {
   if (role === 'writer' || role === 'admin') return undefined;
-  const prefixes = prefixesIn(role, 'write');
+  const prefixes = permittedPrefixes(role, 'write');
   const [first] = prefixes;
   if (first === undefined) throw etcdError('forbidden');
   return prefixes.includes('') ? undefined : first;
@@ -23,10 +23,10 @@ function prefixFor(role: string): string | undefined {
 
 /** @throws EtcdError */
 export async function grantLease(
-  { lease, ttl }: Pick<Grant, 'lease' | 'ttl'>,
-  caller: Caller,
-  cluster: Pick<Cluster, 'execute'>,
-): Promise<Done> {
+  { lease, ttl }: Pick<LeaseGrantCommand, 'lease' | 'ttl'>,
+  caller: EtcdCaller,
+  cluster: Pick<CommandProposer, 'execute'>,
+): Promise<CommandResult> {
   const prefix = prefixFor(caller.role);
   try {
     return await cluster.execute({ type: 'grant', lease, ttl, prefix }, caller);
@@ -38,10 +38,10 @@ export async function grantLease(
 }
 
 /** Checks that a program may use a lease. If the lease does not exist, the machine reports this later. */
-export async function mayUse(
+export async function mayUseLeaseId(
   lease: bigint,
-  { role, access }: { readonly role: string; readonly access: Access },
-  state: OwnState,
+  { role, access }: { readonly role: string; readonly access: AccessMode },
+  state: EtcdStateReader,
 ): Promise<boolean> {
   const query = { type: 'lease', lease, from: NO_KEYS } as const;
   let { found } = await state.ask(query, 'known');

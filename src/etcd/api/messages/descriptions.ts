@@ -3,7 +3,7 @@
  * option `http` is a method's path in the JSON API (W15), and `also` is an older path.
  */
 
-export const KEYS_AND_VALUES = `
+export const MVCC_PROTO = `
 syntax = "proto3";
 package mvccpb;
 
@@ -15,7 +15,7 @@ message Event {
   EventType type = 1; KeyValue kv = 2; KeyValue prev_kv = 3;
 }`;
 
-export const SERVER = `
+export const ETCD_SERVER_PROTO = `
 syntax = "proto3";
 package etcdserverpb;
 
@@ -171,7 +171,7 @@ message StatusResponse {
 }
 message AuthStatusResponse { ResponseHeader header = 1; bool enabled = 2; uint64 authRevision = 3; }`;
 
-export const LOCK = `
+export const LOCK_PROTO = `
 syntax = "proto3";
 package v3lockpb;
 
@@ -184,7 +184,7 @@ message LockResponse { etcdserverpb.ResponseHeader header = 1; bytes key = 2; }
 message UnlockRequest { bytes key = 1; }
 message UnlockResponse { etcdserverpb.ResponseHeader header = 1; }`;
 
-export const ELECTION = `
+export const ELECTION_PROTO = `
 syntax = "proto3";
 package v3electionpb;
 
@@ -205,7 +205,7 @@ message LeaderResponse { etcdserverpb.ResponseHeader header = 1; mvccpb.KeyValue
 message ResignRequest { LeaderKey leader = 1; }
 message ResignResponse { etcdserverpb.ResponseHeader header = 1; }`;
 
-export const HEALTH = `
+export const HEALTH_PROTO = `
 syntax = "proto3";
 package grpc.health.v1;
 
@@ -219,4 +219,10 @@ message HealthCheckResponse {
   ServingStatus status = 1;
 }`;
 
-export const DESCRIPTIONS: readonly string[] = [KEYS_AND_VALUES, SERVER, LOCK, ELECTION, HEALTH];
+export const PROTO_DEFINITIONS: readonly string[] = [
+  MVCC_PROTO,
+  ETCD_SERVER_PROTO,
+  LOCK_PROTO,
+  ELECTION_PROTO,
+  HEALTH_PROTO,
+];

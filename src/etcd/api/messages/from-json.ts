@@ -4,12 +4,12 @@
  */
 import protobuf from 'protobufjs';
 import { EtcdError } from '../errors.ts';
-import { JsonFields, JsonNumber, parseJson, shownJson, type Json } from './json-text.ts';
+import { JsonFields, JsonNumber, parseJson, jsonExcerpt, type ParsedJson } from './json-text.ts';
 import { int64, uint64 } from './numbers.ts';
-import type { Message } from './schema.ts';
+import type { ProtoMessage } from './schema.ts';
 
 /** Missing fields get their defaults. @throws EtcdError */
-export function fromJson(type: protobuf.Type, text: string): Message {
+export function messageFromJson(type: protobuf.Type, text: string): ProtoMessage {
   try {
     return messageOf(type, parseJson(text));
   } catch (error) {
@@ -18,7 +18,7 @@ export function fromJson(type: protobuf.Type, text: string): Message {
   }
 }
 
-function messageOf(type: protobuf.Type, json: Json): Message {
+function messageOf(type: protobuf.Type, json: ParsedJson): ProtoMessage {
   if (!(json instanceof JsonFields)) throw invalid('message', type.name, json);
   const fields: Record<string, unknown> = {};
   /** The fields and `oneof` groups that are already set. */
@@ -45,14 +45,14 @@ function fieldOf(type: protobuf.Type, name: string): protobuf.Field | undefined 
   return type.fieldsArray.find((field) => protobuf.util.camelCase(field.name) === name);
 }
 
-function listOf(field: protobuf.Field, value: Json): readonly unknown[] {
+function listOf(field: protobuf.Field, value: ParsedJson): readonly unknown[] {
   if (!Array.isArray(value)) throw invalid('list', field.name, value);
-  return (value as readonly Json[])
+  return (value as readonly ParsedJson[])
     .map((item) => valueOf(field, item))
     .filter((item) => item !== undefined);
 }
 
-function valueOf(field: protobuf.Field, value: Json): unknown {
+function valueOf(field: protobuf.Field, value: ParsedJson): unknown {
   const { name, type, resolvedType } = field;
   if (resolvedType instanceof protobuf.Type) return messageOf(resolvedType, value);
   const found =
@@ -62,24 +62,24 @@ function valueOf(field: protobuf.Field, value: Json): unknown {
 }
 
 /** Returns undefined for an unknown name, which may come from a newer version and is ignored. */
-function enumOf({ values }: protobuf.Enum, value: Json): number | null | undefined {
+function enumOf({ values }: protobuf.Enum, value: ParsedJson): number | null | undefined {
   if (typeof value === 'string') return Object.hasOwn(values, value) ? values[value] : undefined;
-  const number = integerOf(value);
+  const number = jsonToBigInt(value);
   return number === BigInt.asIntN(32, number ?? 0n) ? Number(number) : null;
 }
 
-function scalarOf(type: string, value: Json): unknown {
-  if (type === 'bytes') return bytesOf(value);
+function scalarOf(type: string, value: ParsedJson): unknown {
+  if (type === 'bytes') return jsonToBytes(value);
   if (type === 'bool') return typeof value === 'boolean' ? value : null;
   if (type === 'string') return typeof value === 'string' ? value : null;
-  const number = integerOf(value);
+  const number = jsonToBigInt(value);
   if (number === null) return null;
   if (type === 'uint64') return number === BigInt.asUintN(64, number) ? uint64(number) : null;
   return number === BigInt.asIntN(64, number) ? int64(number) : null;
 }
 
-function invalid(type: string, name: string, value: Json): EtcdError {
-  const text = `invalid value for ${type} field ${name}: ${shownJson(value)}`;
+function invalid(type: string, name: string, value: ParsedJson): EtcdError {
+  const text = `invalid value for ${type} field ${name}: ${jsonExcerpt(value)}`;
   return new EtcdError('INVALID_ARGUMENT', text);
 }
 
@@ -93,7 +93,7 @@ const DIGITS_MAX = 20;
  * Converts a number or its text. A point or an exponent is allowed if the number is whole. Returns null for everything
  * else.
  */
-function integerOf(value: Json): bigint | null {
+function jsonToBigInt(value: ParsedJson): bigint | null {
   const text = value instanceof JsonNumber ? value.text : value;
   const parts = typeof text === 'string' ? NUMBER.exec(text) : null;
   if (parts === null) return null;
@@ -113,7 +113,7 @@ const URL_SAFE = /^[A-Za-z0-9_-]*(={0,2})$/u;
  * Converts Base64 in either alphabet, with or without padding. Returns null if the text is truncated, and for
  * everything else.
  */
-function bytesOf(value: Json): Buffer | null {
+function jsonToBytes(value: ParsedJson): Buffer | null {
   if (typeof value !== 'string') return null;
   const characters = value.replace(/[\r\n]/gu, '');
   const found = (/[-_]/u.test(characters) ? URL_SAFE : STANDARD).exec(characters);

@@ -2,7 +2,7 @@
  * Reads JSON like etcd's gateway. `JSON.parse` would round 64-bit numbers, and hide that an object names a field twice.
  */
 
-import { hasHalfPair } from '../../../base/bytes.ts';
+import { hasLoneSurrogate } from '../../../base/bytes.ts';
 
 /** A number in its original spelling. */
 export class JsonNumber {
@@ -15,14 +15,14 @@ export class JsonNumber {
 
 /** An object with its names and values in their order. A name may occur twice. */
 export class JsonFields {
-  readonly all: readonly (readonly [name: string, value: Json])[];
+  readonly all: readonly (readonly [name: string, value: ParsedJson])[];
 
   constructor(all: JsonFields['all']) {
     this.all = all;
   }
 }
 
-export type Json = JsonFields | JsonNumber | readonly Json[] | string | boolean | null;
+export type ParsedJson = JsonFields | JsonNumber | readonly ParsedJson[] | string | boolean | null;
 
 /** Bounds the stack. No valid transaction is nested this deeply. */
 const DEPTH_MAX = 1_000;
@@ -31,10 +31,10 @@ const SPACE = /[ \t\n\r]*/y;
 const STRING = /"[^"\\]*(?:\\[^][^"\\]*)*"/y;
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const WORD = /true|false|null/y;
-const WORDS: Readonly<Record<string, Json>> = { true: true, false: false, null: null };
+const WORDS: Readonly<Record<string, ParsedJson>> = { true: true, false: false, null: null };
 
 /** The first 100 characters of a value, for error messages. */
-export function shownJson(value: Json): string {
+export function jsonExcerpt(value: ParsedJson): string {
   const shown = JSON.stringify(value, (_, each: unknown) => {
     if (each instanceof JsonNumber) return Number(each.text);
     return each instanceof JsonFields ? Object.fromEntries(each.all) : each;
@@ -43,7 +43,7 @@ export function shownJson(value: Json): string {
 }
 
 /** @throws SyntaxError */
-export function parseJson(text: string): Json {
+export function parseJson(text: string): ParsedJson {
   return new Parser(text).whole();
 }
 
@@ -56,26 +56,26 @@ class Parser {
     this.#text = text;
   }
 
-  whole(): Json {
+  whole(): ParsedJson {
     const value = this.#value();
     this.#take(SPACE);
     if (this.#at < this.#text.length) throw this.#fault();
     return value;
   }
 
-  #value(): Json {
+  #value(): ParsedJson {
     this.#take(SPACE);
     if (this.#skip('{')) return new JsonFields(this.#items('}', () => this.#field()));
     if (this.#skip('[')) return this.#items(']', () => this.#value());
     if (this.#text[this.#at] === '"') return this.#string();
     const word = this.#take(WORD);
-    if (word !== null) return WORDS[word] as Json;
+    if (word !== null) return WORDS[word] as ParsedJson;
     const number = this.#take(NUMBER);
     if (number === null) throw this.#fault();
     return new JsonNumber(number);
   }
 
-  #field(): readonly [string, Json] {
+  #field(): readonly [string, ParsedJson] {
     this.#take(SPACE);
     const name = this.#string();
     this.#take(SPACE);
@@ -104,7 +104,7 @@ class Parser {
     const quoted = this.#take(STRING);
     if (quoted === null) throw this.#fault();
     const text = JSON.parse(quoted) as string;
-    if (hasHalfPair(text)) throw new SyntaxError('half a surrogate pair');
+    if (hasLoneSurrogate(text)) throw new SyntaxError('half a surrogate pair');
     return text;
   }
 

@@ -3,13 +3,13 @@
  * Base64, and without fields that have their default.
  */
 import protobuf from 'protobufjs';
-import type { Message } from './schema.ts';
+import type { ProtoMessage } from './schema.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
 const LONG_TYPES: readonly string[] = ['int64', 'uint64'];
 
-export function toJson(type: protobuf.Type, message: Message): Json {
+export function messageToJson(type: protobuf.Type, message: ProtoMessage): Json {
   const json: Record<string, unknown> = {};
   for (const field of type.fieldsArray) {
     const value = Object.hasOwn(message, field.name) ? message[field.name] : undefined;
@@ -32,7 +32,8 @@ function isDefault(shown: unknown, { resolvedType }: protobuf.Field): boolean {
 }
 
 function valueToJson({ type, resolvedType }: protobuf.Field, value: unknown): unknown {
-  if (resolvedType instanceof protobuf.Type) return toJson(resolvedType, value as Message);
+  if (resolvedType instanceof protobuf.Type)
+    return messageToJson(resolvedType, value as ProtoMessage);
   if (resolvedType instanceof protobuf.Enum)
     return resolvedType.valuesById[value as number] ?? value;
   if (type === 'bytes') return Buffer.from(value as Uint8Array).toString('base64');

@@ -1,10 +1,10 @@
 /** Loads the protobuf definitions, and lists their RPC methods. */
 import protobuf from 'protobufjs';
-import { DESCRIPTIONS } from './descriptions.ts';
+import { PROTO_DEFINITIONS } from './descriptions.ts';
 
-export type Message = Readonly<Record<string, unknown>>;
+export type ProtoMessage = Readonly<Record<string, unknown>>;
 
-export interface Method {
+export interface RpcMethod {
   /** For example `etcdserverpb.KV.Range`. */
   readonly name: string;
   /** For example `KV`. */
@@ -25,26 +25,26 @@ const NO_BYTES = Buffer.alloc(0);
 
 function load(): protobuf.Root {
   const root = new protobuf.Root();
-  for (const text of DESCRIPTIONS) protobuf.parse(text, root, { keepCase: true });
+  for (const text of PROTO_DEFINITIONS) protobuf.parse(text, root, { keepCase: true });
   root.resolveAll();
   return root;
 }
 
-function* within(space: protobuf.NamespaceBase): Generator<protobuf.ReflectionObject> {
+function* descendantsOf(space: protobuf.NamespaceBase): Generator<protobuf.ReflectionObject> {
   for (const one of space.nestedArray) {
     yield one;
-    if (one instanceof protobuf.Namespace) yield* within(one);
+    if (one instanceof protobuf.Namespace) yield* descendantsOf(one);
   }
 }
 
 /** Makes an empty Buffer the default of `bytes` fields. The default of protobufjs is an empty array. */
-function giveBytes(type: protobuf.Type): void {
+function setBytesDefaults(type: protobuf.Type): void {
   const defaults = type.ctor.prototype as Record<string, unknown>;
   for (const field of type.fieldsArray)
     if (field.type === 'bytes' && !field.repeated) defaults[field.name] = NO_BYTES;
 }
 
-function describe(service: protobuf.Service, method: protobuf.Method): Method {
+function describe(service: protobuf.Service, method: protobuf.Method): RpcMethod {
   const options = (method.options ?? {}) as Readonly<Record<string, string | undefined>>;
   const space = service.fullName.slice(1);
   return {
@@ -60,9 +60,9 @@ function describe(service: protobuf.Service, method: protobuf.Method): Method {
   };
 }
 
-export function loadMethods(): readonly Method[] {
-  const all = [...within(load())];
-  for (const one of all) if (one instanceof protobuf.Type) giveBytes(one);
+export function loadRpcMethods(): readonly RpcMethod[] {
+  const all = [...descendantsOf(load())];
+  for (const one of all) if (one instanceof protobuf.Type) setBytesDefaults(one);
   return all
     .filter((one) => one instanceof protobuf.Service)
     .flatMap((service) => service.methodsArray.map((method) => describe(service, method)));

@@ -2,11 +2,21 @@
  * Derives TypeScript types from the protobuf definitions. `InboundProto<'PutRequest'>` has every field, as protobufjs
  * decodes it. In `OutboundProto<'PutResponse'>`, all fields are optional.
  */
-import type { ELECTION, HEALTH, KEYS_AND_VALUES, LOCK, SERVER } from './descriptions.ts';
+import type {
+  ELECTION_PROTO,
+  HEALTH_PROTO,
+  MVCC_PROTO,
+  LOCK_PROTO,
+  ETCD_SERVER_PROTO,
+} from './descriptions.ts';
 import type { Int64 } from './numbers.ts';
 
 type Descriptions =
-  typeof ELECTION | typeof HEALTH | typeof KEYS_AND_VALUES | typeof LOCK | typeof SERVER;
+  | typeof ELECTION_PROTO
+  | typeof HEALTH_PROTO
+  | typeof MVCC_PROTO
+  | typeof LOCK_PROTO
+  | typeof ETCD_SERVER_PROTO;
 
 interface Scalars {
   readonly bool: boolean;
@@ -50,9 +60,9 @@ type Value<Type extends string> = Type extends keyof Scalars
     ? Value<Name>
     : [Body<Type>] extends [never]
       ? number
-      : Received<Type> | null;
+      : InboundProto<Type> | null;
 
-export type Received<Name extends string> = {
+export type InboundProto<Name extends string> = {
   readonly [F in Fields<Body<Name>> as F['name']]: F['value'];
 };
 
@@ -64,4 +74,4 @@ type Settable<T> = T extends Int64
       ? readonly Settable<Item>[]
       : { readonly [Name in keyof T]?: Settable<T[Name]> | undefined };
 
-export type Sent<Name extends string> = Settable<Received<Name>>;
+export type OutboundProto<Name extends string> = Settable<InboundProto<Name>>;

@@ -6,19 +6,19 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Access as AccessTo, Role } from '../../../base/role.ts';
-import { mayCompact, mayTouch, touchesAll } from '../../machine/permission.ts';
+import type { AccessMode as AccessTo, Role } from '../../../base/role.ts';
+import { mayCompact, permitsAccesses, accessToAllKeys } from '../../machine/permission.ts';
 import { etcdError } from '../errors.ts';
-import { namedBy } from './named.ts';
+import { resourcesOfCall } from './call-resources.ts';
 
 /** Returns the current role of a certificate's owner; null if it has none. */
-export type RoleOf = (certificate: X509Certificate) => Role | null;
+export type CertificateRoleLookup = (certificate: X509Certificate) => Role | null;
 
-export interface AccessDeps {
+export interface AccessControlDeps {
   /** Returns the current role of the node's own client. */
   readonly ownRole: () => Role | null;
   /** Null if the server has no TLS listener. */
-  readonly roleOf: RoleOf | null;
+  readonly roleOf: CertificateRoleLookup | null;
   readonly mayUseLease: (
     wanted: { readonly role: string; readonly access: AccessTo },
     lease: bigint,
@@ -26,22 +26,22 @@ export interface AccessDeps {
 }
 
 /** Undefined for a plaintext connection, and null for a TLS connection without a client certificate. */
-type Shown = X509Certificate | null | undefined;
+type PeerCertificate = X509Certificate | null | undefined;
 
-interface Entered {
-  readonly shown: Shown;
+interface ConnectionIdentity {
+  readonly shown: PeerCertificate;
   readonly role: Role | null;
 }
 
-export class Access {
-  readonly #deps: AccessDeps;
-  readonly #entered = new Map<Socket, Entered>();
+export class AccessControl {
+  readonly #deps: AccessControlDeps;
+  readonly #identities = new Map<Socket, ConnectionIdentity>();
 
-  constructor(deps: AccessDeps) {
+  constructor(deps: AccessControlDeps) {
     this.#deps = deps;
   }
 
-  #present(shown: Shown): Role | null {
+  #currentRole(shown: PeerCertificate): Role | null {
     const { roleOf, ownRole } = this.#deps;
     if (shown === undefined) return ownRole();
     return shown === null ? null : (roleOf?.(shown) ?? null);
@@ -51,22 +51,22 @@ export class Access {
   enter(socket: Socket): Role | null {
     const isSecure = socket instanceof TLSSocket;
     const shown = isSecure ? (socket.getPeerX509Certificate() ?? null) : undefined;
-    const role = this.#present(shown);
-    this.#entered.set(socket, { shown, role });
-    socket.once('close', () => this.#entered.delete(socket));
+    const role = this.#currentRole(shown);
+    this.#identities.set(socket, { shown, role });
+    socket.once('close', () => this.#identities.delete(socket));
     return role;
   }
 
   /** Ends the connections of clients that were removed or have another role, and with them their watches. */
   recheck(): void {
-    for (const [socket, { shown, role }] of this.#entered)
-      if (this.#present(shown) !== role) socket.destroy();
+    for (const [socket, { shown, role }] of this.#identities)
+      if (this.#currentRole(shown) !== role) socket.destroy();
   }
 
   /** Returns the role of the program at the other end. @throws EtcdError if it has none */
   roleOf(socket: Socket): Role {
-    const entered = this.#entered.get(socket);
-    const role = entered === undefined ? null : this.#present(entered.shown);
+    const entered = this.#identities.get(socket);
+    const role = entered === undefined ? null : this.#currentRole(entered.shown);
     if (role === null) throw etcdError('forbidden');
     return role;
   }
@@ -76,9 +76,9 @@ export class Access {
     const role = this.roleOf(socket);
     if (role === 'writer' || role === 'admin') return;
     if (method === 'etcdserverpb.KV.Compact' && mayCompact(role)) return;
-    const { keys, leases } = namedBy(method, request);
-    if (!mayTouch(role, keys)) throw etcdError('forbidden');
-    if (leases === undefined || mayTouch(role, [touchesAll(leases.access)])) return;
+    const { keys, leases } = resourcesOfCall(method, request);
+    if (!permitsAccesses(role, keys)) throw etcdError('forbidden');
+    if (leases === undefined || permitsAccesses(role, [accessToAllKeys(leases.access)])) return;
     const wanted = { role, access: leases.access };
     for (const lease of leases.ids)
       if (!(await this.#deps.mayUseLease(wanted, lease))) throw etcdError('forbidden');

@@ -1,10 +1,10 @@
 /** The answer to a call that failed. */
 import { isError } from '../../../base/text.ts';
 import { asEtcdError, EtcdError } from '../errors.ts';
-import type { Log } from '../ports.ts';
+import type { EtcdLogger } from '../ports.ts';
 
 /** An unexpected error is a bug: it is logged, and the client gets only an internal error. */
-export function toFailure(error: unknown, method: string, log: Log): EtcdError {
+export function toCallError(error: unknown, method: string, log: EtcdLogger): EtcdError {
   const known = asEtcdError(error);
   if (known !== null) return known;
   const text = isError(error) ? (error.stack ?? error.message) : String(error);

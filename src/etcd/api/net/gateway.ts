@@ -6,24 +6,24 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { EtcdError } from '../errors.ts';
-import { DELAY_MS_MAX, MILLISECONDS } from '../grpc/metadata.ts';
-import type { Method } from '../messages/schema.ts';
-import type { Log } from '../ports.ts';
-import { toFailure } from './failure.ts';
-import { callInJson, expired, type JsonCallDeps } from './json-call.ts';
-import type { Page } from './pages.ts';
+import { TIMER_DELAY_MS_MAX, MS_PER_TIMEOUT_UNIT } from '../grpc/metadata.ts';
+import type { RpcMethod } from '../messages/schema.ts';
+import type { EtcdLogger } from '../ports.ts';
+import { toCallError } from './failure.ts';
+import { runJsonCall, deadlineExceededError, type JsonCallDeps } from './json-call.ts';
+import type { StatusPageHandler } from './pages.ts';
 import type { WebRequest } from './web-request.ts';
 
 const VERSIONS = ['/v3', '/v3beta', '/v3alpha'];
 
-export interface GatewayDeps extends JsonCallDeps {
-  readonly pages: ReadonlyMap<string, Page>;
+export interface JsonGatewayDeps extends JsonCallDeps {
+  readonly pages: ReadonlyMap<string, StatusPageHandler>;
   /** False if TLS accepts any client certificate. */
   readonly hasAuthority?: boolean;
-  readonly log: Log;
+  readonly log: EtcdLogger;
 }
 
-export interface Asked {
+export interface RequestHead {
   readonly url?: string | undefined;
   readonly headers: IncomingHttpHeaders;
   readonly socket: Socket;
@@ -33,7 +33,7 @@ export interface Asked {
  * Refuses cross-origin requests. Any web page could otherwise use this port with the rights of its visitor. @throws
  * EtcdError
  */
-function refusePages({ headers: { origin, host }, socket }: Asked): void {
+function refuseCrossOrigin({ headers: { origin, host }, socket }: RequestHead): void {
   if (origin === undefined || isOwn(origin, host, socket instanceof TLSSocket)) return;
   const text = `web pages may not use this port, and the header Origin names the page ${origin}`;
   throw new EtcdError('PERMISSION_DENIED', `etcdserver: ${text}`);
@@ -59,27 +59,27 @@ function timeoutOf({ headers }: WebRequest): number | null {
     const text = `invalid grpc-timeout: ${header.slice(0, 20)}`;
     throw new EtcdError('INVALID_ARGUMENT', `${text}: it is a number and one of H, M, S, m, u, n`);
   }
-  const timeoutMs = Number(number) * (MILLISECONDS[unit] ?? 0);
-  if (timeoutMs < 0) throw expired();
-  return timeoutMs === 0 || timeoutMs > DELAY_MS_MAX ? null : timeoutMs;
+  const timeoutMs = Number(number) * (MS_PER_TIMEOUT_UNIT[unit] ?? 0);
+  if (timeoutMs < 0) throw deadlineExceededError();
+  return timeoutMs === 0 || timeoutMs > TIMER_DELAY_MS_MAX ? null : timeoutMs;
 }
 
 /** Some programs send a whole URL, or join an address that ends with a slash to a path that begins with one. */
-function splitUrl({ url = '/' }: Pick<Asked, 'url'>): readonly [path: string, query: string] {
+function splitUrl({ url = '/' }: Pick<RequestHead, 'url'>): readonly [path: string, query: string] {
   const [path = '/', query = ''] = url.replace(/^https?:\/\/[^/?]*/iu, '').split('?', 2);
   return [path.replace(/\/{2,}/gu, '/'), query];
 }
 
-export function bodyOf({ code, message }: EtcdError): object {
+export function jsonErrorBody({ code, message }: EtcdError): object {
   // Clients of etcd's first gateway read `error`. Later clients read `message`.
   return { error: message, code, message };
 }
 
-export class Gateway {
-  readonly #deps: GatewayDeps;
-  readonly #routes: ReadonlyMap<string, Method>;
+export class JsonGateway {
+  readonly #deps: JsonGatewayDeps;
+  readonly #routes: ReadonlyMap<string, RpcMethod>;
 
-  constructor(methods: readonly Method[], deps: GatewayDeps) {
+  constructor(methods: readonly RpcMethod[], deps: JsonGatewayDeps) {
     this.#deps = deps;
     this.#routes = new Map(
       methods.flatMap((method) =>
@@ -91,8 +91,8 @@ export class Gateway {
   }
 
   /** The method that a WebSocket asks for. @throws EtcdError */
-  methodOf(asked: Asked): Method {
-    refusePages(asked);
+  methodOf(asked: RequestHead): RpcMethod {
+    refuseCrossOrigin(asked);
     const method = this.#routes.get(splitUrl(asked)[0]);
     if (method === undefined) throw new EtcdError('NOT_FOUND', 'Not Found');
     return method;
@@ -103,7 +103,7 @@ export class Gateway {
     const method = this.#routes.get(path);
     const page = this.#deps.pages.get(path);
     try {
-      refusePages(request);
+      refuseCrossOrigin(request);
       if (request.method === 'OPTIONS') reply(request, 200, '');
       else if (page !== undefined) {
         // W14: without a certificate authority, unauthenticated peers pass the TLS handshake, so their role is checked
@@ -121,9 +121,9 @@ export class Gateway {
     } catch (error) {
       // Errors after the caller has disconnected do not count as failures.
       if (request.isGone) return;
-      const failure = toFailure(error, path, this.#deps.log);
-      if (!request.hasBegun) reply(request, failure.httpStatus, bodyOf(failure));
-      else request.end(`${lineOf(failure)}\n`);
+      const failure = toCallError(error, path, this.#deps.log);
+      if (!request.hasBegun) reply(request, failure.httpStatus, jsonErrorBody(failure));
+      else request.end(`${streamErrorLine(failure)}\n`);
     } finally {
       // Drains the request body. Some clients read the response only after they have sent everything, and the next
       // request follows the body.
@@ -131,7 +131,7 @@ export class Gateway {
     }
   }
 
-  async #call(method: Method, request: WebRequest): Promise<void> {
+  async #call(method: RpcMethod, request: WebRequest): Promise<void> {
     const controller = new AbortController();
     request.whenClosed(() => controller.abort());
     const peer = {
@@ -147,12 +147,12 @@ export class Gateway {
       cut: () => request.cut(),
     };
     request.begin(200, { 'content-type': 'application/json' });
-    await callInJson(method, peer, this.#deps);
+    await runJsonCall(method, peer, this.#deps);
   }
 }
 
-export function lineOf(failure: EtcdError): string {
-  return JSON.stringify({ error: { ...bodyOf(failure), http_code: failure.httpStatus } });
+export function streamErrorLine(failure: EtcdError): string {
+  return JSON.stringify({ error: { ...jsonErrorBody(failure), http_code: failure.httpStatus } });
 }
 
 function reply(request: WebRequest, status: number, body: object | string): void {

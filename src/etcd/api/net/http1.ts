@@ -2,10 +2,10 @@
 import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { limits } from '../../../base/limits.ts';
-import type { Gateway } from './gateway.ts';
-import type { Protocol } from './listener.ts';
+import type { JsonGateway } from './gateway.ts';
+import type { HttpProtocolServer } from './listener.ts';
 import type { WebRequest } from './web-request.ts';
-import type { WebSockets } from './web-sockets.ts';
+import type { WebSocketGateway } from './web-sockets.ts';
 
 /**
  * Ignores all upgrade offers except WebSocket. Node's server reads `upgrade` to decide whether to hand the connection
@@ -92,19 +92,19 @@ class Http1Request implements WebRequest {
   }
 }
 
-export class Http1 implements Protocol {
-  readonly #gateway: Gateway;
+export class Http1Server implements HttpProtocolServer {
+  readonly #gateway: JsonGateway;
   readonly #server = createServer(
     { IncomingMessage: Message, maxHeaderSize: limits.http2HeadersBytesMax },
     (request, response) => this.#answer(request, response),
   );
-  readonly #webSockets: WebSockets;
+  readonly #webSockets: WebSocketGateway;
   /** The connections, with the number of their requests that are not answered yet. */
   readonly #connections = new Map<Socket, number>();
   #isLeaving = false;
   #isClosing = false;
 
-  constructor(gateway: Gateway, webSockets: WebSockets) {
+  constructor(gateway: JsonGateway, webSockets: WebSocketGateway) {
     this.#gateway = gateway;
     this.#webSockets = webSockets;
     // Keeps connections open, as etcd does, because programs reuse them. If this server closed a connection, the next

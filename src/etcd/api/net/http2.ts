@@ -4,21 +4,21 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { limits } from '../../../base/limits.ts';
 import { accept } from '../../http2/accept.ts';
-import type { Connection } from '../../http2/connection.ts';
-import { CODE } from '../../http2/failure.ts';
+import type { Http2Connection } from '../../http2/connection.ts';
+import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
 import { encodeHeaders } from '../../http2/hpack.ts';
-import type { Headers } from '../../http2/request.ts';
-import type { Receiver, ServerStream } from '../../http2/stream.ts';
-import { isGrpc, type GrpcCalls } from '../grpc/calls.ts';
-import type { Log } from '../ports.ts';
-import type { Gateway } from './gateway.ts';
-import type { Protocol } from './listener.ts';
+import type { Http2Headers } from '../../http2/request.ts';
+import type { StreamReceiver, ServerStream } from '../../http2/stream.ts';
+import { isGrpc, type GrpcDispatcher } from '../grpc/calls.ts';
+import type { EtcdLogger } from '../ports.ts';
+import type { JsonGateway } from './gateway.ts';
+import type { HttpProtocolServer } from './listener.ts';
 import type { WebRequest } from './web-request.ts';
 
 const CONTINUE = encodeHeaders({ ':status': '100' });
 const TOO_LONG = encodeHeaders({ ':status': '431' });
 
-class Http2Request implements WebRequest, Receiver {
+class Http2Request implements WebRequest, StreamReceiver {
   readonly isAlone = false;
   readonly socket: Socket;
   readonly method: string;
@@ -30,7 +30,7 @@ class Http2Request implements WebRequest, Receiver {
   readonly #stream: ServerStream;
   #closed: () => void = () => undefined;
 
-  constructor(stream: ServerStream, headers: Headers, socket: Socket) {
+  constructor(stream: ServerStream, headers: Http2Headers, socket: Socket) {
     this.socket = socket;
     this.method = headers.get(':method') ?? '';
     this.url = headers.get(':path') ?? '';
@@ -75,7 +75,7 @@ class Http2Request implements WebRequest, Receiver {
   write(text: string, taken: () => void): void {
     this.#send();
     this.#stream.write([Buffer.from(text)]);
-    this.#stream.whenTaken(taken);
+    this.#stream.whenFlushed(taken);
   }
 
   end(text: string): void {
@@ -85,22 +85,22 @@ class Http2Request implements WebRequest, Receiver {
   }
 
   cut(): void {
-    this.#stream.reset(CODE.internal);
+    this.#stream.reset(HTTP2_ERROR_CODE.internal);
   }
 }
 
-export interface Http2Deps {
-  readonly grpc: GrpcCalls;
-  readonly gateway: Gateway;
-  readonly log: Log;
+export interface Http2ServerDeps {
+  readonly grpc: GrpcDispatcher;
+  readonly gateway: JsonGateway;
+  readonly log: EtcdLogger;
 }
 
-export class Http2 implements Protocol {
-  readonly #deps: Http2Deps;
-  readonly #connections = new Set<Connection>();
+export class Http2Server implements HttpProtocolServer {
+  readonly #deps: Http2ServerDeps;
+  readonly #connections = new Set<Http2Connection>();
   #isLeaving = false;
 
-  constructor(deps: Http2Deps) {
+  constructor(deps: Http2ServerDeps) {
     this.#deps = deps;
   }
 

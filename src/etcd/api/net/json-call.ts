@@ -1,24 +1,30 @@
 /** Runs a call in JSON, as an HTTP request or over a WebSocket (W15). */
 import type protobuf from 'protobufjs';
 import type { Socket } from 'node:net';
-import { answerWhole, callOf, type Caller, type Exchange, type Services } from '../calls.ts';
-import { asEtcdError, endOf, EtcdError, etcdError } from '../errors.ts';
+import {
+  retryOnLostView,
+  findCallHandler,
+  type EtcdCaller,
+  type CallStream,
+  type EtcdServices,
+} from '../calls.ts';
+import { asEtcdError, retrySafeError, EtcdError, etcdError } from '../errors.ts';
 import type { LiveCall, LiveCalls } from '../live-calls.ts';
-import { toJson } from '../messages/json.ts';
-import type { Message, Method } from '../messages/schema.ts';
-import { SHORT_BYTES_MAX, type Pools, type Share } from '../pool.ts';
-import type { Place } from '../ports.ts';
-import { Nested, Portions, wholeOf } from '../portions.ts';
-import type { Access } from './access.ts';
-import { JsonRequests, type RequestSource } from './json-requests.ts';
+import { messageToJson } from '../messages/json.ts';
+import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
+import { SHORT_RESPONSE_BYTES_MAX, type MemoryPools, type MemoryReservation } from '../pool.ts';
+import type { Endpoint } from '../ports.ts';
+import { ChunkedField, ChunkedMessage, joinMessageParts } from '../chunked-message.ts';
+import type { AccessControl } from './access.ts';
+import { JsonRequestReader, type JsonRequestSource } from './json-requests.ts';
 import type { LeaderGuard } from './leader-guard.ts';
-import { placeOf } from './listener.ts';
+import { localEndpointOf } from './listener.ts';
 
 /** An answer is sent in pieces of this size. */
 const PART_CHARACTERS = 65_536;
 
 /** The client's side of a JSON call. */
-export interface JsonPeer extends RequestSource {
+export interface JsonCallTransport extends JsonRequestSource {
   readonly socket: Socket;
   /** Whether the connection carries only one call at a time. */
   readonly isAlone: boolean;
@@ -34,62 +40,62 @@ export interface JsonPeer extends RequestSource {
 }
 
 export interface JsonCallDeps {
-  readonly services: Services;
-  readonly access: Access;
+  readonly services: EtcdServices;
+  readonly access: AccessControl;
   readonly guard: LeaderGuard;
-  readonly pools: Pools;
+  readonly pools: MemoryPools;
   readonly calls: LiveCalls;
 }
 
-export function expired(): EtcdError {
+export function deadlineExceededError(): EtcdError {
   return new EtcdError('DEADLINE_EXCEEDED', 'context deadline exceeded');
 }
 
 /** @throws EtcdError, unless a part of the answer was sent */
-export async function callInJson(
-  method: Method,
-  peer: JsonPeer,
+export async function runJsonCall(
+  method: RpcMethod,
+  peer: JsonCallTransport,
   deps: JsonCallDeps,
 ): Promise<void> {
   await new JsonCall(method, peer, deps).run();
 }
 
-class JsonCall implements Caller, LiveCall {
-  readonly #method: Method;
-  readonly #peer: JsonPeer;
+class JsonCall implements EtcdCaller, LiveCall {
+  readonly #method: RpcMethod;
+  readonly #peer: JsonCallTransport;
   readonly #deps: JsonCallDeps;
-  readonly #requests: JsonRequests;
-  readonly #received: Share;
-  readonly #sent: Share;
+  readonly #requests: JsonRequestReader;
+  readonly #received: MemoryReservation;
+  readonly #sent: MemoryReservation;
   readonly role: string;
-  readonly reached: Place;
+  readonly reached: Endpoint;
   writes = 0;
   /**
    * Aborted when the client half-closes the connection. The client can still receive a response, but a call that waits
    * for another client, such as a lock request, ends.
    */
-  readonly #patience = new AbortController();
+  readonly #waiting = new AbortController();
   /** Ends the call if it streams its responses. */
   readonly #streaming = new AbortController();
   #deadline: NodeJS.Timeout | undefined;
   readonly #failed: Promise<never>;
   #fail: (error: EtcdError) => void = () => undefined;
 
-  constructor(method: Method, peer: JsonPeer, deps: JsonCallDeps) {
+  constructor(method: RpcMethod, peer: JsonCallTransport, deps: JsonCallDeps) {
     this.#method = method;
     this.#peer = peer;
     this.#deps = deps;
     this.role = deps.access.roleOf(peer.socket);
-    this.reached = placeOf(peer.socket);
+    this.reached = localEndpointOf(peer.socket);
     this.#failed = new Promise((_, reject) => (this.#fail = reject));
     this.#failed.catch(() => undefined);
     this.#received = deps.pools.requests.open((error) => this.end(error));
     this.#sent = deps.pools.answers.open(() => peer.cut());
-    this.#requests = new JsonRequests(peer, this.#received);
+    this.#requests = new JsonRequestReader(peer, this.#received);
   }
 
   get signal(): AbortSignal {
-    return this.#patience.signal;
+    return this.#waiting.signal;
   }
 
   get isOver(): boolean {
@@ -112,25 +118,28 @@ class JsonCall implements Caller, LiveCall {
     const { guard, calls } = this.#deps;
     calls.enter(this);
     const leave = (): void => {
-      this.#patience.abort();
+      this.#waiting.abort();
       this.#streaming.abort();
     };
     if (isAlone) socket.once('end', leave);
     controller.signal.addEventListener('abort', leave);
-    if (timeoutMs !== null) this.#deadline = setTimeout(() => this.end(expired()), timeoutMs);
+    if (timeoutMs !== null)
+      this.#deadline = setTimeout(() => this.end(deadlineExceededError()), timeoutMs);
     let answered = Promise.resolve();
     try {
       if (wantsLeader) guard.require();
       const isStream = this.#method.responseStream;
       answered = isStream ? this.#exchange() : this.#answer();
       await Promise.race([
-        isStream && wantsLeader ? guard.whileLed(answered) : answered,
+        isStream && wantsLeader ? guard.whileLeaderExists(answered) : answered,
         this.#failed,
       ]);
     } catch (error) {
       const known = asEtcdError(error);
       // Clients do not retry a JSON request after a deadline error, so that error can be sent unchanged.
-      throw known === null || known.status === 'DEADLINE_EXCEEDED' ? error : endOf(known, this);
+      throw known === null || known.status === 'DEADLINE_EXCEEDED'
+        ? error
+        : retrySafeError(known, this);
     } finally {
       clearTimeout(this.#deadline);
       socket.off('end', leave);
@@ -142,7 +151,7 @@ class JsonCall implements Caller, LiveCall {
     }
   }
 
-  #read(): AsyncGenerator<Message, void, undefined> {
+  #read(): AsyncGenerator<ProtoMessage, void, undefined> {
     const { socket } = this.#peer;
     const { name } = this.#method;
     return this.#requests.read(this.#method, (asked) =>
@@ -152,15 +161,17 @@ class JsonCall implements Caller, LiveCall {
 
   async #exchange(): Promise<void> {
     const { response } = this.#method;
-    const exchange: Exchange<Message, Message> = {
+    const exchange: CallStream<ProtoMessage, ProtoMessage> = {
       signal: this.#streaming.signal,
       role: this.role,
       requests: this.#read(),
       send: (message) =>
-        this.#write(`${JSON.stringify({ result: toJson(response, wholeOf(message)) })}\n`),
+        this.#write(
+          `${JSON.stringify({ result: messageToJson(response, joinMessageParts(message)) })}\n`,
+        ),
     };
-    await callOf(this.#method, this.#deps.services)(exchange as never, this);
-    if (this.#requests.isCut) throw etcdError('stopped');
+    await findCallHandler(this.#method, this.#deps.services)(exchange as never, this);
+    if (this.#requests.isInterrupted) throw etcdError('stopped');
     this.#finish('');
   }
 
@@ -170,10 +181,10 @@ class JsonCall implements Caller, LiveCall {
     const { value } = await this.#read().next();
     const asked = value ?? request.create();
     if (value === undefined) await access.check(this.#peer.socket, name, asked);
-    await answerWhole(this, async () => {
-      const answered = await callOf(this.#method, services)(asked as never, this);
-      if (answered instanceof Portions) await this.#send(answered);
-      else this.#finish(JSON.stringify(toJson(response, answered as Message)));
+    await retryOnLostView(this, async () => {
+      const answered = await findCallHandler(this.#method, services)(asked as never, this);
+      if (answered instanceof ChunkedMessage) await this.#send(answered);
+      else this.#finish(JSON.stringify(messageToJson(response, answered as ProtoMessage)));
     });
   }
 
@@ -200,7 +211,7 @@ class JsonCall implements Caller, LiveCall {
    * Sends a response in chunks. W17: a long response must reserve memory. If none is free, the call drops what it has
    * read, and reads it again later.
    */
-  async #send(portions: Portions): Promise<void> {
+  async #send(portions: ChunkedMessage): Promise<void> {
     const { wait } = await this.#stream(portions, false);
     if (wait === null) return;
     await wait;
@@ -212,16 +223,16 @@ class JsonCall implements Caller, LiveCall {
    * nothing is sent, and `wait` resolves once it is reserved.
    */
   async #stream(
-    portions: Portions,
-    hasRoom: boolean,
+    portions: ChunkedMessage,
+    isReserved: boolean,
   ): Promise<{ readonly wait: Promise<void> | null }> {
     let text = '';
-    let isLong = hasRoom;
+    let isLong = isReserved;
     let isBegun = false;
     try {
-      for await (const part of jsonText(this.#method.response, portions)) {
+      for await (const part of streamJsonText(this.#method.response, portions)) {
         text += part;
-        if (text.length < (isLong ? PART_CHARACTERS : SHORT_BYTES_MAX)) continue;
+        if (text.length < (isLong ? PART_CHARACTERS : SHORT_RESPONSE_BYTES_MAX)) continue;
         const wait = isLong ? null : this.#sent.takeLong();
         if (wait !== null) return { wait };
         isLong = isBegun = true;
@@ -259,21 +270,21 @@ class Fields {
 }
 
 /** Serialises a chunked message as JSON (see `chunked-message.ts`). */
-export async function* jsonText(
+export async function* streamJsonText(
   type: protobuf.Type,
-  portions: Portions,
+  portions: ChunkedMessage,
 ): AsyncGenerator<string, void, undefined> {
   const fields = new Fields();
   yield '{';
   for await (const part of portions.read()) {
-    if (part instanceof Nested) {
+    if (part instanceof ChunkedField) {
       const field = type.fields[part.field];
       yield fields.begin(part.field, field?.repeated === true);
-      yield* jsonText(field?.resolvedType as protobuf.Type, part);
+      yield* streamJsonText(field?.resolvedType as protobuf.Type, part);
       continue;
     }
     let text = '';
-    for (const [name, value] of Object.entries(toJson(type, part))) {
+    for (const [name, value] of Object.entries(messageToJson(type, part))) {
       const isList = Array.isArray(value);
       text += fields.begin(name, isList);
       text += isList ? JSON.stringify(value).slice(1, -1) : JSON.stringify(value);

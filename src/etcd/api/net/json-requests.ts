@@ -2,18 +2,18 @@
 import { on } from 'node:events';
 import type { Readable } from 'node:stream';
 import { etcdError } from '../errors.ts';
-import { MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
-import { fromJson } from '../messages/from-json.ts';
-import type { Message, Method } from '../messages/schema.ts';
-import type { Share } from '../pool.ts';
+import { GRPC_MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
+import { messageFromJson } from '../messages/from-json.ts';
+import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
+import type { MemoryReservation } from '../pool.ts';
 
 /** Requests up to this size are not charged to the memory pool. Most requests are this small. */
 const SMALL_BYTES = 65_536;
 /** The memory for a request, which is held as text and as a message. */
-const REQUEST_BYTES = 2 * MESSAGE_BYTES_MAX;
+const REQUEST_BYTES = 2 * GRPC_MESSAGE_BYTES_MAX;
 const STOP = 'tangaroa-stop';
 
-export interface RequestSource {
+export interface JsonRequestSource {
   readonly requests: Readable;
   /** The text between two chunks of requests: nothing, or a line break after each message of a WebSocket. */
   readonly separator: '' | '\n';
@@ -21,14 +21,14 @@ export interface RequestSource {
   readonly controller: AbortController;
 }
 
-export class JsonRequests {
-  readonly #source: RequestSource;
-  readonly #share: Share;
+export class JsonRequestReader {
+  readonly #source: JsonRequestSource;
+  readonly #share: MemoryReservation;
   /** Whether the requests ended because the server is stopping, and not because the client had no more. */
-  isCut = false;
+  isInterrupted = false;
 
   /** Large requests are charged to `share`. */
-  constructor(source: RequestSource, share: Share) {
+  constructor(source: JsonRequestSource, share: MemoryReservation) {
     this.#source = source;
     this.#share = share;
   }
@@ -36,18 +36,18 @@ export class JsonRequests {
   /** W20: accepts no requests beyond those that have already arrived. */
   stop(): void {
     const { requests } = this.#source;
-    this.isCut = !requests.readableEnded;
+    this.isInterrupted = !requests.readableEnded;
     requests.emit(STOP);
   }
 
   /** Yields each request once it is complete and `check` has accepted it. */
   async *read(
-    { request: type }: Method,
-    check: (request: Message) => Promise<void>,
-  ): AsyncGenerator<Message, void, undefined> {
+    { request: type }: RpcMethod,
+    check: (request: ProtoMessage) => Promise<void>,
+  ): AsyncGenerator<ProtoMessage, void, undefined> {
     const tooLarge = (): Error => etcdError('too-large');
-    for await (const text of splitValues(this.#counted(), MESSAGE_BYTES_MAX, tooLarge)) {
-      const request = fromJson(type, text);
+    for await (const text of splitJsonValues(this.#counted(), GRPC_MESSAGE_BYTES_MAX, tooLarge)) {
+      const request = messageFromJson(type, text);
       await check(request);
       yield request;
     }
@@ -87,7 +87,7 @@ const BEFORE_OBJECT = ':,[';
  * Yields the text of each object as soon as it is complete. At the end, it yields the remaining text unchanged. Text
  * that cannot become an object is yielded at once, because some programs leave the stream open and wait for the error.
  */
-async function* splitValues(
+async function* splitJsonValues(
   chunks: AsyncIterable<Buffer>,
   bytesMax: number,
   tooLarge: () => Error,

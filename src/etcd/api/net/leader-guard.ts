@@ -3,39 +3,39 @@
  * The node counts as leaderless while the cluster does not answer its queries.
  */
 import { etcdError, type EtcdError } from '../errors.ts';
-import type { Committed } from '../state/committed.ts';
+import type { CommitIndexReader } from '../state/commit-index.ts';
 
-const LOOK_MS = 1_000;
+const PROBE_INTERVAL_MS = 1_000;
 /** Longer than an election takes, so that an election ends no call. */
-const PATIENCE_MS = 5_000;
+const LEADER_TIMEOUT_MS = 5_000;
 
 export class LeaderGuard {
-  readonly #committed: Pick<Committed, 'silentMs' | 'probe'>;
+  readonly #committed: Pick<CommitIndexReader, 'silentMs' | 'probe'>;
   /** The functions that end the calls which require a leader. */
   readonly #guarded = new Set<(error: EtcdError) => void>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(committed: Pick<Committed, 'silentMs' | 'probe'>) {
+  constructor(committed: Pick<CommitIndexReader, 'silentMs' | 'probe'>) {
     this.#committed = committed;
   }
 
-  get #isLed(): boolean {
-    this.#committed.probe(LOOK_MS);
-    return this.#committed.silentMs < PATIENCE_MS;
+  get #hasLeader(): boolean {
+    this.#committed.probe(PROBE_INTERVAL_MS);
+    return this.#committed.silentMs < LEADER_TIMEOUT_MS;
   }
 
   /** @throws EtcdError if this node has no leader */
   require(): void {
-    if (!this.#isLed) throw etcdError('no-leader');
+    if (!this.#hasLeader) throw etcdError('no-leader');
   }
 
   /** Settles like `call`, but rejects early if the node loses its leader. */
-  async whileLed<T>(call: Promise<T>): Promise<T> {
+  async whileLeaderExists<T>(call: Promise<T>): Promise<T> {
     let end: (error: EtcdError) => void = () => undefined;
     const lost = new Promise<never>((_, reject) => (end = reject));
-    if (this.#guarded.size === 0) this.#timer = setInterval(() => this.#look(), LOOK_MS);
+    if (this.#guarded.size === 0) this.#timer = setInterval(() => this.#check(), PROBE_INTERVAL_MS);
     this.#guarded.add(end);
-    if (!this.#isLed) end(etcdError('no-leader'));
+    if (!this.#hasLeader) end(etcdError('no-leader'));
     try {
       return await Promise.race([call, lost]);
     } finally {
@@ -44,8 +44,8 @@ export class LeaderGuard {
     }
   }
 
-  #look(): void {
-    if (this.#isLed) return;
+  #check(): void {
+    if (this.#hasLeader) return;
     for (const end of this.#guarded) end(etcdError('no-leader'));
   }
 }

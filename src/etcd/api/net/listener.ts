@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, isIP, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
 import { Server as TlsServer, TLSSocket, type TlsOptions } from 'node:tls';
 import { limits } from '../../../base/limits.ts';
-import type { Log, Place } from '../ports.ts';
+import type { EtcdLogger, Endpoint } from '../ports.ts';
 
 /** Every HTTP/2 connection begins with these bytes, and no request of HTTP/1 does. */
 const HTTP2 = Buffer.from('PRI');
@@ -19,7 +19,7 @@ const OVER_TLS: TlsOptions = {
   requestCert: true,
 };
 
-export interface Protocol {
+export interface HttpProtocolServer {
   /** Serves a connection from its first byte on. */
   accept(connection: Socket): void;
   /** W20: starts draining. It asks clients to use other connections, and answers what they still send. */
@@ -28,25 +28,25 @@ export interface Protocol {
   close(): void;
 }
 
-export interface ListenerDeps {
-  readonly http1: Protocol;
-  readonly http2: Protocol;
+export interface EtcdListenerDeps {
+  readonly http1: HttpProtocolServer;
+  readonly http2: HttpProtocolServer;
   /** Called with each connection, before anything is read from it. */
   readonly enter: (connection: Socket) => void;
-  readonly log: Log;
+  readonly log: EtcdLogger;
   /** The addresses of a host name. Default: as the system resolves it. */
   readonly resolve?: typeof resolveName;
 }
 
-export interface ListenOptions {
-  readonly places: readonly Place[];
+export interface EtcdListenOptions {
+  readonly places: readonly Endpoint[];
   /** Sets a server's certificates, now and whenever they change. Only TLS endpoints need it. */
   readonly secure: ((server: TlsServer) => void) | null;
   /** Whether TLS refuses certificates that no trusted authority has signed; default: true. */
   readonly hasAuthority?: boolean;
 }
 
-export interface Listener {
+export interface EtcdListener {
   /** `host:port` of each endpoint. Port 0 is replaced by the assigned port. */
   readonly addresses: readonly string[];
   /** W20: stops accepting connections, and resolves when the open ones are answered and closed. */
@@ -55,7 +55,7 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-export function placeOf(socket: Socket): Place {
+export function localEndpointOf(socket: Socket): Endpoint {
   const { localAddress = '', localPort = 0 } = socket;
   const host = localAddress.replace(/^::ffff:(?=\d+\.)/iu, '');
   return { host, port: localPort, isSecure: socket instanceof TLSSocket };
@@ -63,9 +63,9 @@ export function placeOf(socket: Socket): Place {
 
 /** @throws the error of the operating system; its `place` is the address that could not be opened */
 export async function listen(
-  { places, secure, hasAuthority = true }: ListenOptions,
-  deps: ListenerDeps,
-): Promise<Listener> {
+  { places, secure, hasAuthority = true }: EtcdListenOptions,
+  deps: EtcdListenerDeps,
+): Promise<EtcdListener> {
   /** All connections, including those whose TLS handshake is not complete. */
   const open = new Set<Socket>();
   /** Connections on which nothing was sent yet. */
@@ -93,7 +93,7 @@ export async function listen(
     socket.setKeepAlive(true, KEEPALIVE_MS);
     deps.enter(socket);
     silent.add(socket);
-    recognize(socket, (protocol) => {
+    detectProtocol(socket, (protocol) => {
       silent.delete(socket);
       if (protocol !== null) deps[protocol].accept(socket);
     });
@@ -124,7 +124,7 @@ export async function listen(
    * Resolves after a turn of the event loop without new connections. Closing the port earlier would reset the
    * connections in the kernel's accept queue.
    */
-  const seeAll = async (): Promise<void> => {
+  const drainAcceptQueue = async (): Promise<void> => {
     const untilMs = performance.now() + LINGER_MS;
     for (let before = -1; before !== entered && performance.now() < untilMs;) {
       before = entered;
@@ -133,7 +133,7 @@ export async function listen(
   };
   const leave = async (): Promise<void> => {
     const protocols = [deps.http1, deps.http2];
-    await seeAll();
+    await drainAcceptQueue();
     const ended = end();
     // The port closes before clients are asked to leave. They may reconnect at once, and a closing port would reset
     // those connections.
@@ -156,7 +156,7 @@ export async function listen(
       const bound = await bind(place, deps, () => makeServer(place.isSecure));
       servers.push(...bound.servers);
       const { port } = bound;
-      addresses.push(formatPlace({ ...place, port }));
+      addresses.push(formatEndpoint({ ...place, port }));
     }
   } catch (error) {
     await close();
@@ -165,7 +165,7 @@ export async function listen(
   return { addresses, leave, close };
 }
 
-function formatPlace({ host, port }: Omit<Place, 'isSecure'>): string {
+function formatEndpoint({ host, port }: Omit<Endpoint, 'isSecure'>): string {
   return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }
 
@@ -176,8 +176,8 @@ async function resolveName(host: string): Promise<readonly string[]> {
 
 /** W14: resolves an endpoint's host. A plaintext endpoint gets only the loopback addresses of its host name. */
 async function hostsOf(
-  { host, isSecure }: Place,
-  { resolve = resolveName }: Pick<ListenerDeps, 'resolve'>,
+  { host, isSecure }: Endpoint,
+  { resolve = resolveName }: Pick<EtcdListenerDeps, 'resolve'>,
 ): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
   const hosts = [...new Set(await resolve(host))];
@@ -189,8 +189,8 @@ async function hostsOf(
  * dial either. Addresses that this machine does not have are skipped, unless none is left.
  */
 async function bind(
-  place: Place,
-  deps: Pick<ListenerDeps, 'resolve'>,
+  place: Endpoint,
+  deps: Pick<EtcdListenerDeps, 'resolve'>,
   makeServer: () => Server,
 ): Promise<{ readonly servers: readonly Server[]; readonly port: number }> {
   const bound: Server[] = [];
@@ -214,12 +214,12 @@ async function bind(
     return { servers: bound, port };
   } catch (error) {
     for (const server of bound) server.close();
-    throw Object.assign(error as Error, { place: formatPlace(place) });
+    throw Object.assign(error as Error, { place: formatEndpoint(place) });
   }
 }
 
 /** Calls back with the protocol that the first bytes show; with null if the connection ends before them. */
-function recognize(socket: Socket, found: (protocol: 'http1' | 'http2' | null) => void): void {
+function detectProtocol(socket: Socket, found: (protocol: 'http1' | 'http2' | null) => void): void {
   const timer = setTimeout(() => socket.destroy(), SILENCE_MS);
   const lost = (): void => {
     clearTimeout(timer);
@@ -227,14 +227,14 @@ function recognize(socket: Socket, found: (protocol: 'http1' | 'http2' | null) =
   };
   socket.once('close', lost);
   let begun = Buffer.alloc(0);
-  const look = (): void => {
+  const sniff = (): void => {
     // Since Node 26, each `read` returns one chunk.
     for (let chunk = readFrom(socket); chunk !== null; chunk = readFrom(socket))
       begun = Buffer.concat([begun, chunk]);
     const length = Math.min(begun.length, HTTP2.length);
     const isHttp2 = begun.subarray(0, length).equals(HTTP2.subarray(0, length));
     if (isHttp2 && length < HTTP2.length) {
-      socket.once('readable', look);
+      socket.once('readable', sniff);
       return;
     }
     clearTimeout(timer);
@@ -242,7 +242,7 @@ function recognize(socket: Socket, found: (protocol: 'http1' | 'http2' | null) =
     socket.unshift(begun);
     found(isHttp2 ? 'http2' : 'http1');
   };
-  socket.once('readable', look);
+  socket.once('readable', sniff);
 }
 
 function readFrom(socket: Socket): Buffer | null {

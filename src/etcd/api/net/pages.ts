@@ -1,45 +1,47 @@
 /** The pages for operators and probes: versions, health and metrics, as in etcd 3.6 (W15). */
-import { alarmsIn, ETCD_VERSION, STORAGE_VERSION } from '../administration.ts';
-import { EtcdError, reasonOf } from '../errors.ts';
-import type { OwnNode } from '../ports.ts';
-import type { OwnState } from '../state/own-state.ts';
+import { activeAlarms, ETCD_VERSION, ETCD_STORAGE_VERSION } from '../administration.ts';
+import { EtcdError, etcdErrorMessage } from '../errors.ts';
+import type { EtcdBackend } from '../ports.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
 
 /** Answers a GET request. An object body is sent as JSON. */
-export type Page = (
+export type StatusPageHandler = (
   query: URLSearchParams,
 ) => Promise<{ readonly status: number; readonly body: object | string }>;
 
-export interface PagesDeps {
-  readonly state: OwnState;
-  readonly node: OwnNode;
+export interface StatusPagesDeps {
+  readonly state: EtcdStateReader;
+  readonly node: EtcdBackend;
   readonly own: string;
 }
 
 /** Resolves if the check passes, and otherwise rejects with the reason. */
 type Check = () => Promise<unknown>;
 
-export function pagesOf(deps: PagesDeps): ReadonlyMap<string, Page> {
+export function createStatusPages(deps: StatusPagesDeps): ReadonlyMap<string, StatusPageHandler> {
   const { state } = deps;
   const version = {
     etcdserver: ETCD_VERSION,
-    etcdcluster: STORAGE_VERSION,
-    storage: STORAGE_VERSION,
+    etcdcluster: ETCD_STORAGE_VERSION,
+    storage: ETCD_STORAGE_VERSION,
   };
   const serializable: Check = () => state.ask({ type: 'state' }, 'known');
   const linearizable: Check = () => state.ask({ type: 'state' }, 'newest');
-  const sound: Check = async () => {
+  const uncorrupted: Check = async () => {
     const { isWrong } = await deps.node.status();
     if (isWrong) throw new EtcdError('DATA_LOSS', 'the state differs from that of a quorum');
   };
   // Always passes, because learners serve clients like all other nodes.
-  const well: Check = () => Promise.resolve();
-  return new Map<string, Page>([
+  const alwaysPasses: Check = () => Promise.resolve();
+  return new Map<string, StatusPageHandler>([
     ['/version', () => Promise.resolve({ status: 200, body: version })],
     [
       '/health',
       async (query) => {
         const excluded = query.getAll('exclude');
-        const alarms = alarmsIn(await deps.node.status()).filter((one) => !excluded.includes(one));
+        const alarms = activeAlarms(await deps.node.status()).filter(
+          (one) => !excluded.includes(one),
+        );
         const check = query.get('serializable') === 'true' ? serializable : linearizable;
         const reason = alarms.length > 0 ? `ALARM ${alarms[0]}` : await problemOf(check);
         const isWell = reason === '';
@@ -49,10 +51,10 @@ export function pagesOf(deps: PagesDeps): ReadonlyMap<string, Page> {
     ['/metrics', async () => ({ status: 200, body: await metricsOf(deps) })],
     ...probes('/livez', { serializable_read: serializable }),
     ...probes('/readyz', {
-      data_corruption: sound,
+      data_corruption: uncorrupted,
       serializable_read: serializable,
       linearizable_read: linearizable,
-      non_learner: well,
+      non_learner: alwaysPasses,
     }),
   ]);
 }
@@ -63,14 +65,17 @@ async function problemOf(check: Check): Promise<string> {
     await check();
     return '';
   } catch (error) {
-    return reasonOf(error);
+    return etcdErrorMessage(error);
   }
 }
 
 /** Returns one page that runs all checks, and a page below it for each single check. */
-function probes(path: string, checks: Readonly<Record<string, Check>>): [string, Page][] {
+function probes(
+  path: string,
+  checks: Readonly<Record<string, Check>>,
+): [string, StatusPageHandler][] {
   const page =
-    (names: readonly string[]): Page =>
+    (names: readonly string[]): StatusPageHandler =>
     async (query) => {
       const excluded = query.getAll('exclude');
       const wanted = names.filter((name) => !excluded.includes(name));
@@ -86,12 +91,12 @@ function probes(path: string, checks: Readonly<Record<string, Check>>): [string,
   const names = Object.keys(checks);
   return [
     [path, page(names)],
-    ...names.map((name): [string, Page] => [`${path}/${name}`, page([name])]),
+    ...names.map((name): [string, StatusPageHandler] => [`${path}/${name}`, page([name])]),
   ];
 }
 
 /** The metrics of etcd that alerts and dashboards use most. The admin port has all metrics of this node. */
-async function metricsOf({ state, node, own }: PagesDeps): Promise<string> {
+async function metricsOf({ state, node, own }: StatusPagesDeps): Promise<string> {
   const { applied } = state.progress;
   const { leader, committed, quota, stateBytes } = await node.status();
   const { revision, compacted } = await state.ask({ type: 'state' }, 'known');

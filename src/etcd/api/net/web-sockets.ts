@@ -2,29 +2,29 @@
 import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { createWebSocketStream, WebSocketServer, type WebSocket } from 'ws';
-import { MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
-import type { Method } from '../messages/schema.ts';
-import type { Log } from '../ports.ts';
-import { toFailure } from './failure.ts';
-import { bodyOf, lineOf, type Gateway } from './gateway.ts';
-import { callInJson, type JsonCallDeps } from './json-call.ts';
+import { GRPC_MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
+import type { RpcMethod } from '../messages/schema.ts';
+import type { EtcdLogger } from '../ports.ts';
+import { toCallError } from './failure.ts';
+import { jsonErrorBody, streamErrorLine, type JsonGateway } from './gateway.ts';
+import { runJsonCall, type JsonCallDeps } from './json-call.ts';
 
 /**
  * Each fragment keeps its whole read buffer in memory until the message is complete. Go clients send fragments of 4
  * KiB, so their longest message stays below this limit.
  */
-const FRAGMENTS_MAX = MESSAGE_BYTES_MAX / 2_048;
+const FRAGMENTS_MAX = GRPC_MESSAGE_BYTES_MAX / 2_048;
 
 export interface WebSocketDeps extends JsonCallDeps {
-  readonly gateway: Gateway;
-  readonly log: Log;
+  readonly gateway: JsonGateway;
+  readonly log: EtcdLogger;
 }
 
-export class WebSockets {
+export class WebSocketGateway {
   readonly #deps: WebSocketDeps;
   readonly #server = new WebSocketServer({
     noServer: true,
-    maxPayload: MESSAGE_BYTES_MAX,
+    maxPayload: GRPC_MESSAGE_BYTES_MAX,
     maxFragments: FRAGMENTS_MAX,
   });
 
@@ -41,8 +41,8 @@ export class WebSockets {
         this.#call(method, socket, webSocket),
       );
     } catch (error) {
-      const failure = toFailure(error, request.url ?? '', log);
-      const [status, text] = [failure.httpStatus, JSON.stringify(bodyOf(failure))];
+      const failure = toCallError(error, request.url ?? '', log);
+      const [status, text] = [failure.httpStatus, JSON.stringify(jsonErrorBody(failure))];
       const lines = [
         `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
         'content-type: application/json',
@@ -53,7 +53,7 @@ export class WebSockets {
     }
   }
 
-  #call(method: Method, socket: Socket, webSocket: WebSocket): void {
+  #call(method: RpcMethod, socket: Socket, webSocket: WebSocket): void {
     const { log } = this.#deps;
     // Strings are not converted to Buffers, so each write becomes one text message.
     const stream = createWebSocketStream(webSocket, { decodeStrings: false });
@@ -73,10 +73,12 @@ export class WebSockets {
       end: (text: string): void => void (text === '' ? stream.end() : stream.end(text)),
       cut: () => void socket.destroy(),
     };
-    callInJson(method, peer, this.#deps).catch((error: unknown) => {
+    runJsonCall(method, peer, this.#deps).catch((error: unknown) => {
       if (webSocket.readyState !== webSocket.OPEN) return;
-      const failure = toFailure(error, method.name, log);
-      stream.end(method.responseStream ? lineOf(failure) : JSON.stringify(bodyOf(failure)));
+      const failure = toCallError(error, method.name, log);
+      stream.end(
+        method.responseStream ? streamErrorLine(failure) : JSON.stringify(jsonErrorBody(failure)),
+      );
     });
   }
 }

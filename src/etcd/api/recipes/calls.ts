@@ -1,41 +1,44 @@
 /** etcd's Lock and Election services. One class implements both, because their method names do not overlap. */
-import type { Write } from '../../machine/write.ts';
-import { checkEnd, type Caller, type Exchange } from '../calls.ts';
+import type { KeyWrite } from '../../machine/write.ts';
+import { throwIfServerEnded, type EtcdCaller, type CallStream } from '../calls.ts';
 import { EtcdError } from '../errors.ts';
-import type { Headers } from '../headers.ts';
-import { checkKey, checkValue } from '../kv/check.ts';
-import { keyValue } from '../kv/key-value.ts';
+import type { ResponseHeaders } from '../headers.ts';
+import { checkKey, checkValueSize } from '../kv/check.ts';
+import { toKeyValue } from '../kv/key-value.ts';
 import { int64 } from '../messages/numbers.ts';
-import type { Received, Sent } from '../messages/types.ts';
-import { unopenedIn } from '../state/sealing.ts';
-import { nextWrite } from './next-write.ts';
-import { placesIn, Queues, type Place, type QueueDeps } from './queue.ts';
+import type { InboundProto, OutboundProto } from '../messages/types.ts';
+import { unsealErrorOf } from '../state/sealing.ts';
+import { waitForWrite } from './next-write.ts';
+import { lockQueueRange, LockQueues, type LockQueueEntry, type LockQueueDeps } from './queue.ts';
 
 const NO_VALUE = new Uint8Array();
 
-export interface RecipeDeps extends QueueDeps {
-  readonly headers: Headers;
+export interface LockElectionDeps extends LockQueueDeps {
+  readonly headers: ResponseHeaders;
 }
 
-export class Recipes {
-  readonly #deps: RecipeDeps;
-  readonly #queues: Queues;
+export class LockElectionService {
+  readonly #deps: LockElectionDeps;
+  readonly #queues: LockQueues;
 
-  constructor(deps: RecipeDeps) {
+  constructor(deps: LockElectionDeps) {
     this.#deps = deps;
-    this.#queues = new Queues(deps);
+    this.#queues = new LockQueues(deps);
   }
 
-  async lock(request: Received<'LockRequest'>, caller: Caller): Promise<Sent<'LockResponse'>> {
+  async lock(
+    request: InboundProto<'LockRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'LockResponse'>> {
     const place = await this.#queues.join(request, NO_VALUE, caller);
     const revision = await this.#queues.wait(request.name, place, caller);
     return { header: this.#deps.headers.of(revision), key: place.key };
   }
 
   async unlock(
-    { key }: Received<'UnlockRequest'>,
-    caller: Caller,
-  ): Promise<Sent<'UnlockResponse'>> {
+    { key }: InboundProto<'UnlockRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'UnlockResponse'>> {
     checkKey(key);
     const keys = { isRange: false, key } as const;
     const command = { type: 'delete-some', keys } as const;
@@ -44,9 +47,9 @@ export class Recipes {
   }
 
   async campaign(
-    request: Received<'CampaignRequest'>,
-    caller: Caller,
-  ): Promise<Sent<'CampaignResponse'>> {
+    request: InboundProto<'CampaignRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'CampaignResponse'>> {
     const { name, value } = request;
     const place = await this.#queues.join(request, value, caller);
     await this.#queues.wait(name, place, caller);
@@ -56,11 +59,11 @@ export class Recipes {
   }
 
   async proclaim(
-    { leader, value }: Received<'ProclaimRequest'>,
-    caller: Caller,
-  ): Promise<Sent<'ProclaimResponse'>> {
-    const place = placeOf(leader);
-    checkValue(value);
+    { leader, value }: InboundProto<'ProclaimRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'ProclaimResponse'>> {
+    const place = toQueueEntry(leader);
+    checkValueSize(value);
     const { key, lease } = place;
     const put = { type: 'put', key, value, lease } as const;
     const { hasChanged, revision } = await this.#queues.write(place, put, caller);
@@ -69,14 +72,14 @@ export class Recipes {
   }
 
   async resign(
-    { leader }: Received<'ResignRequest'>,
-    caller: Caller,
-  ): Promise<Sent<'ResignResponse'>> {
-    const { revision } = await this.#queues.leave(placeOf(leader), caller);
+    { leader }: InboundProto<'ResignRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'ResignResponse'>> {
+    const { revision } = await this.#queues.leave(toQueueEntry(leader), caller);
     return { header: this.#deps.headers.of(revision) };
   }
 
-  async leader({ name }: Received<'LeaderRequest'>): Promise<Sent<'LeaderResponse'>> {
+  async leader({ name }: InboundProto<'LeaderRequest'>): Promise<OutboundProto<'LeaderResponse'>> {
     const { revision, first } = await this.#queues.first(name);
     if (first === null) throw new EtcdError('UNKNOWN', 'election: no leader');
     return { header: this.#deps.headers.of(revision), kv: leaderIn(first) };
@@ -84,33 +87,33 @@ export class Recipes {
 
   /** Reports each leader and each of its values. A slow client misses some of them. */
   async observe(
-    exchange: Exchange<Received<'LeaderRequest'>, Sent<'LeaderResponse'>>,
+    exchange: CallStream<InboundProto<'LeaderRequest'>, OutboundProto<'LeaderResponse'>>,
   ): Promise<void> {
     const { requests, send, signal } = exchange;
     for await (const { name } of requests) {
-      let told = 0;
+      let reported = 0;
       while (!signal.aborted) {
         const { revision, first } = await this.#queues.first(name);
-        if (first !== null && first.revision !== told) {
-          told = first.revision;
+        if (first !== null && first.revision !== reported) {
+          reported = first.revision;
           await send({ header: this.#deps.headers.of(revision), kv: leaderIn(first) });
         }
-        const wanted = { keys: placesIn(name), skipsPuts: false };
-        await nextWrite(this.#deps, wanted, revision + 1, signal);
+        const wanted = { keys: lockQueueRange(name), skipsPuts: false };
+        await waitForWrite(this.#deps, wanted, revision + 1, signal);
       }
     }
-    checkEnd(exchange);
+    throwIfServerEnded(exchange);
   }
 }
 
 /** @throws EtcdError if the value is sealed, and cannot be opened here (W21) */
-function leaderIn(first: Write): Sent<'KeyValue'> {
-  const unopened = unopenedIn(first);
+function leaderIn(first: KeyWrite): OutboundProto<'KeyValue'> {
+  const unopened = unsealErrorOf(first);
   if (unopened !== null) throw unopened;
-  return keyValue(first);
+  return toKeyValue(first);
 }
 
-function placeOf(leader: Received<'LeaderKey'> | null): Place {
+function toQueueEntry(leader: InboundProto<'LeaderKey'> | null): LockQueueEntry {
   if (leader === null) throw new EtcdError('UNKNOWN', '"leader" field must be provided');
   const { key, rev, lease } = leader;
   checkKey(key);

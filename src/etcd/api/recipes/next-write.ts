@@ -1,15 +1,15 @@
 /** Waits for a write, using a watch that ends after one event. */
 import { EtcdError } from '../errors.ts';
 import type { WatchHub } from '../watch/hub.ts';
-import { Outbox } from '../watch/outbox.ts';
-import { Watch, type WatchOptions } from '../watch/watch.ts';
+import { WatchOutbox } from '../watch/outbox.ts';
+import { EtcdWatch, type EtcdWatchOptions } from '../watch/watch.ts';
 
-const LEFT = new EtcdError('CANCELLED', 'etcdserver: request canceled');
+const CANCELLED = new EtcdError('CANCELLED', 'etcdserver: request canceled');
 
 /** Resolves with the first write to these keys since revision `from`. @throws EtcdError if the signal fires first */
-export async function nextWrite(
+export async function waitForWrite(
   { hub }: { readonly hub: WatchHub },
-  wanted: Pick<WatchOptions, 'keys' | 'skipsPuts'>,
+  wanted: Pick<EtcdWatchOptions, 'keys' | 'skipsPuts'>,
   from: number,
   signal: AbortSignal,
 ): Promise<void> {
@@ -21,21 +21,21 @@ export async function nextWrite(
     mayFragment: false,
     wantsProgress: false,
   };
-  let watch: Watch | null = null;
-  let give = (): void => undefined;
+  let watch: EtcdWatch | null = null;
+  let onAbort = (): void => undefined;
   try {
     await new Promise<void>((resolve, reject) => {
-      give = () => reject(signal.reason instanceof EtcdError ? signal.reason : LEFT);
-      if (signal.aborted) give();
-      signal.addEventListener('abort', give);
+      onAbort = () => reject(signal.reason instanceof EtcdError ? signal.reason : CANCELLED);
+      if (signal.aborted) onAbort();
+      signal.addEventListener('abort', onAbort);
       // A compacted history also ends the wait; the caller then reads the keys again.
       const send = (): Promise<void> => Promise.resolve(resolve());
-      const outbox = new Outbox({ send, taken: () => undefined });
-      watch = new Watch(options, outbox, from, 0);
+      const outbox = new WatchOutbox({ send, taken: () => undefined });
+      watch = new EtcdWatch(options, outbox, from, 0);
       hub.add(watch, from - 1);
     });
   } finally {
-    signal.removeEventListener('abort', give);
+    signal.removeEventListener('abort', onAbort);
     if (watch !== null) hub.remove(watch);
   }
 }

@@ -3,41 +3,41 @@
  * leads. etcd's client libraries use the same layout, so they can share a queue with this service.
  */
 import { concatBytes, equalBytes, prefixRange, utf8 } from '../../../base/bytes.ts';
-import type { Operation } from '../../machine/transaction-layout.ts';
-import type { Keys, Write } from '../../machine/write.ts';
-import type { Caller } from '../calls.ts';
+import type { EtcdOperation } from '../../machine/transaction-layout.ts';
+import type { KeySelector, KeyWrite } from '../../machine/write.ts';
+import type { EtcdCaller } from '../calls.ts';
 import { EtcdError } from '../errors.ts';
-import { checkKey, checkValue } from '../kv/check.ts';
-import { readRange, type Found } from '../kv/history.ts';
+import { checkKey, checkValueSize } from '../kv/check.ts';
+import { readRange, type RangeReadResult } from '../kv/history.ts';
 import { makeLeaseId } from '../lease/calls.ts';
 import { grantLease } from '../lease/rights.ts';
 import type { Int64 } from '../messages/numbers.ts';
-import type { Cluster } from '../state/cluster.ts';
-import type { OwnState } from '../state/own-state.ts';
-import type { Freshness } from '../state/view.ts';
+import type { CommandProposer } from '../state/proposer.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
+import type { ReadFreshness } from '../state/view.ts';
 import type { WatchHub } from '../watch/hub.ts';
-import { nextWrite } from './next-write.ts';
+import { waitForWrite } from './next-write.ts';
 
 /** The TTL in seconds for requests without a lease. */
 const TTL = 60;
 
-export interface QueueDeps {
-  readonly state: OwnState;
-  readonly cluster: Cluster;
+export interface LockQueueDeps {
+  readonly state: EtcdStateReader;
+  readonly cluster: CommandProposer;
   readonly hub: WatchHub;
 }
 
-export interface Place {
+export interface LockQueueEntry {
   readonly key: Uint8Array;
   /** The key's create revision, which orders the queue. */
   readonly created: number;
   readonly lease: bigint;
 }
 
-export class Queues {
-  readonly #deps: QueueDeps;
+export class LockQueues {
+  readonly #deps: LockQueueDeps;
 
-  constructor(deps: QueueDeps) {
+  constructor(deps: LockQueueDeps) {
     this.#deps = deps;
   }
 
@@ -45,27 +45,32 @@ export class Queues {
   async join(
     { name, lease: given }: { readonly name: Uint8Array; readonly lease: Int64 },
     value: Uint8Array,
-    caller: Caller,
-  ): Promise<Place> {
+    caller: EtcdCaller,
+  ): Promise<LockQueueEntry> {
     return this.#join(name, given.toBigInt() || (await this.#grant(caller)), value, caller);
   }
 
-  async #join(name: Uint8Array, lease: bigint, value: Uint8Array, caller: Caller): Promise<Place> {
+  async #join(
+    name: Uint8Array,
+    lease: bigint,
+    value: Uint8Array,
+    caller: EtcdCaller,
+  ): Promise<LockQueueEntry> {
     const key = concatBytes(name, utf8(`/${lease.toString(16)}`));
     checkKey(key);
-    checkValue(value);
+    checkValueSize(value);
     const put = { type: 'put', key, value, lease } as const;
     const { hasChanged, revision } = await this.write({ key, created: 0 }, put, caller);
     if (hasChanged) return { key, created: revision, lease };
     const [found] = (await this.read({ isRange: false, key }, 'known', true)).writes;
     // The key was deleted in the meantime, so the next attempt succeeds.
     if (found === undefined) return this.#join(name, lease, value, caller);
-    const place = { key, created: found.created, lease };
-    if (!equalBytes(found.value ?? value, value)) await this.write(place, put, caller);
-    return place;
+    const entry = { key, created: found.created, lease };
+    if (!equalBytes(found.value ?? value, value)) await this.write(entry, put, caller);
+    return entry;
   }
 
-  async #grant(caller: Caller): Promise<bigint> {
+  async #grant(caller: EtcdCaller): Promise<bigint> {
     const lease = makeLeaseId();
     await grantLease({ lease, ttl: TTL }, caller, this.#deps.cluster);
     return lease;
@@ -76,41 +81,41 @@ export class Queues {
    * whether it ran, and the resulting revision.
    */
   async write(
-    place: Pick<Place, 'key' | 'created'>,
-    operation: Operation,
-    caller: Caller,
+    entry: Pick<LockQueueEntry, 'key' | 'created'>,
+    operation: EtcdOperation,
+    caller: EtcdCaller,
   ): Promise<{ readonly hasChanged: boolean; readonly revision: number }> {
-    const keys = { isRange: false, key: place.key } as const;
-    const number = BigInt(place.created);
+    const keys = { isRange: false, key: entry.key } as const;
+    const number = BigInt(entry.created);
     const compares = [{ target: 'created', keys, relation: 'equal', number }] as const;
     const command = { type: 'transaction', compares, then: [operation], else: [] } as const;
     const { steps, revision } = await this.#deps.cluster.execute(command, caller);
     return { hasChanged: steps[0] === 1, revision };
   }
 
-  leave(place: Place, caller: Caller): ReturnType<Queues['write']> {
-    return this.write(place, { type: 'delete', keys: { isRange: false, key: place.key } }, caller);
+  leave(entry: LockQueueEntry, caller: EtcdCaller): ReturnType<LockQueues['write']> {
+    return this.write(entry, { type: 'delete', keys: { isRange: false, key: entry.key } }, caller);
   }
 
   /**
    * Resolves with the newest revision once this key is first in the queue. A client that stops waiting is removed from
    * the queue. @throws EtcdError
    */
-  async wait(name: Uint8Array, place: Place, caller: Caller): Promise<number> {
+  async wait(name: Uint8Array, entry: LockQueueEntry, caller: EtcdCaller): Promise<number> {
     try {
       for (;;) {
-        const { revision, writes } = await this.read(placesIn(name), 'known');
-        if (!writes.some(({ created }) => created === place.created))
+        const { revision, writes } = await this.read(lockQueueRange(name), 'known');
+        if (!writes.some(({ created }) => created === entry.created))
           throw new EtcdError('UNAVAILABLE', 'etcdserver: the lease ended while it waited');
         const before = writes
-          .filter(({ created }) => created < place.created)
+          .filter(({ created }) => created < entry.created)
           .toSorted((a, b) => b.created - a.created)[0];
         if (before === undefined) return revision;
         const keys = { isRange: false, key: before.key } as const;
-        await nextWrite(this.#deps, { keys, skipsPuts: true }, revision + 1, caller.signal);
+        await waitForWrite(this.#deps, { keys, skipsPuts: true }, revision + 1, caller.signal);
       }
     } catch (error) {
-      await this.leave(place, caller);
+      await this.leave(entry, caller);
       throw error;
     }
   }
@@ -118,13 +123,13 @@ export class Queues {
   /** The oldest key in the queue, whose owner holds the lock or leads. */
   async first(
     name: Uint8Array,
-  ): Promise<{ readonly revision: number; readonly first: Write | null }> {
-    const { revision, writes } = await this.read(placesIn(name), 'newest', true);
+  ): Promise<{ readonly revision: number; readonly first: KeyWrite | null }> {
+    const { revision, writes } = await this.read(lockQueueRange(name), 'newest', true);
     const [first = null] = writes.toSorted((a, b) => a.created - b.created);
     return { revision, first };
   }
 
-  read(keys: Keys, freshness: Freshness, withValues = false): Promise<Found> {
+  read(keys: KeySelector, freshness: ReadFreshness, withValues = false): Promise<RangeReadResult> {
     return readRange(this.#deps.state.view(freshness), {
       keys,
       at: null,
@@ -134,6 +139,6 @@ export class Queues {
   }
 }
 
-export function placesIn(name: Uint8Array): Keys {
+export function lockQueueRange(name: Uint8Array): KeySelector {
   return { isRange: true, ...prefixRange(concatBytes(name, utf8('/'))) };
 }

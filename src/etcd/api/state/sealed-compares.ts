@@ -3,30 +3,37 @@
  * state. The cluster then executes the chosen branches if the compared keys have not changed since.
  */
 import { limits } from '../../../base/limits.ts';
-import type { Compare, Operation, Transaction } from '../../machine/transaction-layout.ts';
-import { branchesOf, judge, type Judged } from '../../machine/transaction.ts';
-import { OPERATIONS_MAX } from '../../machine/transaction-layout.ts';
-import type { Keys, Write } from '../../machine/write.ts';
+import type { EtcdCompare, EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import {
+  branchOutcomes,
+  resolveBranches,
+  type ResolvedTransaction,
+} from '../../machine/transaction.ts';
+import { TRANSACTION_OPERATIONS_MAX } from '../../machine/transaction-layout.ts';
+import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { etcdError } from '../errors.ts';
 import { readRange } from '../kv/history.ts';
-import { unopenedIn } from './sealing.ts';
-import type { View } from './view.ts';
+import { unsealErrorOf } from './sealing.ts';
+import type { RevisionView } from './view.ts';
 
-interface JudgedHere {
-  readonly judged: Judged;
+interface LocalEvaluation {
+  readonly judged: ResolvedTransaction;
   /** The revision of the state that was compared. */
   readonly revision: number;
-  readonly found: ReadonlyMap<Keys, readonly Write[]>;
+  readonly found: ReadonlyMap<KeySelector, readonly KeyWrite[]>;
 }
 
-function comparesIn({ compares, then, else: otherwise }: Transaction): readonly Compare[] {
+function comparesIn({ compares, then, else: otherwise }: Transaction): readonly EtcdCompare[] {
   const nested = [...then, ...otherwise].filter((each) => each.type === 'transaction');
   return [...compares, ...nested.flatMap(comparesIn)];
 }
 
 /** @throws EtcdError if a compared value cannot be opened */
-async function judgeIn(view: View, transaction: Transaction): Promise<JudgedHere> {
-  const found = new Map<Keys, readonly Write[]>();
+async function evaluateLocally(
+  view: RevisionView,
+  transaction: Transaction,
+): Promise<LocalEvaluation> {
+  const found = new Map<KeySelector, readonly KeyWrite[]>();
   let revision = 0;
   for (const { keys, target } of comparesIn(transaction)) {
     const wanted = { keys, at: null, limit: Infinity, withValues: target === 'value' };
@@ -34,10 +41,10 @@ async function judgeIn(view: View, transaction: Transaction): Promise<JudgedHere
     found.set(keys, read.writes);
     ({ revision } = read);
   }
-  const judged = judge(transaction, {
+  const judged = resolveBranches(transaction, {
     all: (keys) => (found.get(keys) ?? []).map((newest) => ({ newest })),
     value: (newest) => {
-      const unopened = unopenedIn(newest);
+      const unopened = unsealErrorOf(newest);
       if (unopened !== null) throw unopened;
       return newest.value ?? new Uint8Array();
     },
@@ -45,19 +52,23 @@ async function judgeIn(view: View, transaction: Transaction): Promise<JudgedHere
   return { judged, revision, found };
 }
 
-/** Which branches a transaction would take now, in the form of the machine's answer to a `judge` query. */
-export async function branchesIn(
-  view: View,
+/** Which branches a transaction would take now, in the form of the machine's answer to a `resolveBranches` query. */
+export async function evaluateBranches(
+  view: RevisionView,
   transaction: Transaction,
 ): Promise<{ readonly steps: readonly number[]; readonly revision: number }> {
-  const { judged, revision } = await judgeIn(view, transaction);
-  return { steps: branchesOf(judged), revision };
+  const { judged, revision } = await evaluateLocally(view, transaction);
+  return { steps: branchOutcomes(judged), revision };
 }
 
 /** Returns compares that succeed only if none of these keys has changed, and no key was added to the range. */
-function guardsOf(keys: Keys, writes: readonly Write[], revision: number): readonly Compare[] {
+function guardsOf(
+  keys: KeySelector,
+  writes: readonly KeyWrite[],
+  revision: number,
+): readonly EtcdCompare[] {
   const modified = { target: 'modified', relation: 'equal' } as const;
-  const each = writes.map(({ key, revision: own }): Compare => ({
+  const each = writes.map(({ key, revision: own }): EtcdCompare => ({
     ...modified,
     keys: { isRange: false, key },
     number: BigInt(own),
@@ -67,7 +78,7 @@ function guardsOf(keys: Keys, writes: readonly Write[], revision: number): reado
   return each.length > 0 ? each : [{ ...modified, keys, number: 0n }];
 }
 
-function chosenIn({ operations }: Judged): readonly Operation[] {
+function chosenIn({ operations }: ResolvedTransaction): readonly EtcdOperation[] {
   return operations.map((each) =>
     each.type === 'judged'
       ? { type: 'transaction', compares: [], then: chosenIn(each), else: [] }
@@ -75,7 +86,7 @@ function chosenIn({ operations }: Judged): readonly Operation[] {
   );
 }
 
-export interface Guarded {
+export interface GuardedTransaction {
   readonly transaction: Transaction;
   /**
    * Converts the steps of that transaction to those of the original one. Returns null if a compared key has changed, and
@@ -84,10 +95,13 @@ export interface Guarded {
   readonly stepsOf: (steps: readonly number[]) => readonly number[] | null;
 }
 
-export async function guarded(view: View, transaction: Transaction): Promise<Guarded> {
-  const { judged, revision, found } = await judgeIn(view, transaction);
+export async function guardTransaction(
+  view: RevisionView,
+  transaction: Transaction,
+): Promise<GuardedTransaction> {
+  const { judged, revision, found } = await evaluateLocally(view, transaction);
   const guards = [...found].flatMap(([keys, writes]) => guardsOf(keys, writes, revision));
-  if (guards.length > OPERATIONS_MAX) throw etcdError('too-many-operations');
+  if (guards.length > TRANSACTION_OPERATIONS_MAX) throw etcdError('too-many-operations');
   // There may be more guards than one transaction can have compares, so they are spread over nested transactions.
   const most = limits.operationsPerTransactionMax;
   let then = chosenIn(judged);
@@ -107,7 +121,7 @@ export async function guarded(view: View, transaction: Transaction): Promise<Gua
 }
 
 function* originalSteps(
-  { isHeld, operations }: Judged,
+  { isHeld, operations }: ResolvedTransaction,
   steps: Iterator<number>,
 ): Generator<number, void, undefined> {
   steps.next();

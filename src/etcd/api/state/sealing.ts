@@ -4,14 +4,14 @@
  */
 import { MissingKeyError, SealError } from '../../../client/sealing/seal-error.ts';
 import type { Sealer } from '../../../client/sealing/sealer.ts';
-import type { Operation, Transaction } from '../../machine/transaction-layout.ts';
-import type { Answer } from '../../machine/query.ts';
-import type { Keys, Write } from '../../machine/write.ts';
+import type { EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import type { EtcdAnswer } from '../../machine/query.ts';
+import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { EtcdError } from '../errors.ts';
-import { checkValue } from '../kv/check.ts';
+import { checkValueSize } from '../kv/check.ts';
 
 /** A sealed value that this server cannot open. Range reads and deletions continue with its sealed bytes. */
-class Unopened extends Uint8Array {
+class UnopenedValue extends Uint8Array {
   readonly error: SealError;
 
   constructor({ buffer, byteOffset, length }: Uint8Array, error: SealError) {
@@ -21,17 +21,17 @@ class Unopened extends Uint8Array {
 }
 
 /** Why the value of a write cannot be opened here; null if it can, or if it was not read. */
-export function unopenedIn({ value }: Pick<Write, 'value'>): EtcdError | null {
-  if (!(value instanceof Unopened)) return null;
+export function unsealErrorOf({ value }: Pick<KeyWrite, 'value'>): EtcdError | null {
+  if (!(value instanceof UnopenedValue)) return null;
   return new EtcdError('FAILED_PRECONDITION', `etcdserver: ${value.error.message}`);
 }
 
 /** Whether the value could not be opened only because its sealing key is missing. */
-export function lacksKey({ value }: Pick<Write, 'value'>): boolean {
-  return value instanceof Unopened && value.error instanceof MissingKeyError;
+export function lacksSealingKey({ value }: Pick<KeyWrite, 'value'>): boolean {
+  return value instanceof UnopenedValue && value.error instanceof MissingKeyError;
 }
 
-export class Sealing {
+export class ValueSealing {
   readonly #sealer: Sealer | null;
 
   constructor(sealer: Sealer | null) {
@@ -46,21 +46,21 @@ export class Sealing {
   seal(transaction: Transaction, required: readonly string[]): Transaction {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true) return transaction;
-    const within = (operation: Operation): Operation => {
+    const within = (operation: EtcdOperation): EtcdOperation => {
       if (operation.type === 'transaction') return this.seal(operation, required);
       if (operation.type === 'delete' || operation.value === null) return operation;
       const value = sealedBy(sealer, operation.key, operation.value, required);
-      checkValue(value);
+      checkValueSize(value);
       return { ...operation, value };
     };
     const { then, else: otherwise } = transaction;
     return { ...transaction, then: then.map(within), else: otherwise.map(within) };
   }
 
-  open<A extends Answer>(answer: A): A {
+  open<A extends EtcdAnswer>(answer: A): A {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true || !('writes' in answer)) return answer;
-    const opened = (write: Write | null): Write | null => {
+    const opened = (write: KeyWrite | null): KeyWrite | null => {
       if (write === null || write.value === null || write.value.length === 0) return write;
       const value = openedBy(sealer, write.key, write.value);
       return value === write.value ? write : { ...write, value };
@@ -68,12 +68,14 @@ export class Sealing {
     return { ...answer, writes: answer.writes.map(opened) };
   }
 
-  hidesFrom({ compares, then, else: otherwise }: Transaction): boolean {
+  comparesSealedValues({ compares, then, else: otherwise }: Transaction): boolean {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true) return false;
     return (
       compares.some(({ target, keys }) => target === 'value' && coversAny(sealer, keys)) ||
-      [...then, ...otherwise].some((each) => each.type === 'transaction' && this.hidesFrom(each))
+      [...then, ...otherwise].some(
+        (each) => each.type === 'transaction' && this.comparesSealedValues(each),
+      )
     );
   }
 }
@@ -99,10 +101,10 @@ function openedBy(sealer: Sealer, key: Uint8Array, value: Uint8Array): Uint8Arra
     return sealer.open(key, value);
   } catch (error) {
     if (!(error instanceof SealError)) throw error;
-    return new Unopened(value, error);
+    return new UnopenedValue(value, error);
   }
 }
 
-function coversAny(sealer: Sealer, keys: Keys): boolean {
+function coversAny(sealer: Sealer, keys: KeySelector): boolean {
   return keys.isRange ? sealer.coversAny(keys.start, keys.end) : sealer.covers(keys.key);
 }

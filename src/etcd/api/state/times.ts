@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 
 /** The simulator has its own implementation. */
-export interface Time {
+export interface ServerClock {
   /** Monotonic milliseconds. */
   now(): number;
   /** Calls `callback` after pending I/O has been handled. */
@@ -15,7 +15,7 @@ export interface Time {
   random(): number;
 }
 
-export const REAL_TIME: Time = {
+export const REAL_SERVER_CLOCK: ServerClock = {
   now: () => performance.now(),
   defer: (callback) => void setImmediate(callback),
   after: (ms, callback) => {
@@ -29,11 +29,11 @@ export const REAL_TIME: Time = {
   random: () => Math.random(),
 };
 
-export const TIMEOUT_MS = 7_000;
+export const CALL_TIMEOUT_MS = 7_000;
 
 /** Rejects with the error from `late` if `wait` has not settled within the timeout. */
-export async function within<T>(
-  time: Time,
+export async function raceWithTimeout<T>(
+  time: ServerClock,
   timeoutMs: number,
   wait: Promise<T>,
   late: () => Error,
@@ -50,7 +50,7 @@ export async function within<T>(
 }
 
 /** Resolves after `ms`, or at once when `signal` fires. */
-export function pause(time: Time, ms: number, signal?: AbortSignal): Promise<void> {
+export function sleepOnClock(time: ServerClock, ms: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve();
   return new Promise((resolve) => {
     const end = (): void => {
@@ -63,6 +63,6 @@ export function pause(time: Time, ms: number, signal?: AbortSignal): Promise<voi
   });
 }
 
-export async function ended(signal: AbortSignal): Promise<void> {
+export async function untilAborted(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }

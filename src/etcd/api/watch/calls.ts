@@ -1,18 +1,18 @@
 /** etcd's Watch service. A stream has any number of watches, whose ids the client or the server chooses. */
 import { compareBytes } from '../../../base/bytes.ts';
-import { mayTouch, touches } from '../../machine/permission.ts';
-import { FIRST_REVISION, type Keys } from '../../machine/write.ts';
-import { checkEnd } from '../calls.ts';
+import { permitsAccesses, accessToKeys } from '../../machine/permission.ts';
+import { FIRST_REVISION, type KeySelector } from '../../machine/write.ts';
+import { throwIfServerEnded } from '../calls.ts';
 import { etcdError } from '../errors.ts';
-import type { Headers } from '../headers.ts';
-import { keysOf } from '../kv/keys.ts';
+import type { ResponseHeaders } from '../headers.ts';
+import { toKeySelector } from '../kv/keys.ts';
 import { int64, type Int64 } from '../messages/numbers.ts';
-import type { Received } from '../messages/types.ts';
-import type { OwnState } from '../state/own-state.ts';
-import { ended, type Time } from '../state/times.ts';
-import { NO_WATCH, type WatchHub } from './hub.ts';
-import { Outbox, type WatchExchange } from './outbox.ts';
-import { Watch } from './watch.ts';
+import type { InboundProto } from '../messages/types.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
+import { untilAborted, type ServerClock } from '../state/times.ts';
+import { NO_WATCH_ID, type WatchHub } from './hub.ts';
+import { WatchOutbox, type WatchCallStream } from './outbox.ts';
+import { EtcdWatch } from './watch.ts';
 
 /** etcd's numbers for the event filters. */
 const FILTER = { noPut: 0, noDelete: 1 } as const;
@@ -21,30 +21,30 @@ const NOT_ALLOWED = `rpc error: code = PermissionDenied desc = ${etcdError('forb
 /** An empty key stands for the lowest one. */
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
-export interface WatchDeps {
-  readonly state: OwnState;
-  readonly headers: Headers;
+export interface WatchServiceDeps {
+  readonly state: EtcdStateReader;
+  readonly headers: ResponseHeaders;
   readonly hub: WatchHub;
-  readonly time: Time;
+  readonly time: ServerClock;
 }
 
-export function watchService(deps: WatchDeps): object {
-  return { watch: (exchange: WatchExchange) => new WatchStream(deps, exchange).run() };
+export function watchService(deps: WatchServiceDeps): object {
+  return { watch: (exchange: WatchCallStream) => new WatchStream(deps, exchange).run() };
 }
 
 class WatchStream {
-  readonly #deps: WatchDeps;
-  readonly #exchange: WatchExchange;
-  readonly #outbox: Outbox;
-  readonly #watches = new Map<bigint, Watch>();
+  readonly #deps: WatchServiceDeps;
+  readonly #exchange: WatchCallStream;
+  readonly #outbox: WatchOutbox;
+  readonly #watches = new Map<bigint, EtcdWatch>();
   #nextId = 0n;
 
-  constructor(deps: WatchDeps, exchange: WatchExchange) {
+  constructor(deps: WatchServiceDeps, exchange: WatchCallStream) {
     this.#deps = deps;
     this.#exchange = exchange;
     const { send } = exchange;
     const { hub } = deps;
-    this.#outbox = new Outbox({ send, taken: () => hub.kick() });
+    this.#outbox = new WatchOutbox({ send, taken: () => hub.kick() });
   }
 
   async run(): Promise<void> {
@@ -67,20 +67,20 @@ class WatchStream {
         this.#deps.hub.askProgress(this.#outbox, { revision, watches: this.#watches });
     }
     // A client that sends no more requests still receives events.
-    await ended(this.#exchange.signal);
-    checkEnd(this.#exchange);
+    await untilAborted(this.#exchange.signal);
+    throwIfServerEnded(this.#exchange);
   }
 
-  #create(request: Received<'WatchCreateRequest'>, revision: number): void {
+  #create(request: InboundProto<'WatchCreateRequest'>, revision: number): void {
     const { hub, headers, time } = this.#deps;
     const header = headers.of(revision);
     // The key is copied, because the request shares its memory with everything that arrived with it.
     const key = request.key.length === 0 ? FIRST_KEY : Uint8Array.from(request.key);
-    const keys = keysOf(key, Uint8Array.from(request.range_end));
+    const keys = toKeySelector(key, Uint8Array.from(request.range_end));
     const wanted = request.watch_id.toBigInt();
     const cancel_reason = this.#refusalOf(keys, wanted, request.start_revision);
     if (cancel_reason !== null) {
-      const watch_id = int64(NO_WATCH);
+      const watch_id = int64(NO_WATCH_ID);
       void this.#outbox.send({ header, watch_id, created: true, canceled: true, cancel_reason });
       return;
     }
@@ -95,15 +95,15 @@ class WatchStream {
       wantsProgress: request.progress_notify,
     };
     const start = request.start_revision.toNumber() || revision + 1;
-    const watch = new Watch(options, this.#outbox, Math.max(start, FIRST_REVISION), time.now());
+    const watch = new EtcdWatch(options, this.#outbox, Math.max(start, FIRST_REVISION), time.now());
     this.#watches.set(id, watch);
     void this.#outbox.send({ header, watch_id: int64(id), created: true });
     hub.add(watch, revision);
   }
 
   /** Says why the watch is refused; null if it is valid. */
-  #refusalOf(keys: Keys, wanted: bigint, start: Int64): string | null {
-    if (!mayTouch(this.#exchange.role, [touches('read', keys)])) return NOT_ALLOWED;
+  #refusalOf(keys: KeySelector, wanted: bigint, start: Int64): string | null {
+    if (!permitsAccesses(this.#exchange.role, [accessToKeys('read', keys)])) return NOT_ALLOWED;
     if (isEmpty(keys)) return 'mvcc: watcher range is empty';
     if (start.toBigInt() < 0n) return etcdError('compacted').message;
     if (wanted !== 0n && this.#watches.has(wanted))
@@ -126,6 +126,6 @@ class WatchStream {
   }
 }
 
-function isEmpty(keys: Keys): boolean {
+function isEmpty(keys: KeySelector): boolean {
   return keys.isRange && keys.end !== null && compareBytes(keys.start, keys.end) >= 0;
 }

@@ -1,44 +1,46 @@
 /** Converts writes to the messages of watches. */
-import type { Write } from '../../machine/write.ts';
-import { keyValue } from '../kv/key-value.ts';
+import type { KeyWrite } from '../../machine/write.ts';
+import { toKeyValue } from '../kv/key-value.ts';
 import { int64 } from '../messages/numbers.ts';
-import type { Sent } from '../messages/types.ts';
-import type { Pool, Share } from '../pool.ts';
-import { Shared } from '../portions.ts';
-import type { Previous } from './history.ts';
-import type { Watch } from './watch.ts';
+import type { OutboundProto } from '../messages/types.ts';
+import type { MemoryPool, MemoryReservation } from '../pool.ts';
+import { SharedMessagePart } from '../chunked-message.ts';
+import type { PreviousValues } from './history.ts';
+import type { EtcdWatch } from './watch.ts';
 
 /** Larger responses are fragmented if the client allows it. The size is etcd's limit for a request. */
 const FRAGMENT_BYTES_MAX = 1_572_864;
 const EVENT_BYTES = 64;
 
 interface Event {
-  readonly part: Shared;
+  readonly part: SharedMessagePart;
   readonly bytes: number;
 }
 
-function eventOf(write: Write, previous: Write | undefined): Event {
+function eventOf(write: KeyWrite, previous: KeyWrite | undefined): Event {
   const type = write.value === null ? { type: 1 } : {};
-  const before = previous === undefined ? {} : { prev_kv: keyValue(previous) };
+  const before = previous === undefined ? {} : { prev_kv: toKeyValue(previous) };
   const keysAndValues = [write, ...(previous === undefined ? [] : [previous])];
   const bytes = keysAndValues.reduce(
     (sum, { key, value }) => sum + key.length + (value?.length ?? 0),
     EVENT_BYTES,
   );
-  const events: Sent<'WatchResponse'>['events'] = [{ ...type, kv: keyValue(write), ...before }];
-  return { part: new Shared({ events }), bytes };
+  const events: OutboundProto<'WatchResponse'>['events'] = [
+    { ...type, kv: toKeyValue(write), ...before },
+  ];
+  return { part: new SharedMessagePart({ events }), bytes };
 }
 
 /** The events of a batch. All watches share them, so each event is encoded, held and counted only once. */
-export class Events {
-  readonly #previous: Previous;
-  readonly #share: Share;
+export class SharedWatchEvents {
+  readonly #previous: PreviousValues;
+  readonly #share: MemoryReservation;
   /** The number of responses that were not sent yet, plus one until all watches have been served. */
   #unsent = 1;
-  readonly #bare = new Map<Write, Event>();
-  readonly #withPrevious = new Map<Write, Event>();
+  readonly #bare = new Map<KeyWrite, Event>();
+  readonly #withPrevious = new Map<KeyWrite, Event>();
 
-  constructor(previous: Previous, pool: Pool) {
+  constructor(previous: PreviousValues, pool: MemoryPool) {
     this.#previous = previous;
     // The pool may end a watch whose client does not read, but it must not drop events that other watches share.
     this.#share = pool.open(() => undefined);
@@ -49,7 +51,7 @@ export class Events {
     if (--this.#unsent === 0) this.#share.close();
   }
 
-  #of(write: Write, withPrevious: boolean): Event {
+  #of(write: KeyWrite, withPrevious: boolean): Event {
     const previous = withPrevious ? this.#previous.get(write) : undefined;
     const events = previous === undefined ? this.#bare : this.#withPrevious;
     const known = events.get(write);
@@ -61,7 +63,11 @@ export class Events {
   }
 
   /** Sends events to a watch. `writes` must not be empty. */
-  send(watch: Watch, writes: readonly Write[], header: Sent<'ResponseHeader'>): void {
+  send(
+    watch: EtcdWatch,
+    writes: readonly KeyWrite[],
+    header: OutboundProto<'ResponseHeader'>,
+  ): void {
     const { id, withPrevious, mayFragment } = watch.options;
     const events = writes.map((write) => this.#of(write, withPrevious));
     const parts = mayFragment ? divide(events) : [events];

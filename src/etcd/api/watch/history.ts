@@ -1,15 +1,15 @@
 /** Reads the history in whole revisions. It is the only source of events (W12). */
-import type { Write } from '../../machine/write.ts';
+import type { KeyWrite } from '../../machine/write.ts';
 import { readWrites } from '../kv/values.ts';
-import type { OwnState } from '../state/own-state.ts';
-import type { AnswerTo } from '../state/view.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
+import type { AnswerToQuery } from '../state/view.ts';
 
 /** The most bytes of previous values that are read for one batch; a single revision may have more. */
 const PREVIOUS_BYTES_MAX = 4_194_304;
 const AT_ONCE = 64;
 
-export interface Batch {
-  readonly writes: readonly Write[];
+export interface HistoryBatch {
+  readonly writes: readonly KeyWrite[];
   /** The first revision after the batch. */
   readonly to: number;
   /** The newest revision when the batch was read. */
@@ -17,11 +17,17 @@ export interface Batch {
 }
 
 /** Reads the writes from revision `from` on, as many as fit into an answer. A revision is never split. */
-export async function readBatch(state: OwnState, from: number): Promise<Batch> {
-  const writes: Write[] = [];
+export async function readHistoryBatch(
+  state: EtcdStateReader,
+  from: number,
+): Promise<HistoryBatch> {
+  const writes: KeyWrite[] = [];
   let at = { revision: from, place: 0 };
   for (;;) {
-    const answer: AnswerTo<'history'> = await state.ask({ type: 'history', from: at }, 'known');
+    const answer: AnswerToQuery<'history'> = await state.ask(
+      { type: 'history', from: at },
+      'known',
+    );
     for (const write of answer.writes) writes.push(write);
     const { next, revision: newest } = answer;
     if (next === null) return { writes, to: Math.max(from, newest + 1), newest };
@@ -30,24 +36,24 @@ export async function readBatch(state: OwnState, from: number): Promise<Batch> {
   }
 }
 
-function upTo(to: number, writes: readonly Write[]): Pick<Batch, 'writes' | 'to'> {
+function upTo(to: number, writes: readonly KeyWrite[]): Pick<HistoryBatch, 'writes' | 'to'> {
   return { writes: writes.filter(({ revision }) => revision < to), to };
 }
 
 /** The previous values of writes, without compacted ones. */
-export type Previous = ReadonlyMap<Write, Write>;
+export type PreviousValues = ReadonlyMap<KeyWrite, KeyWrite>;
 
-function hasReplaced({ value, created, revision, previous }: Write): boolean {
+function replacedValue({ value, created, revision, previous }: KeyWrite): boolean {
   return previous !== null && (value === null || created !== revision);
 }
 
 /** `to`: the first revision whose previous values did not fit; Infinity if all did. */
-export async function readPrevious(
-  state: OwnState,
-  writes: Iterable<Write>,
-): Promise<{ readonly previous: Previous; readonly to: number }> {
-  const previous = new Map<Write, Write>();
-  const replaced = [...writes].filter(hasReplaced);
+export async function readPreviousValues(
+  state: EtcdStateReader,
+  writes: Iterable<KeyWrite>,
+): Promise<{ readonly previous: PreviousValues; readonly to: number }> {
+  const previous = new Map<KeyWrite, KeyWrite>();
+  const replaced = [...writes].filter(replacedValue);
   if (replaced.length === 0) return { previous, to: Infinity };
   // As in etcd, a previous value counts as gone once its revision is compacted, even if no sweep has deleted it yet.
   const view = state.view('known');

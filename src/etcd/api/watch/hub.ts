@@ -4,45 +4,45 @@
  * until they have caught up.
  */
 import { limits } from '../../../base/limits.ts';
-import type { Write } from '../../machine/write.ts';
-import { EtcdError, reasonOf } from '../errors.ts';
-import type { Headers } from '../headers.ts';
-import { STATUS } from '../status.ts';
+import type { KeyWrite } from '../../machine/write.ts';
+import { EtcdError, etcdErrorMessage } from '../errors.ts';
+import type { ResponseHeaders } from '../headers.ts';
+import { GRPC_STATUS } from '../status.ts';
 import { int64 } from '../messages/numbers.ts';
-import type { Sent } from '../messages/types.ts';
-import type { Log } from '../ports.ts';
-import type { OwnState } from '../state/own-state.ts';
-import { lacksKey, unopenedIn } from '../state/sealing.ts';
-import { pause, type Time } from '../state/times.ts';
-import { Events } from './events.ts';
-import { Followers } from './followers.ts';
-import { readBatch, readPrevious, type Batch } from './history.ts';
-import type { Outbox } from './outbox.ts';
-import type { Watch } from './watch.ts';
+import type { OutboundProto } from '../messages/types.ts';
+import type { EtcdLogger } from '../ports.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
+import { lacksSealingKey, unsealErrorOf } from '../state/sealing.ts';
+import { sleepOnClock, type ServerClock } from '../state/times.ts';
+import { SharedWatchEvents } from './events.ts';
+import { SyncedWatches } from './synced-watches.ts';
+import { readHistoryBatch, readPreviousValues, type HistoryBatch } from './history.ts';
+import type { WatchOutbox } from './outbox.ts';
+import type { EtcdWatch } from './watch.ts';
 
 /** The interval between progress notifications for an idle watch that has requested them. */
 const PROGRESS_MS = 5_000;
 const RETRY_MS = 100;
 /** How often a watch that lacks a sealing key tries again. */
 const KEY_MS = 1_000;
-export const NO_WATCH = -1n;
+export const NO_WATCH_ID = -1n;
 
-export interface HubDeps {
-  readonly state: OwnState;
-  readonly headers: Headers;
-  readonly log: Log;
-  readonly time: Time;
+export interface WatchHubDeps {
+  readonly state: EtcdStateReader;
+  readonly headers: ResponseHeaders;
+  readonly log: EtcdLogger;
+  readonly time: ServerClock;
 }
 
 interface ProgressRequest {
   /** The revision that all watches have to reach first. */
   readonly revision: number;
   /** The stream's current watches, by id. */
-  readonly watches: ReadonlyMap<bigint, Watch>;
+  readonly watches: ReadonlyMap<bigint, EtcdWatch>;
 }
 
 export class WatchHub {
-  readonly #deps: HubDeps;
+  readonly #deps: WatchHubDeps;
   /** The first revision that the synced watches have not received. */
   #head = 0;
   /**
@@ -50,13 +50,13 @@ export class WatchHub {
    * get. Otherwise it is 0.
    */
   #reading = 0;
-  readonly #followers = new Followers();
+  readonly #synced = new SyncedWatches();
   /** The watches that are behind. The watch that has waited longest comes first. */
-  readonly #behind = new Set<Watch>();
+  readonly #behind = new Set<EtcdWatch>();
   /** W21: the watches that wait for a sealing key, each with the function that cancels its retry timer. */
-  readonly #held = new Map<Watch, () => void>();
-  readonly #wantProgress = new Set<Watch>();
-  readonly #asked = new Map<Outbox, ProgressRequest>();
+  readonly #held = new Map<EtcdWatch, () => void>();
+  readonly #wantProgress = new Set<EtcdWatch>();
+  readonly #progressRequests = new Map<WatchOutbox, ProgressRequest>();
   readonly #stop: () => void;
   /** Runs while a watch wants progress reports. */
   #ticker: (() => void) | null = null;
@@ -67,7 +67,7 @@ export class WatchHub {
   #isClosed = false;
   #wake: () => void = () => undefined;
 
-  constructor(deps: HubDeps) {
+  constructor(deps: WatchHubDeps) {
     this.#deps = deps;
     let { statesInstalled } = deps.state.progress;
     this.#stop = deps.state.watch((progress) => {
@@ -83,28 +83,28 @@ export class WatchHub {
   }
 
   get #isEmpty(): boolean {
-    return this.#followers.isEmpty && this.#behind.size === 0;
+    return this.#synced.isEmpty && this.#behind.size === 0;
   }
 
   /** `newest`: the newest revision that this node has applied. */
-  add(watch: Watch, newest: number): void {
+  add(watch: EtcdWatch, newest: number): void {
     if (this.#isEmpty && this.#reading === 0) this.#head = newest + 1;
     if (this.#size++ === 0) this.#deps.state.follow(true);
     if (watch.options.wantsProgress) {
       this.#wantProgress.add(watch);
-      this.#ticker ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#tellIdle());
+      this.#ticker ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#notifyIdle());
     }
     // A watch may begin at a future revision. It then counts as synced, and receives nothing until that revision.
     if (watch.next < Math.max(this.#head, this.#reading)) this.#behind.add(watch);
-    else this.#followers.add(watch);
+    else this.#synced.add(watch);
     this.kick();
   }
 
-  remove(watch: Watch): void {
+  remove(watch: EtcdWatch): void {
     if (watch.isOver) return;
     watch.isOver = true;
     if (--this.#size === 0) this.#deps.state.follow(false);
-    this.#followers.delete(watch);
+    this.#synced.delete(watch);
     this.#behind.delete(watch);
     this.#held.get(watch)?.();
     this.#held.delete(watch);
@@ -118,15 +118,15 @@ export class WatchHub {
   }
 
   /** Reports the progress of a stream once all its watches have got the events up to the revision. */
-  askProgress(outbox: Outbox, request: ProgressRequest): void {
-    this.#asked.set(outbox, request);
+  askProgress(outbox: WatchOutbox, request: ProgressRequest): void {
+    this.#progressRequests.set(outbox, request);
     this.kick();
   }
 
   /** Removes a stream that has ended. */
-  leave(outbox: Outbox, watches: Iterable<Watch>): void {
+  leave(outbox: WatchOutbox, watches: Iterable<EtcdWatch>): void {
     for (const watch of watches) this.remove(watch);
-    this.#asked.delete(outbox);
+    this.#progressRequests.delete(outbox);
   }
 
   /** Wakes the dispatch loop. */
@@ -143,8 +143,8 @@ export class WatchHub {
         if (!this.#isEmpty) await this.#follow();
         await this.#catchUp();
       } catch (error) {
-        this.#deps.log('debug', 'etcd-watches-failed', reasonOf(error));
-        await pause(this.#deps.time, RETRY_MS);
+        this.#deps.log('debug', 'etcd-watches-failed', etcdErrorMessage(error));
+        await sleepOnClock(this.#deps.time, RETRY_MS);
         this.#isDue = true;
       }
       this.#answerProgress();
@@ -161,11 +161,11 @@ export class WatchHub {
     try {
       const batch = await this.#read(from);
       if (batch === null) return;
-      const wanted = this.#followers.wanted(batch.writes);
+      const wanted = this.#synced.wanted(batch.writes);
       this.#reading = batch.to;
       const { to, unserved } = await this.#serve(wanted, batch);
       for (const watch of unserved) {
-        this.#followers.delete(watch);
+        this.#synced.delete(watch);
         watch.next = Math.max(watch.next, from);
         this.#behind.add(watch);
       }
@@ -181,7 +181,7 @@ export class WatchHub {
     for (const watch of this.#behind) {
       if (watch.next < this.#head) continue;
       this.#behind.delete(watch);
-      this.#followers.add(watch);
+      this.#synced.add(watch);
     }
     const ready = [...this.#behind].filter(
       (watch) => !watch.outbox.isFull && !this.#held.has(watch),
@@ -215,15 +215,15 @@ export class WatchHub {
   }
 
   /** Reads a batch; null if watches were cancelled because their history was compacted. */
-  async #read(from: number): Promise<Batch | null> {
+  async #read(from: number): Promise<HistoryBatch | null> {
     try {
-      return await readBatch(this.#deps.state, from);
+      return await readHistoryBatch(this.#deps.state, from);
     } catch (error) {
-      if (!(error instanceof EtcdError && error.code === STATUS.OUT_OF_RANGE)) throw error;
+      if (!(error instanceof EtcdError && error.code === GRPC_STATUS.OUT_OF_RANGE)) throw error;
       const { compacted } = await this.#deps.state.ask({ type: 'state' }, 'known');
       for (const watch of this.#behind) if (watch.next < compacted) this.#cancel(watch, compacted);
       if (this.#head < compacted)
-        for (const watch of this.#followers)
+        for (const watch of this.#synced)
           if (watch.next < compacted) this.#cancel(watch, compacted);
       this.#head = Math.max(this.#head, compacted);
       this.#isDue = true;
@@ -236,36 +236,36 @@ export class WatchHub {
    * memory. A watch is skipped if its stream is slow, or if the pool is full.
    */
   async #serve(
-    wanted: ReadonlyMap<Watch, readonly Write[]>,
-    { to: end }: Batch,
-  ): Promise<{ readonly to: number; readonly unserved: ReadonlySet<Watch> }> {
-    const replaced = new Set<Write>();
+    wanted: ReadonlyMap<EtcdWatch, readonly KeyWrite[]>,
+    { to: end }: HistoryBatch,
+  ): Promise<{ readonly to: number; readonly unserved: ReadonlySet<EtcdWatch> }> {
+    const replaced = new Set<KeyWrite>();
     for (const [{ options }, events] of wanted)
       if (options.withPrevious) for (const event of events) replaced.add(event);
-    const { previous, to: cut } = await readPrevious(this.#deps.state, replaced);
+    const { previous, to: cut } = await readPreviousValues(this.#deps.state, replaced);
     const to = Math.min(end, cut);
     const header = this.#deps.headers.of(to - 1);
-    const events = new Events(previous, this.#deps.state.pool);
-    const unserved = new Set<Watch>();
+    const events = new SharedWatchEvents(previous, this.#deps.state.pool);
+    const unserved = new Set<EtcdWatch>();
     let hasServed = false;
     for (const [watch, writes] of wanted) {
-      const told = to === end ? writes : writes.filter(({ revision }) => revision < to);
-      if (watch.isOver || told.length === 0) continue;
-      if (watch.outbox.isFull || (hasServed && !this.#deps.state.pool.hasRoom)) {
+      const due = to === end ? writes : writes.filter(({ revision }) => revision < to);
+      if (watch.isOver || due.length === 0) continue;
+      if (watch.outbox.isFull || (hasServed && !this.#deps.state.pool.hasCapacity)) {
         unserved.add(watch);
         continue;
       }
       hasServed = true;
-      watch.toldMs = this.#deps.time.now();
+      watch.notifiedMs = this.#deps.time.now();
       // W21: a watch stops before the revision of a value that cannot be opened here.
-      const unopened = told.find((write) => unopenedIn(write) !== null);
+      const unopened = due.find((write) => unsealErrorOf(write) !== null);
       if (unopened === undefined) {
-        events.send(watch, told, header);
+        events.send(watch, due, header);
         continue;
       }
-      const whole = told.filter(({ revision }) => revision < unopened.revision);
+      const whole = due.filter(({ revision }) => revision < unopened.revision);
       if (whole.length > 0) events.send(watch, whole, this.#deps.headers.of(unopened.revision - 1));
-      if (lacksKey(unopened)) {
+      if (lacksSealingKey(unopened)) {
         this.#hold(watch, unopened);
         unserved.add(watch);
       } else this.#refuse(watch, unopened, header);
@@ -274,9 +274,13 @@ export class WatchHub {
     return { to, unserved };
   }
 
-  #hold(watch: Watch, unopened: Write): void {
+  #hold(watch: EtcdWatch, unopened: KeyWrite): void {
     if (watch.heldAt !== unopened.revision)
-      this.#deps.log('warn', 'etcd-watch-waits', `a watch waits: ${unopenedIn(unopened)?.message}`);
+      this.#deps.log(
+        'warn',
+        'etcd-watch-waits',
+        `a watch waits: ${unsealErrorOf(unopened)?.message}`,
+      );
     watch.heldAt = unopened.revision;
     watch.next = unopened.revision;
     const resume = (): void => {
@@ -286,15 +290,15 @@ export class WatchHub {
     this.#held.set(watch, this.#deps.time.after(KEY_MS, resume));
   }
 
-  #refuse(watch: Watch, unopened: Write, header: Sent<'ResponseHeader'>): void {
+  #refuse(watch: EtcdWatch, unopened: KeyWrite, header: OutboundProto<'ResponseHeader'>): void {
     this.remove(watch);
-    const cancel_reason = unopenedIn(unopened)?.message;
+    const cancel_reason = unsealErrorOf(unopened)?.message;
     const watch_id = int64(watch.options.id);
     void watch.outbox.send({ header, watch_id, canceled: true, cancel_reason });
   }
 
   /** Cancels a watch whose history was compacted. */
-  #cancel(watch: Watch, compacted: number): void {
+  #cancel(watch: EtcdWatch, compacted: number): void {
     this.remove(watch);
     const header = this.#deps.headers.of(Math.max(this.#head - 1, compacted));
     const watch_id = int64(watch.options.id);
@@ -305,34 +309,34 @@ export class WatchHub {
     const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
     this.#isReplaced = false;
     this.#head = revision + 1;
-    for (const watch of [...this.#followers, ...this.#behind]) this.#cancel(watch, revision);
+    for (const watch of [...this.#synced, ...this.#behind]) this.#cancel(watch, revision);
   }
 
   /**
    * Whether a progress notification may name the revision before `#head`. Clients resume a watch after that revision.
    * So the watch must have received all events up to it and no later ones, and must not begin later.
    */
-  #isAtHead(watch: Watch): boolean {
+  #isAtHead(watch: EtcdWatch): boolean {
     return watch.next <= this.#head && !this.#behind.has(watch);
   }
 
   #answerProgress(): void {
-    for (const [outbox, { revision, watches }] of this.#asked) {
+    for (const [outbox, { revision, watches }] of this.#progressRequests) {
       if (this.#head <= revision) continue;
       if ([...watches.values()].some((watch) => !watch.isOver && !this.#isAtHead(watch))) continue;
-      this.#asked.delete(outbox);
+      this.#progressRequests.delete(outbox);
       void outbox.send({
         header: this.#deps.headers.of(this.#head - 1),
-        watch_id: int64(NO_WATCH),
+        watch_id: int64(NO_WATCH_ID),
       });
     }
   }
 
-  #tellIdle(): void {
+  #notifyIdle(): void {
     const now = this.#deps.time.now();
     for (const watch of this.#wantProgress) {
-      if (now - watch.toldMs < PROGRESS_MS || !this.#isAtHead(watch)) continue;
-      watch.toldMs = now;
+      if (now - watch.notifiedMs < PROGRESS_MS || !this.#isAtHead(watch)) continue;
+      watch.notifiedMs = now;
       const header = this.#deps.headers.of(this.#head - 1);
       void watch.outbox.send({ header, watch_id: int64(watch.options.id) });
     }

@@ -1,23 +1,26 @@
 /** The responses of a watch stream that are not sent yet. The call ends if its caller reads nothing (`pool.ts`). */
-import type { Exchange } from '../calls.ts';
-import type { Received, Sent } from '../messages/types.ts';
+import type { CallStream } from '../calls.ts';
+import type { InboundProto, OutboundProto } from '../messages/types.ts';
 
 /** A stream with this many queued bytes gets no more events. */
 const WAITING_BYTES_MAX = 1_048_576;
 
-export type WatchExchange = Exchange<Received<'WatchRequest'>, Sent<'WatchResponse'>>;
+export type WatchCallStream = CallStream<
+  InboundProto<'WatchRequest'>,
+  OutboundProto<'WatchResponse'>
+>;
 
-export interface OutboxDeps {
-  readonly send: WatchExchange['send'];
+export interface WatchOutboxDeps {
+  readonly send: WatchCallStream['send'];
   /** Called when the outbox is no longer full. */
   readonly taken: () => void;
 }
 
-export class Outbox {
-  readonly #deps: OutboxDeps;
+export class WatchOutbox {
+  readonly #deps: WatchOutboxDeps;
   #bytes = 0;
 
-  constructor(deps: OutboxDeps) {
+  constructor(deps: WatchOutboxDeps) {
     this.#deps = deps;
   }
 
@@ -30,7 +33,7 @@ export class Outbox {
   }
 
   /** Sends in the order of the calls, and resolves when it is sent. `bytes`: the approximate size of the response. */
-  async send(response: Parameters<WatchExchange['send']>[0], bytes = 0): Promise<void> {
+  async send(response: Parameters<WatchCallStream['send']>[0], bytes = 0): Promise<void> {
     this.#bytes += bytes;
     await this.#deps.send(response);
     const wasFull = this.isFull;

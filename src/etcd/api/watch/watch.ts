@@ -1,11 +1,11 @@
 /** A watch, and the events that it has received (W12). */
-import { includes, type Keys, type Write } from '../../machine/write.ts';
-import type { Outbox } from './outbox.ts';
+import { selectsKey, type KeySelector, type KeyWrite } from '../../machine/write.ts';
+import type { WatchOutbox } from './outbox.ts';
 
-export interface WatchOptions {
+export interface EtcdWatchOptions {
   /** Identifies the watch within its stream. The client or the server chooses it. */
   readonly id: bigint;
-  readonly keys: Keys;
+  readonly keys: KeySelector;
   readonly skipsPuts: boolean;
   readonly skipsDeletions: boolean;
   readonly withPrevious: boolean;
@@ -13,27 +13,27 @@ export interface WatchOptions {
   readonly wantsProgress: boolean;
 }
 
-export class Watch {
-  readonly options: WatchOptions;
-  readonly outbox: Outbox;
+export class EtcdWatch {
+  readonly options: EtcdWatchOptions;
+  readonly outbox: WatchOutbox;
   /** The first revision whose events the watch may still need. */
   next: number;
   /** Whether the watch was cancelled or its stream has ended. */
   isOver = false;
   /** The last revision at which the watch waited for a sealing key. */
   heldAt = 0;
-  toldMs: number;
+  notifiedMs: number;
 
-  constructor(options: WatchOptions, outbox: Outbox, next: number, nowMs: number) {
+  constructor(options: EtcdWatchOptions, outbox: WatchOutbox, next: number, nowMs: number) {
     this.options = options;
     this.outbox = outbox;
     this.next = next;
-    this.toldMs = nowMs;
+    this.notifiedMs = nowMs;
   }
 
-  wants({ revision, key, value }: Write): boolean {
+  wants({ revision, key, value }: KeyWrite): boolean {
     const { keys, skipsPuts, skipsDeletions } = this.options;
     const isSkipped = value === null ? skipsDeletions : skipsPuts;
-    return revision >= this.next && !isSkipped && includes(keys, key);
+    return revision >= this.next && !isSkipped && selectsKey(keys, key);
   }
 }

@@ -1,32 +1,40 @@
 /** The lesson about a dead leader, which both protocols replace. */
-import { hasCommitted, leaderIn } from '../run/scene.ts';
-import { answered, BOTH_LED, N1, N2, read, SETUP, write } from './cast.ts';
+import { hasCommittedEntry, findLeaderView } from '../run/scene.ts';
+import {
+  expectAnswer,
+  FIRST_ELECTION_STEP,
+  NODE_1,
+  NODE_2,
+  clientRead,
+  LESSON_SETUP,
+  clientWrite,
+} from './common.ts';
 import type { Lesson } from './lesson.ts';
-import { nodeIn } from './lesson.ts';
+import { findNodeView } from './lesson.ts';
 
-export const DEAD_LEADER: Lesson = {
+export const DEAD_LEADER_LESSON: Lesson = {
   name: 'dead-leader',
   title: 'A dead leader',
-  setup: SETUP,
+  setup: LESSON_SETUP,
   protocols: ['raft', 'tangaroa'],
   steps: [
-    BOTH_LED,
+    FIRST_ELECTION_STEP,
     {
       title: 'A write',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'Ana writes x=1, and both clusters tell her that it is done. From now on it must never be lost.',
-      actions: [write('Ana', 'x', '1')],
-      sights: [
-        answered('raft', 'Ana', 'x=1', 'done', 'Raft: Ana has her answer'),
-        answered('tangaroa', 'Ana', 'x=1', 'done', 'Tangaroa: Ana has her answer'),
+      actions: [clientWrite('Ana', 'x', '1')],
+      expectedEvents: [
+        expectAnswer('raft', 'Ana', 'x=1', 'done', 'Raft: Ana has her answer'),
+        expectAnswer('tangaroa', 'Ana', 'x=1', 'done', 'Tangaroa: Ana has her answer'),
       ],
     },
     {
       title: 'n1 loses power',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'n1 stops in both clusters. The followers get no more heartbeats, and the rings around them run out. In Raft, the first follower whose timeout ends asks for votes. In Tangaroa, each follower signs that it wants another term. The term begins only when three nodes have done so.',
-      actions: [{ type: 'kill', node: N1 }],
-      sights: [
+      actions: [{ type: 'kill', node: NODE_1 }],
+      expectedEvents: [
         {
           text: 'Raft: a follower asks for votes',
           isSeen: ({ raft }) => raft.nodes.some(({ role }) => role === 'candidate'),
@@ -40,28 +48,33 @@ export const DEAD_LEADER: Lesson = {
     },
     {
       title: 'The next leader',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'Three of four nodes are enough in both protocols. Tangaroa’s next candidate is n2, since it follows n1 in the order.',
-      sights: [
+      expectedEvents: [
         {
           text: 'Raft: another node leads',
-          isSeen: ({ raft }) => ![N1, undefined].includes(leaderIn(raft)?.id),
+          isSeen: ({ raft }) => ![NODE_1, undefined].includes(findLeaderView(raft)?.id),
         },
-        { text: 'Tangaroa: n2 leads', isSeen: ({ tangaroa }) => leaderIn(tangaroa)?.id === N2 },
+        {
+          text: 'Tangaroa: n2 leads',
+          isSeen: ({ tangaroa }) => findLeaderView(tangaroa)?.id === NODE_2,
+        },
       ],
     },
     {
       title: 'Nothing is lost',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'Ben asks for x. Then n1 gets its power back, and catches up with what it missed.',
-      actions: [read('Ben', 'x'), { type: 'restart', node: N1 }],
-      sights: [
-        answered('raft', 'Ben', 'x?', '1', 'Raft: Ben reads 1'),
-        answered('tangaroa', 'Ben', 'x?', '1', 'Tangaroa: Ben reads 1'),
+      actions: [clientRead('Ben', 'x'), { type: 'restart', node: NODE_1 }],
+      expectedEvents: [
+        expectAnswer('raft', 'Ben', 'x?', '1', 'Raft: Ben reads 1'),
+        expectAnswer('tangaroa', 'Ben', 'x?', '1', 'Tangaroa: Ben reads 1'),
         {
           text: 'n1 has caught up in both clusters',
           isSeen: (scenes) =>
-            [scenes.raft, scenes.tangaroa].every((scene) => hasCommitted(nodeIn(scene, N1), 'x?')),
+            [scenes.raft, scenes.tangaroa].every((scene) =>
+              hasCommittedEntry(findNodeView(scene, NODE_1), 'x?'),
+            ),
         },
       ],
     },

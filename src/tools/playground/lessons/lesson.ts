@@ -3,54 +3,54 @@
  * until all expected events of the step have occurred.
  */
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import type { Run } from '../run/run.ts';
-import type { ClientView, NodeView, RequestView, Scene } from '../run/scene.ts';
-import type { Action, ClientName, Setup } from '../run/setup.ts';
+import type { PlaygroundRun } from '../run/run.ts';
+import type { ClientView, NodeView, RequestView, ClusterScene } from '../run/scene.ts';
+import type { PlaygroundAction, ClientName, PlaygroundSetup } from '../run/setup.ts';
 
-export type Scenes = Readonly<Record<ProtocolName, Scene>>;
+export type ClusterScenes = Readonly<Record<ProtocolName, ClusterScene>>;
 
 /** An event that a lesson step waits for, with a predicate that detects it. */
-export interface Sight {
+export interface ExpectedEvent {
   readonly text: string;
-  readonly isSeen: (scenes: Scenes) => boolean;
+  readonly isSeen: (scenes: ClusterScenes) => boolean;
 }
 
-export interface Step {
+export interface LessonStep {
   readonly title: string;
   readonly text: string;
-  readonly actions?: readonly Action[];
+  readonly actions?: readonly PlaygroundAction[];
   /** The cluster to show if only one fits on the screen. */
-  readonly look: ProtocolName;
-  readonly sights: readonly Sight[];
+  readonly preferredCluster: ProtocolName;
+  readonly expectedEvents: readonly ExpectedEvent[];
 }
 
 export interface Lesson {
   readonly name: string;
   readonly title: string;
-  readonly setup: Setup;
+  readonly setup: PlaygroundSetup;
   readonly protocols: readonly ProtocolName[];
-  readonly steps: readonly Step[];
+  readonly steps: readonly LessonStep[];
 }
 
-const NOTHING: Scene = { nodes: [], clients: [], cut: [], slow: [] };
+const EMPTY_SCENE: ClusterScene = { nodes: [], clients: [], cut: [], slow: [] };
 
-export function scenesOf(run: Run): Scenes {
-  const sceneOf = (protocol: ProtocolName): Scene =>
+export function currentScenes(run: PlaygroundRun): ClusterScenes {
+  const sceneOf = (protocol: ProtocolName): ClusterScene =>
     run.clusters
       .find((cluster) => cluster.protocol === protocol)
-      ?.watcher.record.sceneAt(run.nowMs) ?? NOTHING;
+      ?.watcher.record.sceneAt(run.nowMs) ?? EMPTY_SCENE;
   return { raft: sceneOf('raft'), tangaroa: sceneOf('tangaroa') };
 }
 
 /** Tracks the current step of a lesson, and advances its run. */
-export class Tour {
+export class LessonProgress {
   readonly lesson: Lesson;
-  readonly #run: Run;
-  #seen: ReadonlySet<Sight> = new Set();
+  readonly #run: PlaygroundRun;
+  #seen: ReadonlySet<ExpectedEvent> = new Set();
   /** The start time of each step, up to the current one. */
   readonly #beganMs: number[] = [0];
 
-  constructor(lesson: Lesson, run: Run) {
+  constructor(lesson: Lesson, run: PlaygroundRun) {
     this.lesson = lesson;
     this.#run = run;
   }
@@ -60,8 +60,8 @@ export class Tour {
     return this.#beganMs.length - 1;
   }
 
-  get step(): Step {
-    return this.lesson.steps[this.number] as Step;
+  get step(): LessonStep {
+    return this.lesson.steps[this.number] as LessonStep;
   }
 
   /** The index of the step that was running at this time. */
@@ -74,13 +74,13 @@ export class Tour {
     return this.#beganMs[number] ?? 0;
   }
 
-  hasSeen(sight: Sight): boolean {
+  hasSeen(sight: ExpectedEvent): boolean {
     return this.#seen.has(sight);
   }
 
   /** Whether all expected events of the step have occurred. The simulation then pauses until the reader continues. */
   get isDone(): boolean {
-    return this.step.sights.every((sight) => this.#seen.has(sight));
+    return this.step.expectedEvents.every((sight) => this.#seen.has(sight));
   }
 
   get isLast(): boolean {
@@ -103,28 +103,30 @@ export class Tour {
 
   /** Simulates up to `toMs`, or until the step is done. */
   async advance(toMs: number): Promise<void> {
-    if (!this.isDone) await this.#run.advance(toMs, () => this.#look());
+    if (!this.isDone) await this.#run.advance(toMs, () => this.#detectEvents());
   }
 
-  #look(): boolean {
-    const scenes = scenesOf(this.#run);
-    const more = this.step.sights.filter((sight) => !this.#seen.has(sight) && sight.isSeen(scenes));
+  #detectEvents(): boolean {
+    const scenes = currentScenes(this.#run);
+    const more = this.step.expectedEvents.filter(
+      (sight) => !this.#seen.has(sight) && sight.isSeen(scenes),
+    );
     if (more.length > 0) this.#seen = new Set([...this.#seen, ...more]);
     return this.isDone;
   }
 }
 
-export function actionsOf({ steps }: Lesson): readonly Action[] {
+export function lessonActions({ steps }: Lesson): readonly PlaygroundAction[] {
   return steps.flatMap(({ actions = [] }) => actions);
 }
 
-export function nodeIn({ nodes }: Scene, id: string): NodeView | undefined {
+export function findNodeView({ nodes }: ClusterScene, id: string): NodeView | undefined {
   return nodes.find((node) => node.id === id);
 }
 
 /** The newest request of a client with this text. */
-export function requestIn(
-  { clients }: Scene,
+export function findRequestView(
+  { clients }: ClusterScene,
   name: ClientName,
   text: string,
 ): RequestView | undefined {

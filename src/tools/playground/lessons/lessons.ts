@@ -1,15 +1,15 @@
 /** The five lessons, in their order. */
-import { DEAD_LEADER } from './dead-leader.ts';
-import { DISRUPTIVE_FOLLOWER } from './disruptive-follower.ts';
-import { ELECTION } from './election.ts';
+import { DEAD_LEADER_LESSON } from './dead-leader.ts';
+import { DISRUPTIVE_FOLLOWER_LESSON } from './disruptive-follower.ts';
+import { ELECTION_LESSON } from './election.ts';
 import type { Lesson } from './lesson.ts';
-import { LYING_LEADER } from './lying-leader.ts';
-import { SAME_LIE } from './same-lie.ts';
+import { LYING_LEADER_LESSON } from './lying-leader.ts';
+import { EQUIVOCATION_LESSON } from './same-lie.ts';
 
 export const LESSONS: readonly Lesson[] = [
-  ELECTION,
-  DEAD_LEADER,
-  LYING_LEADER,
-  SAME_LIE,
-  DISRUPTIVE_FOLLOWER,
+  ELECTION_LESSON,
+  DEAD_LEADER_LESSON,
+  LYING_LEADER_LESSON,
+  EQUIVOCATION_LESSON,
+  DISRUPTIVE_FOLLOWER_LESSON,
 ];

@@ -1,11 +1,20 @@
 /** The lesson in which a leader equivocates in both clusters, and Tangaroa tolerates it. */
-import { hasCommitted, leaderIn, splitsIn } from '../run/scene.ts';
-import type { Scene } from '../run/scene.ts';
-import { answered, BOTH_LED, N1, N2, N3, read, SETUP, write } from './cast.ts';
+import { hasCommittedEntry, findLeaderView, findDivergedIndexes } from '../run/scene.ts';
+import type { ClusterScene } from '../run/scene.ts';
+import {
+  expectAnswer,
+  FIRST_ELECTION_STEP,
+  NODE_1,
+  NODE_2,
+  NODE_3,
+  clientRead,
+  LESSON_SETUP,
+  clientWrite,
+} from './common.ts';
 import type { Lesson } from './lesson.ts';
 
 /** Whether two nodes hold different entries at one index, committed or not. */
-function areApart({ nodes }: Scene): boolean {
+function haveLogsDiverged({ nodes }: ClusterScene): boolean {
   const names = new Map<number, string>();
   return nodes.some(({ log }) =>
     log.some(({ index, name }) => {
@@ -16,71 +25,76 @@ function areApart({ nodes }: Scene): boolean {
   );
 }
 
-export const SAME_LIE: Lesson = {
+export const EQUIVOCATION_LESSON: Lesson = {
   name: 'same-lie',
   title: 'The same lie to Tangaroa',
-  setup: SETUP,
+  setup: LESSON_SETUP,
   protocols: ['raft', 'tangaroa'],
   steps: [
-    BOTH_LED,
+    FIRST_ELECTION_STEP,
     {
       title: 'n1 tells two stories',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'Ana and Ben write, and n1 lies in both clusters. In Tangaroa it cannot alter what they wrote, because they signed it. But it can sign two different logs, and send each to some of the followers.',
       actions: [
-        { type: 'lie', node: N1, attacks: { raft: 'double-talk', tangaroa: 'equivocate' } },
-        write('Ana', 'x', 'blue'),
-        write('Ben', 'y', 'red'),
+        { type: 'lie', node: NODE_1, attacks: { raft: 'double-talk', tangaroa: 'equivocate' } },
+        clientWrite('Ana', 'x', 'blue'),
+        clientWrite('Ben', 'y', 'red'),
       ],
-      sights: [
+      expectedEvents: [
         {
           text: 'Tangaroa: followers hold entries with different hashes',
-          isSeen: ({ tangaroa }) => areApart(tangaroa),
+          isSeen: ({ tangaroa }) => haveLogsDiverged(tangaroa),
         },
         {
           text: 'Raft: honest nodes have committed different values',
-          isSeen: ({ raft }) => splitsIn(raft).length > 0,
+          isSeen: ({ raft }) => findDivergedIndexes(raft).length > 0,
         },
       ],
     },
     {
       title: 'The followers compare',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'Tangaroa’s followers send their signed answers to all nodes, so they notice that their hashes differ. They fetch each other’s entries, which n1 has signed. Two different logs of one term, signed by one leader, are a proof that anybody can check.',
-      sights: [
+      expectedEvents: [
         {
           text: 'All three followers hold evidence against n1',
           isSeen: ({ tangaroa }) =>
-            tangaroa.nodes.filter(({ convicted }) => convicted.includes(N1)).length === 3,
+            tangaroa.nodes.filter(({ convicted }) => convicted.includes(NODE_1)).length === 3,
         },
       ],
     },
     {
       title: 'n1 is deposed',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'Three nodes sign that they want another term, and n2 is next. It continues the only log that can have been committed. So all answers that Ana and Ben got stay true.',
-      sights: [
-        { text: 'Tangaroa: n2 leads', isSeen: ({ tangaroa }) => leaderIn(tangaroa)?.id === N2 },
+      expectedEvents: [
+        {
+          text: 'Tangaroa: n2 leads',
+          isSeen: ({ tangaroa }) => findLeaderView(tangaroa)?.id === NODE_2,
+        },
         {
           text: 'Both writes are in the logs of n2, n3 and n4',
           isSeen: ({ tangaroa }) =>
-            leaderIn(tangaroa)?.id === N2 &&
+            findLeaderView(tangaroa)?.id === NODE_2 &&
             tangaroa.nodes
               .filter(({ isLying }) => !isLying)
-              .every((node) => hasCommitted(node, 'x=blue') && hasCommitted(node, 'y=red')),
+              .every(
+                (node) => hasCommittedEntry(node, 'x=blue') && hasCommittedEntry(node, 'y=red'),
+              ),
         },
       ],
     },
     {
       title: 'One faulty node, two outcomes',
-      look: 'tangaroa',
+      preferredCluster: 'tangaroa',
       text: 'Ana and Ben ask two honest nodes for x. Raft gives them different values, no node notices, and n1 still leads. Tangaroa gives both the value that Ana wrote, and the operator has a proof of who lied. That is what the signatures, the hashes and the fourth node are for.',
-      actions: [read('Ana', 'x', N2), read('Ben', 'x', N3)],
-      sights: [
-        answered('raft', 'Ana', 'x?', 'blue', 'Raft: Ana is told that x is blue'),
-        answered('raft', 'Ben', 'x?', 'fake', 'Raft: Ben is told that x is fake'),
-        answered('tangaroa', 'Ana', 'x?', 'blue', 'Tangaroa: Ana is told that x is blue'),
-        answered('tangaroa', 'Ben', 'x?', 'blue', 'Tangaroa: Ben is told that x is blue'),
+      actions: [clientRead('Ana', 'x', NODE_2), clientRead('Ben', 'x', NODE_3)],
+      expectedEvents: [
+        expectAnswer('raft', 'Ana', 'x?', 'blue', 'Raft: Ana is told that x is blue'),
+        expectAnswer('raft', 'Ben', 'x?', 'fake', 'Raft: Ben is told that x is fake'),
+        expectAnswer('tangaroa', 'Ana', 'x?', 'blue', 'Tangaroa: Ana is told that x is blue'),
+        expectAnswer('tangaroa', 'Ben', 'x?', 'blue', 'Tangaroa: Ben is told that x is blue'),
       ],
     },
   ],

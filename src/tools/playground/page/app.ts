@@ -1,50 +1,50 @@
 /** The playground page. It connects the components and handles the reader's input. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import { NOTHING_FIXED } from '../../simulator/plan.ts';
-import type { Outcome, SimFailure } from '../../simulator/run.ts';
-import type { Runtime } from '../../simulator/runtime.ts';
-import type { Place } from '../run/link.ts';
-import { linkTo } from '../run/link.ts';
-import type { Action } from '../run/setup.ts';
-import { nodeNames } from '../run/setup.ts';
+import { NO_PLAN_OVERRIDES } from '../../simulator/plan.ts';
+import type { SimRunResult, SimFailure } from '../../simulator/run.ts';
+import type { SimRuntime } from '../../simulator/runtime.ts';
+import type { PageRoute } from '../run/link.ts';
+import { formatRoute } from '../run/link.ts';
+import type { PlaygroundAction } from '../run/setup.ts';
+import { allNodeNames } from '../run/setup.ts';
 import { browserRuntime } from './browser-runtime.ts';
-import { Clock } from './clock.ts';
-import { Clusters } from './clusters.ts';
-import { Details } from './details.ts';
-import { FreePlay } from './free-play.ts';
-import { listenToKeys } from './keys.ts';
-import { lessonGuide } from './lesson-guide.ts';
+import { PlaybackControls } from './playback-controls.ts';
+import { ClusterPanels } from './clusters.ts';
+import { MessageDetailsPanel } from './details.ts';
+import { FreePlayForm } from './free-play.ts';
+import { bindKeyboardShortcuts } from './keys.ts';
+import { renderLessonGuide } from './lesson-guide.ts';
 import { LessonLinks } from './lesson-links.ts';
-import { newStage, openPlace, placeIn } from './opening.ts';
-import { Player } from './player.ts';
-import { seedForm, seedGuide } from './seed-form.ts';
-import type { Stage } from './stage.ts';
-import { Work } from './work.ts';
+import { createEmptyPlayback, openRoute, resolveRoute } from './open-route.ts';
+import { RunPlayer } from './player.ts';
+import { renderSeedForm, renderSeedGuide } from './seed-form.ts';
+import type { PlaybackRun } from './playback-run.ts';
+import { SerialJobQueue } from './job-queue.ts';
 
 /** If the reader prefers reduced motion, the page shows still pictures at this interval. */
 const STILL_MS = 900;
 /** "Skip" simulates at most this much time at once. No step of a lesson takes longer. */
 const SKIP_MS = 20_000;
 
-export class App {
+export class PlaygroundApp {
   readonly #root: HTMLElement;
-  readonly #runtime: Runtime = browserRuntime();
-  readonly #player: Player = new Player(newStage(this.#runtime));
-  readonly #clock: Clock;
-  readonly #free: FreePlay;
-  readonly #clusters: Clusters;
-  readonly #work: Work;
+  readonly #runtime: SimRuntime = browserRuntime();
+  readonly #player: RunPlayer = new RunPlayer(createEmptyPlayback(this.#runtime));
+  readonly #clock: PlaybackControls;
+  readonly #free: FreePlayForm;
+  readonly #clusters: ClusterPanels;
+  readonly #work: SerialJobQueue;
   readonly #links: LessonLinks = new LessonLinks(() => this.#restart());
-  readonly #details: Details = new Details(() => this.#draw());
+  readonly #details: MessageDetailsPanel = new MessageDetailsPanel(() => this.#draw());
   readonly #guide: HTMLElement = el('section', { id: 'guide', 'aria-label': 'Lesson' });
   readonly #heartbeats: HTMLInputElement = el('input', { type: 'checkbox' });
   /** The nodes that the reader has chosen for the next action. */
   readonly #chosen = new Set<string>();
   readonly #still = matchMedia('(prefers-reduced-motion: reduce)');
-  #place: Place | null = null;
+  #route: PageRoute | null = null;
   /** The result of the simulator seed on display; null while it runs. */
-  #ended: Outcome | SimFailure | null = null;
+  #ended: SimRunResult | SimFailure | null = null;
   #guideShown = '';
   /**
    * Whether the reader has just played or moved the time line. The page then scrolls the picture into view, which
@@ -57,7 +57,7 @@ export class App {
   constructor(root: HTMLElement) {
     this.#root = root;
     const changed = (): void => this.#draw();
-    this.#clusters = new Clusters({
+    this.#clusters = new ClusterPanels({
       chooseFlight: (protocol, flight) => {
         this.#player.isPlaying = false;
         this.#details.explain({ protocol, flight });
@@ -65,11 +65,11 @@ export class App {
       },
       chooseNode: (node) => this.#choose(node),
     });
-    this.#work = new Work(this.#clusters.element);
-    this.#clock = new Clock({
+    this.#work = new SerialJobQueue(this.#clusters.element);
+    this.#clock = new PlaybackControls({
       player: this.#player,
       restart: () => this.#restart(),
-      goOn: () => this.#goOn,
+      goOn: () => this.#continuation,
       changed: () => {
         this.#isWatching = true;
         this.#draw();
@@ -79,14 +79,14 @@ export class App {
         this.#do(job);
       },
     });
-    this.#free = new FreePlay({
+    this.#free = new FreePlayForm({
       act: (action) => this.#act(action),
       chosen: this.#chosen,
       changed,
       copyLink: () => this.#copyLink(),
     });
-    const watch = seedForm((seed, protocol) =>
-      this.#go({ type: 'seed', seed, fixed: { ...NOTHING_FIXED, protocol } }),
+    const watch = renderSeedForm((seed, protocol) =>
+      this.#go({ type: 'seed', seed, fixed: { ...NO_PLAN_OVERRIDES, protocol } }),
     );
     this.#free.element.append(watch);
     this.#heartbeats.addEventListener('change', changed);
@@ -102,25 +102,25 @@ export class App {
       this.#clusters.element,
       this.#clock.element,
     );
-    listenToKeys({ clock: this.#clock, next: () => this.#next() });
+    bindKeyboardShortcuts({ clock: this.#clock, next: () => this.#next() });
   }
 
   /** Shows the route in a URL fragment. */
   open(hash: string): void {
     if (hash === this.#link && hash !== '') return;
     this.#link = hash;
-    const { place, fault } = placeIn(hash);
+    const { place, fault } = resolveRoute(hash);
     this.#do(async () => {
       await this.#show(place);
-      if (fault !== null) this.#details.say(fault);
+      if (fault !== null) this.#details.showNotice(fault);
     });
   }
 
-  async #show(place: Place): Promise<void> {
+  async #show(place: PageRoute): Promise<void> {
     if (place.type === 'run' && place.actions.length > 0)
       this.#guide.replaceChildren(el('p', {}, 'One moment: this run is made again, as it was.'));
-    const stage = await openPlace(place, this.#runtime);
-    this.#place = place;
+    const stage = await openRoute(place, this.#runtime);
+    this.#route = place;
     this.#ended = null;
     this.#guideShown = '';
     this.#chosen.clear();
@@ -132,15 +132,15 @@ export class App {
     this.#isWatching = this.#player.isPlaying;
   }
 
-  #go(place: Place): void {
-    const link = linkTo(place);
+  #go(place: PageRoute): void {
+    const link = formatRoute(place);
     // The browser fires no `hashchange` event if the URL stays the same.
     if (link === location.hash) this.#do(() => this.#show(place));
     else location.hash = link;
   }
 
   #restart(): void {
-    const place = this.#place;
+    const place = this.#route;
     if (place?.type === 'run') this.#go({ ...place, actions: [], atMs: 0 });
     else if (place?.type === 'lesson') this.#do(() => this.#show(place));
     else this.#player.seek(0);
@@ -158,7 +158,7 @@ export class App {
   }
 
   /** The callback that continues the lesson; null until the current step has been played to its end. */
-  get #goOn(): (() => void) | null {
+  get #continuation(): (() => void) | null {
     const { stage, isAtEnd } = this.#player;
     if (stage.type !== 'lesson' || !isAtEnd || !stage.tour.isDone) return null;
     return stage.tour.isLast ? () => this.#again() : () => this.#next();
@@ -208,7 +208,7 @@ export class App {
   }
 
   /** Leaves the lesson, but keeps its clusters, so that the reader can experiment with them. */
-  #playOn(): void {
+  #switchToFreePlay(): void {
     const { stage } = this.#player;
     if (stage.type !== 'lesson') return;
     const { setup, actions, nowMs: atMs } = stage.run;
@@ -220,7 +220,7 @@ export class App {
     this.#draw();
   }
 
-  #act(action: Action): void {
+  #act(action: PlaygroundAction): void {
     const { stage } = this.#player;
     if (stage.type !== 'run') return;
     this.#do(async () => {
@@ -236,11 +236,11 @@ export class App {
   }
 
   /** Updates the URL, so that it always reproduces the current run. */
-  #keepLink(stage: Stage, atMs: number): void {
+  #keepLink(stage: PlaybackRun, atMs: number): void {
     if (stage.type !== 'run') return;
     const { setup, actions } = stage.run;
-    this.#place = { type: 'run', setup, actions, atMs };
-    this.#link = linkTo(this.#place);
+    this.#route = { type: 'run', setup, actions, atMs };
+    this.#link = formatRoute(this.#route);
     history.replaceState(null, '', this.#link);
   }
 
@@ -251,8 +251,8 @@ export class App {
     const clipboard = navigator.clipboard as Clipboard | undefined;
     const copied = clipboard?.writeText(location.href) ?? Promise.reject(new Error('no clipboard'));
     copied.then(
-      () => this.#details.say('The link is copied.'),
-      () => this.#details.say('Copy the address of this page: it names this moment.'),
+      () => this.#details.showNotice('The link is copied.'),
+      () => this.#details.showNotice('Copy the address of this page: it names this moment.'),
     );
   }
 
@@ -282,7 +282,7 @@ export class App {
   }
 
   #draw(): void {
-    if (this.#place === null) return;
+    if (this.#route === null) return;
     const { stage, shownMs, isPlaying } = this.#player;
     this.#clusters.draw(stage.parts(), {
       ms: shownMs,
@@ -299,12 +299,12 @@ export class App {
     this.#isWatching = false;
   }
 
-  #drawForm(stage: Stage): void {
+  #drawForm(stage: PlaybackRun): void {
     if (stage.type !== 'run') return;
     const { shownMs, isAtEnd } = this.#player;
     const nodes = stage.parts().at(-1)?.watcher.record.sceneAt(shownMs).nodes ?? [];
     const ids = nodes.map(({ id }) => id);
-    const spare = nodeNames(stage.run.setup).slice(stage.run.setup.nodes);
+    const spare = allNodeNames(stage.run.setup).slice(stage.run.setup.nodes);
     this.#free.draw(
       ids,
       spare.filter((id) => !ids.includes(id)),
@@ -313,11 +313,11 @@ export class App {
   }
 
   /** Redraws the guide only if its content has changed, to keep the reader's scroll position and input. */
-  #drawGuide(stage: Stage): void {
+  #drawGuide(stage: PlaybackRun): void {
     const tour = stage.type === 'lesson' ? stage.tour : null;
     const number = tour?.numberAt(this.#player.shownMs) ?? 0;
     // When the reader replays a step, all of its expected events count as seen.
-    const seen = tour?.step.sights.map((sight) => tour.hasSeen(sight)).join();
+    const seen = tour?.step.expectedEvents.map((sight) => tour.hasSeen(sight)).join();
     const shown = [
       stage.type,
       tour?.lesson.name,
@@ -331,32 +331,37 @@ export class App {
     this.#guideShown = shown;
     this.#links.draw(stage);
     this.#root.dataset['shown'] = stage.type;
-    const look = tour?.lesson.steps[number]?.look;
+    const look = tour?.lesson.steps[number]?.preferredCluster;
     if (look !== undefined) this.#clusters.prefer(look);
     // Screen readers should announce new steps, but not changes to forms.
     this.#guide.setAttribute('aria-live', stage.type === 'run' ? 'off' : 'polite');
     this.#guide.replaceChildren(...this.#guideOf(stage));
   }
 
-  #guideOf(stage: Stage): readonly Node[] {
+  #guideOf(stage: PlaybackRun): readonly Node[] {
     switch (stage.type) {
       case 'run':
         return [this.#free.element];
       case 'seed':
-        return seedGuide(
-          this.#place?.type === 'seed' ? this.#place.seed : 0,
+        return renderSeedGuide(
+          this.#route?.type === 'seed' ? this.#route.seed : 0,
           stage.seed,
           this.#ended,
         );
       case 'lesson':
-        return lessonGuide(stage.tour, stage.tour.numberAt(this.#player.shownMs), this.#hasBegun, {
-          play: () => this.#clock.toggle(),
-          next: () => this.#next(),
-          skip: () => this.#skip(),
-          again: () => this.#again(),
-          open: (name) => this.#go({ type: 'lesson', name }),
-          playOn: () => this.#playOn(),
-        });
+        return renderLessonGuide(
+          stage.tour,
+          stage.tour.numberAt(this.#player.shownMs),
+          this.#hasBegun,
+          {
+            play: () => this.#clock.toggle(),
+            next: () => this.#next(),
+            skip: () => this.#skip(),
+            again: () => this.#again(),
+            open: (name) => this.#go({ type: 'lesson', name }),
+            playOn: () => this.#switchToFreePlay(),
+          },
+        );
     }
   }
 }

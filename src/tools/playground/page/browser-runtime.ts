@@ -1,12 +1,12 @@
 /** Runs simulations in a browser. */
 import { portableDigest } from '../../../crypto/digest.ts';
-import type { Runtime } from '../../simulator/runtime.ts';
+import type { SimRuntime } from '../../simulator/runtime.ts';
 
 /**
  * Waits for pending work by posting to a `MessageChannel`. The message arrives after all running tasks, without the
  * minimum delay of a timer.
  */
-export function browserRuntime(): Runtime {
+export function browserRuntime(): SimRuntime {
   const { port1, port2 } = new MessageChannel();
   let waiting: (() => void)[] = [];
   port1.onmessage = () => {

@@ -1,13 +1,13 @@
 /** The form with which the reader writes and reads as a client. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import { isKey, isValue } from '../run/action-text.ts';
-import type { Action, ClientName } from '../run/setup.ts';
-import { CLIENTS, TEXT } from '../run/setup.ts';
-import { press } from './lesson-guide.ts';
+import { isValidPlaygroundKey, isValidPlaygroundValue } from '../run/action-text.ts';
+import type { PlaygroundAction, ClientName } from '../run/setup.ts';
+import { CLIENT_NAMES, TEXT_LIMITS } from '../run/setup.ts';
+import { createButton } from './lesson-guide.ts';
 
 export interface ClientFormDeps {
-  readonly act: (action: Action) => void;
+  readonly act: (action: PlaygroundAction) => void;
 }
 
 export class ClientForm {
@@ -24,13 +24,18 @@ export class ClientForm {
     this.#client = el(
       'select',
       { id: 'client' },
-      ...CLIENTS.map((name) => el('option', { value: name }, name)),
+      ...CLIENT_NAMES.map((name) => el('option', { value: name }, name)),
     );
-    this.#key = el('input', { id: 'key', value: 'x', maxlength: `${TEXT.keyMax}`, size: '4' });
+    this.#key = el('input', {
+      id: 'key',
+      value: 'x',
+      maxlength: `${TEXT_LIMITS.keyMax}`,
+      size: '4',
+    });
     this.#value = el('input', {
       id: 'value',
       value: '1',
-      maxlength: `${TEXT.valueMax}`,
+      maxlength: `${TEXT_LIMITS.valueMax}`,
       size: '8',
     });
     const field = (id: string, text: string, input: HTMLElement): HTMLElement =>
@@ -50,8 +55,8 @@ export class ClientForm {
       el(
         'div',
         { class: 'deeds' },
-        press('Write', '', () => this.#ask('write')),
-        press('Read', '', () => this.#ask('read')),
+        createButton('Write', '', () => this.#ask('write')),
+        createButton('Read', '', () => this.#ask('read')),
       ),
       this.#fault,
     );
@@ -62,7 +67,7 @@ export class ClientForm {
     const value = this.#value.value.trim();
     const client = this.#client.value as ClientName;
     const node = this.#node.value === '' ? null : (this.#node.value as NodeId);
-    const fault = faultIn(type, key, value);
+    const fault = validateInput(type, key, value);
     this.#fault.textContent = fault ?? '';
     if (fault !== null) return;
     this.#deps.act(
@@ -80,8 +85,10 @@ export class ClientForm {
   }
 }
 
-function faultIn(type: 'write' | 'read', key: string, value: string): string | null {
-  if (!isKey(key)) return `A key is one word of up to ${TEXT.keyMax} characters.`;
-  if (type === 'write' && !isValue(value)) return `A value has 1 to ${TEXT.valueMax} characters.`;
+function validateInput(type: 'write' | 'read', key: string, value: string): string | null {
+  if (!isValidPlaygroundKey(key))
+    return `A key is one word of up to ${TEXT_LIMITS.keyMax} characters.`;
+  if (type === 'write' && !isValidPlaygroundValue(value))
+    return `A value has 1 to ${TEXT_LIMITS.valueMax} characters.`;
   return null;
 }

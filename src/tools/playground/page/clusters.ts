@@ -2,21 +2,21 @@
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import type { SeenFlight } from '../run/record.ts';
-import { ClusterPanel, stateOf, TITLES } from './cluster-panel.ts';
-import type { Look } from './ring.ts';
-import type { Part } from './stage.ts';
+import type { RecordedFrame } from '../run/record.ts';
+import { ClusterPanel, summarizeCluster, PROTOCOL_TITLES } from './cluster-panel.ts';
+import type { DiagramViewState } from './cluster-diagram.ts';
+import type { RecordedCluster } from './playback-run.ts';
 
 interface ClustersDeps {
-  readonly chooseFlight: (protocol: ProtocolName, flight: SeenFlight) => void;
+  readonly chooseFlight: (protocol: ProtocolName, flight: RecordedFrame) => void;
   readonly chooseNode: (node: NodeId) => void;
 }
 
-interface ClustersLook extends Omit<Look, 'chosenFlight'> {
+interface ClusterPanelsView extends Omit<DiagramViewState, 'chosenFlight'> {
   readonly chosenFlight: (protocol: ProtocolName) => number | null;
 }
 
-export class Clusters {
+export class ClusterPanels {
   readonly element: HTMLElement;
   readonly #deps: ClustersDeps;
   readonly #tabs: Tabs = new Tabs();
@@ -44,7 +44,7 @@ export class Clusters {
     if (top < 0 || end > bottom) scrollBy(0, top);
   }
 
-  draw(parts: readonly Part[], look: ClustersLook): void {
+  draw(parts: readonly RecordedCluster[], look: ClusterPanelsView): void {
     for (const [protocol, panel] of this.#panels) {
       if (parts.some((part) => part.protocol === protocol)) continue;
       panel.element.remove();
@@ -82,10 +82,10 @@ class Tabs {
     this.#shown = protocol;
   }
 
-  draw(parts: readonly Part[], ms: number): void {
+  draw(parts: readonly RecordedCluster[], ms: number): void {
     const states = parts.map(({ protocol, watcher }) => ({
       protocol,
-      ...stateOf(watcher.record.sceneAt(ms)),
+      ...summarizeCluster(watcher.record.sceneAt(ms)),
     }));
     const text = `${this.#shown} ${JSON.stringify(states)}`;
     if (text === this.#text) return;
@@ -99,7 +99,7 @@ class Tabs {
         const tab = el(
           'button',
           { type: 'button', 'aria-pressed': isShown },
-          el('b', {}, TITLES[protocol]),
+          el('b', {}, PROTOCOL_TITLES[protocol]),
           el('span', { class: isSplit ? 'state split' : 'state' }, news ?? led),
         );
         tab.addEventListener('click', () => this.show(protocol));

@@ -1,19 +1,19 @@
 /** Explains the protocol message that the reader clicked, and shows notices of the page. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import type { SeenFlight } from '../run/record.ts';
-import type { Part } from './stage.ts';
-import { breachText } from './cluster-panel.ts';
-import { press } from './lesson-guide.ts';
+import type { RecordedFrame } from '../run/record.ts';
+import type { RecordedCluster } from './playback-run.ts';
+import { describeViolation } from './cluster-panel.ts';
+import { createButton } from './lesson-guide.ts';
 
 const HINT = 'Click a message on its way to read what it says, and why.';
 
-export interface ChosenFlight {
+export interface SelectedMessage {
   readonly protocol: ProtocolName;
-  readonly flight: SeenFlight;
+  readonly flight: RecordedFrame;
 }
 
-export class Details {
+export class MessageDetailsPanel {
   readonly element: HTMLElement = el('section', {
     id: 'details',
     'aria-live': 'polite',
@@ -21,7 +21,7 @@ export class Details {
   });
   readonly #closed: () => void;
   readonly #legend: HTMLElement = el('ul', { class: 'hint legend' });
-  #chosen: ChosenFlight | null = null;
+  #chosen: SelectedMessage | null = null;
 
   constructor(closed: () => void) {
     this.#closed = closed;
@@ -40,7 +40,7 @@ export class Details {
   }
 
   /** Updates the legend with the abbreviations of all messages shown so far. */
-  explainLetters(parts: readonly Part[]): void {
+  explainLetters(parts: readonly RecordedCluster[]): void {
     const all = new Map<string, Set<string>>();
     for (const { watcher } of parts)
       for (const [letter, names] of watcher.record.letters)
@@ -50,15 +50,15 @@ export class Details {
       this.#legend.replaceChildren(...lines.map((line) => el('li', {}, line)));
   }
 
-  explain(chosen: ChosenFlight): void {
+  explain(chosen: SelectedMessage): void {
     this.#chosen = chosen;
-    const { from, to, said, broken } = chosen.flight;
+    const { from, to, explanation: said, broken } = chosen.flight;
     const { name, says, signer, why, rule } = said;
     this.#open(
       el('h3', {}, `${name} from ${from} to ${to}`),
       el('p', { class: 'says' }, `“${says}”`),
       el('p', { class: signer === null ? 'unsigned' : 'signed' }, signedBy(signer, from)),
-      broken === null ? '' : el('p', { class: 'fault' }, breachText(broken)),
+      broken === null ? '' : el('p', { class: 'fault' }, describeViolation(broken)),
       el('p', {}, why),
       el(
         'p',
@@ -68,13 +68,13 @@ export class Details {
     );
   }
 
-  say(text: string): void {
+  showNotice(text: string): void {
     this.#chosen = null;
     this.#open(el('p', { role: 'alert' }, text));
   }
 
   #open(...content: readonly (Node | string)[]): void {
-    const close = press('Close', 'close', () => {
+    const close = createButton('Close', 'close', () => {
       this.clear();
       this.#closed();
     });

@@ -1,13 +1,13 @@
 /** The form with which the reader acts on both clusters: on nodes, on links, and as a client. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { Action } from '../run/setup.ts';
+import type { PlaygroundAction } from '../run/setup.ts';
 import { ClientForm } from './client-form.ts';
-import { press } from './lesson-guide.ts';
-import { LieForm } from './lie-form.ts';
+import { createButton } from './lesson-guide.ts';
+import { AttackForm } from './attack-form.ts';
 
-export interface FreePlayDeps {
-  readonly act: (action: Action) => void;
+export interface FreePlayFormDeps {
+  readonly act: (action: PlaygroundAction) => void;
   readonly chosen: Set<string>;
   /** Called when the reader has chosen other nodes. */
   readonly changed: () => void;
@@ -15,25 +15,25 @@ export interface FreePlayDeps {
 }
 
 /** A button that creates actions from the selected nodes. It is enabled if `fits` accepts the selection. */
-interface Deed {
+interface NodeActionButton {
   readonly text: string;
   readonly title: string;
   readonly fits: (nodes: readonly NodeId[]) => boolean;
-  readonly make: (nodes: readonly NodeId[]) => readonly Action[];
+  readonly make: (nodes: readonly NodeId[]) => readonly PlaygroundAction[];
 }
 
 const some = (nodes: readonly NodeId[]): boolean => nodes.length > 0;
 const two = (nodes: readonly NodeId[]): boolean => nodes.length === 2;
 const each =
   (type: 'kill' | 'restart' | 'honest') =>
-  (nodes: readonly NodeId[]): readonly Action[] =>
+  (nodes: readonly NodeId[]): readonly PlaygroundAction[] =>
     nodes.map((node) => ({ type, node }));
 const between =
   (type: 'cut' | 'slow' | 'mend') =>
-  ([a, b]: readonly NodeId[]): readonly Action[] =>
+  ([a, b]: readonly NodeId[]): readonly PlaygroundAction[] =>
     a === undefined || b === undefined ? [] : [{ type, nodes: [a, b] }];
 
-const DEEDS: readonly Deed[] = [
+const NODE_ACTION_BUTTONS: readonly NodeActionButton[] = [
   { text: 'Kill', title: 'The nodes lose power', fits: some, make: each('kill') },
   {
     text: 'Restart',
@@ -62,35 +62,35 @@ const DEEDS: readonly Deed[] = [
   },
 ];
 
-export class FreePlay {
+export class FreePlayForm {
   readonly element: HTMLElement;
-  readonly #deps: FreePlayDeps;
+  readonly #deps: FreePlayFormDeps;
   readonly #choices: HTMLElement = el('div', { class: 'choices' });
   readonly #past: HTMLElement = el(
     'p',
     { class: 'past' },
     'This is an earlier moment. What you do now replaces what came after it.',
   );
-  readonly #deeds: readonly (readonly [Deed, HTMLButtonElement])[];
+  readonly #actionButtons: readonly (readonly [NodeActionButton, HTMLButtonElement])[];
   readonly #members: HTMLElement = el('div', { class: 'deeds' });
-  readonly #lie: LieForm;
+  readonly #lie: AttackForm;
   readonly #client: ClientForm;
   #shown = '';
   #offered = '';
 
-  constructor(deps: FreePlayDeps) {
+  constructor(deps: FreePlayFormDeps) {
     this.#deps = deps;
-    this.#deeds = DEEDS.map((deed) => {
-      const button = press(deed.text, '', () => this.#act(deed.make(this.#nodes)));
+    this.#actionButtons = NODE_ACTION_BUTTONS.map((deed) => {
+      const button = createButton(deed.text, '', () => this.#act(deed.make(this.#nodes)));
       button.title = deed.title;
       return [deed, button];
     });
-    this.#lie = new LieForm({
+    this.#lie = new AttackForm({
       lie: (attacks) => this.#act(this.#nodes.map((node) => ({ type: 'lie', node, attacks }))),
       stop: () => this.#act(each('honest')(this.#nodes)),
     });
     this.#client = new ClientForm({ act: deps.act });
-    const heal = press('Restore all links', '', () => deps.act({ type: 'heal' }));
+    const heal = createButton('Restore all links', '', () => deps.act({ type: 'heal' }));
     this.element = el(
       'div',
       { class: 'free' },
@@ -107,19 +107,19 @@ export class FreePlay {
         this.#lie.element,
       ),
       el('fieldset', {}, el('legend', {}, 'Members, in Tangaroa alone'), this.#members),
-      press('Copy a link to this moment', '', deps.copyLink),
+      createButton('Copy a link to this moment', '', deps.copyLink),
     );
   }
 
   #buttons(heal: HTMLElement): HTMLElement {
-    return el('div', { class: 'deeds' }, ...this.#deeds.map(([, button]) => button), heal);
+    return el('div', { class: 'deeds' }, ...this.#actionButtons.map(([, button]) => button), heal);
   }
 
   get #nodes(): readonly NodeId[] {
     return [...this.#deps.chosen].sort() as readonly string[] as readonly NodeId[];
   }
 
-  #act(actions: readonly Action[]): void {
+  #act(actions: readonly PlaygroundAction[]): void {
     for (const action of actions) this.#deps.act(action);
   }
 
@@ -139,7 +139,7 @@ export class FreePlay {
     }
     for (const box of this.#choices.querySelectorAll('input'))
       box.checked = chosen.some((id) => id === box.value);
-    for (const [deed, button] of this.#deeds) button.disabled = !deed.fits(chosen);
+    for (const [deed, button] of this.#actionButtons) button.disabled = !deed.fits(chosen);
     this.#lie.enable(chosen.length > 0);
     this.#members.replaceChildren(...this.#memberButtons(chosen, spare[0]));
   }
@@ -157,8 +157,8 @@ export class FreePlay {
 
   /** `fresh`: the next node that can be added; undefined if all were added. */
   #memberButtons(chosen: readonly NodeId[], fresh: NodeId | undefined): readonly HTMLElement[] {
-    const button = (text: string, action: Action): HTMLElement =>
-      press(text, '', () => this.#deps.act(action));
+    const button = (text: string, action: PlaygroundAction): HTMLElement =>
+      createButton(text, '', () => this.#deps.act(action));
     const [only] = chosen;
     const isOne = only !== undefined && chosen.length === 1;
     return [

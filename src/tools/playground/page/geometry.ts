@@ -1,32 +1,32 @@
 /** The coordinates of nodes, clients and messages in the picture of a cluster. */
-import type { SeenFlight } from '../run/record.ts';
+import type { RecordedFrame } from '../run/record.ts';
 
-export const SIZE = { width: 360, height: 336 } as const;
+export const PICTURE_SIZE = { width: 360, height: 336 } as const;
 export const NODE_RADIUS = 27;
-const CENTRE = { x: SIZE.width / 2, y: 148 } as const;
+const CENTRE = { x: PICTURE_SIZE.width / 2, y: 148 } as const;
 /** The radius of the ring of nodes. */
 const RADIUS = 102;
 const CLIENTS_Y = 314;
 /** Messages are drawn this far to the right of their link, so that the two directions do not overlap. */
-const ASIDE = 9;
+const LANE_OFFSET = 9;
 
-export interface Point {
+export interface DiagramPoint {
   readonly x: number;
   readonly y: number;
 }
 
 /** The coordinates of a node on the ring. Four nodes form an axis-aligned square. */
-export function nodePoint(at: number, of: number): Point {
+export function nodeCoordinates(at: number, of: number): DiagramPoint {
   const turn = of === 4 ? -0.375 : -0.25;
   const angle = 2 * Math.PI * (at / of + turn);
   return { x: CENTRE.x + RADIUS * Math.cos(angle), y: CENTRE.y + RADIUS * Math.sin(angle) };
 }
 
-export function clientPoint(at: number, of: number): Point {
-  return { x: (SIZE.width * (at + 0.5)) / of, y: CLIENTS_Y };
+export function clientCoordinates(at: number, of: number): DiagramPoint {
+  return { x: (PICTURE_SIZE.width * (at + 0.5)) / of, y: CLIENTS_Y };
 }
 
-export function isAbove({ y }: Point): boolean {
+export function hasLabelsAbove({ y }: DiagramPoint): boolean {
   return y < CENTRE.y;
 }
 
@@ -34,16 +34,20 @@ export function isAbove({ y }: Point): boolean {
  * The coordinates of a message in flight from `from` to `to`. `lane` is above 0 for a message that is drawn beside
  * others.
  */
-export function flightPoint(
-  { sentMs, arrivesMs }: SeenFlight,
-  { from, to, lane }: { readonly from: Point; readonly to: Point; readonly lane: number },
+export function messageCoordinates(
+  { sentMs, arrivesMs }: RecordedFrame,
+  {
+    from,
+    to,
+    lane,
+  }: { readonly from: DiagramPoint; readonly to: DiagramPoint; readonly lane: number },
   ms: number,
-): Point {
+): DiagramPoint {
   const part = arrivesMs === sentMs ? 1 : (ms - sentMs) / (arrivesMs - sentMs);
   const [dx, dy] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(dx, dy) || 1;
   // The path runs from the edge of one circle to the edge of the other.
   const along = (NODE_RADIUS + part * (length - 2 * NODE_RADIUS)) / length;
-  const aside = (ASIDE + 20 * lane) / length;
+  const aside = (LANE_OFFSET + 20 * lane) / length;
   return { x: from.x + along * dx - aside * dy, y: from.y + along * dy + aside * dx };
 }

@@ -1,17 +1,18 @@
 /** The keyboard: the space bar plays and pauses, the arrows step, and N continues with the next step of a lesson. */
-import type { Clock } from './clock.ts';
+import type { PlaybackControls } from './playback-controls.ts';
 
-export interface KeyDeps {
-  readonly clock: Clock;
+export interface KeyboardShortcutDeps {
+  readonly clock: PlaybackControls;
   readonly next: () => void;
 }
 
 /** Elements that handle key presses themselves. */
-const TAKERS = 'a, button, input, select, textarea, [role="button"]';
+const INTERACTIVE_ELEMENTS = 'a, button, input, select, textarea, [role="button"]';
 
-export function listenToKeys({ clock, next }: KeyDeps): void {
+export function bindKeyboardShortcuts({ clock, next }: KeyboardShortcutDeps): void {
   addEventListener('keydown', (event) => {
-    const isTaken = event.target instanceof Element && event.target.closest(TAKERS) !== null;
+    const isTaken =
+      event.target instanceof Element && event.target.closest(INTERACTIVE_ELEMENTS) !== null;
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const act = {
       ' ': () => clock.toggle(),
@@ -28,7 +29,7 @@ export function listenToKeys({ clock, next }: KeyDeps): void {
 }
 
 /** Makes an SVG shape respond to clicks, Enter and the space bar, like a button. */
-export function whenPressed(shape: SVGElement, act: () => void): void {
+export function onShapePressed(shape: SVGElement, act: () => void): void {
   shape.addEventListener('click', act);
   shape.addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' && event.key !== ' ') return;

@@ -1,9 +1,9 @@
 /** The text of a lesson beside the picture, one step at a time. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import { LESSONS } from '../lessons/lessons.ts';
-import type { Tour } from '../lessons/lesson.ts';
+import type { LessonProgress } from '../lessons/lesson.ts';
 
-export interface GuideDeps {
+export interface LessonGuideDeps {
   readonly play: () => void;
   readonly next: () => void;
   readonly skip: () => void;
@@ -17,16 +17,16 @@ export interface GuideDeps {
  * Renders the text and the buttons of a step. The page calls this for each step, and after each expected event.
  * `number` is the index of the current step, or of an earlier one that is being replayed.
  */
-export function lessonGuide(
-  tour: Tour,
+export function renderLessonGuide(
+  tour: LessonProgress,
   number: number,
   hasBegun: boolean,
-  deps: GuideDeps,
+  deps: LessonGuideDeps,
 ): readonly Node[] {
   const { lesson } = tour;
   const isPast = number < tour.number;
   const step = lesson.steps[number] ?? tour.step;
-  const sights = step.sights.map((sight) => {
+  const sights = step.expectedEvents.map((sight) => {
     const isSeen = isPast || tour.hasSeen(sight);
     const state = el('span', { class: 'unseen' }, isSeen ? ' (seen)' : ' (not yet)');
     return el('li', { class: isSeen ? 'seen' : 'awaited' }, sight.text, state);
@@ -36,30 +36,34 @@ export function lessonGuide(
     el('h2', {}, step.title),
     el('p', {}, step.text),
     el('ul', { class: 'sights' }, ...sights),
-    el('div', { class: 'onwards' }, ...onwards(tour, isPast, hasBegun, deps)),
+    el('div', { class: 'onwards' }, ...navigationButtons(tour, isPast, hasBegun, deps)),
   ];
 }
 
-function onwards(
-  tour: Tour,
+function navigationButtons(
+  tour: LessonProgress,
   isPast: boolean,
   hasBegun: boolean,
-  deps: GuideDeps,
+  deps: LessonGuideDeps,
 ): readonly HTMLElement[] {
   const { lesson, isDone, isLast } = tour;
-  const skip = press('Skip to the end of this step', '', deps.skip);
-  const again = press('Watch again', '', deps.again);
-  if (!isPast && !hasBegun) return [press('Play this step', 'primary', deps.play), skip];
+  const skip = createButton('Skip to the end of this step', '', deps.skip);
+  const again = createButton('Watch again', '', deps.again);
+  if (!isPast && !hasBegun) return [createButton('Play this step', 'primary', deps.play), skip];
   if (!isPast && !isDone) return [skip];
-  if (isPast || !isLast) return [press('Next step', 'primary', deps.next), again];
+  if (isPast || !isLast) return [createButton('Next step', 'primary', deps.next), again];
   const after = LESSONS[LESSONS.indexOf(lesson) + 1];
-  const playOn = press('Play on from here', after === undefined ? 'primary' : '', deps.playOn);
+  const playOn = createButton(
+    'Play on from here',
+    after === undefined ? 'primary' : '',
+    deps.playOn,
+  );
   if (after === undefined) return [playOn, again];
-  const open = press(`Next lesson: ${after.title}`, 'primary', () => deps.open(after.name));
+  const open = createButton(`Next lesson: ${after.title}`, 'primary', () => deps.open(after.name));
   return [open, again, playOn];
 }
 
-export function press(text: string, kind: string, act: () => void): HTMLButtonElement {
+export function createButton(text: string, kind: string, act: () => void): HTMLButtonElement {
   const element = el('button', { type: 'button', class: kind }, text);
   element.addEventListener('click', act);
   return element;

@@ -1,13 +1,13 @@
 /** The row of links to the lessons at the top, followed by free play. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import { LESSONS } from '../lessons/lessons.ts';
-import type { Place } from '../run/link.ts';
-import { linkTo } from '../run/link.ts';
-import { NEW_RUN } from './opening.ts';
-import type { Stage } from './stage.ts';
+import type { PageRoute } from '../run/link.ts';
+import { formatRoute } from '../run/link.ts';
+import { NEW_RUN_ROUTE } from './open-route.ts';
+import type { PlaybackRun } from './playback-run.ts';
 
 /** How many pixels of the previous link stay visible. */
-const BEFORE = 40;
+const SCROLL_MARGIN_PX = 40;
 
 export class LessonLinks {
   readonly element: HTMLElement;
@@ -21,7 +21,7 @@ export class LessonLinks {
   constructor(again: () => void) {
     this.#links = new Map([
       ...LESSONS.map(({ name, title }) => [name, link(title, { type: 'lesson', name })] as const),
-      ['play', link('Play', NEW_RUN)],
+      ['play', link('Play', NEW_RUN_ROUTE)],
     ]);
     const items = [...this.#links.values()].map((each) => el('li', {}, each));
     this.#list = el('ol', { id: 'lessons' }, ...items);
@@ -31,17 +31,17 @@ export class LessonLinks {
     });
   }
 
-  draw(stage: Stage): void {
+  draw(stage: PlaybackRun): void {
     const shown =
       stage.type === 'lesson' ? stage.tour.lesson.name : { run: 'play', seed: '' }[stage.type];
     for (const each of this.#links.values()) each.removeAttribute('aria-current');
     const current = this.#links.get(shown);
     if (current === undefined) return;
     current.setAttribute('aria-current', 'page');
-    this.#list.scrollLeft = current.offsetLeft - this.#list.offsetLeft - BEFORE;
+    this.#list.scrollLeft = current.offsetLeft - this.#list.offsetLeft - SCROLL_MARGIN_PX;
   }
 }
 
-function link(title: string, place: Place): HTMLElement {
-  return el('a', { href: linkTo(place) }, title);
+function link(title: string, place: PageRoute): HTMLElement {
+  return el('a', { href: formatRoute(place) }, title);
 }

@@ -3,25 +3,25 @@
  * contents differ.
  */
 import { el } from '../../../monitoring/dashboard/elements.ts';
-import type { Record } from '../run/record.ts';
-import type { Block, NodeView, Scene } from '../run/scene.ts';
-import { splitsIn } from '../run/scene.ts';
+import type { ClusterRecording } from '../run/record.ts';
+import type { LogEntryView, NodeView, ClusterScene } from '../run/scene.ts';
+import { findDivergedIndexes } from '../run/scene.ts';
 
 const COLUMN = 62;
 const COLUMNS_MIN = 4;
 /** Each version of an entry has its own colour up to this number. Further versions share the last colour. */
 const VERSIONS = 3;
 
-export class Logs {
+export class LogTable {
   readonly element: HTMLElement = el('div', { class: 'logs' });
-  #scene: Scene | null = null;
-  #record: Record | null = null;
+  #scene: ClusterScene | null = null;
+  #record: ClusterRecording | null = null;
   #width = 0;
   /** The versions of each entry by its index, in the order in which they were first seen. */
   readonly #versions = new Map<number, string[]>();
 
   /** A new `record` means a new run, so the known versions of entries are cleared. */
-  draw(scene: Scene, record: Record): void {
+  draw(scene: ClusterScene, record: ClusterRecording): void {
     if (record !== this.#record) this.#versions.clear();
     this.#record = record;
     const { clientWidth } = this.element;
@@ -32,7 +32,7 @@ export class Logs {
     const columns = Math.max(COLUMNS_MIN, Math.floor((clientWidth - 34) / COLUMN));
     const first = Math.max(1, last - columns + 1);
     const indexes = Array.from({ length: columns }, (_, i) => first + i);
-    const splits = splitsIn(scene);
+    const splits = findDivergedIndexes(scene);
     const heads = indexes.map((index) =>
       splits.includes(index)
         ? el('th', { scope: 'col', class: 'split' }, `${index} split`)
@@ -56,7 +56,7 @@ export class Logs {
   #row(
     { id, log, isLying, isUp }: NodeView,
     indexes: readonly number[],
-    { nodes }: Scene,
+    { nodes }: ClusterScene,
   ): HTMLElement {
     const cells = indexes.map((index) => {
       const block = log.find((each) => each.index === index);
@@ -72,7 +72,7 @@ export class Logs {
   }
 
   /** `areEqual`: whether all nodes with an entry at this index have the same one. */
-  #cell({ index, text, name, content, phase }: Block, areEqual: boolean): HTMLElement {
+  #cell({ index, text, name, content, phase }: LogEntryView, areEqual: boolean): HTMLElement {
     const versions = this.#versions.get(index) ?? [];
     if (!versions.includes(content)) versions.push(content);
     this.#versions.set(index, versions);

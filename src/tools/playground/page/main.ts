@@ -1,8 +1,8 @@
 /** The playground's entry point: opens the route in the URL, and runs the animation loop. */
-import { el, place } from '../../../monitoring/dashboard/elements.ts';
-import { App } from './app.ts';
+import { el, elementById } from '../../../monitoring/dashboard/elements.ts';
+import { PlaygroundApp } from './app.ts';
 
-const app = new App(place('app'));
+const app = new PlaygroundApp(elementById('app'));
 app.open(location.hash);
 addEventListener('hashchange', () => app.open(location.hash));
 
@@ -30,7 +30,9 @@ async function go(): Promise<void> {
     for (;;) await draw();
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
-    place('app').prepend(el('p', { class: 'fault', role: 'alert' }, `The run ended: ${text}`));
+    elementById('app').prepend(
+      el('p', { class: 'fault', role: 'alert' }, `The run ended: ${text}`),
+    );
     throw error;
   }
 }

@@ -1,11 +1,11 @@
 /** A node in the picture: its name, its role, its election timeout, and the voters that it counts. */
-import { svg } from '../../../monitoring/dashboard/elements.ts';
-import type { NodeView, Tally } from '../run/scene.ts';
-import type { Point } from './geometry.ts';
-import { isAbove, NODE_RADIUS } from './geometry.ts';
-import { whenPressed } from './keys.ts';
+import { svgElement } from '../../../monitoring/dashboard/elements.ts';
+import type { NodeView, QuorumProgress } from '../run/scene.ts';
+import type { DiagramPoint } from './geometry.ts';
+import { hasLabelsAbove, NODE_RADIUS } from './geometry.ts';
+import { onShapePressed } from './keys.ts';
 
-const TALLY_TEXT: Readonly<Record<Tally['what'], (of: number) => string>> = {
+const TALLY_TEXT: Readonly<Record<QuorumProgress['what'], (of: number) => string>> = {
   vote: () => 'votes',
   suspect: (of) => `want term ${of}`,
   accepted: (of) => `accept ${of}`,
@@ -19,16 +19,25 @@ export class NodeShape {
   readonly element: SVGElement;
   readonly #timer: SVGElement;
   #view: NodeView | null = null;
-  #point: Point = { x: 0, y: 0 };
+  #point: DiagramPoint = { x: 0, y: 0 };
   #isChosen = false;
 
   constructor(id: string, choose: () => void) {
-    this.#timer = svg('circle', { class: 'timer', r: `${NODE_RADIUS + 4}`, pathLength: '100' });
-    this.element = svg('g', { class: 'node', role: 'button', tabindex: '0', 'data-node': id });
-    whenPressed(this.element, choose);
+    this.#timer = svgElement('circle', {
+      class: 'timer',
+      r: `${NODE_RADIUS + 4}`,
+      pathLength: '100',
+    });
+    this.element = svgElement('g', {
+      class: 'node',
+      role: 'button',
+      tabindex: '0',
+      'data-node': id,
+    });
+    onShapePressed(this.element, choose);
   }
 
-  show(view: NodeView, point: Point, isChosen: boolean): void {
+  show(view: NodeView, point: DiagramPoint, isChosen: boolean): void {
     const isSame = view === this.#view && isChosen === this.#isChosen;
     if (isSame && point.x === this.#point.x && point.y === this.#point.y) return;
     this.#view = view;
@@ -56,10 +65,10 @@ export class NodeShape {
         ? [badge(NODE_RADIUS + 8, 'proof', 'proof')]
         : []),
     ];
-    const below = isAbove(point) ? -NODE_RADIUS - 24 : NODE_RADIUS + 16;
+    const below = hasLabelsAbove(point) ? -NODE_RADIUS - 24 : NODE_RADIUS + 16;
     this.element.replaceChildren(
-      svg('circle', { class: 'halo', r: `${NODE_RADIUS + 9}` }),
-      svg('circle', { class: 'body', r: `${NODE_RADIUS}` }),
+      svgElement('circle', { class: 'halo', r: `${NODE_RADIUS + 9}` }),
+      svgElement('circle', { class: 'body', r: `${NODE_RADIUS}` }),
       this.#timer,
       ...signs,
       ...(view.tally === null ? [] : [tallyOf(view.tally, below)]),
@@ -77,30 +86,30 @@ export class NodeShape {
 }
 
 function text(name: string, x: number, y: number, content: string): SVGElement {
-  const element = svg('text', { class: name, x: `${x}`, y: `${y}` });
+  const element = svgElement('text', { class: name, x: `${x}`, y: `${y}` });
   element.textContent = content;
   return element;
 }
 
 function crown(): SVGElement {
   const d = 'M-9 -20 L-9 -29 L-4.5 -24.5 L0 -31 L4.5 -24.5 L9 -29 L9 -20 Z';
-  return svg('path', { class: 'crown', d, transform: 'translate(0 -6)' });
+  return svgElement('path', { class: 'crown', d, transform: 'translate(0 -6)' });
 }
 
 function badge(x: number, content: string, kind: string): SVGElement {
   const width = 8 + 6.4 * content.length;
-  return svg(
+  return svgElement(
     'g',
     { class: `badge ${kind}`, transform: `translate(${x} ${-NODE_RADIUS + 1})` },
-    svg('rect', { x: `${-width / 2}`, y: '-9', width: `${width}`, height: '17', rx: '8' }),
+    svgElement('rect', { x: `${-width / 2}`, y: '-9', width: `${width}`, height: '17', rx: '8' }),
     text('', 0, 4, content),
   );
 }
 
 /** Draws a mark for each voter that is needed, and fills a mark for each one that was counted. */
-function tallyOf({ what, of, from, needed }: Tally, y: number): SVGElement {
+function tallyOf({ what, of, from, needed }: QuorumProgress, y: number): SVGElement {
   const marks = Array.from({ length: needed }, (_, i) =>
-    svg('circle', {
+    svgElement('circle', {
       class: i < from.length ? 'mark filled' : 'mark',
       cx: `${(i - (needed - 1) / 2) * PIP}`,
       cy: '0',
@@ -108,7 +117,7 @@ function tallyOf({ what, of, from, needed }: Tally, y: number): SVGElement {
     }),
   );
   const isFull = from.length >= needed;
-  return svg(
+  return svgElement(
     'g',
     { class: isFull ? 'tally full' : 'tally', transform: `translate(0 ${y})` },
     ...marks,

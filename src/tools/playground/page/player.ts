@@ -2,41 +2,41 @@
  * Controls playback. Time passes slowly while new messages are in flight, and quickly while the nodes are idle. The
  * reader can seek to any time that was already simulated.
  */
-import type { Part, Stage } from './stage.ts';
+import type { RecordedCluster, PlaybackRun } from './playback-run.ts';
 
 /** Simulated milliseconds per real second. At this pace, a message is in flight for about a second. */
 const PACE = 24;
 /** How much faster time passes while there are no new messages. */
-const QUIET = 9;
+const IDLE_SPEEDUP = 9;
 /**
  * The most real time that one animation frame counts for. Browsers deliver no frames to a background tab, so playback
  * must not jump afterwards.
  */
 const FRAME_MS_MAX = 500;
 
-export const SPEEDS: readonly number[] = [0.25, 0.5, 1, 2, 4];
+export const PLAYBACK_SPEEDS: readonly number[] = [0.25, 0.5, 1, 2, 4];
 /** How far one step advances while messages are in flight, and how far it searches for the next message. */
 const STEP_MS = 8;
 const STEP_MS_MAX = 5_000;
 
-export class Player {
-  #stage: Stage;
+export class RunPlayer {
+  #stage: PlaybackRun;
   #shownMs = 0;
   /** Counts seeks, so that `goTo` can detect one that happened while it waited. */
   #seeks = 0;
   isPlaying = false;
   speed = 1;
 
-  constructor(stage: Stage) {
+  constructor(stage: PlaybackRun) {
     this.#stage = stage;
   }
 
-  get stage(): Stage {
+  get stage(): PlaybackRun {
     return this.#stage;
   }
 
   /** Switches to another run, at this time. */
-  show(stage: Stage, atMs: number): void {
+  show(stage: PlaybackRun, atMs: number): void {
     this.#stage = stage;
     this.#shownMs = atMs;
   }
@@ -62,7 +62,7 @@ export class Player {
   /** Advances playback by `elapsedMs` of real time. */
   async play(elapsedMs: number): Promise<void> {
     const seconds = Math.min(elapsedMs, FRAME_MS_MAX) / 1_000;
-    const pace = PACE * this.speed * (this.isQuiet ? QUIET : 1);
+    const pace = PACE * this.speed * (this.isQuiet ? IDLE_SPEEDUP : 1);
     await this.goTo(this.#shownMs + seconds * pace);
   }
 
@@ -93,6 +93,6 @@ export class Player {
   }
 }
 
-function hasNews({ watcher }: Part, ms: number): boolean {
+function hasNews({ watcher }: RecordedCluster, ms: number): boolean {
   return watcher.record.flightsAt(ms).some(({ isNews }) => isNews);
 }

@@ -1,11 +1,11 @@
 /** The form that shows a run of the simulator by its seed, and reports the result. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import { SimFailure } from '../../simulator/run.ts';
-import type { Outcome } from '../../simulator/run.ts';
-import type { SeedRun } from '../run/seed-run.ts';
-import { press } from './lesson-guide.ts';
+import type { SimRunResult } from '../../simulator/run.ts';
+import type { RecordedSeedRun } from '../run/seed-run.ts';
+import { createButton } from './lesson-guide.ts';
 
-export function seedForm(
+export function renderSeedForm(
   watch: (seed: number, protocol: 'tangaroa' | 'raft') => void,
 ): HTMLElement {
   const seed = el('input', { id: 'sim', type: 'number', min: '0', max: '4294967295', value: '3' });
@@ -21,7 +21,7 @@ export function seedForm(
     el('legend', {}, 'A seed of the simulator'),
     el('p', {}, 'The same run as that of npm run sim -- --seed: random faults, with traitors.'),
     el('div', { class: 'fields' }, el('label', { for: 'sim' }, 'Seed'), seed, protocol),
-    press('Watch it', '', () => {
+    createButton('Watch it', '', () => {
       if (Number.isInteger(seed.valueAsNumber) && seed.validity.valid)
         watch(seed.valueAsNumber, protocol.value === 'raft' ? 'raft' : 'tangaroa');
       else seed.reportValidity();
@@ -29,10 +29,10 @@ export function seedForm(
   );
 }
 
-export function seedGuide(
+export function renderSeedGuide(
   seed: number,
-  run: SeedRun,
-  ended: Outcome | SimFailure | null,
+  run: RecordedSeedRun,
+  ended: SimRunResult | SimFailure | null,
 ): readonly Node[] {
   return [
     el('p', { class: 'place' }, 'A seed of the simulator'),
@@ -44,7 +44,10 @@ export function seedGuide(
   ];
 }
 
-function outcomeText(ended: Outcome | SimFailure, { protocol, replay }: SeedRun): HTMLElement {
+function outcomeText(
+  ended: SimRunResult | SimFailure,
+  { protocol, replay }: RecordedSeedRun,
+): HTMLElement {
   if (ended instanceof SimFailure)
     return el('p', { id: 'outcome', class: 'fault' }, `A checker stopped it. ${ended.broken}`);
   const { steps, schedule, answered, terms } = ended;

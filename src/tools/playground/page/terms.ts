@@ -1,31 +1,31 @@
 /** The terms of a cluster on a time line, with their leaders. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
-import type { Record } from '../run/record.ts';
-import type { Scene } from '../run/scene.ts';
-import { leaderIn } from '../run/scene.ts';
+import type { ClusterRecording } from '../run/record.ts';
+import type { ClusterScene } from '../run/scene.ts';
+import { findLeaderView } from '../run/scene.ts';
 
 /** The width in pixels of a term's number, and of the number with its leader. */
 const TEXT_WIDTH = { term: 20, all: 50 } as const;
 
-interface Reign {
+interface TermSpan {
   readonly fromMs: number;
   readonly term: number;
   readonly leader: string | null;
 }
 
-function reignIn(scene: Scene): Omit<Reign, 'fromMs'> {
-  const leader = leaderIn(scene);
+function currentTermSpan(scene: ClusterScene): Omit<TermSpan, 'fromMs'> {
+  const leader = findLeaderView(scene);
   const terms = scene.nodes.filter(({ isUp, isLying }) => isUp && !isLying).map(({ term }) => term);
   const term = Math.max(0, ...terms);
   return { term, leader: leader !== null && leader.term >= term ? leader.id : null };
 }
 
-export class Terms {
+export class TermTimeline {
   readonly element: HTMLElement;
   readonly #bar: HTMLElement = el('div', { class: 'reigns' });
-  #record: Record | null = null;
+  #record: ClusterRecording | null = null;
   #read = 0;
-  #reigns: Reign[] = [];
+  #spans: TermSpan[] = [];
   #shown = '';
 
   constructor(label: string) {
@@ -33,27 +33,27 @@ export class Terms {
   }
 
   /** `scaleMs` is the duration that the full width represents. */
-  draw(record: Record, nowMs: number, scaleMs: number): void {
+  draw(record: ClusterRecording, nowMs: number, scaleMs: number): void {
     if (record !== this.#record) {
       this.#record = record;
       this.#read = 0;
-      this.#reigns = [];
+      this.#spans = [];
     }
     for (; this.#read < record.moments.length; this.#read++) {
       const moment = record.moments[this.#read];
       if (moment === undefined) break;
-      const reign = reignIn(moment.scene);
-      const last = this.#reigns.at(-1);
+      const reign = currentTermSpan(moment.scene);
+      const last = this.#spans.at(-1);
       if (last?.term !== reign.term || last.leader !== reign.leader)
-        this.#reigns.push({ ...reign, fromMs: moment.atMs });
+        this.#spans.push({ ...reign, fromMs: moment.atMs });
     }
     const shown = `${this.#read} ${Math.round((200 * nowMs) / scaleMs)} ${scaleMs}`;
     if (shown === this.#shown) return;
     this.#shown = shown;
     const share = (ms: number): string => `${((100 * ms) / scaleMs).toFixed(2)}%`;
     this.#bar.replaceChildren(
-      ...this.#reigns.map(({ fromMs, term, leader }, i) => {
-        const untilMs = this.#reigns[i + 1]?.fromMs ?? nowMs;
+      ...this.#spans.map(({ fromMs, term, leader }, i) => {
+        const untilMs = this.#spans[i + 1]?.fromMs ?? nowMs;
         const title =
           leader === null ? `term ${term}: nobody leads` : `term ${term}: ${leader} leads`;
         const kind = leader === null ? 'reign vacant' : `reign of${term % 2}`;

@@ -1,14 +1,14 @@
 /** Formats actions as text for a link, and parses that text. */
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import { ATTACKS } from '../../simulator/adversary/catalogue.ts';
+import { TANGAROA_ATTACKS } from '../../simulator/adversary/catalogue.ts';
 import { RAFT_ATTACKS } from '../../simulator/raft/adversary/catalogue.ts';
-import type { Action, ClientName } from './setup.ts';
-import { CLIENTS, TEXT } from './setup.ts';
+import type { PlaygroundAction, ClientName } from './setup.ts';
+import { CLIENT_NAMES, TEXT_LIMITS } from './setup.ts';
 
 const LEADER = 'leader';
 const NOBODY = '-';
 
-export function actionText(action: Action): string {
+export function formatAction(action: PlaygroundAction): string {
   switch (action.type) {
     case 'write':
       return `write ${action.client} ${action.node ?? LEADER} ${action.key} ${action.value}`;
@@ -32,7 +32,7 @@ export function actionText(action: Action): string {
 }
 
 /** Returns null if the text is not an action. `names`: the nodes that may exist. */
-export function readAction(text: string, names: readonly NodeId[]): Action | null {
+export function parseAction(text: string, names: readonly NodeId[]): PlaygroundAction | null {
   const [type = '', ...words] = text.split(' ');
   const nodes = words.filter((word): word is NodeId => names.some((name) => name === word));
   const areNodes = nodes.length === words.length && new Set(nodes).size === nodes.length;
@@ -70,29 +70,31 @@ function readRequest(
   type: 'write' | 'read',
   [client, asked, key = '', ...rest]: readonly string[],
   names: readonly NodeId[],
-): Action | null {
-  const isClient = (name: unknown): name is ClientName => CLIENTS.some((each) => each === name);
+): PlaygroundAction | null {
+  const isClient = (name: unknown): name is ClientName =>
+    CLIENT_NAMES.some((each) => each === name);
   const node = names.find((name) => name === asked) ?? null;
   const value = rest.join(' ');
-  if (!isClient(client) || (node === null && asked !== LEADER) || !isKey(key)) return null;
+  if (!isClient(client) || (node === null && asked !== LEADER) || !isValidPlaygroundKey(key))
+    return null;
   if (type === 'read') return rest.length === 0 ? { type, client, node, key } : null;
-  return isValue(value) ? { type, client, node, key, value } : null;
+  return isValidPlaygroundValue(value) ? { type, client, node, key, value } : null;
 }
 
 /** A key is a single word. */
-export function isKey(key: string): boolean {
-  return key.length > 0 && [...key].length <= TEXT.keyMax && !/\s/u.test(key);
+export function isValidPlaygroundKey(key: string): boolean {
+  return key.length > 0 && [...key].length <= TEXT_LIMITS.keyMax && !/\s/u.test(key);
 }
 
-export function isValue(value: string): boolean {
-  return value.trim() === value && value !== '' && [...value].length <= TEXT.valueMax;
+export function isValidPlaygroundValue(value: string): boolean {
+  return value.trim() === value && value !== '' && [...value].length <= TEXT_LIMITS.valueMax;
 }
 
-function readLie(words: readonly string[], names: readonly NodeId[]): Action | null {
+function readLie(words: readonly string[], names: readonly NodeId[]): PlaygroundAction | null {
   const [liar, raft = '', tangaroa = ''] = words;
   const node = names.find((name) => name === liar);
   const isRaft = raft === NOBODY || RAFT_ATTACKS.some(({ name }) => name === raft);
-  const isTangaroa = tangaroa === NOBODY || ATTACKS.some(({ name }) => name === tangaroa);
+  const isTangaroa = tangaroa === NOBODY || TANGAROA_ATTACKS.some(({ name }) => name === tangaroa);
   if (node === undefined || words.length !== 3 || !isRaft || !isTangaroa) return null;
   const nameOf = (name: string): string | null => (name === NOBODY ? null : name);
   return { type: 'lie', node, attacks: { raft: nameOf(raft), tangaroa: nameOf(tangaroa) } };

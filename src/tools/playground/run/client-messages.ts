@@ -2,33 +2,37 @@
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import { decodeClientMessage, decodeNodeToClientMessage } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
-import { requestText, resultText } from './entry-text.ts';
-import type { Explained } from './message.ts';
-import type { Flight } from '../../simulator/network.ts';
-import { CLIENTS } from './setup.ts';
+import { describeClientRequest, describeCommandResult } from './entry-text.ts';
+import type { MessageExplanation } from './message.ts';
+import type { FrameInFlight } from '../../simulator/network.ts';
+import { CLIENT_NAMES } from './setup.ts';
 
-const isClient = (name: string): boolean => CLIENTS.some((client) => client === name);
+const isClient = (name: string): boolean => CLIENT_NAMES.some((client) => client === name);
 /** Node names, such as `n1`, are a letter and a number; client names are not. */
 const isNode = (name: string): boolean => /^[a-z]\d+$/u.test(name);
 
 /** Returns null for messages between nodes. */
 export function explainClientFrame(
-  { from, to, frame }: Pick<Flight, 'from' | 'to' | 'frame'>,
+  { from, to, frame }: Pick<FrameInFlight, 'from' | 'to' | 'frame'>,
   protocol: ProtocolName,
   context: WireContext,
-): Explained | null {
+): MessageExplanation | null {
   const isSigned = protocol === 'tangaroa';
   if (isNode(from) && isNode(to)) return null;
   const asked = decodeClientMessage(frame, context);
-  if (asked.ok && !isNode(from)) return explainAsked(from, asked.value, isSigned);
+  if (asked.ok && !isNode(from)) return explainFromClient(from, asked.value, isSigned);
   const told = decodeNodeToClientMessage(frame, context);
-  return told.ok ? explainTold({ from, to }, told.value, isSigned) : null;
+  return told.ok ? explainFromNode({ from, to }, told.value, isSigned) : null;
 }
 
-type Asked = Extract<ReturnType<typeof decodeClientMessage>, { ok: true }>['value'];
-type Told = Extract<ReturnType<typeof decodeNodeToClientMessage>, { ok: true }>['value'];
+type FromClient = Extract<ReturnType<typeof decodeClientMessage>, { ok: true }>['value'];
+type FromNode = Extract<ReturnType<typeof decodeNodeToClientMessage>, { ok: true }>['value'];
 
-function explainAsked(from: string, message: Asked, isSigned: boolean): Explained {
+function explainFromClient(
+  from: string,
+  message: FromClient,
+  isSigned: boolean,
+): MessageExplanation {
   if (message.kind === 'change')
     return {
       name: 'Change',
@@ -43,7 +47,7 @@ function explainAsked(from: string, message: Asked, isSigned: boolean): Explaine
     name: 'Request',
     letters: 'C',
     subject: 'client',
-    says: message.kind === 'client-request' ? requestText(message.request) : 'a question',
+    says: message.kind === 'client-request' ? describeClientRequest(message.request) : 'a question',
     signer: isSigned ? from : null,
     why: isSigned
       ? 'The client signs what it wants, and numbers it. So no node can alter it, invent another, or execute it twice.'
@@ -52,18 +56,18 @@ function explainAsked(from: string, message: Asked, isSigned: boolean): Explaine
   };
 }
 
-function explainTold(
-  { from, to }: Pick<Flight, 'from' | 'to'>,
-  message: Told,
+function explainFromNode(
+  { from, to }: Pick<FrameInFlight, 'from' | 'to'>,
+  message: FromNode,
   isSigned: boolean,
-): Explained {
+): MessageExplanation {
   const client = isClient(to) ? to : 'The client';
   if (message.kind === 'client-reply')
     return {
       name: 'Reply',
       letters: 'D',
       subject: 'client',
-      says: message.results.map(resultText).join(', '),
+      says: message.results.map(describeCommandResult).join(', '),
       signer: isSigned ? from : null,
       why: isSigned
         ? `The node has executed the request, and signs the result. ${client} accepts it when enough nodes have signed the same result that at least one of them must be honest.`

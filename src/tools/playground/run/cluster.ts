@@ -1,53 +1,66 @@
 /** A cluster of a run: real nodes over simulated links, and the actions on them. */
 import { Random } from '../../../base/random.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import { remove, replaceVoters, standBy } from '../../simulator/changes/next-node-change.ts';
-import type { NodeChange } from '../../simulator/changes/next-node-change.ts';
+import {
+  removeNodeFromCluster,
+  replaceVoters,
+  addNodeAsStandby,
+} from '../../simulator/changes/next-node-change.ts';
+import type { MembershipChanger } from '../../simulator/changes/next-node-change.ts';
 import type { SimNode } from '../../simulator/node/node.ts';
-import type { Runtime } from '../../simulator/runtime.ts';
-import { World } from '../../simulator/world.ts';
+import type { SimRuntime } from '../../simulator/runtime.ts';
+import { SimCluster } from '../../simulator/world.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import { PageClient } from './page-client.ts';
-import { planOf } from './plan.ts';
+import { PlaygroundClient } from './page-client.ts';
+import { buildPlaygroundPlan } from './plan.ts';
 import type { ClientView } from './scene.ts';
-import { leaderIn } from './scene.ts';
-import type { Action, Lie, Setup } from './setup.ts';
-import { CLIENTS } from './setup.ts';
-import { Watcher } from './watcher.ts';
+import { findLeaderView } from './scene.ts';
+import type { PlaygroundAction, StartAttackAction, PlaygroundSetup } from './setup.ts';
+import { CLIENT_NAMES } from './setup.ts';
+import { ClusterRecorder } from './recorder.ts';
 
 /** The additional delay of messages on a slow link. */
 const SLOW_MS = 150;
 
-export class Cluster {
+export class PlaygroundCluster {
   readonly protocol: ProtocolName;
-  readonly watcher: Watcher;
-  readonly #world: World;
+  readonly watcher: ClusterRecorder;
+  readonly #world: SimCluster;
   readonly #random: Random;
-  readonly #clients: PageClient[] = [];
+  readonly #clients: PlaygroundClient[] = [];
   /** The attacks that are active now. */
-  readonly #lying = new Set<Lie>();
-  readonly #lies: readonly Lie[];
+  readonly #lying = new Set<StartAttackAction>();
+  readonly #lies: readonly StartAttackAction[];
   readonly #cut = new Set<string>();
   readonly #slow = new Set<string>();
 
   /** `lies` lists all attacks that will ever start in this run. */
-  constructor(setup: Setup, protocol: ProtocolName, lies: readonly Lie[], runtime: Runtime) {
+  constructor(
+    setup: PlaygroundSetup,
+    protocol: ProtocolName,
+    lies: readonly StartAttackAction[],
+    runtime: SimRuntime,
+  ) {
     this.protocol = protocol;
     this.#lies = lies;
     this.#random = new Random(setup.seed);
-    const plan = planOf(setup, protocol, lies, (lie) => this.#lying.has(lie));
-    this.#world = new World(plan, this.#random.fork(), runtime, {
+    const plan = buildPlaygroundPlan(setup, protocol, lies, (lie) => this.#lying.has(lie));
+    this.#world = new SimCluster(plan, this.#random.fork(), runtime, {
       isChecked: false,
       traitorRandom: this.#random.fork(),
       makeClient: (id, deps) => {
-        const client = new PageClient(id, deps, () => leaderIn(this.watcher.scene())?.id ?? null);
+        const client = new PlaygroundClient(
+          id,
+          deps,
+          () => findLeaderView(this.watcher.scene())?.id ?? null,
+        );
         this.#clients.push(client);
         return client;
       },
     });
     this.#world.network.faults = plan.network;
-    this.watcher = new Watcher(this.#world, {
-      nameOf: (id) => CLIENTS[this.#clients.findIndex((client) => client.id === id)] ?? id,
+    this.watcher = new ClusterRecorder(this.#world, {
+      nameOf: (id) => CLIENT_NAMES[this.#clients.findIndex((client) => client.id === id)] ?? id,
       clients: () => this.#clients.map(viewOf),
       isLying: (node) => [...this.#lying].some((lie) => lie.node === node && this.#isArmed(lie)),
       links: () => ({ cut: [...this.#cut].sort(), slow: [...this.#slow].sort() }),
@@ -55,7 +68,7 @@ export class Cluster {
     for (const node of this.#world.nodes) node.start();
   }
 
-  #isArmed(lie: Lie): boolean {
+  #isArmed(lie: StartAttackAction): boolean {
     return lie.attacks[this.protocol] !== null;
   }
 
@@ -70,19 +83,19 @@ export class Cluster {
   }
 
   /** Whether the cluster can apply this action. It can only start attacks that were passed to its constructor. */
-  knows(action: Action): boolean {
+  supports(action: PlaygroundAction): boolean {
     return action.type !== 'lie' || this.#lies.includes(action);
   }
 
   /** Applies an action after all other events up to this time. */
-  async act(action: Action, atMs: number): Promise<void> {
+  async act(action: PlaygroundAction, atMs: number): Promise<void> {
     const { scheduler } = this.#world;
     await this.runTo(atMs);
     scheduler.after(atMs - scheduler.nowMs, () => this.#do(action));
     await this.runTo(atMs);
   }
 
-  #do(action: Action): void {
+  #do(action: PlaygroundAction): void {
     switch (action.type) {
       case 'write':
         this.#client(action.client)?.write(action.key, action.value, action.node);
@@ -106,10 +119,10 @@ export class Cluster {
         this.#change(replaceVoters([], [action.node]));
         break;
       case 'standby':
-        this.#change(standBy(action.node));
+        this.#change(addNodeAsStandby(action.node));
         break;
       case 'remove':
-        this.#change(remove(action.node));
+        this.#change(removeNodeFromCluster(action.node));
         break;
       case 'replace':
         this.#change(replaceVoters([action.nodes[0]], [action.nodes[1]]));
@@ -120,24 +133,24 @@ export class Cluster {
   }
 
   #changeLinks(
-    action: Extract<Action, { type: 'cut' | 'mend' | 'slow' | 'split' | 'heal' }>,
+    action: Extract<PlaygroundAction, { type: 'cut' | 'mend' | 'slow' | 'split' | 'heal' }>,
   ): void {
     const { network, nodes } = this.#world;
     switch (action.type) {
       case 'cut':
-        this.#cut.add(linkName(action.nodes));
+        this.#cut.add(formatLinkName(action.nodes));
         break;
       case 'slow':
-        this.#slow.add(linkName(action.nodes));
+        this.#slow.add(formatLinkName(action.nodes));
         break;
       case 'mend':
-        this.#cut.delete(linkName(action.nodes));
-        this.#slow.delete(linkName(action.nodes));
+        this.#cut.delete(formatLinkName(action.nodes));
+        this.#slow.delete(formatLinkName(action.nodes));
         break;
       case 'split':
         for (const { id } of nodes)
           for (const inside of action.nodes)
-            if (!action.nodes.includes(id)) this.#cut.add(linkName([inside, id]));
+            if (!action.nodes.includes(id)) this.#cut.add(formatLinkName([inside, id]));
         break;
       case 'heal':
         this.#cut.clear();
@@ -148,8 +161,8 @@ export class Cluster {
     network.lagMs = new Map([...this.#slow].flatMap(bothWays).map((pair) => [pair, SLOW_MS]));
   }
 
-  #client(name: string): PageClient | undefined {
-    return this.#clients[CLIENTS.findIndex((each) => each === name)];
+  #client(name: string): PlaygroundClient | undefined {
+    return this.#clients[CLIENT_NAMES.findIndex((each) => each === name)];
   }
 
   #node(id: NodeId): SimNode | undefined {
@@ -157,17 +170,17 @@ export class Cluster {
   }
 
   /** Changes the membership. Plain Raft does not support this. */
-  #change(change: NodeChange): void {
+  #change(change: MembershipChanger): void {
     this.#world.clients.administrator?.conclude(change);
   }
 }
 
-function viewOf({ requests }: PageClient, number: number): ClientView {
-  return { name: CLIENTS[number] as ClientView['name'], requests };
+function viewOf({ requests }: PlaygroundClient, number: number): ClientView {
+  return { name: CLIENT_NAMES[number] as ClientView['name'], requests };
 }
 
 /** The name of a link, with the lower node name first. */
-export function linkName([a, b]: readonly [NodeId, NodeId]): string {
+export function formatLinkName([a, b]: readonly [NodeId, NodeId]): string {
   return a < b ? `${a}-${b}` : `${b}-${a}`;
 }
 

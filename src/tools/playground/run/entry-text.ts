@@ -3,7 +3,7 @@ import { fromUtf8, toHex } from '../../../base/bytes.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';
 import { decodeCommand } from '../../../key-value/command.ts';
-import type { Command } from '../../../key-value/command.ts';
+import type { KeyValueCommand } from '../../../key-value/command.ts';
 import { decodeResult } from '../../../key-value/result.ts';
 import type { Value } from '../../../key-value/value.ts';
 
@@ -12,7 +12,7 @@ function textOf(value: Value): string {
   return fromUtf8(value) ?? toHex(value);
 }
 
-function commandText(command: Command): string {
+function commandText(command: KeyValueCommand): string {
   switch (command.type) {
     case 'put':
       return `${textOf(command.key)}=${textOf(command.value)}`;
@@ -29,7 +29,7 @@ function commandText(command: Command): string {
   }
 }
 
-export function requestText({ commands }: ClientRequest): string {
+export function describeClientRequest({ commands }: ClientRequest): string {
   return commands
     .map((bytes) => {
       const decoded = decodeCommand(bytes);
@@ -38,7 +38,7 @@ export function requestText({ commands }: ClientRequest): string {
     .join(', ');
 }
 
-export function entryText({ header, content }: Entry): string {
+export function describeLogEntry({ header, content }: Entry): string {
   switch (content.kind) {
     case 'configuration':
       return header.index === 1 ? 'start' : 'nodes';
@@ -47,13 +47,15 @@ export function entryText({ header, content }: Entry): string {
     case 'term':
       return 'votes';
     case 'batch':
-      return content.requests.length === 0 ? 'no-op' : content.requests.map(requestText).join(', ');
+      return content.requests.length === 0
+        ? 'no-op'
+        : content.requests.map(describeClientRequest).join(', ');
     case 'malformed':
       return 'unreadable';
   }
 }
 
-export function resultText(bytes: Uint8Array): string {
+export function describeCommandResult(bytes: Uint8Array): string {
   const decoded = decodeResult(bytes);
   if (!decoded.ok) return 'unreadable';
   const { value } = decoded;

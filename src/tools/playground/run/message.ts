@@ -4,18 +4,18 @@ import type { WireContext } from '../../../wire/context.ts';
 import { decodePeerMessage } from '../../../wire/peer.ts';
 import { decodeRaftMessage } from '../../../wire/raft.ts';
 import { explainClientFrame } from './client-messages.ts';
-import { explainRaft } from './raft-messages.ts';
-import type { Flight } from '../../simulator/network.ts';
-import { explainTangaroa } from './tangaroa-messages.ts';
+import { explainRaftMessage } from './raft-messages.ts';
+import type { FrameInFlight } from '../../simulator/network.ts';
+import { explainTangaroaMessage } from './tangaroa-messages.ts';
 
 /** Each category has its own colour in the picture. */
-export type Subject = 'log' | 'answer' | 'election' | 'doubt' | 'client' | 'proof';
+export type MessageCategory = 'log' | 'answer' | 'election' | 'doubt' | 'client' | 'proof';
 
-export interface Explained {
+export interface MessageExplanation {
   readonly name: string;
   /** One or two letters that fit into a small circle. */
   readonly letters: string;
-  readonly subject: Subject;
+  readonly subject: MessageCategory;
   readonly says: string;
   /** The node or client whose signature the message carries; null if it is unsigned. */
   readonly signer: string | null;
@@ -25,7 +25,7 @@ export interface Explained {
   readonly isHeartbeat?: true;
 }
 
-const UNREADABLE: Explained = {
+const UNREADABLE: MessageExplanation = {
   name: 'Unreadable',
   letters: '?',
   subject: 'doubt',
@@ -35,17 +35,17 @@ const UNREADABLE: Explained = {
   rule: 'L2',
 };
 
-export function explain(
-  { from, to, frame }: Pick<Flight, 'from' | 'to' | 'frame'>,
+export function explainFrame(
+  { from, to, frame }: Pick<FrameInFlight, 'from' | 'to' | 'frame'>,
   protocol: ProtocolName,
   context: WireContext,
-): Explained {
+): MessageExplanation {
   const ofClient = explainClientFrame({ from, to, frame }, protocol, context);
   if (ofClient !== null) return ofClient;
   if (protocol === 'raft') {
     const decoded = decodeRaftMessage(frame, context);
-    return decoded.ok ? explainRaft(decoded.value) : UNREADABLE;
+    return decoded.ok ? explainRaftMessage(decoded.value) : UNREADABLE;
   }
   const decoded = decodePeerMessage(frame, context);
-  return decoded.ok ? explainTangaroa(decoded.value) : UNREADABLE;
+  return decoded.ok ? explainTangaroaMessage(decoded.value) : UNREADABLE;
 }

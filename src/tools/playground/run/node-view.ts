@@ -4,17 +4,23 @@ import type { CoreStatus } from '../../../consensus/core.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { LogIndex } from '../../../consensus/model/ids.ts';
 import { noByzantineFaults, quorumSize } from '../../../consensus/model/quorum.ts';
-import type { State as RaftState } from '../../../consensus/raft/state.ts';
-import type { State as TangaroaState } from '../../../consensus/tangaroa/state.ts';
-import { scaled } from '../../../consensus/tangaroa/state.ts';
-import type { SomeCore } from '../../simulator/protocol.ts';
-import { entryText } from './entry-text.ts';
-import type { Block, NodeView, Phase, Tally, Timer } from './scene.ts';
+import type { RaftState } from '../../../consensus/raft/state.ts';
+import type { TangaroaState } from '../../../consensus/tangaroa/state.ts';
+import { withBackoff } from '../../../consensus/tangaroa/state.ts';
+import type { CoreOfEitherProtocol } from '../../simulator/protocol.ts';
+import { describeLogEntry } from './entry-text.ts';
+import type {
+  LogEntryView,
+  NodeView,
+  EntryPhase,
+  QuorumProgress,
+  ElectionTimerView,
+} from './scene.ts';
 
 /** How many entries of each log the picture can show. */
 const BLOCKS = 24;
 
-export type CoreViewed = Pick<
+export type CoreView = Pick<
   NodeView,
   'role' | 'term' | 'leader' | 'log' | 'tally' | 'timer' | 'convicted'
 >;
@@ -24,19 +30,19 @@ export type CoreViewed = Pick<
  * running node does not keep all of it in memory.
  */
 export class LogView {
-  readonly #blocks = new Map<number, Block>();
+  readonly #blocks = new Map<number, LogEntryView>();
   /** The entries in ascending order. The array keeps its identity until the log changes. */
-  blocks: readonly Block[] = [];
+  blocks: readonly LogEntryView[] = [];
   #shown = '';
 
   /** `texts` caches the description of each entry by its hash, and is shared by all nodes. */
-  update(running: SomeCore, texts: Map<string, string>): readonly Block[] {
+  update(running: CoreOfEitherProtocol, texts: Map<string, string>): readonly LogEntryView[] {
     const { core, protocol } = running;
     const { accepted, prepared, committed } = core.status();
     const shown = `${accepted.hash} ${accepted.index} ${prepared.index} ${committed.index}`;
     if (shown === this.#shown) return this.blocks;
     this.#shown = shown;
-    const phaseOf = (index: number): Phase => {
+    const phaseOf = (index: number): EntryPhase => {
       if (index <= committed.index) return 'committed';
       return index <= prepared.index ? 'prepared' : 'accepted';
     };
@@ -58,36 +64,39 @@ export class LogView {
   }
 }
 
-type Found = Omit<Block, 'phase'> | null;
+type UnphasedEntry = Omit<LogEntryView, 'phase'> | null;
 
 /** Plain Raft identifies entries only by index and term, so the view also compares their payloads. */
 const contents = new WeakMap<Entry, string>();
 
-function raftBlock({ log }: RaftState, index: LogIndex): Found {
+function raftBlock({ log }: RaftState, index: LogIndex): UnphasedEntry {
   if (index === 1) return { index, term: 0, text: 'start', name: '1·0', content: '' };
   const entry = log.entryAt(index);
   if (entry === null) return null;
   const { term } = entry.header;
   const content = contents.get(entry) ?? toHex(entry.payload);
   contents.set(entry, content);
-  return { index, term, text: entryText(entry), name: `${index}·${term}`, content };
+  return { index, term, text: describeLogEntry(entry), name: `${index}·${term}`, content };
 }
 
 function tangaroaBlock(
   { chain }: TangaroaState,
   index: LogIndex,
   texts: Map<string, string>,
-): Found {
+): UnphasedEntry {
   const linked = chain.headerAt(index);
   if (linked === null) return null;
   const entry = chain.entry(linked.hash);
-  if (entry !== null) texts.set(entry.hash, entryText(entry));
+  if (entry !== null) texts.set(entry.hash, describeLogEntry(entry));
   const { header, hash } = linked;
   const text = texts.get(hash) ?? (index === 1 ? 'start' : header.kind);
   return { index, term: header.term, text, name: hash.slice(0, 4), content: hash.slice(0, 12) };
 }
 
-export function viewCore(running: SomeCore, log: readonly Block[]): CoreViewed {
+export function buildCoreView(
+  running: CoreOfEitherProtocol,
+  log: readonly LogEntryView[],
+): CoreView {
   const status = running.core.status();
   const { role, term, leader, evidence } = status;
   const isRaft = running.protocol === 'raft';
@@ -104,7 +113,7 @@ export function viewCore(running: SomeCore, log: readonly Block[]): CoreViewed {
   };
 }
 
-function raftTally(s: RaftState, { progress, committed }: CoreStatus): Tally | null {
+function raftTally(s: RaftState, { progress, committed }: CoreStatus): QuorumProgress | null {
   const needed = quorumSize(s.configuration.voters.length, noByzantineFaults);
   if (s.role.type === 'candidate') {
     const { request, granted } = s.role;
@@ -116,7 +125,7 @@ function raftTally(s: RaftState, { progress, committed }: CoreStatus): Tally | n
   return { what: 'held', of: index, from: from.sort(), needed };
 }
 
-function tangaroaTally(s: TangaroaState, status: CoreStatus): Tally | null {
+function tangaroaTally(s: TangaroaState, status: CoreStatus): QuorumProgress | null {
   const { progress, suspicions, committed, prepared, accepted, term } = status;
   const needed = quorumSize(s.configuration.voters.length);
   const later = suspicions.filter(({ wanted }) => wanted > term);
@@ -138,14 +147,14 @@ function tangaroaTally(s: TangaroaState, status: CoreStatus): Tally | null {
   return { what: isPrepared ? 'prepared' : 'accepted', of: index, from: from.sort(), needed };
 }
 
-function raftTimer(s: RaftState): Timer | null {
+function raftTimer(s: RaftState): ElectionTimerView | null {
   if (s.role.type === 'leader') return null;
   return { sinceMs: s.waitingSinceMs, lastsMs: s.timeoutMs };
 }
 
-function tangaroaTimer(s: TangaroaState): Timer | null {
+function tangaroaTimer(s: TangaroaState): ElectionTimerView | null {
   if (s.role.type === 'leader') return null;
   const heardMs = s.leader.proven ? s.leader.freshAtMs : 0;
   const { electionTimeoutMs } = s.configuration.parameters;
-  return { sinceMs: Math.max(heardMs, s.enteredAtMs), lastsMs: scaled(s, electionTimeoutMs) };
+  return { sinceMs: Math.max(heardMs, s.enteredAtMs), lastsMs: withBackoff(s, electionTimeoutMs) };
 }

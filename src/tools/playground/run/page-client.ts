@@ -6,20 +6,20 @@ import { utf8 } from '../../../base/bytes.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import type { ClientId, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { ClientReply, NodeToClientMessage } from '../../../consensus/model/message.ts';
-import type { Command } from '../../../key-value/command.ts';
+import type { KeyValueCommand } from '../../../key-value/command.ts';
 import { encodeCommand } from '../../../key-value/command.ts';
-import type { ClientDeps, HonestClient } from '../../simulator/clients/client.ts';
+import type { SimClientDeps, HonestClient } from '../../simulator/clients/client.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
-import { requestText, resultText } from './entry-text.ts';
-import type { Reply, RequestView } from './scene.ts';
+import { describeClientRequest, describeCommandResult } from './entry-text.ts';
+import type { ReplyView, RequestView } from './scene.ts';
 
 /**
  * C4: after this time without an answer, the client sends the request to all nodes, and repeats that at the same
  * interval.
  */
-const PATIENCE_MS = 600;
+const RETRY_MS = 600;
 
-interface Asked {
+interface SentRequest {
   readonly frame: Uint8Array;
   readonly text: string;
   readonly askedMs: number;
@@ -27,17 +27,17 @@ interface Asked {
   answer: string | null;
 }
 
-export class PageClient implements HonestClient {
+export class PlaygroundClient implements HonestClient {
   readonly id: ClientId;
-  readonly #deps: ClientDeps;
+  readonly #deps: SimClientDeps;
   readonly #leader: () => NodeId | null;
-  readonly #asked = new Map<Hash, Asked>();
+  readonly #asked = new Map<Hash, SentRequest>();
   #next = 1n;
   /** The cached result of `requests`; null after a change. */
   #requests: readonly RequestView[] | null = [];
 
   /** `leader` returns the node that the client takes to be the leader. */
-  constructor(id: ClientId, deps: ClientDeps, leader: () => NodeId | null) {
+  constructor(id: ClientId, deps: SimClientDeps, leader: () => NodeId | null) {
     this.id = id;
     this.#deps = deps;
     this.#leader = leader;
@@ -64,16 +64,16 @@ export class PageClient implements HonestClient {
     this.#ask({ type: 'get', key: utf8(key) }, node);
   }
 
-  #ask(command: Command, node: NodeId | null): void {
+  #ask(command: KeyValueCommand, node: NodeId | null): void {
     const { makeRequest, scheduler, cluster, send } = this.#deps;
     const open = [...this.#asked.values()].filter(({ answer }) => answer === null).length;
     const first = this.#next++;
     const acknowledged = first - 1n - BigInt(open);
     const request = makeRequest({ first, acknowledged }, [encodeCommand(command)]);
     const frame = encodeClientMessage({ kind: 'client-request', request });
-    const asked: Asked = {
+    const asked: SentRequest = {
       frame,
-      text: requestText(request),
+      text: describeClientRequest(request),
       askedMs: scheduler.nowMs,
       replies: new Map(),
       answer: null,
@@ -84,9 +84,9 @@ export class PageClient implements HonestClient {
     this.#repeat(asked);
   }
 
-  #repeat(asked: Asked): void {
+  #repeat(asked: SentRequest): void {
     const { scheduler, cluster, send } = this.#deps;
-    scheduler.after(PATIENCE_MS, () => {
+    scheduler.after(RETRY_MS, () => {
       if (asked.answer !== null) return;
       for (const node of cluster.nodes) send(node, asked.frame);
       this.#repeat(asked);
@@ -106,16 +106,17 @@ export class PageClient implements HonestClient {
     if (message.kind === 'succession') return this.follow([message.body]);
     const verdict = cluster.verifier.reply(message);
     if (verdict.type === 'other-epoch' && verdict.epoch > cluster.epoch) return reconnect(from);
-    if (verdict.type === 'verified' && message.kind === 'client-reply') this.#hear(from, message);
+    if (verdict.type === 'verified' && message.kind === 'client-reply')
+      this.#onReply(from, message);
   }
 
-  #hear(from: NodeId, reply: ClientReply): void {
+  #onReply(from: NodeId, reply: ClientReply): void {
     const asked = this.#asked.get(reply.signed.statement.requestDigest);
     if (asked === undefined) return;
     asked.replies.set(from, reply);
     this.#requests = null;
     const equal = [...asked.replies.values()].filter((other) => isEqual(other, reply));
-    if (equal.length >= this.#deps.cluster.believed) asked.answer ??= textOf(reply);
+    if (equal.length >= this.#deps.cluster.repliesNeeded) asked.answer ??= textOf(reply);
   }
 
   /** The array keeps its identity until a request changes. */
@@ -125,9 +126,9 @@ export class PageClient implements HonestClient {
   }
 
   #view(): readonly RequestView[] {
-    const { believed: needed } = this.#deps.cluster;
+    const { repliesNeeded: needed } = this.#deps.cluster;
     return [...this.#asked.values()].map(({ text, askedMs, replies, answer }) => {
-      const said = [...replies].map(([node, reply]): Reply => ({ node, text: textOf(reply) }));
+      const said = [...replies].map(([node, reply]): ReplyView => ({ node, text: textOf(reply) }));
       return { text, askedMs, replies: said, needed, answer };
     });
   }
@@ -142,5 +143,5 @@ function isEqual({ signed: a }: ClientReply, { signed: b }: ClientReply): boolea
 }
 
 function textOf({ results }: ClientReply): string {
-  return results.map(resultText).join(', ');
+  return results.map(describeCommandResult).join(', ');
 }

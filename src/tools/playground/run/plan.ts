@@ -1,47 +1,51 @@
 /** The plan of a cluster without any faults except those that the reader causes. */
-import { CACHE } from '../../../consensus/raft/log.ts';
-import { CALM } from '../../simulator/network.ts';
+import { ENTRY_CACHE_LIMITS } from '../../../consensus/raft/log.ts';
+import { NO_NETWORK_FAULTS } from '../../simulator/network.ts';
 import type { NetworkFaults } from '../../simulator/network.ts';
-import type { Plan } from '../../simulator/plan.ts';
+import type { SimPlan } from '../../simulator/plan.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import type { Lie, Setup } from './setup.ts';
-import { CLIENTS, nodeNames } from './setup.ts';
+import type { StartAttackAction, PlaygroundSetup } from './setup.ts';
+import { CLIENT_NAMES, allNodeNames } from './setup.ts';
 
 /** Longer than any run. */
 const NEVER_MS = 1_000_000_000;
 
 /** The delays are long enough to tell messages apart, and far below every timeout. */
-export const NETWORK: NetworkFaults = { ...CALM, delayMsMin: 20, delayMsMax: 30 };
+export const PLAYGROUND_NETWORK: NetworkFaults = {
+  ...NO_NETWORK_FAULTS,
+  delayMsMin: 20,
+  delayMsMax: 30,
+};
 
 /** `isLying` returns whether an attack is active now. */
-export function planOf(
-  setup: Setup,
+export function buildPlaygroundPlan(
+  setup: PlaygroundSetup,
   protocol: ProtocolName,
-  lies: readonly Lie[],
-  isLying: (lie: Lie) => boolean,
-): Plan {
-  const names = nodeNames(setup);
+  lies: readonly StartAttackAction[],
+  isLying: (lie: StartAttackAction) => boolean,
+): SimPlan {
+  const names = allNodeNames(setup);
   // In plain Raft, no nodes can be added later.
   const members = protocol === 'raft' ? names.slice(0, setup.nodes) : names;
   const liars = members.filter((id) => lies.some(({ node }) => node === id));
   return {
     protocol,
     nodes: setup.nodes,
-    clients: CLIENTS.length,
+    clients: CLIENT_NAMES.length,
     thinkMsMax: 0,
     sharesKeys: false,
     repliesEarly: false,
     areBesideNodes: false,
     stormMs: 0,
-    network: NETWORK,
-    healedDelayMsMax: NETWORK.delayMsMax,
+    network: PLAYGROUND_NETWORK,
+    healedDelayMsMax: PLAYGROUND_NETWORK.delayMsMax,
     crashes: false,
     partitions: false,
     oneWay: false,
     flapping: false,
     isolations: false,
     allHear: false,
-    cacheEntries: CACHE.entriesMax,
+    cacheEntries: ENTRY_CACHE_LIMITS.entriesMax,
     batchesWait: true,
     syncMsMax: 2,
     slowDisks: false,

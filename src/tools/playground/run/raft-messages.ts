@@ -1,11 +1,11 @@
 /** Explains the messages between nodes of plain Raft, which are unsigned. */
 import type { RaftMessage } from '../../../consensus/raft/message.ts';
-import { entryText, requestText } from './entry-text.ts';
-import type { Explained } from './message.ts';
+import { describeLogEntry, describeClientRequest } from './entry-text.ts';
+import type { MessageExplanation } from './message.ts';
 
-type Explanation = Omit<Explained, 'signer'>;
+type Explanation = Omit<MessageExplanation, 'signer'>;
 
-export function explainRaft(message: RaftMessage): Explained {
+export function explainRaftMessage(message: RaftMessage): MessageExplanation {
   return { ...explained(message), signer: null };
 }
 
@@ -33,7 +33,7 @@ function explained(message: RaftMessage): Explanation {
         name: 'Forward',
         letters: 'F',
         subject: 'client',
-        says: message.requests.map(requestText).join(', '),
+        says: message.requests.map(describeClientRequest).join(', '),
         why: 'A follower hands requests of its clients to the leader. The leader cannot tell whether a client ever made them.',
         rule: 'Raft, section 8',
       };
@@ -55,7 +55,7 @@ function heartbeat({ term, committed }: Of<'append-entries'>): Explanation {
 }
 
 function appendEntries({ term, entries, previous }: Of<'append-entries'>): Explanation {
-  const texts = entries.map((entry) => `${entry.header.index} (${entryText(entry)})`);
+  const texts = entries.map((entry) => `${entry.header.index} (${describeLogEntry(entry)})`);
   return {
     name: 'AppendEntries',
     letters: 'A',

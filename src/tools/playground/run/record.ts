@@ -1,36 +1,36 @@
 /** Records what happened in a cluster, so that a picture of any moment can be drawn. */
-import type { Flight } from '../../simulator/network.ts';
-import type { Explained } from './message.ts';
-import type { BrokenRule } from './referee.ts';
-import type { Scene } from './scene.ts';
+import type { FrameInFlight } from '../../simulator/network.ts';
+import type { MessageExplanation } from './message.ts';
+import type { RuleViolation } from './violation-detector.ts';
+import type { ClusterScene } from './scene.ts';
 
-export interface SeenFlight extends Omit<Flight, 'frame'> {
+export interface RecordedFrame extends Omit<FrameInFlight, 'frame'> {
   readonly number: number;
-  readonly said: Explained;
+  readonly explanation: MessageExplanation;
   /**
    * Whether the content differs from that of the previous frame of this kind on the same link. False for heartbeats.
    */
   readonly isNews: boolean;
   /** The rule that a faulty node violates with this frame. */
-  readonly broken: BrokenRule | null;
+  readonly broken: RuleViolation | null;
 }
 
 interface Moment {
   readonly atMs: number;
-  readonly scene: Scene;
+  readonly scene: ClusterScene;
 }
 
-export class Record {
+export class ClusterRecording {
   readonly #moments: Moment[] = [];
-  readonly #flights: SeenFlight[] = [];
+  readonly #flights: RecordedFrame[] = [];
   /** The first frame with which each node violated each rule, by node and rule. */
-  readonly #broken = new Map<string, SeenFlight>();
+  readonly #broken = new Map<string, RecordedFrame>();
   /** The content of the last frame, by link and kind of message. */
-  readonly #said = new Map<string, string>();
+  readonly #lastContent = new Map<string, string>();
   readonly #letters = new Map<string, Set<string>>();
   #longestMs = 0;
 
-  get flights(): readonly SeenFlight[] {
+  get flights(): readonly RecordedFrame[] {
     return this.#flights;
   }
 
@@ -44,16 +44,29 @@ export class Record {
   }
 
   addFlight(
-    { from, to, sentMs, arrivesMs }: Omit<Flight, 'frame'>,
-    said: Explained,
-    broken: BrokenRule | null,
+    { from, to, sentMs, arrivesMs }: Omit<FrameInFlight, 'frame'>,
+    explanation: MessageExplanation,
+    broken: RuleViolation | null,
   ): void {
-    const key = `${from}>${to} ${said.name}`;
-    const isNews = said.isHeartbeat !== true && this.#said.get(key) !== said.says;
-    this.#said.set(key, said.says);
-    this.#letters.set(said.letters, (this.#letters.get(said.letters) ?? new Set()).add(said.name));
+    const key = `${from}>${to} ${explanation.name}`;
+    const isNews =
+      explanation.isHeartbeat !== true && this.#lastContent.get(key) !== explanation.says;
+    this.#lastContent.set(key, explanation.says);
+    this.#letters.set(
+      explanation.letters,
+      (this.#letters.get(explanation.letters) ?? new Set()).add(explanation.name),
+    );
     const number = this.#flights.length;
-    const flight: SeenFlight = { from, to, sentMs, arrivesMs, number, said, isNews, broken };
+    const flight: RecordedFrame = {
+      from,
+      to,
+      sentMs,
+      arrivesMs,
+      number,
+      explanation,
+      isNews,
+      broken,
+    };
     this.#flights.push(flight);
     const name = `${broken?.node} ${broken?.rule}`;
     if (broken !== null && !this.#broken.has(name)) this.#broken.set(name, flight);
@@ -61,28 +74,28 @@ export class Record {
   }
 
   /** The rules that nodes have violated up to this time, each listed once. */
-  brokenAt(ms: number): readonly BrokenRule[] {
+  violationsAt(ms: number): readonly RuleViolation[] {
     return [...this.#broken.values()].flatMap(({ sentMs, broken }) =>
       broken !== null && sentMs <= ms ? [broken] : [],
     );
   }
 
-  addMoment(atMs: number, scene: Scene): void {
+  addMoment(atMs: number, scene: ClusterScene): void {
     if (this.#moments.at(-1)?.atMs === atMs) this.#moments.pop();
     this.#moments.push({ atMs, scene });
   }
 
-  sceneAt(ms: number): Scene {
+  sceneAt(ms: number): ClusterScene {
     const index = lastUpTo(this.#moments, (moment) => moment.atMs <= ms);
     return (this.#moments[Math.max(0, index)] as Moment).scene;
   }
 
   /** The frames that were in flight at this time, in the order in which they were sent. */
-  flightsAt(ms: number): readonly SeenFlight[] {
+  flightsAt(ms: number): readonly RecordedFrame[] {
     const last = lastUpTo(this.#flights, ({ sentMs }) => sentMs <= ms);
-    const flying: SeenFlight[] = [];
+    const flying: RecordedFrame[] = [];
     for (let i = last; i >= 0; i--) {
-      const flight = this.#flights[i] as SeenFlight;
+      const flight = this.#flights[i] as RecordedFrame;
       if (flight.sentMs < ms - this.#longestMs) break;
       if (flight.arrivesMs > ms) flying.push(flight);
     }
@@ -94,12 +107,12 @@ export class Record {
  * Binary search: the index of the last item that satisfies `predicate`, or -1. The items that satisfy it must come
  * first.
  */
-function lastUpTo<T>(items: readonly T[], isSo: (item: T) => boolean): number {
+function lastUpTo<T>(items: readonly T[], predicate: (item: T) => boolean): number {
   let low = 0;
   let high = items.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (isSo(items[middle] as T)) low = middle + 1;
+    if (predicate(items[middle] as T)) low = middle + 1;
     else high = middle;
   }
   return low - 1;

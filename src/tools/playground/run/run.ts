@@ -2,42 +2,44 @@
  * A run that the reader watches and changes. Each action happens in both clusters at the same time. If the reader acts
  * at an earlier moment, the run is repeated from its beginning up to this moment, and continues differently from there.
  */
-import type { Runtime } from '../../simulator/runtime.ts';
+import type { SimRuntime } from '../../simulator/runtime.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import { Cluster } from './cluster.ts';
-import type { Action, Lie, Setup, TimedAction } from './setup.ts';
+import { PlaygroundCluster } from './cluster.ts';
+import type { PlaygroundAction, StartAttackAction, PlaygroundSetup, TimedAction } from './setup.ts';
 
-export interface RunOptions {
-  readonly setup: Setup;
+export interface PlaygroundRunOptions {
+  readonly setup: PlaygroundSetup;
   readonly protocols: readonly ProtocolName[];
-  readonly runtime: Runtime;
+  readonly runtime: SimRuntime;
   /** The actions that are known in advance. An attack that is not listed here forces a replay from the start. */
-  readonly planned?: readonly Action[];
+  readonly planned?: readonly PlaygroundAction[];
 }
 
-export class Run {
-  readonly #options: RunOptions;
-  #clusters: readonly Cluster[] = [];
+export class PlaygroundRun {
+  readonly #options: PlaygroundRunOptions;
+  #clusters: readonly PlaygroundCluster[] = [];
   #actions: readonly TimedAction[] = [];
   #nowMs = 0;
 
-  constructor(options: RunOptions) {
+  constructor(options: PlaygroundRunOptions) {
     this.#options = options;
     this.#begin(options.planned ?? []);
   }
 
-  #begin(planned: readonly Action[]): void {
+  #begin(planned: readonly PlaygroundAction[]): void {
     const { setup, protocols, runtime } = this.#options;
-    const lies = planned.filter((action): action is Lie => action.type === 'lie');
-    this.#clusters = protocols.map((protocol) => new Cluster(setup, protocol, lies, runtime));
+    const lies = planned.filter((action): action is StartAttackAction => action.type === 'lie');
+    this.#clusters = protocols.map(
+      (protocol) => new PlaygroundCluster(setup, protocol, lies, runtime),
+    );
     this.#nowMs = 0;
   }
 
-  get setup(): Setup {
+  get setup(): PlaygroundSetup {
     return this.#options.setup;
   }
 
-  get clusters(): readonly Cluster[] {
+  get clusters(): readonly PlaygroundCluster[] {
     return this.#clusters;
   }
 
@@ -70,16 +72,20 @@ export class Run {
   }
 
   /** Applies an action at a time that was already simulated. */
-  async act(action: Action, atMs: number = this.#nowMs): Promise<void> {
+  async act(action: PlaygroundAction, atMs: number = this.#nowMs): Promise<void> {
     const before = this.#actions.filter((earlier) => earlier.atMs <= atMs);
     const isNow = atMs === this.#nowMs && before.length === this.#actions.length;
-    if (!isNow || !this.#clusters.every((cluster) => cluster.knows(action)))
-      await this.#again(before, action, atMs);
+    if (!isNow || !this.#clusters.every((cluster) => cluster.supports(action)))
+      await this.#replay(before, action, atMs);
     this.#actions = [...before, { atMs, action }];
     for (const cluster of this.#clusters) await cluster.act(action, atMs);
   }
 
-  async #again(before: readonly TimedAction[], next: Action, atMs: number): Promise<void> {
+  async #replay(
+    before: readonly TimedAction[],
+    next: PlaygroundAction,
+    atMs: number,
+  ): Promise<void> {
     this.#begin([...before.map(({ action }) => action), next]);
     for (const earlier of before) {
       await this.advance(earlier.atMs);

@@ -1,13 +1,13 @@
 /**
  * The state of a cluster at one moment, with everything that its picture needs. It holds no references to live nodes.
  */
-import type { RoleName } from '../../../consensus/core.ts';
+import type { RaftRole } from '../../../consensus/core.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { ClientName } from './setup.ts';
 
-export type Phase = 'accepted' | 'prepared' | 'committed';
+export type EntryPhase = 'accepted' | 'prepared' | 'committed';
 
-export interface Block {
+export interface LogEntryView {
   readonly index: number;
   readonly term: number;
   /** A short description of the entry's content. */
@@ -19,11 +19,11 @@ export interface Block {
   readonly name: string;
   /** Differs if the contents of two entries differ, even if they have the same name. */
   readonly content: string;
-  readonly phase: Phase;
+  readonly phase: EntryPhase;
 }
 
 /** The voters that a node has counted towards a quorum, and the size of that quorum. */
-export interface Tally {
+export interface QuorumProgress {
   readonly what: 'vote' | 'suspect' | 'accepted' | 'prepared' | 'held';
   /** The term or the index for which the voters are counted. */
   readonly of: number;
@@ -32,7 +32,7 @@ export interface Tally {
 }
 
 /** When the node last received a message from the leader, and how long it waits. */
-export interface Timer {
+export interface ElectionTimerView {
   readonly sinceMs: number;
   readonly lastsMs: number;
 }
@@ -43,18 +43,18 @@ export interface NodeView {
   /** Whether the node votes in the newest configuration. */
   readonly votes: boolean;
   readonly isLying: boolean;
-  readonly role: RoleName;
+  readonly role: RaftRole;
   readonly term: number;
   readonly leader: NodeId | null;
   /** The newest entries, ascending. */
-  readonly log: readonly Block[];
-  readonly tally: Tally | null;
-  readonly timer: Timer | null;
+  readonly log: readonly LogEntryView[];
+  readonly tally: QuorumProgress | null;
+  readonly timer: ElectionTimerView | null;
   /** The nodes against which this node holds evidence. */
   readonly convicted: readonly NodeId[];
 }
 
-export interface Reply {
+export interface ReplyView {
   readonly node: NodeId;
   readonly text: string;
 }
@@ -62,7 +62,7 @@ export interface Reply {
 export interface RequestView {
   readonly text: string;
   readonly askedMs: number;
-  readonly replies: readonly Reply[];
+  readonly replies: readonly ReplyView[];
   /** How many equal replies the client needs to accept them. */
   readonly needed: number;
   /** The accepted answer; null while the client waits. */
@@ -75,7 +75,7 @@ export interface ClientView {
   readonly requests: readonly RequestView[];
 }
 
-export interface Scene {
+export interface ClusterScene {
   /** All nodes that are members or running. */
   readonly nodes: readonly NodeView[];
   readonly clients: readonly ClientView[];
@@ -85,13 +85,13 @@ export interface Scene {
 }
 
 /** Finds the leader of the highest term among the running nodes, or null. */
-export function leaderIn({ nodes }: Scene): NodeView | null {
+export function findLeaderView({ nodes }: ClusterScene): NodeView | null {
   const leaders = nodes.filter(({ role, isUp }) => role === 'leader' && isUp);
   return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
 }
 
 /** The indexes at which two honest nodes have committed different entries. */
-export function splitsIn({ nodes }: Scene): readonly number[] {
+export function findDivergedIndexes({ nodes }: ClusterScene): readonly number[] {
   const contents = new Map<number, string>();
   const splits = new Set<number>();
   for (const { log, isLying } of nodes) {
@@ -107,7 +107,7 @@ export function splitsIn({ nodes }: Scene): readonly number[] {
 }
 
 /** Whether this node has committed an entry with this text. */
-export function hasCommitted(node: NodeView | undefined, text: string): boolean {
+export function hasCommittedEntry(node: NodeView | undefined, text: string): boolean {
   const log = node?.log ?? [];
   return log.some((block) => block.phase === 'committed' && block.text === text);
 }

@@ -3,31 +3,31 @@
  * etcd servers, so they are left out.
  */
 import type { ClientId } from '../../../consensus/model/ids.ts';
-import { nodeAt } from '../../simulator/network.ts';
-import { drawPlan, type Fixed } from '../../simulator/plan.ts';
-import { replayOf, runSeed, SimFailure } from '../../simulator/run.ts';
-import type { Outcome } from '../../simulator/run.ts';
-import type { Runtime } from '../../simulator/runtime.ts';
-import type { World } from '../../simulator/world.ts';
+import { nodeIdOfAddress } from '../../simulator/network.ts';
+import { drawSimPlan, type SimPlanOverrides } from '../../simulator/plan.ts';
+import { formatReplayCommand, runSeed, SimFailure } from '../../simulator/run.ts';
+import type { SimRunResult } from '../../simulator/run.ts';
+import type { SimRuntime } from '../../simulator/runtime.ts';
+import type { SimCluster } from '../../simulator/world.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import { Watcher } from './watcher.ts';
+import { ClusterRecorder } from './recorder.ts';
 
-export class SeedRun {
+export class RecordedSeedRun {
   readonly protocol: ProtocolName;
   /** The command that reproduces this run. */
   readonly replay: string;
-  readonly watcher: Watcher;
-  readonly #world: World;
+  readonly watcher: ClusterRecorder;
+  readonly #world: SimCluster;
   /** Resolves with the result when the run has ended. */
-  readonly outcome: Promise<Outcome | SimFailure>;
+  readonly outcome: Promise<SimRunResult | SimFailure>;
   isOver = false;
 
   /** The run starts at once, and continues in the background. */
-  constructor(seed: number, wanted: Fixed, runtime: Runtime) {
-    const hasEtcd = drawPlan(seed, wanted).etcd !== null;
+  constructor(seed: number, wanted: SimPlanOverrides, runtime: SimRuntime) {
+    const hasEtcd = drawSimPlan(seed, wanted).etcd !== null;
     const fixed = hasEtcd ? { ...wanted, without: [...wanted.without, 'etcd'] } : wanted;
-    this.replay = replayOf(seed, fixed);
-    const begun: { world?: World; watcher?: Watcher } = {};
+    this.replay = formatReplayCommand(seed, fixed);
+    const begun: { world?: SimCluster; watcher?: ClusterRecorder } = {};
     this.outcome = runSeed(seed, runtime, fixed, (world) => {
       begun.world = world;
       begun.watcher = watch(world);
@@ -36,8 +36,8 @@ export class SeedRun {
       throw error;
     });
     this.protocol = fixed.protocol;
-    this.#world = begun.world as World;
-    this.watcher = begun.watcher as Watcher;
+    this.#world = begun.world as SimCluster;
+    this.watcher = begun.watcher as ClusterRecorder;
     this.outcome.then(
       () => (this.isOver = true),
       () => (this.isOver = true),
@@ -50,10 +50,10 @@ export class SeedRun {
   }
 }
 
-function watch(world: World): Watcher {
+function watch(world: SimCluster): ClusterRecorder {
   const liars = new Set(world.plan.traitors.map(({ node }) => world.nodeIds[node]));
-  return new Watcher(world, {
-    nameOf: (id) => world.history.client(id as ClientId)?.name ?? nodeAt(id),
+  return new ClusterRecorder(world, {
+    nameOf: (id) => world.history.client(id as ClientId)?.name ?? nodeIdOfAddress(id),
     clients: () => [],
     isLying: (node) => liars.has(node),
     links: () => ({ cut: [], slow: [] }),

@@ -2,24 +2,24 @@
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 
-export interface Setup {
+export interface PlaygroundSetup {
   readonly seed: number;
   /** The number of nodes with which each cluster begins. */
   readonly nodes: number;
 }
 
-export const NODES = { min: 3, max: 7, usual: 4 } as const;
+export const NODE_COUNT_RANGE = { min: 3, max: 7, usual: 4 } as const;
 
 /** How many nodes can be added later. Only the Tangaroa cluster supports that. */
 export const SPARE_NODES = 3;
 
-export const CLIENTS = ['Ana', 'Ben'] as const;
-export type ClientName = (typeof CLIENTS)[number];
+export const CLIENT_NAMES = ['Ana', 'Ben'] as const;
+export type ClientName = (typeof CLIENT_NAMES)[number];
 
 /** The attack of the simulator for each protocol; null if the node stays honest under that protocol. */
-export type Attacks = Readonly<Record<ProtocolName, string | null>>;
+export type AttackByProtocol = Readonly<Record<ProtocolName, string | null>>;
 
-export type Action =
+export type PlaygroundAction =
   /** `node`: the node to which the client sends the request; null for the leader. */
   | {
       readonly type: 'write';
@@ -40,7 +40,7 @@ export type Action =
   | { readonly type: 'split'; readonly nodes: readonly NodeId[] }
   /** Restores all links. */
   | { readonly type: 'heal' }
-  | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: Attacks }
+  | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: AttackByProtocol }
   | { readonly type: 'honest'; readonly node: NodeId }
   | { readonly type: 'add'; readonly node: NodeId }
   /** The node follows the log, and replaces a voter that is convicted or silent. */
@@ -48,17 +48,17 @@ export type Action =
   | { readonly type: 'remove'; readonly node: NodeId }
   | { readonly type: 'replace'; readonly nodes: readonly [NodeId, NodeId] };
 
-export type Lie = Extract<Action, { type: 'lie' }>;
+export type StartAttackAction = Extract<PlaygroundAction, { type: 'lie' }>;
 
 export interface TimedAction {
   readonly atMs: number;
-  readonly action: Action;
+  readonly action: PlaygroundAction;
 }
 
 /** The nodes with which a cluster began, and those that can be added later. */
-export function nodeNames({ nodes }: Pick<Setup, 'nodes'>): readonly NodeId[] {
+export function allNodeNames({ nodes }: Pick<PlaygroundSetup, 'nodes'>): readonly NodeId[] {
   return Array.from({ length: nodes + SPARE_NODES }, (_, i) => `n${i + 1}` as NodeId);
 }
 
 /** The longest texts that fit beside a node. */
-export const TEXT = { keyMax: 12, valueMax: 24 } as const;
+export const TEXT_LIMITS = { keyMax: 12, valueMax: 24 } as const;

@@ -3,17 +3,17 @@ import { certifiedPosition } from '../../../consensus/model/certificate.ts';
 import type { PeerMessage } from '../../../consensus/model/message.ts';
 import type { Position } from '../../../consensus/model/position.ts';
 import type { SuspectReason } from '../../../consensus/model/statement.ts';
-import { entryText, requestText } from './entry-text.ts';
-import type { Explained } from './message.ts';
+import { describeLogEntry, describeClientRequest } from './entry-text.ts';
+import type { MessageExplanation } from './message.ts';
 
-type Explanation = Omit<Explained, 'signer'>;
+type Explanation = Omit<MessageExplanation, 'signer'>;
 type Of<Kind extends PeerMessage['kind']> = Extract<PeerMessage, { kind: Kind }>;
 
-export function explainTangaroa(message: PeerMessage): Explained {
+export function explainTangaroaMessage(message: PeerMessage): MessageExplanation {
   return { ...explained(message), signer: message.signed.signer };
 }
 
-function named({ index, hash }: Position): string {
+function formatPosition({ index, hash }: Position): string {
   return index === 0 ? 'nothing yet' : `${index} (${hash.slice(0, 4)})`;
 }
 
@@ -50,7 +50,7 @@ function heartbeat({ signed: { statement } }: Of<'append-entries'>): Explanation
     name: 'Heartbeat',
     letters: 'H',
     subject: 'log',
-    says: `term ${statement.term}: my log ends with ${named(statement.head)}`,
+    says: `term ${statement.term}: my log ends with ${formatPosition(statement.head)}`,
     why: 'The leader says that it is there. Each heartbeat has a higher number than the one before, so nobody can repeat old ones in the name of a dead leader.',
     rule: 'M2',
     isHeartbeat: true,
@@ -58,7 +58,7 @@ function heartbeat({ signed: { statement } }: Of<'append-entries'>): Explanation
 }
 
 function appendEntries({ signed: { statement }, entries }: Of<'append-entries'>): Explanation {
-  const texts = entries.map((entry) => `${entry.header.index} (${entryText(entry)})`);
+  const texts = entries.map((entry) => `${entry.header.index} (${describeLogEntry(entry)})`);
   return {
     name: 'AppendEntries',
     letters: 'A',
@@ -74,7 +74,7 @@ function response({ signed: { statement } }: Of<'append-entries-response'>): Exp
     name: 'Response',
     letters: 'R',
     subject: 'answer',
-    says: `accepted ${named(statement.accepted)}, prepared ${named(statement.prepared)}`,
+    says: `accepted ${formatPosition(statement.accepted)}, prepared ${formatPosition(statement.prepared)}`,
     why: 'The sender has this on its disk, and signs it for everybody. A quorum that accepted an entry makes it prepared, and a quorum that prepared it commits it: every node counts for itself.',
     rule: 'N3, N4',
   };
@@ -108,7 +108,7 @@ function election(message: Election): Explanation {
         name: 'RequestVote',
         letters: 'Q',
         subject: 'election',
-        says: `term ${message.signed.statement.term}: I build on ${named(message.signed.statement.base)}`,
+        says: `term ${message.signed.statement.term}: I build on ${formatPosition(message.signed.statement.base)}`,
         why: 'The candidate of this term asks for votes, and shows who wanted the term. The order of candidates is fixed, so nobody races and nobody can jump the queue.',
         rule: 'E1, E2',
       };
@@ -117,7 +117,7 @@ function election(message: Election): Explanation {
         name: 'Vote',
         letters: 'V',
         subject: 'election',
-        says: `term ${message.signed.statement.term}: yes, on ${named(message.signed.statement.base)}`,
+        says: `term ${message.signed.statement.term}: yes, on ${formatPosition(message.signed.statement.base)}`,
         why: 'The voter signs that the candidate builds on everything that may be committed. A quorum of votes becomes the first entry of the term, so the log itself proves who was elected.',
         rule: 'E3, E4',
       };
@@ -126,7 +126,7 @@ function election(message: Election): Explanation {
         name: 'Refusal',
         letters: 'N',
         subject: 'election',
-        says: `term ${message.signed.statement.term}: no, I know ${named(message.signed.statement.base)}`,
+        says: `term ${message.signed.statement.term}: no, I know ${formatPosition(message.signed.statement.base)}`,
         why: 'The voter has a certificate that the candidate lacks, and shows it. The candidate fetches those entries and asks again.',
         rule: 'E3',
       };
@@ -149,7 +149,7 @@ function transport(message: Of<'fetch-entries' | 'entries' | 'forward'>): Explan
         name: 'Fetch',
         letters: 'F',
         subject: 'log',
-        says: `entries from ${message.body.from} up to ${named(message.body.head)}, please`,
+        says: `entries from ${message.body.from} up to ${formatPosition(message.body.head)}, please`,
         why: 'The sender knows the hash of entries that it does not have. It may ask anybody for them, because the hash proves the answer.',
         rule: 'N2',
       };
@@ -159,7 +159,7 @@ function transport(message: Of<'fetch-entries' | 'entries' | 'forward'>): Explan
         letters: 'E',
         subject: 'log',
         says: message.body.entries
-          .map((entry) => `${entry.header.index} (${entryText(entry)})`)
+          .map((entry) => `${entry.header.index} (${describeLogEntry(entry)})`)
           .join(', '),
         why: 'These are the requested entries. Hashes link them to a proven entry, so a lying node cannot slip in others.',
         rule: 'N2',
@@ -169,7 +169,7 @@ function transport(message: Of<'fetch-entries' | 'entries' | 'forward'>): Explan
         name: 'Forward',
         letters: 'F',
         subject: 'client',
-        says: message.body.requests.map(requestText).join(', '),
+        says: message.body.requests.map(describeClientRequest).join(', '),
         why: 'A follower hands requests of its clients to the leader. The clients signed them, so neither can alter one or invent one.',
         rule: 'S4, C1',
       };
@@ -193,7 +193,10 @@ function proof(message: Of<'proof' | 'evidence'>): Explanation {
     name: 'Proof',
     letters: 'P',
     subject: 'proof',
-    says: commit === null ? 'this term is real' : `committed: ${named(certifiedPosition(commit))}`,
+    says:
+      commit === null
+        ? 'this term is real'
+        : `committed: ${formatPosition(certifiedPosition(commit))}`,
     why: 'The receiver seemed to be behind. This proves the present term and what is committed, by the signatures of a quorum.',
     rule: 'M5',
   };

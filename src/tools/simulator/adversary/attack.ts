@@ -3,19 +3,19 @@
  * sends messages of its own. Attacks are composed: each sees the result of the previous one.
  */
 import type { Random } from '../../../base/random.ts';
-import type { CoreStatus, Input } from '../../../consensus/core.ts';
+import type { CoreStatus, CoreInput } from '../../../consensus/core.ts';
 import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';
 import type { SnapshotFrame } from '../../../wire/snapshot.ts';
-import type { Place } from '../network.ts';
+import type { ProcessAddress } from '../network.ts';
 import type { Traitor } from './traitor.ts';
 
 /** What a node receives: the message of a peer, or the request of a client. */
-export type Incoming<M = PeerMessage> =
+export type IncomingMessage<M = PeerMessage> =
   M | { readonly kind: 'client-request'; readonly request: ClientRequest };
 
-export type Sender = NodeId | ClientId;
+export type SenderId = NodeId | ClientId;
 
 /** The traitor's node as an attack sees it. `M` is the type of messages between nodes, and `R` of those to clients. */
 export interface AttackNode<M, R = NodeToClientMessage> {
@@ -46,7 +46,7 @@ export interface Attack<M = PeerMessage, T = Traitor> {
   /** Called for each message that the node would send to a peer. */
   onSend?(message: M, to: NodeId, node: T): readonly M[];
   /** Called for each verified message, before the node's core gets it. */
-  onReceive?(message: Incoming<M>, from: Sender, node: T): readonly Incoming<M>[];
+  onReceive?(message: IncomingMessage<M>, from: SenderId, node: T): readonly IncomingMessage<M>[];
   /** Called for each message that the node would send to a client. */
   onReply?(message: NodeToClientMessage, client: ClientId, node: T): readonly NodeToClientMessage[];
   /** Called with every tick of the node (25 ms). */
@@ -54,31 +54,31 @@ export interface Attack<M = PeerMessage, T = Traitor> {
   /** Only for built-in attacks: `onSend` for frames about snapshots, which do not pass through the core (K5). */
   onSendSnapshot?(frame: SnapshotFrame, to: NodeId, node: T): readonly SnapshotFrame[];
   /** Only for built-in attacks: called for every input of the core, before `onReceive`. Null drops it. */
-  onInput?(input: Input<M>, node: T): Input<M> | null;
+  onInput?(input: CoreInput<M>, node: T): CoreInput<M> | null;
   /** Only for built-in attacks: called for every message that the attacker can see in the network. */
-  onOverhear?(from: NodeId, to: Place, message: M, node: T): void;
+  onOverhear?(from: NodeId, to: ProcessAddress, message: M, node: T): void;
 }
 
 /** When an attack is active. Drawn from the seed, and checked at every opportunity. */
-export type Trigger =
+export type AttackTrigger =
   | { readonly type: 'always' }
   | { readonly type: 'chance'; readonly perMille: number }
   /** Active in each term T for which T mod `every` = `rest`. */
   | { readonly type: 'terms'; readonly every: number; readonly rest: number }
   /** Active while the node's commit index is in every other block of `length` indexes. */
   | { readonly type: 'indexes'; readonly length: number }
-  /** Active whenever `isOn` returns true. */
+  /** Active whenever `isTriggerActive` returns true. */
   | { readonly type: 'switch'; readonly isOn: () => boolean }
   /** Alternately active and inactive. */
   | { readonly type: 'spells'; readonly onMs: number; readonly offMs: number };
 
-export interface Circumstances {
+export interface AttackTriggerContext {
   readonly random: Random;
   readonly status: CoreStatus;
   readonly nowMs: number;
 }
 
-export function isOn(trigger: Trigger, me: Circumstances): boolean {
+export function isTriggerActive(trigger: AttackTrigger, me: AttackTriggerContext): boolean {
   switch (trigger.type) {
     case 'always':
       return true;
@@ -97,7 +97,7 @@ export function isOn(trigger: Trigger, me: Circumstances): boolean {
 
 export interface AttackPlan {
   readonly name: string;
-  readonly trigger: Trigger;
+  readonly trigger: AttackTrigger;
 }
 
 /** An attack as the catalogue lists it: its name, its description and its factory. */
@@ -110,7 +110,7 @@ export interface AttackKind<M = PeerMessage, T = Traitor> {
   readonly make: (me: T) => Attack<M, T>;
 }
 
-export interface Armament<M, T> {
+export interface TriggeredAttack<M, T> {
   readonly kind: AttackKind<M, T>;
-  readonly trigger: Trigger;
+  readonly trigger: AttackTrigger;
 }

@@ -1,82 +1,82 @@
 /** All attacks on Tangaroa, by name. */
 import { assert } from '../../../base/assert.ts';
 import type { AttackKind } from './attack.ts';
-import { ANSWERS } from './attacks/answers.ts';
-import { CERTIFICATES } from './attacks/certificates.ts';
-import { CERTIFICATES_FALSE } from './attacks/certificates-false.ts';
-import { ELECTION_BASES } from './attacks/election-bases.ts';
-import { ELECTION_RUSH } from './attacks/election-rush.ts';
-import { EPOCHS } from './attacks/epochs.ts';
-import { FLOODS } from './attacks/floods.ts';
-import { LEADER_CLAIMS } from './attacks/leader-claims.ts';
-import { LEADER_EQUIVOCATION } from './attacks/leader-equivocation.ts';
-import { LEADER_FLOOD } from './attacks/leader-flood.ts';
-import { LEADER_MANGLE } from './attacks/leader-mangle.ts';
-import { LEADER_NEGLECT } from './attacks/leader-neglect.ts';
-import { LEADER_RESIGN } from './attacks/leader-resign.ts';
-import { SILENCE } from './attacks/silence.ts';
-import { SNAPSHOTS } from './attacks/snapshots.ts';
-import { SUSPICION } from './attacks/suspicion.ts';
-import { SUSPICION_EVIDENCE } from './attacks/suspicion-evidence.ts';
-import { REPLAY } from './attacks/replay.ts';
-import { REQUESTS } from './attacks/replay-requests.ts';
-import { VOTER_LIES } from './attacks/voter-lies.ts';
-import { WAKE_UPS } from './attacks/wake-ups.ts';
-import { FETCH } from './attacks/fetch.ts';
-import { CERTIFICATES_BUNDLES } from './attacks/certificates-bundles.ts';
-import { VOTER } from './attacks/voter.ts';
+import { READ_REPLY_ATTACKS } from './attacks/answers.ts';
+import { VALID_CERTIFICATE_ATTACKS } from './attacks/certificates.ts';
+import { FALSE_CERTIFICATE_ATTACKS } from './attacks/certificates-false.ts';
+import { ELECTION_BASE_ATTACKS } from './attacks/election-bases.ts';
+import { PREMATURE_ELECTION_ATTACKS } from './attacks/election-rush.ts';
+import { RECONFIGURATION_ATTACKS } from './attacks/epochs.ts';
+import { FLOOD_ATTACKS } from './attacks/floods.ts';
+import { FALSE_COMMIT_ATTACKS } from './attacks/leader-claims.ts';
+import { EQUIVOCATION_ATTACKS } from './attacks/leader-equivocation.ts';
+import { LEADER_FLOOD_ATTACKS } from './attacks/leader-flood.ts';
+import { INVALID_ENTRY_ATTACKS } from './attacks/leader-mangle.ts';
+import { NEGLIGENT_LEADER_ATTACKS } from './attacks/leader-neglect.ts';
+import { RESIGNATION_ATTACKS } from './attacks/leader-resign.ts';
+import { OMISSION_ATTACKS } from './attacks/silence.ts';
+import { SNAPSHOT_EXCHANGE_ATTACKS } from './attacks/snapshots.ts';
+import { SUSPICION_ATTACKS } from './attacks/suspicion.ts';
+import { FALSE_EVIDENCE_ATTACKS } from './attacks/suspicion-evidence.ts';
+import { REPLAY_ATTACKS } from './attacks/replay.ts';
+import { FORGED_REQUEST_ATTACKS } from './attacks/replay-requests.ts';
+import { FALSE_REPLY_ATTACKS } from './attacks/voter-lies.ts';
+import { WATCH_NOTIFICATION_ATTACKS } from './attacks/wake-ups.ts';
+import { FETCH_ATTACKS } from './attacks/fetch.ts';
+import { VOTE_BUNDLE_ATTACKS } from './attacks/certificates-bundles.ts';
+import { VOTER_ATTACKS } from './attacks/voter.ts';
 
-export const ATTACKS: readonly AttackKind[] = [
-  ...SILENCE,
-  ...VOTER,
-  ...CERTIFICATES_BUNDLES,
-  ...FETCH,
-  ...VOTER_LIES,
-  ...REQUESTS,
-  ...REPLAY,
-  ...SUSPICION_EVIDENCE,
-  ...SUSPICION,
-  ...CERTIFICATES,
-  ...CERTIFICATES_FALSE,
-  ...LEADER_EQUIVOCATION,
-  ...LEADER_CLAIMS,
-  ...LEADER_FLOOD,
-  ...LEADER_MANGLE,
-  ...LEADER_NEGLECT,
-  ...LEADER_RESIGN,
-  ...ELECTION_BASES,
-  ...ELECTION_RUSH,
-  ...FLOODS,
+export const TANGAROA_ATTACKS: readonly AttackKind[] = [
+  ...OMISSION_ATTACKS,
+  ...VOTER_ATTACKS,
+  ...VOTE_BUNDLE_ATTACKS,
+  ...FETCH_ATTACKS,
+  ...FALSE_REPLY_ATTACKS,
+  ...FORGED_REQUEST_ATTACKS,
+  ...REPLAY_ATTACKS,
+  ...FALSE_EVIDENCE_ATTACKS,
+  ...SUSPICION_ATTACKS,
+  ...VALID_CERTIFICATE_ATTACKS,
+  ...FALSE_CERTIFICATE_ATTACKS,
+  ...EQUIVOCATION_ATTACKS,
+  ...FALSE_COMMIT_ATTACKS,
+  ...LEADER_FLOOD_ATTACKS,
+  ...INVALID_ENTRY_ATTACKS,
+  ...NEGLIGENT_LEADER_ATTACKS,
+  ...RESIGNATION_ATTACKS,
+  ...ELECTION_BASE_ATTACKS,
+  ...PREMATURE_ELECTION_ATTACKS,
+  ...FLOOD_ATTACKS,
 ];
 
 /** Attacks on configuration changes. Only runs with changes draw them, so that other seeds stay the same. */
-export const EPOCH_ATTACKS: readonly AttackKind[] = [...EPOCHS];
+export const EPOCH_ATTACKS: readonly AttackKind[] = [...RECONFIGURATION_ATTACKS];
 
 /** Attacks on snapshots, only for runs with snapshots. */
-export const SNAPSHOT_ATTACKS: readonly AttackKind[] = [...SNAPSHOTS];
+export const SNAPSHOT_ATTACKS: readonly AttackKind[] = [...SNAPSHOT_EXCHANGE_ATTACKS];
 
 /** Attacks on the replies to etcd servers, only for runs with such servers. */
-export const ANSWER_ATTACKS: readonly AttackKind[] = [...ANSWERS];
+export const ETCD_READ_ATTACKS: readonly AttackKind[] = [...READ_REPLY_ATTACKS];
 
 /** Attacks on programs that watch keys, only for runs with such programs. */
-export const WATCH_ATTACKS: readonly AttackKind[] = [...WAKE_UPS];
+export const WATCH_ATTACKS: readonly AttackKind[] = [...WATCH_NOTIFICATION_ATTACKS];
 
 const ALL = [
-  ...[...ATTACKS, ...EPOCH_ATTACKS, ...SNAPSHOT_ATTACKS],
-  ...[...ANSWER_ATTACKS, ...WATCH_ATTACKS],
+  ...[...TANGAROA_ATTACKS, ...EPOCH_ATTACKS, ...SNAPSHOT_ATTACKS],
+  ...[...ETCD_READ_ATTACKS, ...WATCH_ATTACKS],
 ];
 const BY_NAME = new Map(ALL.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === ALL.length, 'an attack has a name of its own, or it never runs');
 
 /** Returns an attack by its name; throws if it does not exist. */
-export function attackOf(name: string): AttackKind {
+export function getAttackByName(name: string): AttackKind {
   const kind = BY_NAME.get(name);
   if (kind !== undefined) return kind;
   throw new Error(`no attack ${name}: there are ${ALL.map((one) => one.name).join(', ')}`);
 }
 
 /** Attacks that are stronger in combination. In half of all seeds, the traitors get one of these groups. */
-export const TANGAROA_PLOTS: readonly (readonly string[])[] = [
+export const TANGAROA_ATTACK_GROUPS: readonly (readonly string[])[] = [
   ['silent'],
   ['equivocate', 'echo'],
   ['stall', 'quit'],

@@ -11,23 +11,23 @@ import type { Entry } from '../../../consensus/model/entry.ts';
 import type { Epoch, NodeId, PublicKey, Term } from '../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../consensus/model/message.ts';
 import { quorumSize } from '../../../consensus/model/quorum.ts';
-import type { Signer } from '../../../crypto/sign.ts';
+import type { NodeSigner } from '../../../crypto/sign.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { decodeNodeToClientMessage } from '../../../wire/client.ts';
 import type { Genesis } from '../../../wire/genesis.ts';
 import { decodePeerMessage } from '../../../wire/peer.ts';
-import type { Place } from '../network.ts';
-import { nodeAt } from '../network.ts';
-import { Overheard } from './overheard.ts';
+import type { ProcessAddress } from '../network.ts';
+import { nodeIdOfAddress } from '../network.ts';
+import { OverheardTraffic } from './overheard.ts';
 import type { Traitor } from './traitor.ts';
 
-export interface CoordinatorOptions {
+export interface TraitorCoordinatorOptions {
   readonly genesis: Genesis;
   readonly context: WireContext;
   readonly random: Random;
-  readonly signers: ReadonlyMap<NodeId, Signer>;
+  readonly signers: ReadonlyMap<NodeId, NodeSigner>;
   /** Returns a signer with a key that any node has had. Without it, traitors steal no keys. */
-  readonly signerBy?: (node: NodeId, key: PublicKey) => Signer;
+  readonly signerBy?: (node: NodeId, key: PublicKey) => NodeSigner;
 }
 
 interface EpochVoters {
@@ -36,7 +36,7 @@ interface EpochVoters {
   readonly honest: readonly NodeId[];
 }
 
-function votersIn(entry: Entry, signers: CoordinatorOptions['signers']): EpochVoters {
+function votersIn(entry: Entry, signers: TraitorCoordinatorOptions['signers']): EpochVoters {
   const order = candidateOrder(configurationIn(entry));
   return {
     order,
@@ -45,17 +45,17 @@ function votersIn(entry: Entry, signers: CoordinatorOptions['signers']): EpochVo
   };
 }
 
-export class Coordinator {
+export class TraitorCoordinator {
   readonly context: WireContext;
   readonly random: Random;
-  readonly overheard: Overheard;
+  readonly overheard: OverheardTraffic;
   /** The first entry of the newest epoch that any traitor has entered. */
   #began: Entry;
   readonly #configurations = new Map<Epoch, Configuration>();
-  readonly #signers: ReadonlyMap<NodeId, Signer>;
-  readonly #signerBy: CoordinatorOptions['signerBy'];
+  readonly #signers: ReadonlyMap<NodeId, NodeSigner>;
+  readonly #signerBy: TraitorCoordinatorOptions['signerBy'];
   /** The pairs of honest node and epoch whose key a traitor has used. */
-  readonly #robbed = new Set<string>();
+  readonly #stolenKeys = new Set<string>();
   readonly #decoded = new WeakMap<Uint8Array, PeerMessage | null>();
   readonly #learned = new WeakSet<Uint8Array>();
   /** Frames with false content, from which the traitors must not learn. */
@@ -63,13 +63,13 @@ export class Coordinator {
   readonly #listeners: Traitor[] = [];
   #voters: EpochVoters;
 
-  constructor({ genesis, context, random, signers, signerBy }: CoordinatorOptions) {
+  constructor({ genesis, context, random, signers, signerBy }: TraitorCoordinatorOptions) {
     this.#signerBy = signerBy;
     this.#began = genesis.entry;
     this.#configurations.set(genesis.configuration.epoch, genesis.configuration);
     this.context = context;
     this.random = random;
-    this.overheard = new Overheard(genesis.entry);
+    this.overheard = new OverheardTraffic(genesis.entry);
     this.#signers = signers;
     this.#voters = votersIn(genesis.entry, signers);
   }
@@ -123,7 +123,7 @@ export class Coordinator {
   }
 
   /** A traitor's signer. All traitors can use it. */
-  signer(id: NodeId): Signer {
+  signer(id: NodeId): NodeSigner {
     const signer = this.#signers.get(id);
     if (signer === undefined) throw new Error(`${id} is honest: nobody signs for it`);
     return signer;
@@ -133,20 +133,20 @@ export class Coordinator {
    * Returns a signer with a member's former key, and the last epoch in which the member voted with it; null if there is
    * no such key.
    */
-  stealFormerKey(id: NodeId): { readonly epoch: Epoch; readonly signer: Signer } | null {
+  stealFormerKey(id: NodeId): { readonly epoch: Epoch; readonly signer: NodeSigner } | null {
     const present = memberOf(this.configuration, id);
     if (present === null || this.#signerBy === undefined) return null;
     for (const former of [...this.#configurations.values()].toReversed()) {
       const key = former.voters.includes(id) ? memberOf(former, id)?.publicKey : undefined;
       if (key === undefined || equalBytes(key, present.publicKey)) continue;
-      this.#robbed.add(`${id} ${former.epoch}`);
+      this.#stolenKeys.add(`${id} ${former.epoch}`);
       return { epoch: former.epoch, signer: this.#signerBy(id, key) };
     }
     return null;
   }
 
-  isRobbed(id: NodeId, epoch: Epoch): boolean {
-    return this.#robbed.has(`${id} ${epoch}`);
+  isKeyStolen(id: NodeId, epoch: Epoch): boolean {
+    return this.#stolenKeys.has(`${id} ${epoch}`);
   }
 
   isTraitor(id: NodeId): boolean {
@@ -166,7 +166,7 @@ export class Coordinator {
   }
 
   /** All traitors. Each can use the links of the others. */
-  get company(): readonly Traitor[] {
+  get allTraitors(): readonly Traitor[] {
     return this.#listeners;
   }
 
@@ -192,7 +192,7 @@ export class Coordinator {
   }
 
   /** Marks a frame of a traitor as false, so that the other traitors do not use it. */
-  disown(frame: Uint8Array): void {
+  markFalse(frame: Uint8Array): void {
     this.#false.add(frame);
   }
 
@@ -204,8 +204,8 @@ export class Coordinator {
   }
 
   /** Called for every frame between nodes. */
-  overhear(from: Place, to: Place, frame: Uint8Array): void {
-    const sender = nodeAt(from);
+  overhear(from: ProcessAddress, to: ProcessAddress, frame: Uint8Array): void {
+    const sender = nodeIdOfAddress(from);
     const message = this.isTraitor(sender) ? this.readAny(frame) : this.read(frame);
     if (message === null) return;
     if (!this.#learned.has(frame)) this.overheard.learn(sender, message);

@@ -1,6 +1,6 @@
 /** Draws the traitors of a seed from the attacks on its protocol. */
 import type { Random } from '../../../base/random.ts';
-import type { AttackPlan, Trigger } from './attack.ts';
+import type { AttackPlan, AttackTrigger } from './attack.ts';
 
 export interface TraitorPlan {
   /** The index of the node, from 0. */
@@ -12,10 +12,10 @@ export interface TraitorPlan {
   readonly rollsBack: boolean;
 }
 
-export interface Arsenal {
+export interface AttackCatalogue {
   readonly attacks: readonly { readonly name: string; readonly tries: string }[];
   /** Attacks that are stronger in combination. In half of all seeds, the traitors get one of these groups. */
-  readonly plots: readonly (readonly string[])[];
+  readonly groups: readonly (readonly string[])[];
   readonly hasTwins: boolean;
   /** Attacks on configuration changes, drawn separately for runs that have some. */
   readonly onEpochs: readonly { readonly name: string; readonly tries: string }[];
@@ -27,24 +27,24 @@ export interface Arsenal {
   readonly onWatches: readonly { readonly name: string; readonly tries: string }[];
 }
 
-export function attacksIn({
+export function listAllAttacks({
   attacks,
   onEpochs,
   onSnapshots,
   onAnswers,
   onWatches,
-}: Arsenal): Arsenal['attacks'] {
+}: AttackCatalogue): AttackCatalogue['attacks'] {
   return [...attacks, ...onEpochs, ...onSnapshots, ...onAnswers, ...onWatches];
 }
 
-export function drawTraitors(
+export function drawTraitorPlans(
   random: Random,
   wanted: {
     readonly nodes: number;
     readonly traitors: number;
     readonly attacks: readonly string[] | null;
   },
-  arsenal: Arsenal,
+  catalogue: AttackCatalogue,
 ): readonly TraitorPlan[] {
   const nodes = Array.from({ length: wanted.nodes }, (_, i) => i);
   // The node with the lowest name leads first. In half of all seeds it is a traitor.
@@ -52,32 +52,32 @@ export function drawTraitors(
   while (chosen.length < wanted.traitors)
     chosen.push(nodes.splice(random.below(nodes.length), 1)[0] as number);
   // All traitors get the same group, because they coordinate.
-  const plot = random.chance(1, 2) ? random.pick(arsenal.plots) : [];
+  const group = random.chance(1, 2) ? random.pick(catalogue.groups) : [];
   return chosen
     .sort((a, b) => a - b)
     .map((node) => ({
       node,
-      attacks: (wanted.attacks ?? drawNames(random, plot, arsenal)).map((name) => ({
+      attacks: (wanted.attacks ?? drawNames(random, group, catalogue)).map((name) => ({
         name,
-        trigger: wanted.attacks === null ? drawTrigger(random) : { type: 'always' },
+        trigger: wanted.attacks === null ? drawAttackTrigger(random) : { type: 'always' },
       })),
-      twin: wanted.attacks === null && random.chance(1, 4) && arsenal.hasTwins,
+      twin: wanted.attacks === null && random.chance(1, 4) && catalogue.hasTwins,
       rollsBack: wanted.attacks === null && random.chance(1, 4),
     }));
 }
 
 function drawNames(
   random: Random,
-  plot: readonly string[],
-  { attacks }: Arsenal,
+  group: readonly string[],
+  { attacks }: AttackCatalogue,
 ): readonly string[] {
-  const names = new Set(plot);
-  const more = random.between(plot.length === 0 ? 1 : 0, 3);
+  const names = new Set(group);
+  const more = random.between(group.length === 0 ? 1 : 0, 3);
   for (let i = 0; i < more; i++) names.add(random.pick(attacks).name);
   return [...names];
 }
 
-export function drawTrigger(random: Random): Trigger {
+export function drawAttackTrigger(random: Random): AttackTrigger {
   switch (random.below(6)) {
     case 0:
       return { type: 'chance', perMille: random.pick([50, 300, 800]) };

@@ -2,49 +2,55 @@
  * Creates the traitors' messages, signed with their own keys, and certificates from the real signatures of other nodes.
  */
 import type { Certificate, SuspicionCertificate } from '../../../consensus/model/certificate.ts';
-import type { Content, Entry, VoteBundle } from '../../../consensus/model/entry.ts';
-import type { Header } from '../../../consensus/model/header.ts';
+import type { EntryContent, Entry, VoteBundle } from '../../../consensus/model/entry.ts';
+import type { EntryHeader } from '../../../consensus/model/header.ts';
 import { headerKindOf, positionOf } from '../../../consensus/model/entry.ts';
 import { makeEntry } from '../make-entry.ts';
-import type { Epoch, LogIndex, NodeId, Sequence, Term } from '../../../consensus/model/ids.ts';
+import type {
+  Epoch,
+  LogIndex,
+  NodeId,
+  AppendSequence,
+  Term,
+} from '../../../consensus/model/ids.ts';
 import type {
   AppendEntries,
   AppendEntriesResponse,
-  Body,
+  PeerMessageBody,
   PeerMessage,
   RequestVote,
-  Suspect,
+  SuspectMessage,
   TransferLeadership,
   Vote,
   VoteRefusal,
 } from '../../../consensus/model/message.ts';
-import type { Position, Rank } from '../../../consensus/model/position.ts';
-import { NONE } from '../../../consensus/model/position.ts';
+import type { Position, CertificateRank } from '../../../consensus/model/position.ts';
+import { NO_POSITION } from '../../../consensus/model/position.ts';
 import type {
   ResponseStatement,
   Signed,
   SuspectReason,
   VoteStatement,
 } from '../../../consensus/model/statement.ts';
-import { encodeContent } from '../../../wire/payload.ts';
-import type { Link } from './overheard.ts';
-import type { Coordinator } from './coordination.ts';
+import { encodeEntryContent } from '../../../wire/payload.ts';
+import type { OverheardHeader } from './overheard.ts';
+import type { TraitorCoordinator } from './coordination.ts';
 
 /** A base with its rank and certificate, as RequestVotes, Votes and refusals carry it. */
-export interface NamedBase {
-  readonly rank: Rank;
+export interface RankedBase {
+  readonly rank: CertificateRank;
   readonly position: Position;
   readonly certificate: Certificate | null;
 }
 
-export class Forge {
-  readonly #coordinator: Coordinator;
+export class MessageForger {
+  readonly #coordinator: TraitorCoordinator;
 
-  constructor(coordinator: Coordinator) {
+  constructor(coordinator: TraitorCoordinator) {
     this.#coordinator = coordinator;
   }
 
-  get genesisBase(): NamedBase {
+  get genesisBase(): RankedBase {
     const { entry } = this.#coordinator.genesis;
     const { index, term } = entry.header;
     return {
@@ -56,9 +62,9 @@ export class Forge {
 
   /** An entry after `parent`, with any term, time and content. */
   entry(
-    parent: { readonly header: Header; readonly hash: Entry['hash'] },
+    parent: { readonly header: EntryHeader; readonly hash: Entry['hash'] },
     term: number,
-    content: Exclude<Content, { kind: 'malformed' }>,
+    content: Exclude<EntryContent, { kind: 'malformed' }>,
     timestamp: number = parent.header.timestamp,
   ): Entry {
     const fields = {
@@ -69,7 +75,12 @@ export class Forge {
       kind: headerKindOf(content),
       timestamp,
     };
-    return makeEntry(fields, encodeContent(content), content, this.#coordinator.context.digest);
+    return makeEntry(
+      fields,
+      encodeEntryContent(content),
+      content,
+      this.#coordinator.context.digest,
+    );
   }
 
   /** The epoch and term of a statement. */
@@ -78,7 +89,7 @@ export class Forge {
   }
 
   /** The fields that requests for votes, votes and refusals share. */
-  #for(term: number, { rank: baseRank, position: base }: NamedBase): Omit<VoteStatement, 'kind'> {
+  #for(term: number, { rank: baseRank, position: base }: RankedBase): Omit<VoteStatement, 'kind'> {
     return { ...this.#in(term), baseRank, base };
   }
 
@@ -94,7 +105,7 @@ export class Forge {
     commit: Certificate<'commit'> | null = null,
   ): AppendEntries {
     const { term, previous, head } = fields;
-    const sequence = fields.sequence as Sequence;
+    const sequence = fields.sequence as AppendSequence;
     const kind = 'append-entries';
     const statement = { kind, ...this.#in(term), previous, head, sequence } as const;
     return { kind, signed: this.#coordinator.signer(leader).sign(statement), entries, commit };
@@ -104,7 +115,7 @@ export class Forge {
     voter: NodeId,
     term: number,
     accepted: Position,
-    prepared: Position = NONE,
+    prepared: Position = NO_POSITION,
   ): AppendEntriesResponse {
     const kind = 'append-entries-response';
     const statement = { kind, ...this.#in(term), accepted, prepared } as const;
@@ -116,7 +127,7 @@ export class Forge {
     wanted: number,
     reason: SuspectReason,
     certificate: Certificate | null = null,
-  ): Suspect {
+  ): SuspectMessage {
     const { epoch, term } = this.#in(wanted);
     const statement = { kind: 'suspect', epoch, wanted: term, reason } as const;
     const signed = this.#coordinator.signer(voter).sign(statement);
@@ -126,7 +137,7 @@ export class Forge {
   requestVote(
     candidate: NodeId,
     term: number,
-    base: NamedBase,
+    base: RankedBase,
     suspicion: SuspicionCertificate | null,
   ): RequestVote {
     const signed = this.#coordinator
@@ -135,14 +146,14 @@ export class Forge {
     return { kind: 'request-vote', signed, certificate: base.certificate, suspicion };
   }
 
-  vote(voter: NodeId, term: number, base: NamedBase): Vote {
+  vote(voter: NodeId, term: number, base: RankedBase): Vote {
     return {
       kind: 'vote',
       signed: this.#coordinator.signer(voter).sign({ kind: 'vote', ...this.#for(term, base) }),
     };
   }
 
-  refusal(voter: NodeId, term: number, base: NamedBase): VoteRefusal | null {
+  refusal(voter: NodeId, term: number, base: RankedBase): VoteRefusal | null {
     if (base.certificate === null) return null;
     const signed = this.#coordinator
       .signer(voter)
@@ -157,7 +168,7 @@ export class Forge {
   }
 
   /** A message whose statement only has the digest of its body: FetchEntries, Entries, Forward, Proof or Evidence. */
-  body(author: NodeId, body: Body): PeerMessage {
+  body(author: NodeId, body: PeerMessageBody): PeerMessage {
     return this.#coordinator.signer(author).signBody(body);
   }
 
@@ -167,7 +178,7 @@ export class Forge {
    */
   certificate<P extends 'prepare' | 'commit'>(
     phase: P,
-    chain: readonly Link[],
+    chain: readonly OverheardHeader[],
     responses: readonly Signed<ResponseStatement>[],
   ): Certificate<P> | null {
     const first = chain[0];
@@ -197,7 +208,7 @@ export class Forge {
    */
   suspicionFor(term: number): SuspicionCertificate | null {
     const { overheard, traitors, quorum } = this.#coordinator;
-    const found = new Map<NodeId, Suspect['signed']>();
+    const found = new Map<NodeId, SuspectMessage['signed']>();
     for (const signed of overheard.suspects)
       if (signed.statement.wanted >= term) found.set(signed.signer, signed);
     for (const id of traitors) found.set(id, this.suspect(id, term, 'silent').signed);
@@ -207,7 +218,7 @@ export class Forge {
   }
 
   /** E4: builds a bundle for a base from overheard votes and those of the traitors; null if they are no quorum. */
-  bundleFor(term: number, base: NamedBase): VoteBundle | null {
+  bundleFor(term: number, base: RankedBase): VoteBundle | null {
     const { overheard, traitors, quorum } = this.#coordinator;
     const found = new Map<NodeId, Vote['signed']>();
     for (const signed of overheard.votes) {

@@ -1,9 +1,9 @@
 /** Everything that the traitors have overheard, within limits, indexed as the attacks need it. */
 import type { Certificate, SuspicionCertificate } from '../../../consensus/model/certificate.ts';
 import type { Entry, VoteBundle } from '../../../consensus/model/entry.ts';
-import type { Header } from '../../../consensus/model/header.ts';
+import type { EntryHeader } from '../../../consensus/model/header.ts';
 import { certifiedPosition, rankOf } from '../../../consensus/model/certificate.ts';
-import type { Change } from '../../../consensus/model/change.ts';
+import type { ConfigurationChange } from '../../../consensus/model/change.ts';
 import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { PeerMessage, ReadReply } from '../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';
@@ -20,19 +20,19 @@ import type {
 /** For each kind, this many of the newest items are remembered. */
 const KEPT = 256;
 
-export interface Link {
-  readonly header: Header;
+export interface OverheardHeader {
+  readonly header: EntryHeader;
   readonly hash: Hash;
 }
 
-export interface Recorded {
+export interface OverheardMessage {
   readonly from: NodeId;
   readonly message: PeerMessage;
 }
 
-export class Overheard {
+export class OverheardTraffic {
   readonly entries: Map<Hash, Entry> = new Map<Hash, Entry>();
-  readonly links: Map<Hash, Link> = new Map<Hash, Link>();
+  readonly links: Map<Hash, OverheardHeader> = new Map<Hash, OverheardHeader>();
   readonly appends: Signed<AppendEntriesStatement>[] = [];
   readonly responses: Signed<ResponseStatement>[] = [];
   readonly suspects: Signed<SuspectStatement>[] = [];
@@ -41,9 +41,9 @@ export class Overheard {
   readonly suspicions: SuspicionCertificate[] = [];
   readonly bundles: VoteBundle[] = [];
   readonly requests: ClientRequest[] = [];
-  readonly recorded: Recorded[] = [];
+  readonly recorded: OverheardMessage[] = [];
   /** Changes that administrators signed (G3), and statements of nodes about themselves and others (G7, G9). */
-  readonly changes: Change[] = [];
+  readonly changes: ConfigurationChange[] = [];
   readonly readies: Signed<ReadyStatement>[] = [];
   readonly silents: Signed<SilentStatement>[] = [];
   /** The replies of honest nodes to clients' queries. */
@@ -120,8 +120,8 @@ export class Overheard {
   }
 
   /** The chain from index `from` (inclusive) up to `hash`; null if one of its headers is unknown. */
-  chainTo(hash: Hash, from: number): readonly Link[] | null {
-    const chain: Link[] = [];
+  chainTo(hash: Hash, from: number): readonly OverheardHeader[] | null {
+    const chain: OverheardHeader[] = [];
     let link = this.links.get(hash);
     while (link !== undefined && link.header.index >= from) {
       chain.push(link);

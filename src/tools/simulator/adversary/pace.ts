@@ -1,5 +1,5 @@
 /** Limits a rate, however irregularly `due` is called. */
-export class Pace {
+export class RatePacer {
   readonly #intervalMs: number;
   #nextMs: number | null = null;
 
@@ -18,7 +18,7 @@ export class Pace {
 }
 
 /** Returns a function that calls `act` at most once per interval. */
-export function every<T extends { readonly nowMs: number }>(
+export function throttle<T extends { readonly nowMs: number }>(
   intervalMs: number,
   act: (me: T) => void,
 ): (me: T) => void {

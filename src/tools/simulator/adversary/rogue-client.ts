@@ -10,27 +10,27 @@ import type { ReadStatement, RequestStatement } from '../../../consensus/model/s
 import { encodeClientMessage } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../wire/request.ts';
-import type { Requests } from '../checkers/requests.ts';
-import type { KnownEpochs } from '../clients/known-epochs.ts';
-import type { Scheduler } from '../scheduler.ts';
-import type { Trick } from './rogue-client-tricks.ts';
-import { TRICKS } from './rogue-client-tricks.ts';
+import type { LinearizabilityChecker } from '../checkers/requests.ts';
+import type { ClientEpochTracker } from '../clients/known-epochs.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
+import type { RogueClientAttack } from './rogue-client-attacks.ts';
+import { ROGUE_CLIENT_ATTACKS } from './rogue-client-attacks.ts';
 
-export interface RogueDeps {
-  readonly scheduler: Scheduler;
+export interface RogueClientDeps {
+  readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
-  readonly cluster: KnownEpochs;
+  readonly cluster: ClientEpochTracker;
   /** The honest client in whose name the rogue makes requests. */
   readonly victim: ClientId;
   readonly isHonest: (node: NodeId) => boolean;
   readonly sign: (statement: RequestStatement | ReadStatement) => Signature;
   readonly context: WireContext;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
-  readonly requests: Requests;
+  readonly requests: LinearizabilityChecker;
   readonly trace: (what: string) => void;
 }
 
-export type Otherwise = Partial<RequestStatement>;
+export type RequestOverrides = Partial<RequestStatement>;
 
 /** The longest pause between two attacks. */
 const PAUSE_MS = 600;
@@ -48,29 +48,29 @@ export class RogueClient {
   acknowledged = 0n;
   /** C2: the current session; undefined for the key's own session. */
   session: string | undefined;
-  readonly #deps: RogueDeps;
-  readonly #tricks: readonly Trick[];
+  readonly #deps: RogueClientDeps;
+  readonly #attacks: readonly RogueClientAttack[];
   /** The requests that the client sent with a valid signature, oldest first. */
   readonly #sent = new Map<Hash, ClientRequest>();
 
-  constructor(id: ClientId, deps: RogueDeps) {
+  constructor(id: ClientId, deps: RogueClientDeps) {
     this.id = id;
     this.victim = deps.victim;
     this.random = deps.random;
     this.context = deps.context;
     this.#deps = deps;
-    const drawn = TRICKS.filter(() => deps.random.chance(1, 2));
-    this.#tricks = drawn.length === 0 ? TRICKS : drawn;
-    this.#goOn();
+    const drawn = ROGUE_CLIENT_ATTACKS.filter(() => deps.random.chance(1, 2));
+    this.#attacks = drawn.length === 0 ? ROGUE_CLIENT_ATTACKS : drawn;
+    this.#scheduleNext();
   }
 
-  #goOn(): void {
+  #scheduleNext(): void {
     this.#deps.scheduler.after(this.random.below(PAUSE_MS), () => {
-      const { name, play } = this.random.pick(this.#tricks);
+      const { name, play } = this.random.pick(this.#attacks);
       this.exercised.set(name, (this.exercised.get(name) ?? 0) + 1);
       this.#deps.trace(name);
       play(this);
-      this.#goOn();
+      this.#scheduleNext();
     });
   }
 
@@ -87,8 +87,8 @@ export class RogueClient {
   }
 
   /** Makes a request with a valid signature. It uses the next sequence numbers, unless `overrides` has others. */
-  request(commands: readonly Uint8Array[], otherwise: Otherwise = {}): ClientRequest {
-    const statement = this.statement(commands, otherwise);
+  request(commands: readonly Uint8Array[], overrides: RequestOverrides = {}): ClientRequest {
+    const statement = this.statement(commands, overrides);
     const { sign } = this.#deps;
     const request = makeRequest(statement, sign(statement), commands, this.context);
     if (statement.client === this.id) {
@@ -98,7 +98,7 @@ export class RogueClient {
     return request;
   }
 
-  statement(commands: readonly Uint8Array[], otherwise: Otherwise = {}): RequestStatement {
+  statement(commands: readonly Uint8Array[], overrides: RequestOverrides = {}): RequestStatement {
     const statement: RequestStatement = {
       kind: 'client-request',
       client: this.id,
@@ -107,9 +107,9 @@ export class RogueClient {
       commandsDigest: this.context.digest(encodeCommands(commands)),
       acknowledged: this.acknowledged,
       ...(this.session === undefined ? {} : { session: this.session }),
-      ...otherwise,
+      ...overrides,
     };
-    if (otherwise.first === undefined) this.next += BigInt(commands.length);
+    if (overrides.first === undefined) this.next += BigInt(commands.length);
     return statement;
   }
 

@@ -7,10 +7,10 @@ import type { CoreStatus } from '../../../consensus/core.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
 import type { RaftMessage } from '../../../consensus/raft/message.ts';
-import type { Command } from '../../../key-value/command.ts';
-import type { Result } from '../../../key-value/result.ts';
+import type { KeyValueCommand } from '../../../key-value/command.ts';
+import type { KeyValueResult } from '../../../key-value/result.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
-import type { Incoming } from './attack.ts';
+import type { IncomingMessage } from './attack.ts';
 
 /** `T` without brands and `readonly`. `Bytes` takes the place of byte arrays. */
 type Plain<T, Bytes = Uint8Array> = T extends Uint8Array
@@ -25,7 +25,7 @@ type Plain<T, Bytes = Uint8Array> = T extends Uint8Array
 
 /** A message between nodes. Only those of Tangaroa have the field `signed`. */
 export type Message = Plain<PeerMessage | RaftMessage>;
-export type ReceivedMessage = Plain<Incoming<PeerMessage | RaftMessage>>;
+export type ReceivedMessage = Plain<IncomingMessage<PeerMessage | RaftMessage>>;
 export type Reply = Plain<NodeToClientMessage>;
 
 /** The messages that replace the given one. A hook that returns nothing keeps it. */
@@ -48,11 +48,11 @@ export interface ScriptNode {
     statement: S,
   ): Plain<Omit<Signed, 'statement'>> & { statement: S };
   /** Null if the bytes are no command of the key-value service. */
-  decodeCommand(bytes: Uint8Array): Plain<Command> | null;
+  decodeCommand(bytes: Uint8Array): Plain<KeyValueCommand> | null;
   /** Keys and values may be texts. */
-  encodeCommand(command: Plain<Command, Uint8Array | string>): Uint8Array;
-  decodeResult(bytes: Uint8Array): Plain<Result> | null;
-  encodeResult(result: Plain<Result, Uint8Array | string>): Uint8Array;
+  encodeCommand(command: Plain<KeyValueCommand, Uint8Array | string>): Uint8Array;
+  decodeResult(bytes: Uint8Array): Plain<KeyValueResult> | null;
+  encodeResult(result: Plain<KeyValueResult, Uint8Array | string>): Uint8Array;
   /** Replaces each result in the reply to a write or a read. */
   mapResults(reply: Reply, change: (result: Uint8Array) => Uint8Array): void;
 }

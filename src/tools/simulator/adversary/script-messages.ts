@@ -1,36 +1,36 @@
 /** Copies messages for a script, and makes those that it has changed consistent again: digests, hashes and signatures. */
 import { equalBytes } from '../../../base/bytes.ts';
-import { nameEntry, type Entry } from '../../../consensus/model/entry.ts';
+import { createEntry, type Entry } from '../../../consensus/model/entry.ts';
 import type { Hash } from '../../../consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';
 import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
 import type { RaftMessage } from '../../../consensus/raft/message.ts';
-import { UNSIGNED } from '../../../crypto/sign.ts';
+import { EMPTY_SIGNATURE } from '../../../crypto/sign.ts';
 import { encodeBody } from '../../../wire/body.ts';
 import { encodeResults } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
-import { rootFrom } from '../../../wire/hash-tree.ts';
-import { encodeContent } from '../../../wire/payload.ts';
+import { rootFromInclusionProof } from '../../../wire/hash-tree.ts';
+import { encodeEntryContent } from '../../../wire/payload.ts';
 import { encodeCommands, makeRequest } from '../../../wire/request.ts';
-import { leafOf } from '../../../wire/shared-reply.ts';
-import type { Incoming } from './attack.ts';
+import { replyLeafHash } from '../../../wire/shared-reply.ts';
+import type { IncomingMessage } from './attack.ts';
 
-export type AnyMessage = Incoming<PeerMessage | RaftMessage> | NodeToClientMessage;
-type SignedMessage = Extract<AnyMessage, { readonly signed: unknown }>;
+export type InterceptedMessage = IncomingMessage<PeerMessage | RaftMessage> | NodeToClientMessage;
+type SignedMessage = Extract<InterceptedMessage, { readonly signed: unknown }>;
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null;
 }
 
-export function isSame(a: unknown, b: unknown): boolean {
+export function isDeepEqual(a: unknown, b: unknown): boolean {
   if (a instanceof Uint8Array && b instanceof Uint8Array) return equalBytes(a, b);
   if (!isObject(a) || !isObject(b)) return a === b;
   const keys = Object.keys(a);
-  return keys.length === Object.keys(b).length && keys.every((key) => isSame(a[key], b[key]));
+  return keys.length === Object.keys(b).length && keys.every((key) => isDeepEqual(a[key], b[key]));
 }
 
-export class ScriptMessages {
+export class ScriptMessageAdapter {
   readonly #context: WireContext;
   readonly #sign: (statement: NodeStatement) => Signed;
   /** Maps each copied signature to the original signed statement. */
@@ -54,9 +54,9 @@ export class ScriptMessages {
   }
 
   /** Recomputes all derived fields: digests, hashes and signatures. The result shares no objects with the script. */
-  complete<M extends AnyMessage>(message: M): M {
+  complete<M extends InterceptedMessage>(message: M): M {
     const newHashes = new Map<Hash, Hash>();
-    const made = this.#rebuild(message, newHashes) as AnyMessage;
+    const made = this.#rebuild(message, newHashes) as InterceptedMessage;
     if (!('signed' in made) && !('body' in made)) return made as M;
     // A script may omit the statement of a message with a body, because that statement is derived entirely.
     const [given = {}, copied] = [message, made].map(
@@ -81,8 +81,8 @@ export class ScriptMessages {
     if (!('content' in made)) return made;
     const { header, hash, content, payload } = made as Entry;
     const fields = { ...header, parent: newHashes.get(header.parent) ?? header.parent };
-    const bytes = content.kind === 'malformed' ? payload : encodeContent(content);
-    const entry = nameEntry(fields, bytes, content, this.#context.naming);
+    const bytes = content.kind === 'malformed' ? payload : encodeEntryContent(content);
+    const entry = createEntry(fields, bytes, content, this.#context.naming);
     newHashes.set(hash, entry.hash);
     return entry;
   }
@@ -90,7 +90,7 @@ export class ScriptMessages {
   /** The attacker lacks the client's key, so a changed request keeps a signature that is now invalid. */
   #request({
     statement,
-    signature = UNSIGNED,
+    signature = EMPTY_SIGNATURE,
     commands,
   }: Omit<ClientRequest, 'signature'> & Partial<ClientRequest>): ClientRequest {
     const commandsDigest = this.#context.digest(encodeCommands(commands));
@@ -110,7 +110,9 @@ export class ScriptMessages {
       const { count, root } = message.signed.statement;
       return {
         kind,
-        root: rootFrom(leafOf(message, digest), { ...message, count }, digest) ?? root,
+        root:
+          rootFromInclusionProof(replyLeafHash(message, digest), { ...message, count }, digest) ??
+          root,
       };
     }
     if (kind !== 'append-entries') return { kind };
@@ -123,8 +125,8 @@ export class ScriptMessages {
     const original = signature && this.#originals.get(signature);
     const isOutdated =
       original !== undefined &&
-      isSame(original.signature, signature) &&
-      !isSame(original.statement, statement);
+      isDeepEqual(original.signature, signature) &&
+      !isDeepEqual(original.statement, statement);
     if (signature !== undefined && !isOutdated && signer !== undefined)
       return { signer, statement, signature: new Uint8Array(signature) };
     const own = this.#sign(statement);

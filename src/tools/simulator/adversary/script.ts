@@ -1,33 +1,33 @@
 /** Runs a user's script as an attack on either protocol. A mistake in the script never reaches the node. */
 import { equalBytes, utf8 } from '../../../base/bytes.ts';
-import { messageOf } from '../../../base/text.ts';
+import { errorText } from '../../../base/text.ts';
 import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
 import type { RaftMessage } from '../../../consensus/raft/message.ts';
-import { UNSIGNED } from '../../../crypto/sign.ts';
-import { decodeCommand, encodeCommand, type Command } from '../../../key-value/command.ts';
-import { decodeResult, encodeResult, type Result } from '../../../key-value/result.ts';
+import { EMPTY_SIGNATURE } from '../../../crypto/sign.ts';
+import { decodeCommand, encodeCommand, type KeyValueCommand } from '../../../key-value/command.ts';
+import { decodeResult, encodeResult, type KeyValueResult } from '../../../key-value/result.ts';
 import { decodeHostResult, encodeHostResult } from '../../../machine/host-query.ts';
 import { encodeNodeToClientMessage } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { encodePeerMessage } from '../../../wire/peer.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import { encodeRaftMessage } from '../../../wire/raft.ts';
-import { ruling } from '../raft/adversary/attacks/throne.ts';
+import { runAsLeader } from '../raft/adversary/attacks/leadership.ts';
 import type { RaftAttackKind } from '../raft/adversary/traitor.ts';
 import type { Attack, AttackKind, AttackNode } from './attack.ts';
 import type { AttackScript, ScriptHooks, ScriptNode } from './script-api.ts';
-import { isSame, ScriptMessages, type AnyMessage } from './script-messages.ts';
+import { isDeepEqual, ScriptMessageAdapter, type InterceptedMessage } from './script-messages.ts';
 
-export interface ScriptKinds {
+export interface ScriptAttacksByProtocol {
   readonly role: NonNullable<AttackScript['role']>;
   readonly tangaroa: AttackKind;
   readonly raft: RaftAttackKind;
 }
 
 /** Receives the first error of a script, and the hook that threw it. The script is disabled afterwards. */
-export type OnScriptError = (error: unknown, hook: keyof ScriptHooks) => void;
+export type ScriptErrorHandler = (error: unknown, hook: keyof ScriptHooks) => void;
 
 /** What differs between the protocols. */
 interface Target<M> {
@@ -38,14 +38,17 @@ interface Target<M> {
   readonly encode: (message: M) => Uint8Array;
 }
 
-export function kindsOfScript(script: AttackScript, onError: OnScriptError): ScriptKinds {
+export function attacksFromScript(
+  script: AttackScript,
+  onError: ScriptErrorHandler,
+): ScriptAttacksByProtocol {
   const { name, tries = 'what its script says', role = 'follower' } = script;
   const raft: RaftAttackKind['make'] = (node) =>
     new ScriptRun<RaftMessage>(script, onError, {
       protocol: 'raft',
       node,
       context: node.context,
-      sign: (statement) => ({ signer: node.id, statement, signature: UNSIGNED }),
+      sign: (statement) => ({ signer: node.id, statement, signature: EMPTY_SIGNATURE }),
       encode: encodeRaftMessage,
     }).hooks();
   const tangaroa: AttackKind['make'] = (node) =>
@@ -60,7 +63,7 @@ export function kindsOfScript(script: AttackScript, onError: OnScriptError): Scr
     role,
     tangaroa: { name, tries, make: tangaroa },
     // In plain Raft, the traitor can seize the leadership at any time.
-    raft: { name, tries, make: role === 'leader' ? ruling(raft) : raft },
+    raft: { name, tries, make: role === 'leader' ? runAsLeader(raft) : raft },
   };
 }
 
@@ -69,9 +72,9 @@ type MessageHook = Exclude<keyof ScriptHooks, 'onTick'>;
 /** A script on one node. */
 class ScriptRun<M extends PeerMessage | RaftMessage> {
   readonly #script: AttackScript;
-  readonly #onError: OnScriptError;
+  readonly #onError: ScriptErrorHandler;
   readonly #target: Target<M>;
-  readonly #messages: ScriptMessages;
+  readonly #messages: ScriptMessageAdapter;
   readonly #node: ScriptNode;
   #hasFailed = false;
   /** The hook that is running, or that scheduled the delayed action that is running. */
@@ -80,11 +83,11 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   /** A description of what the current hook call did. It is logged if the script logs nothing itself. */
   #action: string | null = null;
 
-  constructor(script: AttackScript, onError: OnScriptError, target: Target<M>) {
+  constructor(script: AttackScript, onError: ScriptErrorHandler, target: Target<M>) {
     this.#script = script;
     this.#onError = onError;
     this.#target = target;
-    this.#messages = new ScriptMessages(target.context, target.sign);
+    this.#messages = new ScriptMessageAdapter(target.context, target.sign);
     this.#node = this.#makeNode();
   }
 
@@ -114,7 +117,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   }
 
   /** Calls a message hook, and returns the messages that replace the original. */
-  #pass<T extends AnyMessage>(hook: MessageHook, original: T, party: string): readonly T[] {
+  #pass<T extends InterceptedMessage>(hook: MessageHook, original: T, party: string): readonly T[] {
     let messages: readonly T[] = [original];
     if (this.#script[hook] === undefined) return messages;
     this.#guard(hook, () => {
@@ -124,7 +127,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       if (returned !== undefined && !Array.isArray(returned))
         throw new TypeError('the hook must return an array: [message] keeps it, and [] drops it');
       messages = ((returned ?? [copy]) as readonly T[]).map((message) =>
-        isSame(message, original) ? original : this.#changed(message, original, hook),
+        isDeepEqual(message, original) ? original : this.#changed(message, original, hook),
       );
       if (messages.length === 1 && messages[0] === original) return;
       const verb = messages.length === 0 ? 'drops' : 'changes';
@@ -137,7 +140,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
    * Throws if a change does not alter the encoded message. Otherwise the run would report that the cluster withstood an
    * attack that never happened.
    */
-  #changed<T extends AnyMessage>(given: T, original: T, hook: MessageHook): T {
+  #changed<T extends InterceptedMessage>(given: T, original: T, hook: MessageHook): T {
     const message = this.#complete(given, hook);
     if (!equalBytes(this.#encode(message, hook), this.#encode(original, hook))) return message;
     const { protocol } = this.#target;
@@ -147,7 +150,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
     );
   }
 
-  #encode(message: AnyMessage, use: MessageHook): Uint8Array {
+  #encode(message: InterceptedMessage, use: MessageHook): Uint8Array {
     const { context, encode } = this.#target;
     if (use === 'onReply')
       return encodeNodeToClientMessage(message as NodeToClientMessage, context.digest);
@@ -156,7 +159,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   }
 
   /** Encodes the message once here, so that its mistakes are reported as those of the script. */
-  #complete<T extends AnyMessage>(given: T, use: MessageHook): T {
+  #complete<T extends InterceptedMessage>(given: T, use: MessageHook): T {
     const { protocol } = this.#target;
     try {
       const message = this.#messages.complete(given);
@@ -166,7 +169,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       const kind = String((given as Partial<T> | null)?.kind);
       const what = use === 'onReply' ? 'a reply' : 'a message';
       throw new TypeError(
-        `${what} of the kind ${kind} is not valid in ${protocol}: ${messageOf(error)}`,
+        `${what} of the kind ${kind} is not valid in ${protocol}: ${errorText(error)}`,
         { cause: error },
       );
     }
@@ -193,7 +196,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
           throw new RangeError(
             `${to} is no peer of ${node.id}: send to ${node.peers.join(', ')} or all`,
           );
-        node.send(to as NodeId, this.#complete(message as AnyMessage as M, 'onSend'));
+        node.send(to as NodeId, this.#complete(message as InterceptedMessage as M, 'onSend'));
         this.#action = `sends ${message.kind} to ${to}`;
       },
       reply: (client, message) => {
@@ -212,9 +215,9 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       },
       sign: (statement) => copy(sign(copy(statement))),
       decodeCommand: (bytes) => copy(valueOf(decodeCommand(bytes))),
-      encodeCommand: (command) => encodeCommand(withBytes(command) as Command),
+      encodeCommand: (command) => encodeCommand(withBytes(command) as KeyValueCommand),
       decodeResult: (bytes) => copy(valueOf(decodeResult(bytes))),
-      encodeResult: (result) => encodeResult(withBytes(result) as Result),
+      encodeResult: (result) => encodeResult(withBytes(result) as KeyValueResult),
       mapResults: (reply, change) => {
         if (reply.kind === 'read-reply') reply.result = mapAnswers(reply.result, change);
         else if ('results' in reply) reply.results = reply.results.map((bytes) => change(bytes));

@@ -2,29 +2,29 @@
 import type { Random } from '../../../base/random.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../consensus/model/message.ts';
-import type { Signer } from '../../../crypto/sign.ts';
+import type { NodeSigner } from '../../../crypto/sign.ts';
 import { encodePeerMessage } from '../../../wire/peer.ts';
-import type { Armament, AttackKind } from './attack.ts';
-import { Forge } from './forge.ts';
-import type { Coordinator } from './coordination.ts';
-import { Possessed } from './possessed.ts';
-import type { Timing } from './possessed.ts';
+import type { TriggeredAttack, AttackKind } from './attack.ts';
+import { MessageForger } from './forge.ts';
+import type { TraitorCoordinator } from './coordination.ts';
+import { ByzantineHost } from './byzantine-host.ts';
+import type { AttackScheduler } from './byzantine-host.ts';
 
 export interface TraitorDeps {
-  readonly coordinator: Coordinator;
-  readonly scheduler: Timing;
+  readonly coordinator: TraitorCoordinator;
+  readonly scheduler: AttackScheduler;
   readonly random: Random;
   /** For the trace: describes what the traitor did. */
   readonly trace: (what: string) => void;
 }
 
-export class Traitor extends Possessed<PeerMessage, Traitor> {
-  readonly coordinator: Coordinator;
-  readonly forge: Forge;
+export class Traitor extends ByzantineHost<PeerMessage, Traitor> {
+  readonly coordinator: TraitorCoordinator;
+  readonly forge: MessageForger;
 
   constructor(
     id: NodeId,
-    attacks: readonly Armament<PeerMessage, Traitor>[],
+    attacks: readonly TriggeredAttack<PeerMessage, Traitor>[],
     { coordinator, ...deps }: TraitorDeps,
   ) {
     super(id, {
@@ -34,7 +34,7 @@ export class Traitor extends Possessed<PeerMessage, Traitor> {
       read: (frame) => coordinator.read(frame),
     });
     this.coordinator = coordinator;
-    this.forge = new Forge(coordinator);
+    this.forge = new MessageForger(coordinator);
     this.arm(attacks);
     coordinator.listen(this);
   }
@@ -43,11 +43,11 @@ export class Traitor extends Possessed<PeerMessage, Traitor> {
     return this;
   }
 
-  protected override isArmedWith({ needsNoVote }: AttackKind): boolean {
+  protected override canRun({ needsNoVote }: AttackKind): boolean {
     return needsNoVote === true || this.coordinator.traitors.includes(this.id);
   }
 
-  get signer(): Signer {
+  get signer(): NodeSigner {
     return this.coordinator.signer(this.id);
   }
 
@@ -57,7 +57,7 @@ export class Traitor extends Possessed<PeerMessage, Traitor> {
 
   /** Like `send`, for false content, from which other traitors must not learn. */
   sendFalse(to: NodeId | 'all', message: PeerMessage): void {
-    this.coordinator.disown(this.frameOf(message));
+    this.coordinator.markFalse(this.frameOf(message));
     this.send(to, message);
   }
 }

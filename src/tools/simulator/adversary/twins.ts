@@ -4,37 +4,41 @@
  */
 import type { Random } from '../../../base/random.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { Place } from '../network.ts';
-import { nodeAt } from '../network.ts';
-import type { Scheduler } from '../scheduler.ts';
-import type { Coordinator } from './coordination.ts';
+import type { ProcessAddress } from '../network.ts';
+import { nodeIdOfAddress } from '../network.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
+import type { TraitorCoordinator } from './coordination.ts';
 
-export interface TwinsDeps {
-  readonly scheduler: Scheduler;
+export interface TwinRouterDeps {
+  readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
-  readonly coordinator: Coordinator;
+  readonly coordinator: TraitorCoordinator;
   /** The nodes that have a twin. */
   readonly twinned: ReadonlySet<NodeId>;
 }
 
 type Side = 'first' | 'second' | 'both';
 
-export class Twins {
-  readonly #deps: TwinsDeps;
+export class TwinRouter {
+  readonly #deps: TwinRouterDeps;
   /** By peer and kind of message: the twin to which the peer talks. */
   readonly #sides = new Map<string, Side>();
   #untilMs = 0;
   /** How many frames were withheld from one of the twins. */
   kept = 0;
 
-  constructor(deps: TwinsDeps) {
+  constructor(deps: TwinRouterDeps) {
     this.#deps = deps;
   }
 
   /** Whether to drop a frame because the peer currently talks to the other twin. */
-  splits(from: Place, to: Place, frame: Uint8Array): boolean {
+  splits(from: ProcessAddress, to: ProcessAddress, frame: Uint8Array): boolean {
     const { twinned, coordinator } = this.#deps;
-    const twin = twinned.has(nodeAt(from)) ? from : twinned.has(nodeAt(to)) ? to : null;
+    const twin = twinned.has(nodeIdOfAddress(from))
+      ? from
+      : twinned.has(nodeIdOfAddress(to))
+        ? to
+        : null;
     if (twin === null) return false;
     const side = this.#sideOf(
       twin === from ? to : from,
@@ -49,7 +53,7 @@ export class Twins {
    * The twin that a peer talks to for a kind of message. In each interval, half of the kinds share a twin, and each of
    * the others has its own.
    */
-  #sideOf(other: Place, kind: string): Side {
+  #sideOf(other: ProcessAddress, kind: string): Side {
     const { random, scheduler } = this.#deps;
     if (scheduler.nowMs >= this.#untilMs) {
       this.#sides.clear();

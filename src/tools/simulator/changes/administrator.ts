@@ -2,7 +2,7 @@
  * An administrator of the simulated cluster (G3), who signs the next configuration and sends it to nodes until the
  * epoch ends. Sometimes there are two changes for one epoch, or one is abandoned for another.
  */
-import type { Change } from '../../../consensus/model/change.ts';
+import type { ConfigurationChange } from '../../../consensus/model/change.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration } from '../../../consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId, Signature } from '../../../consensus/model/ids.ts';
@@ -11,18 +11,18 @@ import type { ClientStatement } from '../../../consensus/model/statement.ts';
 import { configurationDigest } from '../../../wire/change.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
 import { checkConfiguration } from '../../../wire/configuration-check.ts';
-import { Violation } from '../checkers/checker.ts';
-import type { KnownEpochs } from '../clients/known-epochs.ts';
-import type { NextChange, Means } from './next-change.ts';
-import { nextChange } from './next-change.ts';
-import { expendable } from './next-node-change.ts';
-import type { Scheduler } from '../scheduler.ts';
-import { finalChange } from './final-change.ts';
+import { InvariantViolation } from '../checkers/checker.ts';
+import type { ClientEpochTracker } from '../clients/known-epochs.ts';
+import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
+import { drawConfigurationChange } from './next-change.ts';
+import { nodesSafeToWipe } from './next-node-change.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
+import { nextFinalChange } from './final-change.ts';
 
-export interface AdministratorDeps extends Means {
-  readonly scheduler: Scheduler;
+export interface SimAdministratorDeps extends ConfigurationChangeDeps {
+  readonly scheduler: VirtualTimeScheduler;
   readonly pauseMsMax: number;
-  readonly cluster: KnownEpochs;
+  readonly cluster: ClientEpochTracker;
   readonly signerOf: (client: ClientId) => (statement: ClientStatement) => Signature;
   readonly isHonest: (node: NodeId) => boolean;
   readonly send: (as: ClientId, to: NodeId, frame: Uint8Array) => void;
@@ -32,24 +32,24 @@ export interface AdministratorDeps extends Means {
   readonly trace: (what: string) => void;
 }
 
-const PATIENCE_MS = 300;
+const RETRY_MS = 300;
 
-export class Administrator {
-  readonly #deps: AdministratorDeps;
+export class SimAdministrator {
+  readonly #deps: SimAdministratorDeps;
   /** The pending changes for the epoch that the administrator knows, the newest last. */
-  #wanted: readonly Change[] = [];
+  #pending: readonly ConfigurationChange[] = [];
   /**
    * Whether the run is ending. The administrator then makes only its last change, and those that complete a change of
    * voters.
    */
   #isConcluding = false;
-  #last: NextChange | null = nextChange;
+  #last: ConfigurationChanger | null = drawConfigurationChange;
   /** When the administrator learned of the current epoch. */
   #sinceMs = 0;
   /** How many epochs began with this administrator's changes. */
   changed = 0;
 
-  constructor(deps: AdministratorDeps) {
+  constructor(deps: SimAdministratorDeps) {
     this.#deps = deps;
     this.#pause();
     this.#repeat();
@@ -57,7 +57,7 @@ export class Administrator {
 
   /** Whether all requested changes are in force. */
   get idle(): boolean {
-    return this.#isConcluding && this.#wanted.length === 0 && this.#finalChange === 'done';
+    return this.#isConcluding && this.#pending.length === 0 && this.#finalChange === 'done';
   }
 
   get #configuration(): Configuration {
@@ -68,22 +68,22 @@ export class Administrator {
     return this.#configuration.clients.filter(({ role }) => role === 'admin');
   }
 
-  get #finalChange(): ReturnType<typeof finalChange> {
+  get #finalChange(): ReturnType<typeof nextFinalChange> {
     const sinceMs = this.#deps.scheduler.nowMs - this.#sinceMs;
-    return finalChange(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
+    return nextFinalChange(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
   }
 
   /** Requests one last change, and whatever is needed to complete it. */
-  conclude(last: NextChange = nextChange): void {
+  conclude(last: ConfigurationChanger = drawConfigurationChange): void {
     this.#isConcluding = true;
     this.#last = last;
-    this.#goOn();
+    this.#submitFinalChange();
   }
 
-  #goOn(): void {
-    if (!this.#isConcluding || this.#wanted.length > 0) return;
+  #submitFinalChange(): void {
+    if (!this.#isConcluding || this.#pending.length > 0) return;
     const next = this.#finalChange;
-    if (typeof next !== 'string') this.#want(next);
+    if (typeof next !== 'string') this.#submit(next);
   }
 
   #pause(): void {
@@ -92,18 +92,18 @@ export class Administrator {
       if (this.#isConcluding) return;
       if (random.chance(1, 20)) this.#loseDisk();
       // Sometimes submit a second change for the same epoch. The one that is ordered first ends the epoch.
-      if (this.#wanted.length === 0 || random.chance(1, 6)) this.#want(nextChange);
+      if (this.#pending.length === 0 || random.chance(1, 6)) this.#submit(drawConfigurationChange);
       this.#pause();
     });
   }
 
   #loseDisk(): void {
     const { random, losesDisk } = this.#deps;
-    const some = losesDisk === null ? [] : expendable(this.#configuration, this.#deps);
+    const some = losesDisk === null ? [] : nodesSafeToWipe(this.#configuration, this.#deps);
     if (some.length > 0) losesDisk?.(random.pick(some).id);
   }
 
-  #want(choose: NextChange): void {
+  #submit(choose: ConfigurationChanger): void {
     const { random, trace } = this.#deps;
     const present = this.#configuration;
     const wanted = choose(present, this.#deps);
@@ -115,11 +115,11 @@ export class Administrator {
     const change = this.#sign(next);
     trace(`wants ${change.digest.slice(0, 8)} as epoch ${describe(next)}`);
     // Sometimes abandon the earlier changes. Nodes that already have one may still order it.
-    this.#wanted = random.chance(1, 2) ? [change] : [...this.#wanted, change];
+    this.#pending = random.chance(1, 2) ? [change] : [...this.#pending, change];
     this.#send();
   }
 
-  #sign(configuration: Configuration): Change {
+  #sign(configuration: Configuration): ConfigurationChange {
     const { signerOf, digest } = this.#deps;
     const signed = configurationDigest(configuration, digest);
     const signatures = this.#administrators
@@ -135,7 +135,7 @@ export class Administrator {
   #send(): void {
     const { random, cluster, send } = this.#deps;
     const [{ id }] = this.#administrators as [ClientRecord];
-    for (const change of this.#wanted) {
+    for (const change of this.#pending) {
       const frame = encodeClientMessage({ kind: 'change', change });
       const isToAll = random.chance(1, 2);
       for (const node of cluster.nodes) if (isToAll || random.chance(1, 3)) send(id, node, frame);
@@ -144,11 +144,11 @@ export class Administrator {
 
   #repeat(): void {
     const { scheduler, random, cluster, reconnect } = this.#deps;
-    scheduler.after(PATIENCE_MS + random.below(PATIENCE_MS), () => {
+    scheduler.after(RETRY_MS + random.below(RETRY_MS), () => {
       const [{ id }] = this.#administrators as [ClientRecord];
-      const isWaiting = this.#wanted.length > 0 || this.#configuration.target !== null;
+      const isWaiting = this.#pending.length > 0 || this.#configuration.target !== null;
       if (isWaiting) reconnect(id, random.pick(cluster.nodes));
-      this.#goOn();
+      this.#submitFinalChange();
       this.#send();
       this.#repeat();
     });
@@ -165,8 +165,10 @@ export class Administrator {
       if (this.#isConcluding) this.#last = null;
     }
     // G3: changes that were signed for an earlier epoch are void.
-    this.#wanted = this.#wanted.filter(({ configuration }) => configuration.epoch > cluster.epoch);
-    this.#goOn();
+    this.#pending = this.#pending.filter(
+      ({ configuration }) => configuration.epoch > cluster.epoch,
+    );
+    this.#submitFinalChange();
   }
 
   receive(from: NodeId, as: ClientId, message: NodeToClientMessage): void {
@@ -177,7 +179,7 @@ export class Administrator {
     const isOfAnotherEpoch = detail.startsWith('epoch ');
     if (isOfAnotherEpoch) this.#deps.reconnect(as, from);
     else if (this.#deps.isHonest(from) && code !== 'stopping' && code !== 'overloaded')
-      throw new Violation('answers', `${from} refuses a change: ${code}, ${detail}`);
+      throw new InvariantViolation('answers', `${from} refuses a change: ${code}, ${detail}`);
   }
 }
 

@@ -2,10 +2,10 @@
 import type { Random } from '../../../base/random.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { AttackPlan } from '../adversary/attack.ts';
-import type { Arsenal, TraitorPlan } from '../adversary/drawing.ts';
-import { drawTraitors, drawTrigger } from '../adversary/drawing.ts';
+import type { AttackCatalogue, TraitorPlan } from '../adversary/drawing.ts';
+import { drawTraitorPlans, drawAttackTrigger } from '../adversary/drawing.ts';
 
-export interface ChangePlan {
+export interface ReconfigurationPlan {
   /** The administrator's longest pause between two changes. */
   readonly pauseMsMax: number;
   /** Nodes that may become members, besides those of the genesis; none if only clients change. */
@@ -21,41 +21,45 @@ export interface ChangePlan {
 }
 
 /** This attack can only gain something where standbys replace convicted voters. */
-const THIEF = 'former-key';
+const FORMER_KEY_ATTACK = 'former-key';
 
 /** Some of these names sort before the nodes of the genesis, and some after them. */
 const NEWCOMERS = ['m1', 'm2', 'p1', 'p2'] as readonly string[] as readonly NodeId[];
 
-export interface ChangesWanted {
+export interface ReconfigurationPlanOptions {
   readonly nodes: number;
   /** The number of traitors and their attacks, if the caller fixes them; null leaves them to the seed. */
   readonly traitors: number | null;
   readonly attacks: readonly string[] | null;
 }
 
-export function drawChanges(
+export function drawReconfigurationPlan(
   random: Random,
-  { nodes, ...fixed }: ChangesWanted,
-  arsenal: Arsenal,
-): ChangePlan {
+  { nodes, ...fixed }: ReconfigurationPlanOptions,
+  catalogue: AttackCatalogue,
+): ReconfigurationPlan {
   const pauseMsMax = random.pick([100, 1_000, 3_000]);
   const newcomers = random.chance(1, 5) ? [] : NEWCOMERS;
   const traitors = newcomers.length > 0 && fixed.traitors !== 0 ? random.below(2) : 0;
   const wanted = { nodes: newcomers.length, traitors, attacks: fixed.attacks };
-  const known = fixed.attacks === null ? arsenal.onEpochs.map(({ name }) => name) : [];
-  const attacks = known.filter((name) => name !== THIEF && random.chance(1, 4));
+  const known = fixed.attacks === null ? catalogue.onEpochs.map(({ name }) => name) : [];
+  const attacks = known.filter((name) => name !== FORMER_KEY_ATTACK && random.chance(1, 4));
   const plan = {
     pauseMsMax,
     newcomers,
     losesDisks: random.chance(1, 2),
-    traitors: drawTraitors(random.fork(), wanted, arsenal).map((traitor) => ({
+    traitors: drawTraitorPlans(random.fork(), wanted, catalogue).map((traitor) => ({
       ...traitor,
       node: nodes + traitor.node,
       twin: false,
     })),
-    attacks: attacks.map((name) => ({ name, trigger: drawTrigger(random) })),
+    attacks: attacks.map((name) => ({ name, trigger: drawAttackTrigger(random) })),
     replacesConvicted: newcomers.length > 0 && random.chance(3, 4),
   };
-  if (!known.includes(THIEF) || !plan.replacesConvicted || random.chance(1, 2)) return plan;
-  return { ...plan, attacks: [...plan.attacks, { name: THIEF, trigger: drawTrigger(random) }] };
+  if (!known.includes(FORMER_KEY_ATTACK) || !plan.replacesConvicted || random.chance(1, 2))
+    return plan;
+  return {
+    ...plan,
+    attacks: [...plan.attacks, { name: FORMER_KEY_ATTACK, trigger: drawAttackTrigger(random) }],
+  };
 }

@@ -7,22 +7,22 @@ import type { ClientRecord, Configuration } from '../../../consensus/model/confi
 import { candidateOrder } from '../../../consensus/model/configuration.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { ClientId, Epoch, NodeId, Term } from '../../../consensus/model/ids.ts';
-import { Epochs } from '../../../crypto/epochs.ts';
-import type { SignatureOptions } from '../../../crypto/signatures.ts';
+import { EpochHistory } from '../../../crypto/epochs.ts';
+import type { SignatureCheckerOptions } from '../../../crypto/signatures.ts';
 import type { Genesis } from '../../../wire/genesis.ts';
 import { fakeEd25519 } from '../fake-ed25519.ts';
 
 export class ConfigurationHistory {
-  readonly #epochs: Epochs;
+  readonly #epochs: EpochHistory;
   readonly #genesis: Entry;
-  readonly #options: Omit<SignatureOptions, 'keyring'>;
+  readonly #options: Omit<SignatureCheckerOptions, 'keyring'>;
   readonly #clients = new Map<ClientId, ClientRecord>();
   /** Called for every epoch after the first, when it begins. */
   readonly #listeners: ((configuration: Configuration) => void)[] = [];
 
-  constructor({ entry, clusterId }: Genesis, { digest }: Pick<SignatureOptions, 'digest'>) {
+  constructor({ entry, clusterId }: Genesis, { digest }: Pick<SignatureCheckerOptions, 'digest'>) {
     this.#genesis = entry;
-    this.#epochs = new Epochs(entry);
+    this.#epochs = new EpochHistory(entry);
     this.#options = { clusterId, digest };
     this.#noteClients(this.configuration);
   }
@@ -32,8 +32,8 @@ export class ConfigurationHistory {
   }
 
   /** Returns a new list of epochs with only the genesis. Clients and administrators extend their own lists. */
-  begin(): Epochs {
-    return new Epochs(this.#genesis);
+  begin(): EpochHistory {
+    return new EpochHistory(this.#genesis);
   }
 
   onEpoch(listener: (configuration: Configuration) => void): void {
@@ -62,7 +62,7 @@ export class ConfigurationHistory {
    * Verifies a proof and adds it to `epochs`. New clients are recorded at once, because a traitor may prove an epoch
    * before any honest node enters it.
    */
-  follow(epochs: Epochs, proof: EpochProof): string | null {
+  follow(epochs: EpochHistory, proof: EpochProof): string | null {
     const fault = epochs.follow(proof, this.#options, { ed25519: fakeEd25519 });
     this.#noteClients(epochs.configuration);
     return fault;

@@ -2,40 +2,43 @@
  * The last changes of a run. Afterwards no change of voters is in progress, and the configuration lists every member's
  * current key.
  */
-import { joining, keyIn } from '../../../consensus/model/change.ts';
+import { joiningMembers, keyAfterChange } from '../../../consensus/model/change.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Configuration, Member } from '../../../consensus/model/configuration.ts';
-import type { NextChange, Means } from './next-change.ts';
-import { bringBack, cancel, isLost } from './next-node-change.ts';
+import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
+import { readmitNodesWithLostDisks, cancelVoterChange, hasLostDisk } from './next-node-change.ts';
 
 /** G7: if a change of voters takes longer than this, the administrator names another first leader. */
 const READY_MS_MAX = 15_000;
 
-export interface ChangeProgress {
+export interface FinalChangeProgress {
   /** How long the present epoch has lasted. */
   readonly sinceMs: number;
   /** The last change; null once it is in force. */
-  readonly last: NextChange | null;
+  readonly last: ConfigurationChanger | null;
 }
 
-const leadAnother: NextChange = ({ voters }, { random }) => ({ first: random.pick(voters) });
+const leadAnother: ConfigurationChanger = ({ voters }, { random }) => ({
+  first: random.pick(voters),
+});
 
 /** Returns the next change that is needed to finish the run, or whether to wait. */
-export function finalChange(
+export function nextFinalChange(
   present: Configuration,
-  { sinceMs, last }: ChangeProgress,
-  { candidates }: Pick<Means, 'candidates'>,
-): NextChange | 'wait' | 'done' {
+  { sinceMs, last }: FinalChangeProgress,
+  { candidates }: Pick<ConfigurationChangeDeps, 'candidates'>,
+): ConfigurationChanger | 'wait' | 'done' {
   if (present.target !== null) {
     // Only an honest node with the key that will vote can become ready.
-    const isHopeful = joining(present).every((id) => {
+    const isHopeful = joiningMembers(present).every((id) => {
       const joins = candidates.find((candidate) => candidate.id === id);
-      const key = keyIn(memberOf(present, id) as Member);
+      const key = keyAfterChange(memberOf(present, id) as Member);
       return joins?.isHonest === true && joins.keys.pairOf(key) !== null;
     });
-    if (!isHopeful) return cancel;
+    if (!isHopeful) return cancelVoterChange;
     return sinceMs < READY_MS_MAX ? 'wait' : leadAnother;
   }
-  if (candidates.some((candidate) => isLost(present, candidate))) return bringBack;
+  if (candidates.some((candidate) => hasLostDisk(present, candidate)))
+    return readmitNodesWithLostDisks;
   return last ?? 'done';
 }

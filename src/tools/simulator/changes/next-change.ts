@@ -1,24 +1,27 @@
 /** The changes that an administrator may make. Each returns the next configuration, or null if it does not apply. */
 import type { ClientRecord, Configuration } from '../../../consensus/model/configuration.ts';
-import type { Digest, Epoch } from '../../../consensus/model/ids.ts';
+import type { HashFunction, Epoch } from '../../../consensus/model/ids.ts';
 import { deriveClientId } from '../../../wire/configuration.ts';
-import type { NodeMeans } from './next-node-change.ts';
-import { changeNodes } from './next-node-change.ts';
-import type { ClientKeys, KeyHolder } from '../clients/client-keys.ts';
+import type { MembershipChangeDeps } from './next-node-change.ts';
+import { drawMembershipChange } from './next-node-change.ts';
+import type { SimClientKeys, SimClientIdentity } from '../clients/client-keys.ts';
 
-export interface Means extends NodeMeans {
-  readonly clientKeys: ClientKeys;
-  readonly digest: Digest;
+export interface ConfigurationChangeDeps extends MembershipChangeDeps {
+  readonly clientKeys: SimClientKeys;
+  readonly digest: HashFunction;
   /** Whether nodes are added and removed, and not only clients. */
   readonly movesNodes: boolean;
 }
 
-export type NextChange = (present: Configuration, means: Means) => Partial<Configuration> | null;
+export type ConfigurationChanger = (
+  present: Configuration,
+  deps: ConfigurationChangeDeps,
+) => Partial<Configuration> | null;
 
 function listed(
-  { name, publicKey, role }: KeyHolder,
+  { name, publicKey, role }: SimClientIdentity,
   epoch: Epoch,
-  { digest }: Pick<Means, 'digest'>,
+  { digest }: Pick<ConfigurationChangeDeps, 'digest'>,
 ): ClientRecord {
   return { id: deriveClientId(publicKey, epoch, digest), name, publicKey, role, listed: epoch };
 }
@@ -28,32 +31,35 @@ function byName(clients: readonly ClientRecord[]): readonly ClientRecord[] {
 }
 
 /** C1: a client that returns gets another id. */
-export const addClient: NextChange = ({ epoch, clients }, means) => {
-  const { random, clientKeys } = means;
+export const addClient: ConfigurationChanger = ({ epoch, clients }, deps) => {
+  const { random, clientKeys } = deps;
   // Rogue clients never return, because a change may only list keys that are valid points.
   const mayCome = clientKeys.all.filter(({ kind }) => kind !== 'rogue');
   const absent = mayCome.filter(({ name }) => clients.every((client) => client.name !== name));
   if (absent.length === 0) return null;
-  const added = listed(random.pick(absent), (epoch + 1) as Epoch, means);
+  const added = listed(random.pick(absent), (epoch + 1) as Epoch, deps);
   return { clients: byName([...clients, added]) };
 };
 
 /** Replaces a client by one with another key, and therefore another id. */
-export function rekeyClient(name: string, by: string): NextChange {
-  return ({ epoch, clients }, means) => {
+export function rekeyClient(name: string, by: string): ConfigurationChanger {
+  return ({ epoch, clients }, deps) => {
     const others = clients.filter((client) => client.name !== name);
-    const added = means.clientKeys.all.filter(({ name: own }) => own === by);
+    const added = deps.clientKeys.all.filter(({ name: own }) => own === by);
     return {
       clients: byName([
         ...others,
-        ...added.map((each) => listed(each, (epoch + 1) as Epoch, means)),
+        ...added.map((each) => listed(each, (epoch + 1) as Epoch, deps)),
       ]),
     };
   };
 }
 
 /** Never removes a client whose results are checked at the end of the run. */
-export const removeClient: NextChange = ({ clients, administrators }, { random, clientKeys }) => {
+export const removeClient: ConfigurationChanger = (
+  { clients, administrators },
+  { random, clientKeys },
+) => {
   const admins = clients.filter(({ role }) => role === 'admin').length;
   const mayLeave = clients.filter((client) => {
     const { kind } = clientKeys.of(client);
@@ -70,7 +76,7 @@ export const removeClient: NextChange = ({ clients, administrators }, { random, 
  * P1, Q1: changes roles and space limits, so that nodes start and stop tracking used space. The limits are too high to
  * be reached, because requests would then fail.
  */
-const changeRights: NextChange = ({ clients, epoch }, { random, clientKeys }) => {
+const changeRights: ConfigurationChanger = ({ clients, epoch }, { random, clientKeys }) => {
   const some = clients.filter((client) => clientKeys.of(client).kind === 'rogue');
   if (some.length === 0) return null;
   const changed = random.pick(some);
@@ -83,38 +89,40 @@ const changeRights: NextChange = ({ clients, epoch }, { random, clientKeys }) =>
 };
 
 /** G3: changes how many administrators must sign the next change. */
-const changeAdministrators: NextChange = ({ clients }, { random }) => {
+const changeAdministrators: ConfigurationChanger = ({ clients }, { random }) => {
   const admins = clients.filter(({ role }) => role === 'admin').length;
   return { administrators: random.between(1, admins) };
 };
 
-export const changeFirst: NextChange = ({ voters }, { random }) => ({ first: random.pick(voters) });
+export const changeFirstLeader: ConfigurationChanger = ({ voters }, { random }) => ({
+  first: random.pick(voters),
+});
 
-const changeAddress: NextChange = ({ members, epoch }, { random }) => {
+const changeAddress: ConfigurationChanger = ({ members, epoch }, { random }) => {
   const { id: moved } = random.pick(members);
   const address = `10.0.${epoch % 250}.1:7100`;
   return { members: members.map((each) => (each.id === moved ? { ...each, address } : each)) };
 };
 
 /** A change that cancels another one may change nothing (G3). */
-const changeNothing: NextChange = () => ({});
+const changeNothing: ConfigurationChanger = () => ({});
 
-const CHANGES: readonly NextChange[] = [
+const CHANGES: readonly ConfigurationChanger[] = [
   addClient,
   addClient,
   removeClient,
   changeRights,
   changeAdministrators,
-  changeFirst,
+  changeFirstLeader,
   changeAddress,
   changeNothing,
 ];
 
 /** Draws a change that applies to the current configuration. */
-export const nextChange: NextChange = (present, means) => {
+export const drawConfigurationChange: ConfigurationChanger = (present, deps) => {
   for (;;) {
-    const isOfNodes = means.movesNodes && means.random.chance(2, 3);
-    const change = (isOfNodes ? changeNodes : means.random.pick(CHANGES))(present, means);
+    const isOfNodes = deps.movesNodes && deps.random.chance(2, 3);
+    const change = (isOfNodes ? drawMembershipChange : deps.random.pick(CHANGES))(present, deps);
     if (change !== null) return change;
   }
 };

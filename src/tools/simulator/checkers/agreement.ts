@@ -1,19 +1,19 @@
 /** All honest nodes commit the same chain, also after restarts. */
-import type { Recovered } from '../../../consensus/model/record.ts';
+import type { RecoveredState } from '../../../consensus/model/record.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { Applied, Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { AppliedEntry, InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-export class Agreement implements Checker {
+export class AgreementChecker implements InvariantChecker {
   readonly name = 'agreement';
   readonly #hashes = new Map<number, { readonly hash: string; readonly node: NodeId }>();
   #highest = 0;
 
-  applied(node: NodeId, { index, hash }: Applied): void {
+  applied(node: NodeId, { index, hash }: AppliedEntry): void {
     const known = this.#hashes.get(index);
     if (known === undefined) this.#hashes.set(index, { hash, node });
     else if (known.hash !== hash) {
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
         `${node} committed ${hash} at ${index}, ${known.node} ${known.hash}`,
       );
@@ -22,10 +22,13 @@ export class Agreement implements Checker {
   }
 
   /** The log of a restarted node contains only entries of the committed chain. */
-  started(node: NodeId, { committed }: Recovered): void {
+  started(node: NodeId, { committed }: RecoveredState): void {
     const known = this.#hashes.get(committed.index);
     if (known !== undefined && known.hash !== committed.hash)
-      throw new Violation(this.name, `${node} came back on another chain at ${committed.index}`);
+      throw new InvariantViolation(
+        this.name,
+        `${node} came back on another chain at ${committed.index}`,
+      );
   }
 
   /** The highest index that any honest node has committed. No entry up to it may be lost. */

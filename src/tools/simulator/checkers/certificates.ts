@@ -8,10 +8,10 @@ import type { VoteBundle } from '../../../consensus/model/entry.ts';
 import { rankOf } from '../../../consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { ProofVerifier } from '../proof-verifier.ts';
-import type { Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-export class Certificates implements Checker {
+export class CertificateChecker implements InvariantChecker {
   readonly name = 'certificates';
   readonly #outsiderOf: (epoch: Epoch) => ProofVerifier;
   checked = 0;
@@ -43,7 +43,11 @@ export class Certificates implements Checker {
         return;
       case 'evidence': {
         const { epoch } = record.body.first.signed.statement;
-        return this.#demand(node, 'evidence', this.#outsiderOf(epoch).evidence(record.body));
+        return this.#assertVerified(
+          node,
+          'evidence',
+          this.#outsiderOf(epoch).evidence(record.body),
+        );
       }
       case 'term':
         return this.#termProof(node, record.record);
@@ -62,11 +66,11 @@ export class Certificates implements Checker {
 
   #certificate(node: NodeId, certificate: Certificate): void {
     const outsider = this.#outsiderOf(rankOf(certificate).epoch);
-    this.#demand(node, certificate.phase, outsider.certificate(certificate));
+    this.#assertVerified(node, certificate.phase, outsider.certificate(certificate));
   }
 
   #bundle(node: NodeId, bundle: VoteBundle, epoch: Epoch): void {
-    this.#demand(node, 'bundle', this.#outsiderOf(epoch).bundle(bundle));
+    this.#assertVerified(node, 'bundle', this.#outsiderOf(epoch).bundle(bundle));
   }
 
   /** M4: the proof of the node's term, and E3's certificate for it. */
@@ -75,18 +79,21 @@ export class Certificates implements Checker {
     { epoch, term, proof, lock }: Extract<StoreRecord, { type: 'term' }>['record'],
   ): void {
     const outsider = this.#outsiderOf(epoch);
-    this.#demand(node, 'lock', outsider.base(lock));
+    this.#assertVerified(node, 'lock', outsider.base(lock));
     if (proof.type === 'suspicion')
-      this.#demand(node, 'suspicion', outsider.suspicion(proof.certificate, term));
+      this.#assertVerified(node, 'suspicion', outsider.suspicion(proof.certificate, term));
     else if (proof.type === 'bundle') this.#bundle(node, proof.bundle, epoch);
     else if (proof.type !== 'genesis') this.#certificate(node, proof.certificate);
   }
 
-  #demand(node: NodeId, what: string, verdict: { readonly type: string }): void {
+  #assertVerified(node: NodeId, what: string, verdict: { readonly type: string }): void {
     this.checked++;
     if (verdict.type !== 'verified') {
       const said = 'reason' in verdict ? String(verdict.reason) : verdict.type;
-      throw new Violation(this.name, `${node} stored a ${what} that does not verify: ${said}`);
+      throw new InvariantViolation(
+        this.name,
+        `${node} stored a ${what} that does not verify: ${said}`,
+      );
     }
   }
 }

@@ -2,18 +2,22 @@
  * Checkers observe honest nodes and verify invariants. Each checker has its own file and state, and throws an
  * `InvariantViolation` at once. Traitors are not checked, because the protocol guarantees nothing about them.
  */
-import type { CoreStatus, Effect, Now } from '../../../consensus/core.ts';
-import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type { CoreStatus, Effect, CurrentTime } from '../../../consensus/core.ts';
+import type {
+  CompactionRecord,
+  RecoveredState,
+  StoreRecord,
+} from '../../../consensus/model/record.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { Position } from '../../../consensus/model/position.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';
-import type { MachineEntry, Outcome } from '../../../machine/machine.ts';
+import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
 import type { HostStatus } from '../../../replica/status.ts';
 import { DamageError } from '../../../storage/log-errors.ts';
 
 /** The invariant of each checker, as `npm run sim -- --list` prints it. */
-export const CHECKERS = {
+export const CHECKER_DESCRIPTIONS = {
   agreement: 'one chain of committed entries, on every honest node, across restarts',
   survival:
     'what an honest node commits stays durable on as many honest voters as a quorum must contain',
@@ -64,10 +68,10 @@ export const CHECKERS = {
     'plain Raft: demands nothing; it counts forked logs, entries read back, and leaders that stepped down or handed over, all of which seeds must reach',
   assert: 'what a line of a scenario says',
 } as const;
-export type CheckerName = keyof typeof CHECKERS;
+export type CheckerName = keyof typeof CHECKER_DESCRIPTIONS;
 
-export class Violation extends Error {
-  override readonly name = 'Violation';
+export class InvariantViolation extends Error {
+  override readonly name = 'InvariantViolation';
   readonly checker: CheckerName;
 
   constructor(checker: CheckerName, what: string) {
@@ -80,41 +84,47 @@ export class Violation extends Error {
  * D1: converts the error of a node that could not start. A node that finds its own log damaged has lost durable data,
  * which is a violation. Any other error is a bug in the simulator.
  */
-export function failureOf(node: NodeId, error: unknown): Error {
+export function classifyStartError(node: NodeId, error: unknown): Error {
   const known = error instanceof Error ? error : new Error(String(error));
   // During catch-up, the host wraps the damage error as the cause of its own error.
   const isDamage = known instanceof DamageError || known.cause instanceof DamageError;
-  return isDamage ? new Violation('running', `${node} cannot start: ${known.message}`) : known;
+  return isDamage
+    ? new InvariantViolation('running', `${node} cannot start: ${known.message}`)
+    : known;
 }
 
 /**
  * Converts the error with which a host stopped. Returns null after a disk failure, which is the only legitimate reason
  * to stop.
  */
-export function stopOf(node: NodeId, error: unknown, hasDiskFailed: boolean): Error | null {
-  const { cause, message } = failureOf(node, error);
+export function classifyStopError(
+  node: NodeId,
+  error: unknown,
+  hasDiskFailed: boolean,
+): Error | null {
+  const { cause, message } = classifyStartError(node, error);
   // For programming errors, the original stack is more useful than a violation.
   if (cause instanceof TypeError || cause instanceof ReferenceError) return cause;
   // If a checker threw inside a state machine, the machine's later errors have that violation as their cause.
   for (let inner = cause; inner instanceof Error; inner = inner.cause)
-    if (inner instanceof Violation) return inner;
-  return hasDiskFailed ? null : new Violation('running', `${node} stopped: ${message}`);
+    if (inner instanceof InvariantViolation) return inner;
+  return hasDiskFailed ? null : new InvariantViolation('running', `${node} stopped: ${message}`);
 }
 
 /** An entry that a node's machine has just applied, and the state after it. */
-export interface Applied {
+export interface AppliedEntry {
   readonly index: number;
   readonly hash: string;
   readonly stateDigest: string;
 }
 
-export interface StoredData {
+export interface DiskContents {
   /** The durable parts of snapshots. */
   readonly parts: { readonly files: ReadonlyMap<Hash, Uint8Array> };
   hasEntry(position: Position): boolean;
 }
 
-export interface Report {
+export interface NodeLogLine {
   readonly code: string;
   readonly text: string;
   readonly detail: Readonly<Record<string, unknown>>;
@@ -124,12 +134,12 @@ export interface Report {
  * A checker. Its methods are optional, and are called in the order of events. A checker that does not use the messages
  * `M` of a protocol or the state `S` of its core works with every protocol.
  */
-export interface Checker<M = never, S = never> {
+export interface InvariantChecker<M = never, S = never> {
   readonly name: CheckerName;
   /** Counts of what the checker has checked, for the summary. */
   readonly tallies?: Readonly<Record<string, number>>;
   /** A node has read its disk and is about to run. */
-  started?(node: NodeId, recovered: Recovered): void;
+  started?(node: NodeId, recovered: RecoveredState): void;
   /** A node's process has ended. Data that was not durable may be lost. */
   ended?(node: NodeId): void;
   /** A node has started to write these records. */
@@ -137,7 +147,7 @@ export interface Checker<M = never, S = never> {
   /** The records of an earlier `storing` event are now durable. */
   stored?(node: NodeId, records: readonly StoreRecord[]): void;
   /** A process has opened its log. The log begins at `base` (K4) and ends in `epoch`. */
-  opened?(node: NodeId, base: BaseRecord | null, data: StoredData, epoch: Epoch): void;
+  opened?(node: NodeId, base: CompactionRecord | null, data: DiskContents, epoch: Epoch): void;
   /** A node has deleted parts of snapshots. */
   partsDeleted?(node: NodeId): void;
   /**
@@ -150,10 +160,10 @@ export interface Checker<M = never, S = never> {
   /** C7: the machine is about to execute an entry that is prepared, and not committed yet. */
   prepared?(node: NodeId, entry: MachineEntry): void;
   /** The machine has executed a committed entry, with these outcomes of its requests. */
-  executed?(node: NodeId, entry: MachineEntry, outcomes: readonly Outcome[]): void;
-  applied?(node: NodeId, applied: Applied): void;
+  executed?(node: NodeId, entry: MachineEntry, outcomes: readonly RequestOutcome[]): void;
+  applied?(node: NodeId, applied: AppliedEntry): void;
   /** The core is about to take a step. `now`: the time according to the node's clock. */
-  stepped?(node: NodeId, now: Now): void;
+  stepped?(node: NodeId, now: CurrentTime): void;
   /** The core has taken a step, with these effects; `status` is its status afterwards. */
   decided?(node: NodeId, effects: readonly Effect<M>[], status: () => CoreStatus): void;
   /** The core has just handled a verified message; `status` is its status afterwards. */
@@ -162,7 +172,7 @@ export interface Checker<M = never, S = never> {
   signed?(node: NodeId, signed: Signed): void;
   /** Entries that the core reports as committed. */
   committed?(node: NodeId, entries: readonly Entry[]): void;
-  reported?(node: NodeId, report: Report): void;
+  reported?(node: NodeId, report: NodeLogLine): void;
   /** Called periodically, with the node's status and the whole state of its core. */
   polled?(node: NodeId, status: HostStatus, state: S): void;
   /** The run has ended: every request was answered, and all honest nodes are equal. */

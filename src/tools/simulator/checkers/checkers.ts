@@ -2,33 +2,33 @@
 import type { CoreStatus, Effect } from '../../../consensus/core.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { HostStatus } from '../../../replica/status.ts';
-import { Agreement } from './agreement.ts';
-import type { Checker } from './checker.ts';
-import { CountedReads } from './counted-reads.ts';
-import { LocalReads } from './local-reads.ts';
-import { Requests } from './requests.ts';
-import { EqualState } from './state.ts';
+import { AgreementChecker } from './agreement.ts';
+import type { InvariantChecker } from './checker.ts';
+import { QuorumReadChecker } from './quorum-reads.ts';
+import { LocalReadChecker } from './local-reads.ts';
+import { LinearizabilityChecker } from './requests.ts';
+import { EqualStateChecker } from './state.ts';
 
-type OfProtocol = 'received' | 'decided' | 'polled';
+type ProtocolSpecificEvent = 'received' | 'decided' | 'polled';
 /** The events that occur under every protocol. */
-type Events = Required<Omit<Checker, 'name' | 'tallies' | OfProtocol>>;
+type Events = Required<Omit<InvariantChecker, 'name' | 'tallies' | ProtocolSpecificEvent>>;
 
 /** The checkers for code that is independent of a protocol's messages. */
-export type Watchers = Omit<Checkers<never, never>, OfProtocol>;
+export type CommonCheckerSet = Omit<CheckerSet<never, never>, ProtocolSpecificEvent>;
 
 /** Combines the protocol-independent checkers with those for one protocol's messages `M` and core state `S`. */
-export class Checkers<M, S> {
-  readonly agreement: Agreement = new Agreement();
-  readonly requests: Requests = new Requests();
-  readonly localReads: LocalReads = new LocalReads();
-  readonly countedReads: CountedReads = new CountedReads();
-  readonly #all: Checker<M, S>[];
+export class CheckerSet<M, S> {
+  readonly agreement: AgreementChecker = new AgreementChecker();
+  readonly requests: LinearizabilityChecker = new LinearizabilityChecker();
+  readonly localReads: LocalReadChecker = new LocalReadChecker();
+  readonly countedReads: QuorumReadChecker = new QuorumReadChecker();
+  readonly #all: InvariantChecker<M, S>[];
   #firstViolation: { readonly error: unknown } | null = null;
 
-  constructor(own: readonly Checker<M, S>[]) {
+  constructor(own: readonly InvariantChecker<M, S>[]) {
     this.#all = [
       this.agreement,
-      new EqualState(),
+      new EqualStateChecker(),
       ...own,
       this.localReads,
       this.countedReads,
@@ -37,7 +37,7 @@ export class Checkers<M, S> {
   }
 
   /** Adds a checker to a run that has not begun. */
-  add(checker: Checker): void {
+  add(checker: InvariantChecker): void {
     this.#all.push(checker);
   }
 
@@ -74,7 +74,7 @@ export class Checkers<M, S> {
   }
 
   /** Keeps the first violation for `finished`, because the node that caused it may catch the error and go on. */
-  #each(check: (checker: Checker<M, S>) => void): void {
+  #each(check: (checker: InvariantChecker<M, S>) => void): void {
     try {
       for (const checker of this.#all) check(checker);
     } catch (error) {

@@ -2,14 +2,14 @@
  * N2: an entry's timestamp is at most the allowed drift ahead of some honest voter's clock, or equals its parent's. So
  * the log's time cannot run ahead, whichever node leads.
  */
-import type { Now } from '../../../consensus/core.ts';
-import type { Recovered } from '../../../consensus/model/record.ts';
+import type { CurrentTime } from '../../../consensus/core.ts';
+import type { RecoveredState } from '../../../consensus/model/record.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-export class Clocks implements Checker {
+export class TimestampChecker implements InvariantChecker {
   readonly name = 'clocks';
   readonly #clockDriftMs: number;
   /** The latest time that any honest clock has shown. Clocks may have been set back since. */
@@ -21,11 +21,11 @@ export class Clocks implements Checker {
     this.#clockDriftMs = options.clockDriftMs;
   }
 
-  stepped(_node: NodeId, { wallMs }: Now): void {
+  stepped(_node: NodeId, { wallMs }: CurrentTime): void {
     if (wallMs > this.#latestMs) this.#latestMs = wallMs;
   }
 
-  started(_node: NodeId, { genesis }: Recovered): void {
+  started(_node: NodeId, { genesis }: RecoveredState): void {
     this.#logMs = Math.max(this.#logMs, genesis.header.timestamp);
   }
 
@@ -33,7 +33,7 @@ export class Clocks implements Checker {
     for (const { header } of entries) {
       const aheadMs = header.timestamp - this.#latestMs;
       if (aheadMs > this.#clockDriftMs && header.timestamp > this.#logMs)
-        throw new Violation(
+        throw new InvariantViolation(
           this.name,
           `${node} commits entry ${header.index}, whose time is ${aheadMs} ms ahead of every honest clock`,
         );

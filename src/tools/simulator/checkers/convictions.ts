@@ -1,20 +1,20 @@
 /** V1, V3: there is no evidence against an honest node unless its key was stolen, and no honest node calls it rogue (S1). */
 import type { StoreRecord } from '../../../consensus/model/record.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
-import type { Checker, Report } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { InvariantChecker, NodeLogLine } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-type IsRobbed = (node: NodeId, epoch: Epoch) => boolean;
+type IsKeyStolen = (node: NodeId, epoch: Epoch) => boolean;
 
-export class Convictions implements Checker {
+export class ConvictionChecker implements InvariantChecker {
   readonly name = 'convictions';
   readonly #isHonest: (node: NodeId) => boolean;
-  readonly #isRobbed: IsRobbed;
+  readonly #isKeyStolen: IsKeyStolen;
   /** Traitors against which an honest node has evidence. */
   readonly convicted: Set<NodeId> = new Set<NodeId>();
 
-  constructor(isHonest: (node: NodeId) => boolean, isRobbed: IsRobbed = () => false) {
-    this.#isRobbed = isRobbed;
+  constructor(isHonest: (node: NodeId) => boolean, isKeyStolen: IsKeyStolen = () => false) {
+    this.#isKeyStolen = isKeyStolen;
     this.#isHonest = isHonest;
   }
 
@@ -24,23 +24,23 @@ export class Convictions implements Checker {
 
   storing(node: NodeId, records: readonly StoreRecord[]): void {
     for (const record of records)
-      if (record.type === 'evidence' && !this.#isRobbed(record.body.culprit, record.body.epoch))
+      if (record.type === 'evidence' && !this.#isKeyStolen(record.body.culprit, record.body.epoch))
         this.#convicts(node, record.body.culprit);
   }
 
   #convicts(node: NodeId, culprit: NodeId): void {
     if (this.#isHonest(culprit))
-      throw new Violation(this.name, `${node} convicts ${culprit}, which is honest`);
+      throw new InvariantViolation(this.name, `${node} convicts ${culprit}, which is honest`);
     this.convicted.add(culprit);
   }
 
-  reported(node: NodeId, { code, text, detail }: Report): void {
+  reported(node: NodeId, { code, text, detail }: NodeLogLine): void {
     if (code === 'rogue') this.accused(node, detail['culprit'] as NodeId, text);
   }
 
   /** S1 `rogue`: called when a node accuses another one. */
   accused(node: NodeId, culprit: NodeId, text: string): void {
     if (this.#isHonest(culprit))
-      throw new Violation(this.name, `${node} calls honest ${culprit} rogue: ${text}`);
+      throw new InvariantViolation(this.name, `${node} calls honest ${culprit} rogue: ${text}`);
   }
 }

@@ -3,17 +3,17 @@
  * answer must count all increments that were confirmed to any client before the call began. It must not count more than
  * were requested before the answer came.
  */
-import { Violation } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
 interface Counter {
-  told: bigint;
-  asked: bigint;
+  highestSeen: bigint;
+  requested: bigint;
 }
 
 /** Checks the result of a call. Create it when the call begins. */
 type Check = (value: bigint) => void;
 
-export class Counters {
+export class CounterLinearizabilityChecker {
   readonly #counters = new Map<string, Counter>();
 
   reads(key: string): Check {
@@ -25,17 +25,17 @@ export class Counters {
   }
 
   #begin(key: string, by: bigint): Check {
-    const counter = this.#counters.get(key) ?? { told: 0n, asked: 0n };
+    const counter = this.#counters.get(key) ?? { highestSeen: 0n, requested: 0n };
     this.#counters.set(key, counter);
-    counter.asked += by;
-    const least = counter.told + by;
+    counter.requested += by;
+    const least = counter.highestSeen + by;
     return (value) => {
-      if (value < least || value > counter.asked)
-        throw new Violation(
+      if (value < least || value > counter.requested)
+        throw new InvariantViolation(
           'linearizable',
-          `${key} is ${value}, where it was at least ${least} before and at most ${counter.asked} now`,
+          `${key} is ${value}, where it was at least ${least} before and at most ${counter.requested} now`,
         );
-      if (value > counter.told) counter.told = value;
+      if (value > counter.highestSeen) counter.highestSeen = value;
     };
   }
 }

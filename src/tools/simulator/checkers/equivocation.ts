@@ -12,8 +12,8 @@ import type {
   ResponseStatement,
   Signed,
 } from '../../../consensus/model/statement.ts';
-import type { Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
 /** The checker remembers half as many indexes as a node, because a node also fills its memory from certificates. */
 const REMEMBERED: number = limits.witnessedIndexesMax / 2;
@@ -21,7 +21,7 @@ const REMEMBERED: number = limits.witnessedIndexesMax / 2;
 type Statement = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
 
 /** A statement with all positions that it implies, in the order in which they are remembered. */
-interface Taken {
+interface ReceivedStatement {
   readonly signed: Statement;
   readonly positions: readonly Position[];
 }
@@ -30,16 +30,16 @@ interface Taken {
 type CandidateOf = (epoch: Epoch, term: Term) => NodeId | null;
 
 /** The positions that a process has received in its current term, by kind and signer, the newest last. */
-interface Book {
+interface TermRecord {
   readonly epoch: number;
   readonly term: number;
   readonly said: Map<string, Map<LogIndex, Hash>>;
 }
 
-export class Equivocation implements Checker<PeerMessage> {
+export class EquivocationChecker implements InvariantChecker<PeerMessage> {
   readonly name = 'equivocation';
   readonly #candidateOf: CandidateOf;
-  readonly #books = new Map<NodeId, Book>();
+  readonly #records = new Map<NodeId, TermRecord>();
   /** How many contradictions the checker has found. */
   found = 0;
 
@@ -48,28 +48,28 @@ export class Equivocation implements Checker<PeerMessage> {
   }
 
   started(node: NodeId): void {
-    this.#books.delete(node);
+    this.#records.delete(node);
   }
 
   ended(node: NodeId): void {
-    this.#books.delete(node);
+    this.#records.delete(node);
   }
 
   received(node: NodeId, _from: NodeId, message: PeerMessage, status: CoreStatus): void {
-    const known = this.#books.get(node);
+    const known = this.#records.get(node);
     const isSameTerm = known?.epoch === status.epoch && known.term === status.term;
-    const book = isSameTerm ? known : { epoch: status.epoch, term: status.term, said: new Map() };
-    this.#books.set(node, book);
-    const statement = takenOf(message, isSameTerm);
-    if (statement === null || !this.#counts(node, statement.signed, book)) return;
-    const index = contradicted(book, statement);
-    if (index === null) return remember(book, statement);
+    const record = isSameTerm ? known : { epoch: status.epoch, term: status.term, said: new Map() };
+    this.#records.set(node, record);
+    const statement = extractStatement(message, isSameTerm);
+    if (statement === null || !this.#counts(node, statement.signed, record)) return;
+    const index = contradicted(record, statement);
+    if (index === null) return remember(record, statement);
     const { signer } = statement.signed;
     this.found++;
     if (status.evidence.some(({ culprit }) => culprit === signer)) return;
-    throw new Violation(
+    throw new InvariantViolation(
       this.name,
-      `${node} took two hashes at index ${index} from ${signer} in term ${book.term} and has no evidence against it`,
+      `${node} took two hashes at index ${index} from ${signer} in term ${record.term} and has no evidence against it`,
     );
   }
 
@@ -77,31 +77,31 @@ export class Equivocation implements Checker<PeerMessage> {
    * Whether a statement counts. It must have this (epoch, term) and come from another node, and only candidates may
    * send AppendEntries.
    */
-  #counts(node: NodeId, { signer, statement }: Statement, book: Book): boolean {
+  #counts(node: NodeId, { signer, statement }: Statement, record: TermRecord): boolean {
     const { epoch, term, kind } = statement;
-    if (signer === node || epoch !== book.epoch || term !== book.term) return false;
+    if (signer === node || epoch !== record.epoch || term !== record.term) return false;
     if (kind === 'append-entries-response') return true;
     return signer === this.#candidateOf(epoch, term);
   }
 }
 
 /** Fetched entries may come with a leader's statement, which counts if the node was in that term already. */
-function takenOf(message: PeerMessage, isSameTerm: boolean): Taken | null {
+function extractStatement(message: PeerMessage, isSameTerm: boolean): ReceivedStatement | null {
   switch (message.kind) {
     case 'append-entries': {
       const { signed, entries } = message;
       const { previous, head } = signed.statement;
       const between = entries.map(({ header, hash }) => ({ index: header.index, hash }));
-      return taken(signed, [previous, ...between, head]);
+      return withPositions(signed, [previous, ...between, head]);
     }
     case 'append-entries-response': {
       const { accepted, prepared } = message.signed.statement;
-      return taken(message.signed, [accepted, prepared]);
+      return withPositions(message.signed, [accepted, prepared]);
     }
     case 'entries': {
       const { leader } = message.body;
       if (leader === null || !isSameTerm) return null;
-      return taken(leader, [leader.statement.head, leader.statement.previous]);
+      return withPositions(leader, [leader.statement.head, leader.statement.previous]);
     }
     default:
       return null;
@@ -109,7 +109,7 @@ function takenOf(message: PeerMessage, isSameTerm: boolean): Taken | null {
 }
 
 /** Index 0 means no entry. If a statement names an index twice, the first hash counts. */
-function taken(signed: Statement, all: readonly Position[]): Taken {
+function withPositions(signed: Statement, all: readonly Position[]): ReceivedStatement {
   const byIndex = new Map<LogIndex, Position>();
   for (const position of all)
     if (position.index > 0 && !byIndex.has(position.index)) byIndex.set(position.index, position);
@@ -120,8 +120,11 @@ function keyOf({ signer, statement }: Statement): string {
   return `${statement.kind} ${signer}`;
 }
 
-function contradicted(book: Book, { signed, positions }: Taken): LogIndex | null {
-  const said = book.said.get(keyOf(signed));
+function contradicted(
+  record: TermRecord,
+  { signed, positions }: ReceivedStatement,
+): LogIndex | null {
+  const said = record.said.get(keyOf(signed));
   for (const { index, hash } of positions) {
     const before = said?.get(index);
     if (before !== undefined && before !== hash) return index;
@@ -129,9 +132,9 @@ function contradicted(book: Book, { signed, positions }: Taken): LogIndex | null
   return null;
 }
 
-function remember(book: Book, { signed, positions }: Taken): void {
-  const said = book.said.get(keyOf(signed)) ?? new Map<LogIndex, Hash>();
-  book.said.set(keyOf(signed), said);
+function remember(record: TermRecord, { signed, positions }: ReceivedStatement): void {
+  const said = record.said.get(keyOf(signed)) ?? new Map<LogIndex, Hash>();
+  record.said.set(keyOf(signed), said);
   for (const { index, hash } of positions) {
     said.delete(index);
     said.set(index, hash);

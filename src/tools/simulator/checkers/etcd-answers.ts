@@ -2,11 +2,17 @@
  * Checks the responses that etcd clients receive. Each must show the state at the revision in its header, and must not
  * be staler than W11 allows.
  */
-import { Violation } from './checker.ts';
-import type { EtcdHistory } from './etcd-history.ts';
-import { asText, run, valuesIn, type Shown, type Step } from './etcd-model.ts';
+import { InvariantViolation } from './checker.ts';
+import type { EtcdHistoryChecker } from './etcd-history.ts';
+import {
+  toComparableJson,
+  runModelOperation,
+  valuesPutByOperation,
+  type EtcdModelResponse,
+  type EtcdModelOperation,
+} from './etcd-model.ts';
 
-export interface Told {
+export interface ObservedEtcdServer {
   readonly name: string;
   /** W13: whether the server reads a single node's state, which that node may later replace. */
   readonly mayReplaceState: boolean;
@@ -14,96 +20,110 @@ export interface Told {
   told: number;
 }
 
-export interface Call {
+export interface ObservedEtcdCall {
   readonly who: string;
-  readonly at: Told;
-  readonly step: Step;
+  readonly at: ObservedEtcdServer;
+  readonly step: EtcdModelOperation;
   /** Whether the client accepts a stale state. Default: false. */
   readonly isSerializable?: boolean;
   /** The revision that the client asks for. Default: the newest. */
   readonly revision?: number;
 }
 
-export interface Failure {
+export interface EtcdCallFailure {
   readonly message: string;
   /** W18: whether the server may have written something. */
   readonly mayHaveWritten: boolean;
 }
 
-export interface Judge {
+export interface EtcdCallChecker {
   /** `header` is the revision in the response's header. */
-  readonly answered: (header: number, shown: Shown) => void;
-  readonly failed: (failure: Failure) => void;
+  readonly answered: (header: number, shown: EtcdModelResponse) => void;
+  readonly failed: (failure: EtcdCallFailure) => void;
 }
 
-export class EtcdAnswers {
-  readonly history: EtcdHistory;
+export class EtcdResponseChecker {
+  readonly history: EtcdHistoryChecker;
   /** The highest revision that any client has seen. */
-  told = 1;
+  highestRevision = 1;
   /** The call that each revision was attributed to. No two calls may claim the same revision. */
   readonly #claimed = new Map<number, string>();
 
   readonly #trace: (who: string, what: string) => void;
 
-  constructor(history: EtcdHistory, trace: (who: string, what: string) => void = () => undefined) {
+  constructor(
+    history: EtcdHistoryChecker,
+    trace: (who: string, what: string) => void = () => undefined,
+  ) {
     this.history = history;
     this.#trace = trace;
   }
 
-  tell(at: Told, revision: number): void {
-    this.told = Math.max(this.told, revision);
+  recordRevision(at: ObservedEtcdServer, revision: number): void {
+    this.highestRevision = Math.max(this.highestRevision, revision);
     at.told = Math.max(at.told, revision);
   }
 
   /** Called when a client starts a call. */
-  begin(call: Call): Judge {
+  begin(call: ObservedEtcdCall): EtcdCallChecker {
     const { who, at, step, isSerializable = false, revision } = call;
     const { name, nowMs } = this.history;
-    const known = this.told;
+    const known = this.highestRevision;
     const floor = isSerializable ? at.told : known;
     const begunMs = nowMs();
     const what = (): string => {
       const named = revision === undefined ? '' : ` at revision ${revision}`;
       const kind = isSerializable ? ' (serializable)' : '';
-      return `${who} at ${at.name}, since ${begunMs} ms, ${asText(step)}${named}${kind}`;
+      return `${who} at ${at.name}, since ${begunMs} ms, ${toComparableJson(step)}${named}${kind}`;
     };
     return {
       answered: (header, shown) => {
         this.history.tallies[name]++;
-        this.tell(at, header);
+        this.recordRevision(at, header);
         const is = `${what()}: the header names revision ${header}`;
         this.#trace(who, is);
-        if (header < floor) throw new Violation(name, `${is}, and ${floor} was known before`);
-        this.history.when(header, () => this.#judge(call, header, shown, is));
+        if (header < floor)
+          throw new InvariantViolation(name, `${is}, and ${floor} was known before`);
+        this.history.when(header, () => this.#check(call, header, shown, is));
       },
       failed: ({ message, mayHaveWritten }) => {
         const is = `${what()}: ${message}`;
         this.#trace(who, is);
         if (mayHaveWritten) return;
-        for (const value of valuesIn(step)) this.history.refused(value, is);
+        for (const value of valuesPutByOperation(step)) this.history.refused(value, is);
         if (message.includes('future revision') && (revision ?? 0) <= known)
-          throw new Violation(name, `${is}, and ${known} was known before`);
+          throw new InvariantViolation(name, `${is}, and ${known} was known before`);
         if (message.includes('has been compacted'))
-          this.history.saidCompacted(revision ?? Infinity, is);
+          this.history.reportedCompacted(revision ?? Infinity, is);
       },
     };
   }
 
-  #judge({ step, revision }: Call, header: number, shown: Shown, is: string): void {
+  #check(
+    { step, revision }: ObservedEtcdCall,
+    header: number,
+    shown: EtcdModelResponse,
+    is: string,
+  ): void {
     const { name, model } = this.history;
     const { states, events } = model;
-    const told = asText(shown);
+    const told = toComparableJson(shown);
     // Either the call created this revision, or it wrote nothing.
-    const made = run(step, states[header - 1] ?? new Map(), header);
-    const hasWritten = made.events.length > 0 && asText(made.events) === asText(events[header]);
-    if (hasWritten && revision === undefined && asText(made.shown) === told) {
+    const made = runModelOperation(step, states[header - 1] ?? new Map(), header);
+    const hasWritten =
+      made.events.length > 0 && toComparableJson(made.events) === toComparableJson(events[header]);
+    if (hasWritten && revision === undefined && toComparableJson(made.shown) === told) {
       const other = this.#claimed.get(header);
-      if (other !== undefined) throw new Violation(name, `${is}, as was said before: ${other}`);
+      if (other !== undefined)
+        throw new InvariantViolation(name, `${is}, as was said before: ${other}`);
       this.#claimed.set(header, is);
       return;
     }
-    const right = run(step, states[revision ?? header] ?? new Map(), header + 1);
-    if (right.events.length > 0 || asText(right.shown) !== told)
-      throw new Violation(name, `${is}, and the answer is ${told}, not ${asText(right.shown)}`);
+    const right = runModelOperation(step, states[revision ?? header] ?? new Map(), header + 1);
+    if (right.events.length > 0 || toComparableJson(right.shown) !== told)
+      throw new InvariantViolation(
+        name,
+        `${is}, and the answer is ${told}, not ${toComparableJson(right.shown)}`,
+      );
   }
 }

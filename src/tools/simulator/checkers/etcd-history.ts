@@ -3,27 +3,31 @@
  * executes it, too.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import { decodeCommand, type Command } from '../../../etcd/machine/command.ts';
-import { decodeFramed, decodeFramedResult, isFramed } from '../../../machine/frame.ts';
-import type { MachineEntry, Outcome } from '../../../machine/machine.ts';
-import { EDITION } from '../two-services.ts';
-import { Violation, type Checker } from './checker.ts';
-import { asText, EtcdModel, Refused } from './etcd-model.ts';
+import { decodeCommand, type EtcdCommand } from '../../../etcd/machine/command.ts';
+import {
+  decodeFramedCommand,
+  decodeFramedResult,
+  isFramedCommand,
+} from '../../../machine/frame.ts';
+import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
+import { SIM_ETCD_FORMAT_VERSION } from '../two-services.ts';
+import { InvariantViolation, type InvariantChecker } from './checker.ts';
+import { toComparableJson, EtcdModel, EtcdModelRefusal } from './etcd-model.ts';
 
 /** Null for queries, and for the commands of another service. */
-function commandIn(bytes: Uint8Array): Command | null {
-  if (!isFramed(bytes)) return null;
-  const framed = decodeFramed(bytes);
+function commandIn(bytes: Uint8Array): EtcdCommand | null {
+  if (!isFramedCommand(bytes)) return null;
+  const framed = decodeFramedCommand(bytes);
   if (!framed.ok || framed.value.type === 'query') return null;
-  const decoded = decodeCommand(framed.value.body, EDITION);
+  const decoded = decodeCommand(framed.value.body, SIM_ETCD_FORMAT_VERSION);
   return decoded.ok ? decoded.value : null;
 }
 
-export class EtcdHistory implements Checker {
+export class EtcdHistoryChecker implements InvariantChecker {
   readonly name = 'etcd answers';
   readonly model: EtcdModel = new EtcdModel();
   readonly nowMs: () => number;
-  readonly #open: (command: Command) => Command;
+  readonly #open: (command: EtcdCommand) => EtcdCommand;
   #highest = 0;
   /** Checks that wait until the model reaches a revision, by that revision. */
   readonly #waiting = new Map<number, (() => void)[]>();
@@ -42,7 +46,10 @@ export class EtcdHistory implements Checker {
   readonly tallies = { 'etcd answers': 0, 'etcd events': 0 };
 
   /** W21: `open` decrypts the sealed values of a command. */
-  constructor(nowMs: () => number, open: (command: Command) => Command = (command) => command) {
+  constructor(
+    nowMs: () => number,
+    open: (command: EtcdCommand) => EtcdCommand = (command) => command,
+  ) {
     this.nowMs = nowMs;
     this.#open = open;
   }
@@ -53,12 +60,16 @@ export class EtcdHistory implements Checker {
         this.#compacting = Math.max(this.#compacting, command.revision);
   }
 
-  executed(node: NodeId, { index, requests }: MachineEntry, outcomes: readonly Outcome[]): void {
+  executed(
+    node: NodeId,
+    { index, requests }: MachineEntry,
+    outcomes: readonly RequestOutcome[],
+  ): void {
     if (index <= this.#highest) return;
     this.#highest = index;
     const seen = new Set<string>();
     for (const [i, { commands }] of requests.entries()) {
-      const { digest, index: at, results } = outcomes[i] as Outcome;
+      const { digest, index: at, results } = outcomes[i] as RequestOutcome;
       // C2: a repeated request has the result of the first one.
       if (at !== index || results === null || seen.has(digest)) continue;
       seen.add(digest);
@@ -67,7 +78,7 @@ export class EtcdHistory implements Checker {
     }
   }
 
-  #execute(node: NodeId, ordered: Command, result: Uint8Array, index: number): void {
+  #execute(node: NodeId, ordered: EtcdCommand, result: Uint8Array, index: number): void {
     const made = decodeFramedResult(result);
     // A command that exceeds its entry's budget has no effect, and is ordered again.
     if (!made.ok || made.value.type === 'error') return;
@@ -76,19 +87,19 @@ export class EtcdHistory implements Checker {
     this.#checkLease(command);
     const { revision } = this.model;
     if (isRefused === this.#runs(command, index))
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
-        `${node} ${isRefused ? 'refuses' : 'executes'} ${asText(command)}`,
+        `${node} ${isRefused ? 'refuses' : 'executes'} ${toComparableJson(command)}`,
       );
     if (this.model.revision > revision) this.reached(this.model.revision);
   }
 
   /** Executes the command. Returns false if the service has to refuse it. */
-  #runs(command: Command, index: number): boolean {
+  #runs(command: EtcdCommand, index: number): boolean {
     try {
       this.model.apply(command, index);
     } catch (error) {
-      if (error instanceof Refused) return false;
+      if (error instanceof EtcdModelRefusal) return false;
       throw error;
     }
     if (command.type === 'grant' || command.type === 'renew')
@@ -102,23 +113,23 @@ export class EtcdHistory implements Checker {
       if (value === null) continue;
       const before = this.#written.get(value);
       if (before !== undefined)
-        throw new Violation(
+        throw new InvariantViolation(
           this.name,
           `${key}=${value} was written at revision ${before}, and again at ${revision}`,
         );
       this.#written.set(value, revision);
       this.#checkRefused(value);
     }
-    for (const judge of this.#waiting.get(revision) ?? []) judge();
+    for (const check of this.#waiting.get(revision) ?? []) check();
     this.#waiting.delete(revision);
   }
 
   /** Calls `check` once the model reaches this revision. C7: a client may see the revision before the model does. */
-  when(revision: number, judge: () => void): void {
-    if (revision <= this.model.revision) return judge();
+  when(revision: number, check: () => void): void {
+    if (revision <= this.model.revision) return check();
     const waiting = this.#waiting.get(revision);
-    if (waiting === undefined) this.#waiting.set(revision, [judge]);
-    else waiting.push(judge);
+    if (waiting === undefined) this.#waiting.set(revision, [check]);
+    else waiting.push(check);
   }
 
   /** W18: a response said that the call did not write this value, so the value must never appear. */
@@ -131,14 +142,17 @@ export class EtcdHistory implements Checker {
     const why = this.#refused.get(value);
     const revision = this.#written.get(value);
     if (why === undefined || revision === undefined) return;
-    throw new Violation(this.name, `${why}, and ${value} was written at revision ${revision}`);
+    throw new InvariantViolation(
+      this.name,
+      `${why}, and ${value} was written at revision ${revision}`,
+    );
   }
 
   /**
    * Called when a response reports a revision as compacted. C7: a client may learn of a compaction before the model
    * does.
    */
-  saidCompacted(revision: number, is: string): void {
+  reportedCompacted(revision: number, is: string): void {
     if (revision < this.#compacting) this.#calledCompacted.push({ revision, is });
     else this.#checkCompacted(revision, is);
   }
@@ -146,7 +160,7 @@ export class EtcdHistory implements Checker {
   #checkCompacted(revision: number, is: string): void {
     const { compacted } = this.model;
     if (revision >= compacted)
-      throw new Violation(this.name, `${is}, and only ${compacted} is compacted`);
+      throw new InvariantViolation(this.name, `${is}, and only ${compacted} is compacted`);
   }
 
   /** Called before a client revokes a lease. */
@@ -155,14 +169,14 @@ export class EtcdHistory implements Checker {
   }
 
   /** W6: a server ends a lease only when its time is over. */
-  #checkLease(command: Command): void {
+  #checkLease(command: EtcdCommand): void {
     if (command.type !== 'end' || this.#revoked.has(command.lease)) return;
     const { lease, renewed } = command;
     const found = this.model.leases.get(lease);
     if (found === undefined || (renewed !== null && found.renewed !== renewed)) return;
     const livedMs = this.nowMs() - (this.#renewedMs.get(lease) ?? 0);
     if (livedMs < found.ttl * 1_000)
-      throw new Violation(
+      throw new InvariantViolation(
         'etcd leases',
         `the lease ${lease} of ${found.ttl} s ends ${livedMs} ms after its last renewal`,
       );
@@ -172,7 +186,7 @@ export class EtcdHistory implements Checker {
     for (const { revision, is } of this.#calledCompacted) this.#checkCompacted(revision, is);
     const [unknown] = this.#waiting.keys();
     if (unknown !== undefined)
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
         `a program was told of revision ${unknown}, and the last one is ${this.model.revision}`,
       );

@@ -4,16 +4,16 @@ import { configurationIn } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { StoreRecord } from '../../../consensus/model/record.ts';
-import { EXCHANGE_RULES } from '../specification/exchange-rules.ts';
-import type { Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import { VOTER_REPLACEMENT_RULES } from '../specification/exchange-rules.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
 interface Options {
   readonly isHonest: (node: NodeId) => boolean;
   readonly configurationOf: (epoch: Epoch) => Configuration;
 }
 
-export class Exchanges implements Checker {
+export class VoterReplacementChecker implements InvariantChecker {
   readonly name = 'exchanges';
   readonly #options: Options;
   /** The epochs that began with such a replacement. */
@@ -40,9 +40,9 @@ export class Exchanges implements Checker {
     this.#begun.add(after.epoch);
     const before = configurationOf(header.epoch);
     const exchange = { convicted, isTraitor: !isHonest(convicted), before, after };
-    const broken = EXCHANGE_RULES.find(({ allows }) => !allows(exchange));
+    const broken = VOTER_REPLACEMENT_RULES.find(({ allows }) => !allows(exchange));
     if (broken === undefined) return;
     const text = `But epoch ${after.epoch} replaces ${convicted}: ${after.voters.join(' ')} vote`;
-    throw new Violation(this.name, `${broken.rule}: ${broken.says} ${text}`);
+    throw new InvariantViolation(this.name, `${broken.rule}: ${broken.says} ${text}`);
   }
 }

@@ -3,25 +3,25 @@
  * match the state at their index.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { QueryResult } from '../queries.ts';
-import type { Applied, Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { KeyValueOrHostResult } from '../queries.ts';
+import type { AppliedEntry, InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-export interface Asked {
+export interface PendingLocalRead {
   readonly node: NodeId;
   readonly life: number;
   /** The highest index in the node's earlier answers, since its process started. */
   readonly told: number;
 }
 
-export class LocalReads implements Checker {
+export class LocalReadChecker implements InvariantChecker {
   readonly name = 'local reads';
   readonly #lives = new Map<NodeId, { life: number; told: number }>();
-  readonly #states = new Map<number, Applied>();
+  readonly #states = new Map<number, AppliedEntry>();
   /** How many answers were checked. */
   checked = 0;
 
-  applied(_node: NodeId, applied: Applied): void {
+  applied(_node: NodeId, applied: AppliedEntry): void {
     this.#states.set(applied.index, applied);
   }
 
@@ -30,32 +30,39 @@ export class LocalReads implements Checker {
     this.#lives.set(node, { life: this.#lifeOf(node).life + 1, told: 0 });
   }
 
-  asked(node: NodeId): Asked {
+  asked(node: NodeId): PendingLocalRead {
     return { node, ...this.#lifeOf(node) };
   }
 
-  answered({ node, life, told }: Asked, applied: number, result: QueryResult): void {
+  answered(
+    { node, life, told }: PendingLocalRead,
+    applied: number,
+    result: KeyValueOrHostResult,
+  ): void {
     this.checked++;
     const now = this.#lifeOf(node);
     if (now.life === life) {
       if (applied < told)
-        throw new Violation(this.name, `${node} had applied ${told}, and now says ${applied}`);
+        throw new InvariantViolation(
+          this.name,
+          `${node} had applied ${told}, and now says ${applied}`,
+        );
       now.told = Math.max(now.told, applied);
     }
     if (result.type === 'state') this.#checkState(node, applied, result);
     else if (result.type === 'get' && (result.found?.revision.index ?? 0) > applied)
-      throw new Violation(this.name, `${node} shows an item written after ${applied}`);
+      throw new InvariantViolation(this.name, `${node} shows an item written after ${applied}`);
   }
 
   #checkState(
     node: NodeId,
     applied: number,
-    { index, hash, digest }: Extract<QueryResult, { type: 'state' }>,
+    { index, hash, digest }: Extract<KeyValueOrHostResult, { type: 'state' }>,
   ): void {
     const known = this.#states.get(index);
     const isRight = known === undefined || (known.hash === hash && known.stateDigest === digest);
     if (index !== applied || !isRight)
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
         `${node} at ${applied} says ${index} ${hash} ${digest}, and it was ${known?.hash} ${known?.stateDigest}`,
       );

@@ -1,10 +1,10 @@
 /** The bounds for everything that Tangaroa's core and any host keep in memory. */
 import { limits } from '../../../base/limits.ts';
-import { ROUNDS_KEPT } from '../../../consensus/tangaroa/slow-leader.ts';
-import type { Queues } from '../../../wire/report.ts';
-import type { Bounds, MemoryBounds } from './memory.ts';
+import { ROUND_SAMPLES } from '../../../consensus/tangaroa/slow-leader.ts';
+import type { QueueSizes } from '../../../wire/report.ts';
+import type { ContainerSizeBounds, MemoryBounds } from './memory.ts';
 
-export interface MemoryOptions {
+export interface MemoryBoundOptions {
   readonly voters: number;
   /** The number of all clients in the configuration. */
   readonly clients: number;
@@ -23,7 +23,7 @@ const HELD_BYTES_MAX: number =
   limits.heldBytesMax + limits.certificateSpacingBytes + 2 * limits.batchBytesMax;
 
 /** Bounds by the path from the core's state. A class with private fields reports their sizes in `sizes`. */
-function stateBounds({ voters, clients, capacityBytes }: MemoryOptions): Bounds {
+function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): ContainerSizeBounds {
   const held = heldMax(voters);
   return {
     order: voters,
@@ -60,7 +60,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryOptions): Bounds 
     'role.termAppend.entries': 1,
     'role.lastAppend.entries': 1,
     votes: voters + 1,
-    'timing.roundsMs': ROUNDS_KEPT,
+    'timing.roundsMs': ROUND_SAMPLES,
     'chain.held': held,
     'chain.heldBytes': HELD_BYTES_MAX,
     'chain.path': held,
@@ -90,7 +90,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryOptions): Bounds 
 export const REQUEST_BYTES_MIN: number = 82 + 64;
 
 /** Bounds for fields inside received or created values, by the name of the field. */
-function valueBounds({ voters, clients }: MemoryOptions): Bounds {
+function valueBounds({ voters, clients }: MemoryBoundOptions): ContainerSizeBounds {
   return {
     // The fields of a configuration that administrators have proposed (G3).
     voters,
@@ -114,10 +114,10 @@ function valueBounds({ voters, clients }: MemoryOptions): Bounds {
 }
 
 /** Bounds for the queues of the host, under any core. */
-export function queueBounds({
+export function hostQueueBounds({
   voters,
   clients,
-}: MemoryOptions): Readonly<Record<keyof Queues, number>> {
+}: MemoryBoundOptions): Readonly<Record<keyof QueueSizes, number>> {
   const peerBytes = voters * limits.peerQueueBytesMax;
   const clientBytes = clients * limits.clientQueueBytesMax;
   return {
@@ -138,11 +138,11 @@ export function queueBounds({
 
 const FRAME_COST_BYTES = 64;
 
-export function tangaroaBounds(options: MemoryOptions): MemoryBounds {
+export function tangaroaMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
   return {
     state: stateBounds(options),
     values: valueBounds(options),
-    queues: queueBounds(options),
+    queues: hostQueueBounds(options),
     fixed: ['configuration', 'deps'],
   };
 }

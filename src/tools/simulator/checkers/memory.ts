@@ -4,19 +4,19 @@
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { HostStatus } from '../../../replica/status.ts';
-import type { Queues } from '../../../wire/report.ts';
-import type { Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { QueueSizes } from '../../../wire/report.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
 /** The bound of each container by its path; `[]` is an element of a list, a map or a set. */
-export type Bounds = Readonly<Record<string, number>>;
+export type ContainerSizeBounds = Readonly<Record<string, number>>;
 
 export interface MemoryBounds {
   /** Bounds by the path from the state. A class with private fields reports their sizes in `sizes`. */
-  readonly state: Bounds;
+  readonly state: ContainerSizeBounds;
   /** Bounds for fields in received or created values, by field name. */
-  readonly values: Bounds;
-  readonly queues: Readonly<Record<keyof Queues, number>>;
+  readonly values: ContainerSizeBounds;
+  readonly queues: Readonly<Record<keyof QueueSizes, number>>;
   /** Fields of the state that never change after creation. */
   readonly fixed: readonly string[];
 }
@@ -28,11 +28,11 @@ const INSIDE_PAYLOAD = 'content';
  * The whole state is walked only once in this many polls, because it is large. Unbounded growth would still be visible
  * at the next walk.
  */
-const LOOKS_PER_WALK = 24;
+const POLLS_PER_WALK = 24;
 
-export class Memory<S extends object> implements Checker<never, S> {
+export class MemoryBoundChecker<S extends object> implements InvariantChecker<never, S> {
   readonly name = 'memory';
-  readonly #looks = new Map<NodeId, number>();
+  readonly #polls = new Map<NodeId, number>();
   readonly #bounds: MemoryBounds;
   /** The highest size seen of each container, as a share of its bound. */
   readonly fullest: Map<string, number> = new Map<string, number>();
@@ -42,11 +42,11 @@ export class Memory<S extends object> implements Checker<never, S> {
   }
 
   polled(node: NodeId, { queues }: HostStatus, state: S): void {
-    for (const name of Object.keys(queues) as (keyof Queues)[])
+    for (const name of Object.keys(queues) as (keyof QueueSizes)[])
       this.#compare(node, `queues.${name}`, queues[name], this.#bounds.queues[name]);
-    const looks = this.#looks.get(node) ?? 0;
-    this.#looks.set(node, looks + 1);
-    if (looks % LOOKS_PER_WALK !== 0) return;
+    const polls = this.#polls.get(node) ?? 0;
+    this.#polls.set(node, polls + 1);
+    if (polls % POLLS_PER_WALK !== 0) return;
     const seen = new Set<unknown>();
     for (const [name, value] of Object.entries(state))
       if (!this.#bounds.fixed.includes(name)) this.#walk(node, name, name, value, seen);
@@ -62,7 +62,7 @@ export class Memory<S extends object> implements Checker<never, S> {
     if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
       const elements: Iterable<unknown> = value.values();
       for (const element of elements) this.#walk(node, `${path}[]`, `${field}[]`, element, seen);
-    } else if (isOpen(value)) {
+    } else if (hasOnlyPublicFields(value)) {
       for (const [name, inner] of Object.entries(value))
         if (name !== INSIDE_PAYLOAD) this.#walk(node, `${path}.${name}`, name, inner, seen);
     } else this.#sizes(node, path, value);
@@ -76,16 +76,22 @@ export class Memory<S extends object> implements Checker<never, S> {
   #sizes(node: NodeId, path: string, value: object): void {
     const sizes: unknown = 'sizes' in value ? value.sizes : undefined;
     if (typeof sizes !== 'object' || sizes === null)
-      throw new Violation(this.name, `${path} of ${node} does not say how much it holds`);
+      throw new InvariantViolation(this.name, `${path} of ${node} does not say how much it holds`);
     for (const [name, size] of Object.entries(sizes))
       this.#compare(node, `${path}.${name}`, Number(size), this.#bounds.state[`${path}.${name}`]);
   }
 
   #compare(node: NodeId, path: string, size: number, bound: number | undefined): void {
     if (bound === undefined)
-      throw new Violation(this.name, `${path} of ${node} holds ${size}, and nothing bounds it`);
+      throw new InvariantViolation(
+        this.name,
+        `${path} of ${node} holds ${size}, and nothing bounds it`,
+      );
     if (!(size <= bound))
-      throw new Violation(this.name, `${path} of ${node} holds ${size}, its bound is ${bound}`);
+      throw new InvariantViolation(
+        this.name,
+        `${path} of ${node} holds ${size}, its bound is ${bound}`,
+      );
     const share = bound === 0 ? 0 : size / bound;
     if (share > (this.fullest.get(path) ?? 0)) this.fullest.set(path, share);
   }
@@ -98,6 +104,6 @@ function sizeOf(value: object): number | null {
 }
 
 /** Whether all fields of an object are visible, that is, its class has no private fields. */
-function isOpen(value: object): boolean {
+function hasOnlyPublicFields(value: object): boolean {
   return !('sizes' in value) && !String(value.constructor).includes('#');
 }

@@ -4,25 +4,29 @@
  */
 import { toHex, fromHex, compareBytes } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
-import type { Command, Compare, Operation } from '../../../key-value/command.ts';
-import { forbiddenIn } from '../../../key-value/permission.ts';
-import type { OperationResult, Result, ScanResult } from '../../../key-value/result.ts';
+import type {
+  KeyValueCommand,
+  TransactionCompare,
+  KeyValueOperation,
+} from '../../../key-value/command.ts';
+import { findForbiddenRange } from '../../../key-value/permission.ts';
+import type { OperationResult, KeyValueResult, ScanResult } from '../../../key-value/result.ts';
 import {
   COUNTER_MAX,
   COUNTER_MIN,
-  type Expiring,
-  type Item,
-  type Lasting,
+  type ExpiringValue,
+  type KeyValueItem,
+  type ValueWithTtl,
   type Revision,
   type Value,
 } from '../../../key-value/value.ts';
 import { errorResult } from '../../../machine/error-result.ts';
 
-export interface Cell extends Expiring {
+export interface KeyValueModelItem extends ExpiringValue {
   readonly revision: Revision;
 }
 
-export interface ModelRequest {
+export interface KeyValueModelRequest {
   readonly client: string;
   readonly session?: string | undefined;
   readonly role: string;
@@ -30,22 +34,22 @@ export interface ModelRequest {
   readonly acknowledged: bigint;
   readonly digest: string;
   /** The commands; null for bytes that are not a command. */
-  readonly commands: readonly (Command | null)[];
+  readonly commands: readonly (KeyValueCommand | null)[];
 }
 
-export interface ModelOutcome {
+export interface KeyValueModelOutcome {
   /**
    * The index of the entry that executed the request. For a repeated request this is an earlier entry. 0 if the request
    * is void.
    */
   readonly index: number;
-  readonly results: readonly Result[];
+  readonly results: readonly KeyValueResult[];
 }
 
-interface Used {
+interface ExecutedRequest {
   readonly last: bigint;
   readonly digest: string;
-  readonly outcome: ModelOutcome;
+  readonly outcome: KeyValueModelOutcome;
 }
 
 const same = (a: Value, b: Value): boolean =>
@@ -62,7 +66,7 @@ const earlier = (a: Revision, b: Revision): boolean =>
 /** C2: a session. */
 class Session {
   /** The requests whose results a client may still ask for, by each of their numbers. */
-  readonly used: Map<bigint, Used> = new Map<bigint, Used>();
+  readonly used: Map<bigint, ExecutedRequest> = new Map<bigint, ExecutedRequest>();
   highest = 0n;
   floor: bigint;
 
@@ -70,7 +74,7 @@ class Session {
     this.floor = floor;
   }
 
-  get requests(): readonly Used[] {
+  get requests(): readonly ExecutedRequest[] {
     return [...new Set(this.used.values())];
   }
 
@@ -115,10 +119,10 @@ class Client {
   }
 }
 
-export class Model {
-  cells: Map<string, Cell> = new Map<string, Cell>();
+export class KeyValueModel {
+  cells: Map<string, KeyValueModelItem> = new Map<string, KeyValueModelItem>();
   /** What commands of the last entry wrote and deleted, in their order. */
-  written: (readonly [key: string, cell: Cell | null])[] = [];
+  written: (readonly [key: string, cell: KeyValueModelItem | null])[] = [];
   readonly clients: Map<string, Client> = new Map<string, Client>();
   #index = 0;
   #order = 0;
@@ -126,11 +130,11 @@ export class Model {
 
   /** `forgotten`: clients that the entry removes. `nowMs`: the entry's timestamp. */
   applyEntry(
-    requests: readonly ModelRequest[],
+    requests: readonly KeyValueModelRequest[],
     forgotten: readonly string[] = [],
     index: number = this.#index + 1,
     nowMs = 0,
-  ): readonly ModelOutcome[] {
+  ): readonly KeyValueModelOutcome[] {
     this.#index = index;
     this.#order = 0;
     this.#nowMs = nowMs;
@@ -142,7 +146,7 @@ export class Model {
     return outcomes;
   }
 
-  #request(request: ModelRequest): ModelOutcome {
+  #request(request: KeyValueModelRequest): KeyValueModelOutcome {
     const { session: name = '', first, acknowledged, commands, digest } = request;
     const isOfProcess = name !== '';
     const client = this.clients.get(request.client) ?? new Client();
@@ -167,7 +171,7 @@ export class Model {
       client.newest = acknowledged;
     const results = commands.map((command) => this.#run(command, request.role));
     const outcome = { index: this.#index, results };
-    const used: Used = { last, digest, outcome };
+    const used: ExecutedRequest = { last, digest, outcome };
     for (const number of numbers) session.used.set(number, used);
     if (last > session.highest) session.highest = last;
     client.sessions.set(name, session);
@@ -176,9 +180,9 @@ export class Model {
     return outcome;
   }
 
-  #run(command: Command | null, role: string): Result {
+  #run(command: KeyValueCommand | null, role: string): KeyValueResult {
     if (command === null) return errorResult('invalid-command');
-    if (forbiddenIn(command, role) !== null) return errorResult('forbidden');
+    if (findForbiddenRange(command, role) !== null) return errorResult('forbidden');
     if (command.type === 'scan') return this.scan(command.start, command.end, command.limit);
     if (command.type !== 'transaction') return this.#operate(command);
     const [cells, order] = [new Map(this.cells), this.#order];
@@ -198,17 +202,17 @@ export class Model {
     return { type: 'transaction', succeeded, results };
   }
 
-  #isOver({ expiresAtMs = Infinity }: Expiring): boolean {
+  #isOver({ expiresAtMs = Infinity }: ExpiringValue): boolean {
     return expiresAtMs <= this.#nowMs;
   }
 
-  #set(key: string, cell: Cell | null): void {
+  #set(key: string, cell: KeyValueModelItem | null): void {
     this.written.push([key, cell]);
     if (cell === null) this.cells.delete(key);
     else this.cells.set(key, cell);
   }
 
-  #write(key: Uint8Array, { value, expiresAtMs: at, ttlMs }: Lasting): Revision {
+  #write(key: Uint8Array, { value, expiresAtMs: at, ttlMs }: ValueWithTtl): Revision {
     const revision = { index: this.#index, order: this.#order++ };
     const expiresAtMs = ttlMs === undefined ? at : this.#nowMs + ttlMs;
     const cell = { value, revision, ...(expiresAtMs === undefined ? {} : { expiresAtMs }) };
@@ -216,7 +220,7 @@ export class Model {
     return revision;
   }
 
-  #operate(operation: Operation): Result {
+  #operate(operation: KeyValueOperation): KeyValueResult {
     const cell = this.cells.get(toHex(operation.key)) ?? null;
     switch (operation.type) {
       case 'put':
@@ -241,7 +245,7 @@ export class Model {
     }
   }
 
-  #holds(compare: Compare): boolean {
+  #holds(compare: TransactionCompare): boolean {
     const cell = this.cells.get(toHex(compare.key));
     if (compare.type === 'exists') return (cell !== undefined) === compare.exists;
     const none = { index: 0, order: 0 };
@@ -259,7 +263,7 @@ export class Model {
   }
 
   scan(start: Uint8Array, end: Uint8Array | null, limit: number): ScanResult {
-    const all: Item[] = [...this.cells]
+    const all: KeyValueItem[] = [...this.cells]
       .map(([hex, cell]) => ({ key: fromHex(hex) as Uint8Array, ...cell }))
       .filter(({ key }) => compareBytes(key, start) >= 0)
       .filter(({ key }) => end === null || compareBytes(key, end) < 0)

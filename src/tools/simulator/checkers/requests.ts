@@ -9,33 +9,33 @@ import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { ClientReply } from '../../../consensus/model/message.ts';
 import { decodeCommand } from '../../../key-value/command.ts';
 import { decodeResult, encodeResult } from '../../../key-value/result.ts';
-import { isFramed } from '../../../machine/frame.ts';
-import type { MachineEntry, Outcome } from '../../../machine/machine.ts';
-import type { Checker } from './checker.ts';
-import { Violation } from './checker.ts';
-import { Model } from './model.ts';
-import { ShownValues } from './shown-values.ts';
+import { isFramedCommand } from '../../../machine/frame.ts';
+import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
+import { KeyValueModel } from './model.ts';
+import { ReadValueChecker } from './read-values.ts';
 
 /** The result of a request: the correct one, or the one that a client received. */
-interface Made {
+interface RequestResult {
   readonly index: number;
   readonly results: readonly Uint8Array[];
 }
 
 /** A signed request. `moment` is a logical clock that counts all requests and answers. */
-interface Asked {
+interface SignedRequest {
   readonly name: string;
   readonly moment: number;
-  answer: (Made & { readonly moment: number }) | null;
+  answer: (RequestResult & { readonly moment: number }) | null;
 }
 
-export class Requests implements Checker {
+export class LinearizabilityChecker implements InvariantChecker {
   readonly name = 'linearizable';
-  readonly #model = new Model();
-  readonly shown: ShownValues = new ShownValues();
+  readonly #model = new KeyValueModel();
+  readonly shown: ReadValueChecker = new ReadValueChecker();
   /** The executed requests by their digests, in the order of the log. */
-  readonly #executed = new Map<string, Made>();
-  readonly #asked = new Map<string, Asked>();
+  readonly #executed = new Map<string, RequestResult>();
+  readonly #asked = new Map<string, SignedRequest>();
   #highest = 0;
   #moments = 0;
 
@@ -49,8 +49,8 @@ export class Requests implements Checker {
   }
 
   /** A client accepts an answer. */
-  answered(digest: string, answer: Made): void {
-    const asked = this.#asked.get(digest) as Asked;
+  answered(digest: string, answer: RequestResult): void {
+    const asked = this.#asked.get(digest) as SignedRequest;
     asked.answer = { ...answer, moment: this.#moments++ };
   }
 
@@ -58,7 +58,7 @@ export class Requests implements Checker {
    * Runs the model when the first honest node executes an entry. `EqualStateChecker` compares the other nodes with that
    * one.
    */
-  executed(node: NodeId, entry: MachineEntry, outcomes: readonly Outcome[]): void {
+  executed(node: NodeId, entry: MachineEntry, outcomes: readonly RequestOutcome[]): void {
     const { index, forgotten, timestamp } = entry;
     if (index <= this.#highest) return;
     this.#highest = index;
@@ -71,16 +71,16 @@ export class Requests implements Checker {
     }));
     const all = this.#model.applyEntry(requests, forgotten, index, timestamp);
     for (const [i, right] of all.entries()) {
-      const { digest, index: at, results } = outcomes[i] as Outcome;
+      const { digest, index: at, results } = outcomes[i] as RequestOutcome;
       const name = this.#asked.get(digest)?.name ?? 'a request that nobody signed';
       if (at !== right.index)
-        throw new Violation(
+        throw new InvariantViolation(
           'exactly once',
           `${node} executes ${name} in entry ${at}, and not in ${right.index}`,
         );
       // The model only knows the key-value service.
       const isForeign = (place: number): boolean =>
-        isFramed(entry.requests[i]?.commands[place] ?? new Uint8Array());
+        isFramedCommand(entry.requests[i]?.commands[place] ?? new Uint8Array());
       const made = {
         index,
         results: right.results.map(
@@ -90,7 +90,10 @@ export class Requests implements Checker {
         ),
       };
       if (results !== null && !isSame({ index, results }, made))
-        throw new Violation(this.name, `${node}: ${name} gives ${textOf(results, made.results)}`);
+        throw new InvariantViolation(
+          this.name,
+          `${node}: ${name} gives ${textOf(results, made.results)}`,
+        );
       if (at === index) this.#executed.set(digest, made);
     }
     this.shown.executed(index, timestamp, this.#model);
@@ -107,21 +110,21 @@ export class Requests implements Checker {
     const made = this.#executed.get(requestDigest);
     const is = `${node} says that request ${first} of ${client.slice(0, 8)} was executed`;
     if (!this.#asked.has(requestDigest))
-      throw new Violation('sessions', `${is}, which nobody signed`);
+      throw new InvariantViolation('sessions', `${is}, which nobody signed`);
     if (made === undefined || !isSame(made, { index, results }))
-      throw new Violation(
+      throw new InvariantViolation(
         'sessions',
         `${is} in entry ${index}, and it was in ${made?.index}: ${textOf(results, made?.results)}`,
       );
   }
 
   finished(): void {
-    let latest: Asked | undefined;
+    let latest: SignedRequest | undefined;
     for (const digest of this.#executed.keys()) {
       const asked = this.#asked.get(digest);
       if (asked === undefined) continue;
       if (latest !== undefined && (asked.answer?.moment ?? Infinity) < latest.moment)
-        throw new Violation(
+        throw new InvariantViolation(
           this.name,
           `${latest.name} was sent after ${asked.name} was answered, and comes earlier in the log`,
         );
@@ -136,12 +139,12 @@ export class Requests implements Checker {
       if (made === undefined && ahead > 0 && ahead <= limits.acceptAheadMax) continue;
       if (made !== undefined && isSame(made, answer)) continue;
       const told = `${name} was told of entry ${answer.index}, and was executed in ${made?.index}`;
-      throw new Violation(this.name, `${told}: ${textOf(answer.results, made?.results)}`);
+      throw new InvariantViolation(this.name, `${told}: ${textOf(answer.results, made?.results)}`);
     }
   }
 }
 
-function isSame(a: Made, b: Made): boolean {
+function isSame(a: RequestResult, b: RequestResult): boolean {
   return (
     a.index === b.index &&
     a.results.length === b.results.length &&

@@ -6,24 +6,28 @@
 import { certifiedPosition, rankOf } from '../../../consensus/model/certificate.ts';
 import { checkpointOf, endsEpoch, positionOf } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
-import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type {
+  CompactionRecord,
+  RecoveredState,
+  StoreRecord,
+} from '../../../consensus/model/record.ts';
 import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';
 import { decodeManifest } from '../../../wire/snapshot.ts';
-import type { Checker, StoredData } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { InvariantChecker, DiskContents } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
 interface Disk {
-  readonly data: StoredData;
+  readonly data: DiskContents;
   /** The log's base record, set as soon as its write starts; null for the genesis. */
-  base: BaseRecord | null;
+  base: CompactionRecord | null;
   /** The log's durable base record. Null for the genesis, and after the disk has lost parts of its snapshot. */
-  whole: BaseRecord | null;
+  whole: CompactionRecord | null;
   /** The commit index of the node; 0 until it has read its log, and repaired it (D6). */
   committed: number;
 }
 
-export class Snapshots implements Checker {
+export class SnapshotChecker implements InvariantChecker {
   readonly name = 'snapshots';
   readonly #signed = new Map<Hash, number>();
   readonly #disks = new Map<NodeId, Disk>();
@@ -33,7 +37,7 @@ export class Snapshots implements Checker {
   readonly #ends = new Map<number, number>();
   /** B3: whether the run began from a restored backup, whose log names no checkpoint entry. */
   #isRestored = false;
-  #cuts = 0;
+  #truncations = 0;
   #fetched = 0;
   /** D6: how often peers returned entries that a disk had lost. */
   #repaired = 0;
@@ -43,7 +47,7 @@ export class Snapshots implements Checker {
     if (this.#signed.size === 0) return repaired;
     return {
       'snapshots signed': this.#signed.size,
-      'logs cut': this.#cuts,
+      'logs cut': this.#truncations,
       'states fetched': this.#fetched,
       ...repaired,
     };
@@ -53,18 +57,18 @@ export class Snapshots implements Checker {
     if (statement.kind !== 'checkpoint') return;
     const { snapshot, index } = statement;
     this.#signed.set(snapshot, index);
-    const missing = missingOf(snapshot, this.#diskOf(node).data);
+    const missing = describeMissingParts(snapshot, this.#diskOf(node).data);
     if (missing !== null)
       this.#fail(`${node} signs the state after entry ${index}, and ${missing}`);
   }
 
-  opened(node: NodeId, base: BaseRecord | null, data: StoredData): void {
+  opened(node: NodeId, base: CompactionRecord | null, data: DiskContents): void {
     const isWhole = base !== null && faultOf(base, data) === null;
     this.#disks.set(node, { data, base, whole: isWhole ? base : null, committed: 0 });
     if (base !== null && base.commit === undefined) this.#isRestored = true;
   }
 
-  started(node: NodeId, { committed }: Recovered): void {
+  started(node: NodeId, { committed }: RecoveredState): void {
     const disk = this.#disks.get(node);
     if (disk !== undefined) disk.committed = committed.index;
   }
@@ -86,21 +90,24 @@ export class Snapshots implements Checker {
     for (const record of records) if (record.type === 'base') this.#begins(node, record.record);
   }
 
-  #begins(node: NodeId, base: BaseRecord): void {
+  #begins(node: NodeId, base: CompactionRecord): void {
     const disk = this.#diskOf(node);
     const { snapshot, index } = checkpointOf(base.checkpoints);
     if (this.#signed.get(snapshot) !== index)
       this.#fail(
         `${node} takes a state for that after entry ${index} which no honest node has signed`,
       );
-    this.#demandWhole(node, base);
+    this.#assertComplete(node, base);
     const fault = this.#proofFault(base, disk);
     if (fault !== null) this.#fail(`${node} names the state after entry ${index}, but ${fault}`);
     disk.base = base;
   }
 
   /** Returns why this disk could not prove its snapshot with the new base record, or null. */
-  #proofFault({ header, checkpoints, commit }: BaseRecord, { committed }: Disk): string | null {
+  #proofFault(
+    { header, checkpoints, commit }: CompactionRecord,
+    { committed }: Disk,
+  ): string | null {
     if (commit === undefined) return this.#isRestored ? null : 'no checkpoint entry';
     const { epoch, index } = checkpointOf(checkpoints);
     const { certificate } = commit;
@@ -120,7 +127,7 @@ export class Snapshots implements Checker {
   stored(node: NodeId, records: readonly StoreRecord[]): void {
     for (const record of records) {
       if (record.type !== 'base') continue;
-      this.#cuts++;
+      this.#truncations++;
       this.#diskOf(node).whole = record.record;
     }
     this.partsDeleted(node);
@@ -131,7 +138,7 @@ export class Snapshots implements Checker {
     const disk = this.#disks.get(node);
     if (disk === undefined || disk.base === null) return;
     const { base, whole, committed, data } = disk;
-    if (whole !== null) this.#demandWhole(node, whole);
+    if (whole !== null) this.#assertComplete(node, whole);
     for (let index = base.header.index + 1; index <= committed; index++) {
       const entry = this.#committed.get(index);
       if (entry === undefined) continue;
@@ -142,7 +149,7 @@ export class Snapshots implements Checker {
     }
   }
 
-  #demandWhole(node: NodeId, base: BaseRecord): void {
+  #assertComplete(node: NodeId, base: CompactionRecord): void {
     const fault = faultOf(base, this.#diskOf(node).data);
     if (fault === null) return;
     const { index } = checkpointOf(base.checkpoints);
@@ -161,22 +168,22 @@ export class Snapshots implements Checker {
   }
 
   #fail(what: string): never {
-    throw new Violation(this.name, what);
+    throw new InvariantViolation(this.name, what);
   }
 }
 
-function isEntryOf({ checkpoints }: BaseRecord, { content }: Entry): boolean {
+function isEntryOf({ checkpoints }: CompactionRecord, { content }: Entry): boolean {
   const { snapshot } = checkpointOf(checkpoints);
   return content.kind === 'checkpoint' && checkpointOf(content.checkpoints).snapshot === snapshot;
 }
 
 /** What is missing from the snapshot that a log names, or null. */
-function faultOf(base: BaseRecord, data: StoredData): string | null {
+function faultOf(base: CompactionRecord, data: DiskContents): string | null {
   const { snapshot, index } = checkpointOf(base.checkpoints);
-  return index < base.header.index ? 'nothing is needed' : missingOf(snapshot, data);
+  return index < base.header.index ? 'nothing is needed' : describeMissingParts(snapshot, data);
 }
 
-function missingOf(snapshot: Hash, { parts: { files } }: StoredData): string | null {
+function describeMissingParts(snapshot: Hash, { parts: { files } }: DiskContents): string | null {
   const bytes = files.get(snapshot);
   const manifest = bytes === undefined ? null : decodeManifest(bytes);
   if (manifest?.ok !== true) return 'the list of its parts is not on its disk';

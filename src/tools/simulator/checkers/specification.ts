@@ -3,17 +3,21 @@
  * checks that voters remember: a message may only leave a node when everything that it promises is durable (N3, N4, E3,
  * E6).
  */
-import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type {
+  CompactionRecord,
+  RecoveredState,
+  StoreRecord,
+} from '../../../consensus/model/record.ts';
 import type { Entry as LogEntry } from '../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage } from '../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
-import type { Breach, FollowerOptions } from '../specification/follow.ts';
-import { Follower } from '../specification/follow.ts';
-import { TELL_RULE } from '../specification/rules.ts';
-import type { Entry } from '../specification/rules.ts';
-import type { Applied, Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { SpecViolation, SpecTrackerOptions } from '../specification/follow.ts';
+import { SpecConformanceTracker } from '../specification/follow.ts';
+import { COMMITTED_REPLY_RULE } from '../specification/rules.ts';
+import type { SpecEntry } from '../specification/rules.ts';
+import type { AppliedEntry, InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
 /**
  * Everything that a disk has ever held. Data that was deleted later still counts, because it was durable when the node
@@ -25,23 +29,23 @@ interface Disk {
   restarted: string | null;
 }
 
-export class Specification implements Checker {
+export class SpecificationChecker implements InvariantChecker {
   readonly name = 'specification';
-  readonly #options: FollowerOptions;
-  readonly #follower: Follower;
+  readonly #options: SpecTrackerOptions;
+  readonly #tracker: SpecConformanceTracker;
   readonly #disks = new Map<NodeId, Disk>();
   /** The last entry that each node has committed. */
-  readonly #committed = new Map<NodeId, Entry | null>();
+  readonly #committed = new Map<NodeId, SpecEntry | null>();
   /** The newest Response of each node. */
   readonly #responses = new Map<NodeId, AppendEntriesResponse>();
 
-  constructor(options: FollowerOptions) {
+  constructor(options: SpecTrackerOptions) {
     this.#options = options;
-    this.#follower = new Follower(options);
+    this.#tracker = new SpecConformanceTracker(options);
   }
 
   get tallies(): Readonly<Record<string, number>> {
-    return { 'steps followed': this.#follower.steps };
+    return { 'steps followed': this.#tracker.steps };
   }
 
   #diskOf(node: NodeId): Disk {
@@ -51,9 +55,9 @@ export class Specification implements Checker {
   }
 
   /** The last write of the earlier process may have become durable after it ended. */
-  started(node: NodeId, { genesis, recent, tail, term, prepared, commit }: Recovered): void {
+  started(node: NodeId, { genesis, recent, tail, term, prepared, commit }: RecoveredState): void {
     const entries = [genesis, ...recent, ...tail];
-    this.#follower.learn(entries);
+    this.#tracker.learn(entries);
     const disk = this.#diskOf(node);
     for (const { hash } of entries) disk.has.add(`entry ${hash}`);
     for (const certificate of [genesis, prepared, commit, term?.lock.certificate])
@@ -62,18 +66,18 @@ export class Specification implements Checker {
     if (disk.restarted !== null) disk.has.add(disk.restarted);
     // A sole voter begins a term with its own Suspect, which it may never have sent.
     if (term?.proof.type === 'suspicion')
-      this.#demand(this.#follower.signed(term.proof.certificate.suspects));
+      this.#assertNoViolation(this.#tracker.signed(term.proof.certificate.suspects));
   }
 
   /** K4: the snapshot at the log's base covers all entries up to the base. */
-  opened(node: NodeId, base: BaseRecord | null): void {
+  opened(node: NodeId, base: CompactionRecord | null): void {
     const { has } = this.#diskOf(node);
     for (const { statement } of base?.checkpoints ?? [])
-      for (const hash of this.#follower.logOf(statement.hash)) has.add(`entry ${hash}`);
+      for (const hash of this.#tracker.logOf(statement.hash)) has.add(`entry ${hash}`);
   }
 
   storing(_node: NodeId, records: readonly StoreRecord[]): void {
-    for (const record of records) if (record.type === 'entry') this.#follower.learn([record.entry]);
+    for (const record of records) if (record.type === 'entry') this.#tracker.learn([record.entry]);
   }
 
   stored(node: NodeId, records: readonly StoreRecord[]): void {
@@ -100,22 +104,22 @@ export class Specification implements Checker {
     if (statement.kind === 'append-entries-response')
       this.#responses.set(node, { kind: statement.kind, signed: { ...signed, statement } });
     if (statement.kind !== 'shared-reply') return;
-    const { rule, says, allows } = TELL_RULE;
+    const { rule, says, allows } = COMMITTED_REPLY_RULE;
     if (!allows(statement, this.#committed.get(node) ?? null))
-      this.#broken(rule, says, `${node} tells clients about entry ${statement.index}`);
+      this.#fail(rule, says, `${node} tells clients about entry ${statement.index}`);
   }
 
   committed(node: NodeId, entries: readonly LogEntry[]): void {
-    this.#follower.learn(entries);
+    this.#tracker.learn(entries);
     const last = entries.at(-1);
-    if (last !== undefined) this.#committed.set(node, this.#follower.entryOf(last.hash));
+    if (last !== undefined) this.#committed.set(node, this.#tracker.entryOf(last.hash));
   }
 
   /** N3: a node counts its own Response for a commit before it has sent that to others. */
-  applied(node: NodeId, { hash }: Applied): void {
+  applied(node: NodeId, { hash }: AppliedEntry): void {
     const own = this.#responses.get(node);
-    if (own !== undefined) this.#demand(this.#follower.sent(own));
-    this.#demand(this.#follower.committed(node, hash as Hash));
+    if (own !== undefined) this.#assertNoViolation(this.#tracker.sent(own));
+    this.#assertNoViolation(this.#tracker.committed(node, hash as Hash));
   }
 
   /**
@@ -124,40 +128,40 @@ export class Specification implements Checker {
    */
   sent(node: NodeId, message: PeerMessage, isWatched = true): void {
     const { signer, statement } = message.signed;
-    const breaches = this.#follower.sent(message);
+    const breaches = this.#tracker.sent(message);
     if (!isWatched) return;
-    if (signer === node) this.#demandDurable(node, statement);
-    if (statement.kind === 'vote' && !this.#follower.knows(statement.base.hash))
-      this.#broken('E2', 'A base is proven.', `${node} votes for one that no honest node holds`);
-    this.#demand(breaches);
+    if (signer === node) this.#assertDurable(node, statement);
+    if (statement.kind === 'vote' && !this.#tracker.knows(statement.base.hash))
+      this.#fail('E2', 'A base is proven.', `${node} votes for one that no honest node holds`);
+    this.#assertNoViolation(breaches);
   }
 
-  #demand(breaches: readonly Breach[]): void {
+  #assertNoViolation(breaches: readonly SpecViolation[]): void {
     for (const { node, rule, text } of breaches)
-      if (this.#options.isHonest(node)) this.#broken(rule.rule, rule.says, text);
+      if (this.#options.isHonest(node)) this.#fail(rule.rule, rule.says, text);
   }
 
-  #demandDurable(node: NodeId, statement: NodeStatement): void {
+  #assertDurable(node: NodeId, statement: NodeStatement): void {
     const { has, restarted } = this.#diskOf(node);
-    const lacking = promisesOf(statement).find((promise) => !has.has(promise));
+    const missing = promisesOf(statement).find((promise) => !has.has(promise));
     const does = `${node} sends ${statement.kind}`;
-    if (lacking !== undefined)
-      this.#broken(
+    if (missing !== undefined)
+      this.#fail(
         'N3',
         'A node sends a message only when all that it promises is durable.',
-        `${does}, and has no ${lacking}`,
+        `${does}, and has no ${missing}`,
       );
     const { kind } = statement;
     if ((kind === 'append-entries' || kind === 'request-vote') && termOf(statement) === restarted)
-      this.#broken(
+      this.#fail(
         'E6',
         'A node that restarts in a term of its own no longer leads that term.',
         does,
       );
   }
 
-  #broken(rule: string, says: string, text: string): never {
-    throw new Violation(this.name, `${rule}: ${says} But ${text}`);
+  #fail(rule: string, says: string, text: string): never {
+    throw new InvariantViolation(this.name, `${rule}: ${says} But ${text}`);
   }
 }
 

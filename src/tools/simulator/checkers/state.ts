@@ -4,16 +4,16 @@
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';
-import type { Applied, Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { AppliedEntry, InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-export class EqualState implements Checker {
+export class EqualStateChecker implements InvariantChecker {
   readonly name = 'state';
   readonly #digests = new Map<number, { readonly digest: string; readonly node: NodeId }>();
 
   readonly #snapshots = new Map<number, { readonly digest: string; readonly node: NodeId }>();
 
-  applied(node: NodeId, { index, stateDigest }: Applied): void {
+  applied(node: NodeId, { index, stateDigest }: AppliedEntry): void {
     this.#compare(this.#digests, index, { node, digest: stateDigest });
   }
 
@@ -30,7 +30,7 @@ export class EqualState implements Checker {
     const known = all.get(index);
     if (known === undefined) all.set(index, { digest, node });
     else if (known.digest !== digest) {
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
         `${node} has digest ${digest} at ${index}, ${known.node} ${known.digest}`,
       );

@@ -2,15 +2,15 @@
  * Epochs (G2, G5, G6): each has one configuration, whichever node proves it. An honest node stores the proof before it
  * sends anything in an epoch, and then sends nothing in an older one, also after crashes.
  */
-import type { BaseRecord, StoreRecord } from '../../../consensus/model/record.ts';
+import type { CompactionRecord, StoreRecord } from '../../../consensus/model/record.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';
-import type { Checker, StoredData } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { InvariantChecker, DiskContents } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-export class Succession implements Checker {
+export class SuccessionChecker implements InvariantChecker {
   readonly name = 'succession';
   /** Checks a proof that an honest node stores; returns a fault or null. */
   readonly #fault: (proof: EpochProof) => string | null;
@@ -29,10 +29,13 @@ export class Succession implements Checker {
    * The epoch may have advanced, because the previous process's last write can become durable after it ended. The epoch
    * is needed before `started`, because a node signs snapshots (K2) while it starts.
    */
-  opened(node: NodeId, _base: BaseRecord | null, _data: StoredData, epoch: Epoch): void {
+  opened(node: NodeId, _base: CompactionRecord | null, _data: DiskContents, epoch: Epoch): void {
     const before = this.#entered.get(node) ?? epoch;
     if (epoch < before)
-      throw new Violation(this.name, `${node} comes back in epoch ${epoch} from epoch ${before}`);
+      throw new InvariantViolation(
+        this.name,
+        `${node} comes back in epoch ${epoch} from epoch ${before}`,
+      );
     this.#entered.set(node, epoch);
   }
 
@@ -44,7 +47,10 @@ export class Succession implements Checker {
     for (const record of records) {
       const fault = record.type === 'epoch' ? this.#fault(record.proof) : null;
       if (fault !== null)
-        throw new Violation(this.name, `${node} enters an epoch by a wrong proof: ${fault}`);
+        throw new InvariantViolation(
+          this.name,
+          `${node} enters an epoch by a wrong proof: ${fault}`,
+        );
     }
   }
 
@@ -59,7 +65,7 @@ export class Succession implements Checker {
     const { kind, epoch } = statement;
     const entered = this.#entered.get(node) ?? 0;
     if (epoch !== entered)
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
         `${node} signs a ${kind} of epoch ${epoch}, where its disk has it in epoch ${entered}`,
       );

@@ -3,14 +3,18 @@
  * quorum must contain an honest voter that holds it durably. This must remain true whatever the voters drop, and
  * however they restart.
  */
-import type { BaseRecord, Recovered, StoreRecord } from '../../../consensus/model/record.ts';
+import type {
+  CompactionRecord,
+  RecoveredState,
+  StoreRecord,
+} from '../../../consensus/model/record.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { Position } from '../../../consensus/model/position.ts';
-import type { Checker } from './checker.ts';
-import { Violation } from './checker.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
 
-export interface SurvivalOptions {
+export interface DurabilityCheckerOptions {
   /** All voters, including traitors. */
   readonly voters: readonly NodeId[];
   readonly quorum: number;
@@ -18,9 +22,9 @@ export interface SurvivalOptions {
   readonly traitors: number;
 }
 
-export class Survival implements Checker {
+export class DurabilityChecker implements InvariantChecker {
   readonly name = 'survival';
-  readonly #optionsOf: (epoch: Epoch) => SurvivalOptions;
+  readonly #optionsOf: (epoch: Epoch) => DurabilityCheckerOptions;
   /** The nodes that durably hold each entry. */
   readonly #holders = new Map<Hash, Set<NodeId>>();
   /** The entries that honest nodes have reported as committed, by index. */
@@ -34,7 +38,7 @@ export class Survival implements Checker {
   readonly #erased = new Set<NodeId>();
 
   /** `options`: the voters of each epoch, or of the only one. */
-  constructor(options: SurvivalOptions | ((epoch: Epoch) => SurvivalOptions)) {
+  constructor(options: DurabilityCheckerOptions | ((epoch: Epoch) => DurabilityCheckerOptions)) {
     this.#optionsOf = typeof options === 'function' ? options : () => options;
   }
 
@@ -47,7 +51,7 @@ export class Survival implements Checker {
   left(node: NodeId, settled: Epoch): void {
     const epoch = settled > this.#newest ? settled : this.#newest;
     for (const [index, { epoch: of }] of this.#committed)
-      if (of < epoch) this.#demandHolders(node, 'leaves behind', index, epoch);
+      if (of < epoch) this.#assertEnoughHolders(node, 'leaves behind', index, epoch);
   }
 
   /** A deletion may take effect as soon as it is requested, whereas a write counts only once it is durable. */
@@ -65,7 +69,7 @@ export class Survival implements Checker {
   }
 
   /** K4: a snapshot covers all entries committed up to its index. `SnapshotChecker` verifies that it is complete. */
-  opened(node: NodeId, base: BaseRecord | null): void {
+  opened(node: NodeId, base: CompactionRecord | null): void {
     const upTo = base?.checkpoints[0]?.statement.index ?? 0;
     for (const [index, { hash }] of this.#committed)
       if (index <= upTo) this.#holdersOf(hash).add(node);
@@ -73,7 +77,7 @@ export class Survival implements Checker {
 
   #dropping(node: NodeId, { index, hash }: Position): void {
     this.#holdersOf(hash).delete(node);
-    if (this.#committed.get(index)?.hash === hash) this.#demandHolders(node, 'drops', index);
+    if (this.#committed.get(index)?.hash === hash) this.#assertEnoughHolders(node, 'drops', index);
   }
 
   committed(node: NodeId, entries: readonly Entry[]): void {
@@ -81,24 +85,32 @@ export class Survival implements Checker {
       const { index, epoch } = header;
       if (epoch > this.#newest) this.#newest = epoch;
       if (!this.#holdersOf(hash).has(node))
-        throw new Violation(
+        throw new InvariantViolation(
           this.name,
           `${node} commits entry ${index}, which is not durable there`,
         );
       if (!this.#committed.has(index)) this.#committed.set(index, { hash, epoch });
-      this.#demandHolders(node, 'commits', index);
+      this.#assertEnoughHolders(node, 'commits', index);
     }
   }
 
   /** Throws unless enough voters hold the entry. It counts the voters of the entry's epoch, or of the epoch `later`. */
-  #demandHolders(node: NodeId, does: string, index: number, later: Epoch | null = null): void {
+  #assertEnoughHolders(
+    node: NodeId,
+    does: string,
+    index: number,
+    later: Epoch | null = null,
+  ): void {
     const { hash, epoch } = this.#committed.get(index) as { hash: Hash; epoch: Epoch };
     const { voters, quorum, traitors } = this.#optionsOf(later ?? epoch);
     const held = this.#holdersOf(hash);
     const holders = voters.filter((voter) => held.has(voter) || this.#erased.has(voter));
     if (holders.length >= quorum - traitors) return;
     const by = `${holders.length} honest voters alone: ${holders.join(' ')}`;
-    throw new Violation(this.name, `${node} ${does} entry ${index} (${hash}), durable on ${by}`);
+    throw new InvariantViolation(
+      this.name,
+      `${node} ${does} entry ${index} (${hash}), durable on ${by}`,
+    );
   }
 
   #holdersOf(hash: Hash): Set<NodeId> {
@@ -111,7 +123,7 @@ export class Survival implements Checker {
    * After a restart, a node holds exactly the entries that it recovered. Entries below its oldest recovered header are
    * not checked.
    */
-  started(node: NodeId, { genesis, recent, tail }: Recovered): void {
+  started(node: NodeId, { genesis, recent, tail }: RecoveredState): void {
     const linked = [genesis, ...recent, ...tail];
     for (const { hash } of linked) this.#holdersOf(hash).add(node);
     const bottom = recent[0]?.header.index ?? genesis.header.index;
@@ -119,7 +131,7 @@ export class Survival implements Checker {
     for (const [index, { hash }] of this.#committed) {
       if (index < bottom || held.has(hash)) continue;
       this.#holdersOf(hash).delete(node);
-      this.#demandHolders(node, 'comes back without', index);
+      this.#assertEnoughHolders(node, 'comes back without', index);
     }
   }
 }

@@ -3,18 +3,18 @@ import { toHex } from '../../../base/bytes.ts';
 import type { Role } from '../../../base/role.ts';
 import type { PublicKey } from '../../../consensus/model/ids.ts';
 import { fakeEd25519, testSecretKey } from '../fake-ed25519.ts';
-import type { Plan } from '../plan.ts';
-import { serverNames } from '../etcd-plan.ts';
-import { validKey } from '../valid-keys.ts';
+import type { SimPlan } from '../plan.ts';
+import { etcdServerClientNames } from '../etcd-plan.ts';
+import { nthValidSecretKey } from '../valid-keys.ts';
 
 /**
  * The kinds of clients. `program` uses the client library. `server` is the client of an etcd server. `guest` is an
  * honest client that a later change adds.
  */
-export type ClientKind = 'honest' | 'program' | 'server' | 'rogue' | 'guest' | 'administrator';
+export type SimClientKind = 'honest' | 'program' | 'server' | 'rogue' | 'guest' | 'administrator';
 
-export interface KeyHolder {
-  readonly kind: ClientKind;
+export interface SimClientIdentity {
+  readonly kind: SimClientKind;
   readonly name: string;
   readonly role: Role;
   readonly secretKey: Uint8Array;
@@ -22,7 +22,7 @@ export interface KeyHolder {
 }
 
 /** Secret keys are derived from these seeds. */
-const FIRST_KEYS: Readonly<Record<ClientKind, number>> = {
+const FIRST_KEYS: Readonly<Record<SimClientKind, number>> = {
   honest: 1_000,
   program: 1_500,
   server: 1_700,
@@ -35,12 +35,12 @@ const FIRST_KEYS: Readonly<Record<ClientKind, number>> = {
 const GUESTS = 4;
 const ADMINISTRATORS = 3;
 
-function keyHolder(kind: ClientKind, number: number, name?: string): KeyHolder {
+function keyHolder(kind: SimClientKind, number: number, name?: string): SimClientIdentity {
   const isClient = kind === 'honest' || kind === 'rogue';
   const first = FIRST_KEYS[kind];
   // Nodes validate the keys in a change, but not those in the genesis. So a client that a change may add needs a valid
   // key.
-  const secretKey = isClient ? testSecretKey(first + number) : validKey(first, number);
+  const secretKey = isClient ? testSecretKey(first + number) : nthValidSecretKey(first, number);
   return {
     kind,
     name: name ?? `${isClient ? 'client' : kind}-${number + 1}`,
@@ -50,26 +50,28 @@ function keyHolder(kind: ClientKind, number: number, name?: string): KeyHolder {
   };
 }
 
-export class ClientKeys {
-  readonly all: readonly KeyHolder[];
-  readonly #byKey: ReadonlyMap<string, KeyHolder>;
+export class SimClientKeys {
+  readonly all: readonly SimClientIdentity[];
+  readonly #byKey: ReadonlyMap<string, SimClientIdentity>;
 
-  constructor(plan: Pick<Plan, 'clients' | 'programs' | 'rogueClients' | 'changes' | 'etcd'>) {
+  constructor(plan: Pick<SimPlan, 'clients' | 'programs' | 'rogueClients' | 'changes' | 'etcd'>) {
     const { clients, programs, rogueClients, etcd } = plan;
-    const some = (kind: ClientKind, count: number, first = 0): readonly KeyHolder[] =>
+    const some = (kind: SimClientKind, count: number, first = 0): readonly SimClientIdentity[] =>
       Array.from({ length: count }, (_, i) => keyHolder(kind, first + i));
     this.all = [
       ...some('honest', clients),
       ...some('rogue', rogueClients, clients),
       ...some('program', programs),
-      ...(etcd === null ? [] : serverNames(etcd)).map((name, i) => keyHolder('server', i, name)),
+      ...(etcd === null ? [] : etcdServerClientNames(etcd)).map((name, i) =>
+        keyHolder('server', i, name),
+      ),
       ...(plan.changes === null ? [] : some('administrator', ADMINISTRATORS)),
       ...(plan.changes === null ? [] : some('guest', GUESTS)),
     ];
     this.#byKey = new Map(this.all.map((each) => [toHex(each.publicKey), each]));
   }
 
-  of({ publicKey }: { readonly publicKey: PublicKey }): KeyHolder {
-    return this.#byKey.get(toHex(publicKey)) as KeyHolder;
+  of({ publicKey }: { readonly publicKey: PublicKey }): SimClientIdentity {
+    return this.#byKey.get(toHex(publicKey)) as SimClientIdentity;
   }
 }

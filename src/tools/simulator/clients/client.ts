@@ -4,40 +4,40 @@
  */
 import type { Random } from '../../../base/random.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
-import type { ClientId, Digest, Hash, NodeId } from '../../../consensus/model/ids.ts';
+import type { ClientId, HashFunction, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type {
   ClientReply,
   NodeToClientMessage,
-  Read,
+  ReadRequest,
   ReadReply,
   SharedReply,
   RefusalCode,
 } from '../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';
 import { encodeCommand } from '../../../key-value/command.ts';
-import type { Query } from '../queries.ts';
+import type { KeyValueOrHostQuery } from '../queries.ts';
 import { decodeQueryResult, encodeQuery } from '../queries.ts';
 import { decodeResult } from '../../../key-value/result.ts';
-import { countedReply, countReply } from '../../../client/writes/tally.ts';
-import type { CountedReply, Tally } from '../../../client/writes/tally.ts';
+import { toCountedReply, countReply } from '../../../client/writes/tally.ts';
+import type { CountedReply, ReplyTally } from '../../../client/writes/tally.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
-import { askFor, decodeEarlyReply, sessionNonce } from '../../../wire/early-reply.ts';
-import { Violation } from '../checkers/checker.ts';
-import type { Watchers } from '../checkers/checkers.ts';
-import type { Asked } from '../checkers/local-reads.ts';
-import type { KnownEpochs } from './known-epochs.ts';
-import type { Scheduler } from '../scheduler.ts';
-import { Numbering } from './numbering.ts';
-import type { Numbers } from './numbering.ts';
-import type { Call, Habits } from './workload.ts';
-import { Workload } from './workload.ts';
+import { encodeReplyModeQuery, decodeEarlyReply, sessionNonce } from '../../../wire/early-reply.ts';
+import { InvariantViolation } from '../checkers/checker.ts';
+import type { CommonCheckerSet } from '../checkers/checkers.ts';
+import type { PendingLocalRead } from '../checkers/local-reads.ts';
+import type { ClientEpochTracker } from './known-epochs.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
+import { RequestNumberAllocator } from './numbering.ts';
+import type { SimRequestNumbers } from './numbering.ts';
+import type { KeyedCommand, WorkloadProfile } from './workload.ts';
+import { KeyValueWorkload } from './workload.ts';
 
-export interface ClientDeps {
-  readonly scheduler: Scheduler;
+export interface SimClientDeps {
+  readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
   /** The longest pause between two requests. */
   readonly thinkMsMax: number;
-  readonly habits: Habits;
+  readonly habits: WorkloadProfile;
   /**
    * C2: whether the client uses the session of a process. A key may have several of these. Otherwise the client uses
    * the session of the key.
@@ -45,19 +45,22 @@ export interface ClientDeps {
   readonly isProcess: boolean;
   /** C7: whether the process asks for early replies. */
   readonly repliesEarly: boolean;
-  readonly cluster: KnownEpochs;
-  readonly digest: Digest;
+  readonly cluster: ClientEpochTracker;
+  readonly digest: HashFunction;
   readonly isHonest: (node: NodeId) => boolean;
   /** L1: connects to a node again. The handshake proves the epochs that this client does not know. */
   readonly reconnect: (node: NodeId) => void;
   /** Makes and signs a request with these commands. */
-  readonly makeRequest: (numbers: Numbers, commands: readonly Uint8Array[]) => ClientRequest;
+  readonly makeRequest: (
+    numbers: SimRequestNumbers,
+    commands: readonly Uint8Array[],
+  ) => ClientRequest;
   /** Makes and signs a read. By default it has its own nonce. */
-  readonly makeRead: (query: Uint8Array, nonce?: string) => Read;
+  readonly makeRead: (query: Uint8Array, nonce?: string) => ReadRequest;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   /** Whether an honest node may refuse the client with this code. */
   readonly mayRefuse: (code: RefusalCode) => boolean;
-  readonly checkers: Pick<Watchers, 'requests' | 'localReads'>;
+  readonly checkers: Pick<CommonCheckerSet, 'requests' | 'localReads'>;
 }
 
 /** An honest client as the other parts of the cluster see it. */
@@ -73,40 +76,40 @@ export interface HonestClient {
   receive(from: NodeId, message: NodeToClientMessage): void;
 }
 
-const PATIENCE_MS = 400;
+const RETRY_MS = 400;
 /** The longest delay of a repeated request. */
 const LATE_MS = 2_000;
 
-interface Flight {
+interface InFlightRequest {
   readonly request: ClientRequest;
   readonly frame: Uint8Array;
-  readonly calls: readonly Call[];
-  readonly replies: Tally;
+  readonly calls: readonly KeyedCommand[];
+  readonly replies: ReplyTally;
 }
 
 export class SimClient implements HonestClient {
   readonly id: ClientId;
-  readonly #deps: ClientDeps;
-  readonly #workload: Workload;
-  #numbering: Numbering;
+  readonly #deps: SimClientDeps;
+  readonly #workload: KeyValueWorkload;
+  #numbering: RequestNumberAllocator;
   /** The requests in flight, the lowest sequence number first. */
-  readonly #flights = new Map<Hash, Flight>();
-  readonly #reads = new Map<string, Asked>();
+  readonly #inFlight = new Map<Hash, InFlightRequest>();
+  readonly #reads = new Map<string, PendingLocalRead>();
   #leader: NodeId;
   #paused = false;
   answered = 0;
 
-  constructor(id: ClientId, deps: ClientDeps) {
+  constructor(id: ClientId, deps: SimClientDeps) {
     this.id = id;
     this.#deps = deps;
     this.#leader = deps.random.pick(deps.cluster.nodes);
     this.#numbering = this.#begin();
-    this.#workload = new Workload(this.#name, deps.habits, deps.random.fork());
+    this.#workload = new KeyValueWorkload(this.#name, deps.habits, deps.random.fork());
   }
 
-  #begin(): Numbering {
+  #begin(): RequestNumberAllocator {
     const { scheduler, random, isProcess } = this.#deps;
-    return new Numbering(scheduler, random.fork(), isProcess);
+    return new RequestNumberAllocator(scheduler, random.fork(), isProcess);
   }
 
   get #name(): string {
@@ -118,7 +121,7 @@ export class SimClient implements HonestClient {
   }
 
   get idle(): boolean {
-    return this.#flights.size === 0;
+    return this.#inFlight.size === 0;
   }
 
   /** Stops sending new requests. The client still waits for those in flight. */
@@ -130,27 +133,27 @@ export class SimClient implements HonestClient {
   resume(): void {
     this.#paused = false;
     this.#askForEarlyReplies();
-    for (let i = 0; i < this.#deps.habits.inFlightMax; i++) this.#goOn();
+    for (let i = 0; i < this.#deps.habits.inFlightMax; i++) this.#scheduleNext();
   }
 
-  #goOn(): void {
+  #scheduleNext(): void {
     const { random, habits, scheduler, thinkMsMax } = this.#deps;
     // The pause grows with the number of requests in flight, so that the load stays about the same.
     scheduler.after(random.below(2 * thinkMsMax * habits.inFlightMax), () => {
       if (this.#paused) return;
       if (random.chance(1, 5)) this.#read();
       if (this.#deps.isProcess && random.chance(1, 60)) this.#restart();
-      if (!this.#issue()) this.#goOn();
+      if (!this.#issue()) this.#scheduleNext();
     });
   }
 
   /** Simulates a restart: a new process with the same key begins, and abandons the requests in flight. */
   #restart(): void {
-    const waiting = this.#flights.size;
-    this.#flights.clear();
+    const waiting = this.#inFlight.size;
+    this.#inFlight.clear();
     this.#numbering = this.#begin();
     this.#askForEarlyReplies();
-    for (let i = 0; i < waiting; i++) this.#goOn();
+    for (let i = 0; i < waiting; i++) this.#scheduleNext();
   }
 
   /**
@@ -161,20 +164,22 @@ export class SimClient implements HonestClient {
     const { session } = this.#numbering;
     const { cluster, makeRead, send, repliesEarly } = this.#deps;
     if (session === undefined || !repliesEarly) return;
-    const { nodes, believed } = cluster;
+    const { nodes, repliesNeeded: believed } = cluster;
     const drawn = Number.parseInt(session.slice(0, 4), 16);
     const isSparing = drawn % 3 > 0;
     const first = drawn % nodes.length;
     for (const [at, node] of nodes.entries()) {
       const replies = (at + first) % nodes.length < believed;
-      const query = askFor(!isSparing ? 'early' : replies ? 'early-shared' : 'early-spared');
+      const query = encodeReplyModeQuery(
+        !isSparing ? 'early' : replies ? 'early-shared' : 'early-spared',
+      );
       send(node, encodeClientMessage(makeRead(query, sessionNonce(session))));
     }
   }
 
   /** Sends a request. Returns false if the window is full (C2). */
   #issue(): boolean {
-    if (!this.#numbering.hasRoom(this.#oldest)) return false;
+    if (!this.#numbering.hasCapacity(this.#oldest)) return false;
     const calls = this.#workload.request();
     const request = this.#sign(calls);
     if (request === null) return false;
@@ -184,11 +189,11 @@ export class SimClient implements HonestClient {
 
   /** The lowest number that is still outstanding. */
   get #oldest(): bigint | undefined {
-    const [oldest] = this.#flights.values();
+    const [oldest] = this.#inFlight.values();
     return oldest?.request.statement.first;
   }
 
-  #sign(calls: readonly Call[]): ClientRequest | null {
+  #sign(calls: readonly KeyedCommand[]): ClientRequest | null {
     const { random, habits, makeRequest } = this.#deps;
     const leaps = random.chance(habits.leapsOfHundred, 100);
     const numbers = this.#numbering.take(calls.length, this.#oldest, leaps);
@@ -196,33 +201,33 @@ export class SimClient implements HonestClient {
     return numbers && makeRequest(numbers, commands);
   }
 
-  #launch(request: ClientRequest, calls: readonly Call[]): void {
+  #launch(request: ClientRequest, calls: readonly KeyedCommand[]): void {
     const { random, send, cluster, checkers } = this.#deps;
     const frame = encodeClientMessage({ kind: 'client-request', request });
-    const flight: Flight = { request, frame, calls, replies: new Map() };
-    this.#flights.set(request.digest, flight);
+    const flight: InFlightRequest = { request, frame, calls, replies: new Map() };
+    this.#inFlight.set(request.digest, flight);
     checkers.requests.asked(request.digest, this.#nameOf(request));
     send(this.#leader, frame);
     if (random.chance(1, 8)) send(random.pick(cluster.nodes), frame);
-    this.#watch(flight);
+    this.#scheduleRetry(flight);
   }
 
   /** C4: sends the request to all nodes if no answer comes in time. */
-  #watch(flight: Flight): void {
+  #scheduleRetry(flight: InFlightRequest): void {
     const { scheduler, random, cluster, send, reconnect } = this.#deps;
-    scheduler.after(PATIENCE_MS + random.below(PATIENCE_MS), () => {
-      if (!this.#flights.has(flight.request.digest)) return;
+    scheduler.after(RETRY_MS + random.below(RETRY_MS), () => {
+      if (!this.#inFlight.has(flight.request.digest)) return;
       this.#leader = random.pick(cluster.nodes);
       reconnect(this.#leader);
       for (const node of cluster.nodes) send(node, flight.frame);
-      this.#watch(flight);
+      this.#scheduleRetry(flight);
     });
   }
 
   #read(): void {
     const { random, cluster, makeRead, send, checkers } = this.#deps;
     const node = random.pick(cluster.nodes);
-    const query: Query = random.chance(1, 2)
+    const query: KeyValueOrHostQuery = random.chance(1, 2)
       ? { type: 'state' }
       : { type: 'get', key: this.#workload.someKey() };
     const read = makeRead(encodeQuery(query));
@@ -239,7 +244,7 @@ export class SimClient implements HonestClient {
     if (!cluster.follow(proofs)) return;
     if (!cluster.lists(this.id)) return this.#retire();
     this.#leader = cluster.configuration.first ?? this.#leader;
-    for (const { replies, frame } of this.#flights.values()) {
+    for (const { replies, frame } of this.#inFlight.values()) {
       replies.clear();
       send(this.#leader, frame);
     }
@@ -248,7 +253,7 @@ export class SimClient implements HonestClient {
   /** Stops a client that was removed, because no node answers it any more. */
   #retire(): void {
     this.pause();
-    this.#flights.clear();
+    this.#inFlight.clear();
   }
 
   receive(from: NodeId, message: NodeToClientMessage): void {
@@ -262,7 +267,7 @@ export class SimClient implements HonestClient {
       case 'client-reply':
         return this.#replied(from, message);
       case 'shared-reply':
-        return this.#repliedToAll(from, message);
+        return this.#onSharedReply(from, message);
       case 'read-reply': {
         const { nonce, applied } = message.signed.statement;
         const { session } = this.#numbering;
@@ -272,29 +277,32 @@ export class SimClient implements HonestClient {
         this.#reads.delete(nonce);
         if (asked?.node !== from || !isHonest(from)) return;
         const result = decodeQueryResult(message.result);
-        if (!result.ok) throw new Violation('answers', `${from}: ${result.reason}`);
+        if (!result.ok) throw new InvariantViolation('answers', `${from}: ${result.reason}`);
         return this.#deps.checkers.localReads.answered(asked, applied, result.value);
       }
       case 'refusal': {
         const { code, detail } = message.body;
         if (isHonest(from) && !this.#deps.mayRefuse(code))
-          throw new Violation('answers', `${from} refuses ${this.#name}: ${code}, ${detail}`);
+          throw new InvariantViolation(
+            'answers',
+            `${from} refuses ${this.#name}: ${code}, ${detail}`,
+          );
       }
     }
   }
 
   #repliedEarly(from: NodeId, answer: ReadReply): void {
     const reply = decodeEarlyReply(answer.result);
-    const flight = reply.ok && this.#flights.get(reply.value.requestDigest);
+    const flight = reply.ok && this.#inFlight.get(reply.value.requestDigest);
     if (flight)
-      this.#replied(from, countedReply(flight.request, reply.value, answer, this.#deps.digest));
+      this.#replied(from, toCountedReply(flight.request, reply.value, answer, this.#deps.digest));
   }
 
-  #repliedToAll(from: NodeId, reply: SharedReply): void {
-    const flight = this.#flights.get(reply.requestDigest);
+  #onSharedReply(from: NodeId, reply: SharedReply): void {
+    const flight = this.#inFlight.get(reply.requestDigest);
     const told = { index: reply.signed.statement.index, results: reply.results };
     if (flight !== undefined)
-      this.#replied(from, countedReply(flight.request, told, reply, this.#deps.digest));
+      this.#replied(from, toCountedReply(flight.request, told, reply, this.#deps.digest));
   }
 
   #replied(from: NodeId, message: CountedReply): void {
@@ -303,31 +311,31 @@ export class SimClient implements HonestClient {
     // An entry that is only prepared may never be committed, and another entry may execute the request.
     if (isHonest && message.preparedIn === undefined)
       this.#deps.checkers.requests.replied(from, message);
-    const flight = this.#flights.get(statement.requestDigest);
+    const flight = this.#inFlight.get(statement.requestDigest);
     if (flight === undefined) return;
     // C2: this client never reuses or abandons a sequence number. So only another process with the same key can make
     // its requests void.
     const isOutdone = this.#deps.isProcess && isSuperseded(message);
     if (isHonest && statement.index === 0 && !isOutdone)
-      throw new Violation(
+      throw new InvariantViolation(
         'answers',
         `${from} calls ${this.#nameOf(flight.request)} void, though its client reused no number and gave none up`,
       );
-    const { nodes, believed: needed } = this.#deps.cluster;
+    const { nodes, repliesNeeded: needed } = this.#deps.cluster;
     // The signature was checked when the message arrived.
     const check = (): 'valid' => 'valid';
-    const { believed } = countReply(flight.replies, nodes, message, {
+    const { agreed: believed } = countReply(flight.replies, nodes, message, {
       check,
       faults: () => needed - 1,
     });
-    if (believed !== null) this.#believe(flight, believed);
+    if (believed !== null) this.#accept(flight, believed);
   }
 
-  #believe({ request, frame, calls }: Flight, reply: ClientReply): void {
+  #accept({ request, frame, calls }: InFlightRequest, reply: ClientReply): void {
     const { checkers, scheduler, random, cluster, send } = this.#deps;
     const { signed, results } = reply;
     const { index } = signed.statement;
-    this.#flights.delete(request.digest);
+    this.#inFlight.delete(request.digest);
     if (index === 0 && isSuperseded(reply)) {
       this.#numbering.superseded();
       return this.#launch(this.#sign(calls) as ClientRequest, calls);
@@ -335,14 +343,15 @@ export class SimClient implements HonestClient {
     checkers.requests.answered(request.digest, { index, results });
     for (const [i, call] of calls.entries()) {
       const result = decodeResult(results[i] ?? new Uint8Array());
-      if (!result.ok) throw new Violation('answers', `${this.#nameOf(request)}: ${result.reason}`);
+      if (!result.ok)
+        throw new InvariantViolation('answers', `${this.#nameOf(request)}: ${result.reason}`);
       this.#workload.saw(call, result.value);
     }
     this.answered++;
     // C2: a repeated request gets the first reply again, or is too old.
     if (random.chance(1, 6))
       scheduler.after(random.below(LATE_MS), () => send(random.pick(cluster.nodes), frame));
-    this.#goOn();
+    this.#scheduleNext();
   }
 }
 

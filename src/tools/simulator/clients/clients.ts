@@ -6,31 +6,31 @@ import type { RefusalCode } from '../../../consensus/model/message.ts';
 import { decodeNodeToClientMessage } from '../../../wire/client.ts';
 import { encodeCommands, makeRequest } from '../../../wire/request.ts';
 import { testSecretKey } from '../fake-ed25519.ts';
-import { Counters } from '../checkers/counters.ts';
-import { Administrator } from '../changes/administrator.ts';
+import { CounterLinearizabilityChecker } from '../checkers/counters.ts';
+import { SimAdministrator } from '../changes/administrator.ts';
 import { RogueClient } from '../adversary/rogue-client.ts';
-import type { ClientKind } from './client-keys.ts';
+import type { SimClientKind } from './client-keys.ts';
 import type { HonestClient } from './client.ts';
-import { KnownEpochs } from './known-epochs.ts';
-import { Program } from './program.ts';
-import { drawHabits } from './workload.ts';
-import type { World } from '../world.ts';
+import { ClientEpochTracker } from './known-epochs.ts';
+import { LibraryWorkloadClient } from './program.ts';
+import { drawWorkloadProfile } from './workload.ts';
+import type { SimCluster } from '../world.ts';
 
 /** The secret keys of clients are derived from the seeds from this number on. */
 const FIRST_CLIENT_KEY = 1_000;
 
-export function clientKey(number: number): Uint8Array {
+export function simClientSecretKey(number: number): Uint8Array {
   return testSecretKey(FIRST_CLIENT_KEY + number);
 }
 
 /** How long a connection stays closed after a node closed it (L2). */
 const RECONNECT_MS = 500;
 
-export class Clients {
-  readonly #world: World;
+export class SimClients {
+  readonly #world: SimCluster;
   /** The honest clients, even if no configuration lists them any more. */
   readonly honest: HonestClient[];
-  readonly administrator: Administrator | null;
+  readonly administrator: SimAdministrator | null;
   readonly #rogues: readonly RogueClient[];
   /** For each connection that was closed: when it can be used again. */
   readonly #closed = new Map<string, number>();
@@ -39,21 +39,21 @@ export class Clients {
   #areActive = false;
   readonly #receivers = new Map<ClientId, Pick<HonestClient, 'receive'>>();
 
-  constructor(world: World) {
+  constructor(world: SimCluster) {
     this.#world = world;
     const ids = world.genesis.configuration.clients.map(({ id }) => id);
-    const ofKind = (kind: ClientKind): readonly ClientId[] =>
+    const ofKind = (kind: SimClientKind): readonly ClientId[] =>
       ids.filter((id) => world.kindOf(id) === kind);
-    const counters = new Counters();
+    const counters = new CounterLinearizabilityChecker();
     this.honest = [
       ...ofKind('honest').flatMap((id) => this.#makeAll(id)),
-      ...ofKind('program').map((id) => new Program(id, world, counters)),
+      ...ofKind('program').map((id) => new LibraryWorkloadClient(id, world, counters)),
     ];
     this.#rogues = ofKind('rogue').map((id) =>
       this.#makeRogue(id, world.random.pick(this.honest).id),
     );
     this.administrator = this.#makeAdministrator();
-    world.history.onEpoch((configuration) => this.#welcome(configuration));
+    world.history.onEpoch((configuration) => this.#startGuests(configuration));
   }
 
   /** The clients begin to send requests, until they are paused. */
@@ -68,7 +68,7 @@ export class Clients {
   }
 
   /** Starts guests that a configuration lists for the first time, or again (C1: under another id). */
-  #welcome({ clients }: Configuration): void {
+  #startGuests({ clients }: Configuration): void {
     const world = this.#world;
     const { scheduler, network, history } = world;
     for (const { id } of clients) {
@@ -109,13 +109,13 @@ export class Clients {
     const { digest } = world.context;
     const sign = world.protocol.makeClientSigner(id);
     const random = world.random.fork();
-    const cluster = new KnownEpochs(world);
+    const cluster = new ClientEpochTracker(world);
     let reads = 0;
     const client: HonestClient = world.makeClient(id, {
       scheduler: world.scheduler,
       random,
       thinkMsMax: world.plan.thinkMsMax,
-      habits: drawHabits(random.fork(), world.plan.expiry),
+      habits: drawWorkloadProfile(random.fork(), world.plan.expiry),
       isProcess,
       repliesEarly: world.plan.repliesEarly,
       cluster,
@@ -154,13 +154,13 @@ export class Clients {
     return code === 'overloaded' || code === 'stopping';
   }
 
-  #makeAdministrator(): Administrator | null {
+  #makeAdministrator(): SimAdministrator | null {
     const world = this.#world;
     const { changes } = world.plan;
     if (changes === null) return null;
     const { scheduler, clientKeys, trace, context } = world;
-    const cluster = new KnownEpochs(world);
-    const administrator: Administrator = new Administrator({
+    const cluster = new ClientEpochTracker(world);
+    const administrator: SimAdministrator = new SimAdministrator({
       scheduler,
       random: world.random.fork(),
       pauseMsMax: changes.pauseMsMax,
@@ -185,7 +185,7 @@ export class Clients {
   #reconnect(
     id: ClientId,
     to: NodeId,
-    { epoch }: KnownEpochs,
+    { epoch }: ClientEpochTracker,
     learn: (proofs: readonly EpochProof[]) => void,
   ): void {
     const world = this.#world;
@@ -207,7 +207,7 @@ export class Clients {
     return new RogueClient(id, {
       scheduler,
       random: world.random.fork(),
-      cluster: new KnownEpochs(world),
+      cluster: new ClientEpochTracker(world),
       victim,
       isHonest: (node) => world.isHonest(node),
       sign: protocol.makeClientSigner(id),

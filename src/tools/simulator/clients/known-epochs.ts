@@ -2,23 +2,23 @@
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import type { Configuration } from '../../../consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
-import type { Epochs } from '../../../crypto/epochs.ts';
-import type { Verifier } from '../../../crypto/verify.ts';
+import type { EpochHistory } from '../../../crypto/epochs.ts';
+import type { MessageVerifier } from '../../../crypto/verify.ts';
 import type { ConfigurationHistory } from '../changes/configuration-history.ts';
 import type { SimProtocol } from '../protocol.ts';
 
-export interface KnownEpochsDeps {
+export interface ClientEpochTrackerDeps {
   readonly history: ConfigurationHistory;
   readonly protocol: SimProtocol;
 }
 
-export class KnownEpochs {
-  readonly #epochs: Epochs;
-  readonly #deps: KnownEpochsDeps;
+export class ClientEpochTracker {
+  readonly #epochs: EpochHistory;
+  readonly #deps: ClientEpochTrackerDeps;
   /** Verifies messages with the newest epoch's keys. */
-  #verifier: Verifier;
+  #verifier: MessageVerifier;
 
-  constructor(deps: KnownEpochsDeps) {
+  constructor(deps: ClientEpochTrackerDeps) {
     this.#deps = deps;
     this.#epochs = deps.history.begin();
     this.#verifier = deps.protocol.makeVerifier(this.#epochs.current);
@@ -38,11 +38,11 @@ export class KnownEpochs {
   }
 
   /** C3: how many nodes must give the same answer. */
-  get believed(): number {
-    return this.#deps.protocol.believedOf(this.nodes.length);
+  get repliesNeeded(): number {
+    return this.#deps.protocol.repliesNeeded(this.nodes.length);
   }
 
-  get verifier(): Verifier {
+  get verifier(): MessageVerifier {
     return this.#verifier;
   }
 

@@ -5,16 +5,16 @@ import { TangaroaClient } from '../../../client/client.ts';
 import type { ClientClock, Connection, ConnectionEvents } from '../../../client/ports.ts';
 import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../../consensus/model/message.ts';
-import { Acceptor } from '../../../crypto/acceptor.ts';
+import { HandshakeAcceptor } from '../../../crypto/acceptor.ts';
 import { decodeClientMessage, encodeNodeToClientMessage } from '../../../wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../../wire/handshake.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
-import type { World } from '../world.ts';
+import type { SimCluster } from '../world.ts';
 
 /** The delay of a frame of a handshake. These frames arrive in order, and none is lost. */
 const HANDSHAKE_MS = 2;
 
-export function clockOf(world: World): ClientClock {
+export function simulatedClientClock(world: SimCluster): ClientClock {
   const { scheduler } = world;
   return {
     monotonicMs: () => scheduler.nowMs,
@@ -33,7 +33,7 @@ export function clockOf(world: World): ClientClock {
   };
 }
 
-export function openLibrary(id: ClientId, world: World): TangaroaClient {
+export function openClientInSimulator(id: ClientId, world: SimCluster): TangaroaClient {
   const { genesis, random, context } = world;
   /** The newest connection to each node that has accepted one. */
   const links = new Map<NodeId, ConnectionEvents>();
@@ -62,14 +62,14 @@ export function openLibrary(id: ClientId, world: World): TangaroaClient {
     };
     const acceptor =
       epochs &&
-      new Acceptor(
+      new HandshakeAcceptor(
         { clusterId: genesis.clusterId, self: node, nonce: '22'.repeat(32) },
         {
           sign: (message) => ed25519.sign(message, keys.present.secretKey),
           ...epochs.forHandshakes(context, { ed25519 }),
         },
       );
-    const shake = (bytes: Uint8Array): void => {
+    const handshake = (bytes: Uint8Array): void => {
       if (isOver || acceptor === null) return;
       const frame = decodeHandshake(bytes, acceptor.takesEpochs ? context : null);
       if (!frame.ok) throw new Error(frame.reason);
@@ -87,7 +87,7 @@ export function openLibrary(id: ClientId, world: World): TangaroaClient {
       send: (frame) => {
         if (world.node(node).epochs !== epochs) close('the node stopped');
         else if (isAccepted) send(node, frame);
-        else soon(() => shake(frame));
+        else soon(() => handshake(frame));
       },
       close: () => close('closed'),
     };
@@ -98,7 +98,7 @@ export function openLibrary(id: ClientId, world: World): TangaroaClient {
     { genesis, secretKey: world.clientSecret(id) },
     {
       transport: connect,
-      clock: clockOf(world),
+      clock: simulatedClientClock(world),
       randomBytes,
       digest: context.digest,
       ed25519,

@@ -5,22 +5,22 @@
 import type { Random } from '../../../base/random.ts';
 import { limits } from '../../../base/limits.ts';
 import type { RequestStatement } from '../../../consensus/model/statement.ts';
-import type { Scheduler } from '../scheduler.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
 
-export type Numbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
+export type SimRequestNumbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
 
 /** The greatest difference between the clocks of two clients. */
 const CLOCK_MS = 300;
 
-export class Numbering {
+export class RequestNumberAllocator {
   readonly session: string | undefined;
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: VirtualTimeScheduler;
   #next = 1n;
   #aheadMs: number;
   /** The first sequence number of each request, from the oldest outstanding request on. */
   #since: readonly bigint[] = [];
 
-  constructor(scheduler: Scheduler, random: Random, isOfProcess: boolean) {
+  constructor(scheduler: VirtualTimeScheduler, random: Random, isOfProcess: boolean) {
     this.#scheduler = scheduler;
     const id = Array.from({ length: 8 }, () => random.below(256).toString(16).padStart(2, '0'));
     this.session = isOfProcess ? id.join('') : undefined;
@@ -33,7 +33,7 @@ export class Numbering {
   }
 
   /** Whether the client may send another request without making nodes forget the result of `oldest`. */
-  hasRoom(oldest: bigint = this.#next): boolean {
+  hasCapacity(oldest: bigint = this.#next): boolean {
     this.#since = this.#since.filter((first) => first >= oldest);
     return this.session === undefined || this.#since.length < limits.processRequestsMax;
   }
@@ -42,7 +42,7 @@ export class Numbering {
    * Allocates sequence numbers for `count` commands; null if the window is full. `oldest` is the lowest outstanding
    * number. With `leaps`, it skips as many numbers as allowed.
    */
-  take(count: number, oldest: bigint = this.#next, leaps: boolean): Numbers | null {
+  take(count: number, oldest: bigint = this.#next, leaps: boolean): SimRequestNumbers | null {
     const acknowledged = oldest - 1n;
     const highest = acknowledged + BigInt(limits.sessionWindow - count + 1);
     if (this.session !== undefined) this.#next = later(this.#next, this.#time);

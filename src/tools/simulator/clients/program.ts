@@ -6,13 +6,13 @@ import type { TangaroaClient } from '../../../client/client.ts';
 import { TangaroaError } from '../../../client/errors.ts';
 import { verifyReceipt } from '../../../client/receipt-proof.ts';
 import type { ClientId, Epoch } from '../../../consensus/model/ids.ts';
-import type { Counters } from '../checkers/counters.ts';
-import { Violation } from '../checkers/checker.ts';
+import type { CounterLinearizabilityChecker } from '../checkers/counters.ts';
+import { InvariantViolation } from '../checkers/checker.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
-import type { World } from '../world.ts';
+import type { SimCluster } from '../world.ts';
 import type { HonestClient } from './client.ts';
-import { openLibrary } from './library.ts';
-import { Spectator } from './spectator.ts';
+import { openClientInSimulator } from './library.ts';
+import { WatchWorkload } from './watch-workload.ts';
 
 const COUNTERS = 2;
 /** The pause between two calls of a program that also watches keys, which have to change often. */
@@ -22,26 +22,26 @@ const TIMEOUT_MS = 3_600_000;
 /** R2: the timeout for receipts. A receipt may be impossible if voters lack the entry. */
 const RECEIPT_MS = 3_000;
 
-export class Program implements HonestClient {
+export class LibraryWorkloadClient implements HonestClient {
   readonly id: ClientId;
-  readonly #world: World;
-  readonly #counters: Counters;
+  readonly #world: SimCluster;
+  readonly #counters: CounterLinearizabilityChecker;
   /** Null if the program watches nothing. */
-  readonly #spectator: Spectator | null;
+  readonly #watchWorkload: WatchWorkload | null;
   #library: TangaroaClient | null = null;
   #isPaused = false;
-  #underWay = 0;
+  #inFlight = 0;
   answered = 0;
 
-  constructor(id: ClientId, world: World, counters: Counters) {
+  constructor(id: ClientId, world: SimCluster, counters: CounterLinearizabilityChecker) {
     this.id = id;
     this.#world = world;
     this.#counters = counters;
-    this.#spectator = world.plan.watches === null ? null : new Spectator(world);
+    this.#watchWorkload = world.plan.watches === null ? null : new WatchWorkload(world);
   }
 
   get idle(): boolean {
-    return this.#underWay === 0 && this.#spectator?.isUpToDate !== false;
+    return this.#inFlight === 0 && this.#watchWorkload?.isUpToDate !== false;
   }
 
   pause(): void {
@@ -51,26 +51,26 @@ export class Program implements HonestClient {
   resume(): void {
     this.#isPaused = false;
     if (this.#library === null) {
-      this.#library = openLibrary(this.id, this.#world);
-      this.#spectator?.watchAll(this.#library);
+      this.#library = openClientInSimulator(this.id, this.#world);
+      this.#watchWorkload?.watchAll(this.#library);
     }
-    this.#goOn(this.#library);
+    this.#scheduleNext(this.#library);
   }
 
   /** `follow` and `receive` do nothing, because the library handles epochs and replies itself. */
   follow(): void {}
   receive(): void {}
 
-  #goOn(library: TangaroaClient): void {
+  #scheduleNext(library: TangaroaClient): void {
     const { scheduler, random, plan } = this.#world;
-    const thinkMsMax = this.#spectator === null ? plan.thinkMsMax : WATCHING_MS;
+    const thinkMsMax = this.#watchWorkload === null ? plan.thinkMsMax : WATCHING_MS;
     scheduler.after(random.below(2 * thinkMsMax), () => {
       if (this.#isPaused) return;
-      this.#underWay++;
+      this.#inFlight++;
       this.#call(library).then(
         () => {
-          this.#underWay--;
-          this.#goOn(library);
+          this.#inFlight--;
+          this.#scheduleNext(library);
         },
         // Rethrow in a scheduler event, so that the run fails instead of leaving an unhandled rejection.
         (error: unknown) =>
@@ -83,8 +83,8 @@ export class Program implements HonestClient {
 
   async #call(library: TangaroaClient): Promise<void> {
     const { random, plan } = this.#world;
-    if (this.#spectator !== null && random.chance(1, 2)) {
-      await this.#spectator.call(library, TIMEOUT_MS);
+    if (this.#watchWorkload !== null && random.chance(1, 2)) {
+      await this.#watchWorkload.call(library, TIMEOUT_MS);
       this.answered++;
       return;
     }
@@ -102,7 +102,7 @@ export class Program implements HonestClient {
       this.answered++;
     } catch (error) {
       if (!(error instanceof TangaroaError)) throw error;
-      if (!receipt) throw new Violation('answers', `a program is told: ${error.message}`);
+      if (!receipt) throw new InvariantViolation('answers', `a program is told: ${error.message}`);
     }
   }
 
@@ -111,7 +111,7 @@ export class Program implements HonestClient {
     const deps = { digest: context.digest, ed25519 };
     const verdict = verifyReceipt(receipt, genesis, deps, history.proofsAfter(0 as Epoch));
     if (!verdict.ok)
-      throw new Violation(
+      throw new InvariantViolation(
         'receipts',
         `a client got one that does not hold: ${JSON.stringify(verdict)}`,
       );

@@ -1,8 +1,14 @@
 /** A client's requests: a random mix, on keys that all clients share. */
 import { utf8 } from '../../../base/bytes.ts';
 import type { Random } from '../../../base/random.ts';
-import type { Compare, Operation, Put, Relation, Transaction } from '../../../key-value/command.ts';
-import type { Result } from '../../../key-value/result.ts';
+import type {
+  TransactionCompare,
+  KeyValueOperation,
+  PutCommand,
+  Relation,
+  TransactionCommand,
+} from '../../../key-value/command.ts';
+import type { KeyValueResult } from '../../../key-value/result.ts';
 import type { Revision, Value } from '../../../key-value/value.ts';
 import { COUNTER_MAX } from '../../../key-value/value.ts';
 
@@ -12,13 +18,13 @@ const SHARED_KEYS = 3;
 const TTLS_MS = [1, 30, 300, 3_000];
 const RELATIONS: readonly Relation[] = ['equal', 'equal', 'equal', 'not-equal', 'less', 'greater'];
 
-export interface Call {
+export interface KeyedCommand {
   readonly key: string;
-  readonly command: Operation | Transaction;
+  readonly command: KeyValueOperation | TransactionCommand;
 }
 
 /** Drawn once for each client. */
-export interface Habits {
+export interface WorkloadProfile {
   /** The most requests in flight. */
   readonly inFlightMax: number;
   readonly commandsMax: number;
@@ -27,12 +33,12 @@ export interface Habits {
   /** How many of a hundred requests skip numbers. They skip as many as the window of C2 allows. */
   readonly leapsOfHundred: number;
   /** X1: whether some of the client's values expire. */
-  readonly lendsValues: boolean;
+  readonly usesExpiry: boolean;
 }
 
-export function drawHabits(random: Random, lendsValues: boolean): Habits {
+export function drawWorkloadProfile(random: Random, usesExpiry: boolean): WorkloadProfile {
   return {
-    lendsValues,
+    usesExpiry,
     inFlightMax: random.pick([1, 2, 3, 6]),
     commandsMax: random.pick([1, 3, 3, 6]),
     countersOfEight: random.pick([2, 4, 6]),
@@ -40,44 +46,44 @@ export function drawHabits(random: Random, lendsValues: boolean): Habits {
   };
 }
 
-export class Workload {
+export class KeyValueWorkload {
   readonly #name: string;
-  readonly #habits: Habits;
+  readonly #profile: WorkloadProfile;
   readonly #random: Random;
   /** The last item that this client saw at each shared key, so that its comparisons may hold. */
   readonly #seen = new Map<string, { readonly value: Value; readonly revision: Revision }>();
   #values = 0;
 
-  constructor(name: string, habits: Habits, random: Random) {
+  constructor(name: string, profile: WorkloadProfile, random: Random) {
     this.#name = name;
-    this.#habits = habits;
+    this.#profile = profile;
     this.#random = random;
   }
 
   /** Draws the commands of one request. */
-  request(): readonly Call[] {
-    const { countersOfEight, commandsMax } = this.#habits;
+  request(): readonly KeyedCommand[] {
+    const { countersOfEight, commandsMax } = this.#profile;
     const count = this.#random.between(1, commandsMax);
     return Array.from({ length: count }, () =>
       this.#random.chance(countersOfEight, 8) ? this.#counter() : this.#shared(),
     );
   }
 
-  #counter(): Call {
+  #counter(): KeyedCommand {
     const key = `counter ${this.#random.below(COUNTERS)}`;
-    const command: Operation = this.#random.chance(1, 6)
+    const command: KeyValueOperation = this.#random.chance(1, 6)
       ? { type: 'get', key: utf8(key) }
       : { type: 'increment', key: utf8(key), by: 1n };
     return { key, command };
   }
 
-  #shared(): Call {
+  #shared(): KeyedCommand {
     const key = `shared ${this.#random.below(SHARED_KEYS)}`;
     if (this.#random.chance(1, 3)) return { key, command: this.#transaction(key) };
     return { key, command: this.#operation(utf8(key)) };
   }
 
-  #operation(key: Uint8Array): Operation {
+  #operation(key: Uint8Array): KeyValueOperation {
     const by = BigInt(this.#random.between(-2, 5));
     switch (this.#random.below(8)) {
       case 0:
@@ -101,23 +107,23 @@ export class Workload {
     return utf8(`${this.#name}-${++this.#values}`);
   }
 
-  #expiry(): Pick<Put, 'ttlMs'> {
-    if (!this.#habits.lendsValues || this.#random.chance(1, 2)) return {};
+  #expiry(): Pick<PutCommand, 'ttlMs'> {
+    if (!this.#profile.usesExpiry || this.#random.chance(1, 2)) return {};
     return { ttlMs: this.#random.pick(TTLS_MS) };
   }
 
   /** A compare-and-set on one key. */
-  #transaction(key: string): Transaction {
+  #transaction(key: string): TransactionCommand {
     const bytes = utf8(key);
     const then = Array.from({ length: this.#random.between(1, 3) }, () => this.#operation(bytes));
-    const orElse: readonly Operation[] = this.#random.chance(1, 4)
+    const orElse: readonly KeyValueOperation[] = this.#random.chance(1, 4)
       ? [this.#operation(bytes)]
       : [{ type: 'get', key: bytes }];
     const compares = this.#random.chance(1, 8) ? [] : [this.#compare(key)];
     return { type: 'transaction', compares, then, else: orElse };
   }
 
-  #compare(key: string): Compare {
+  #compare(key: string): TransactionCompare {
     const bytes = utf8(key);
     const seen = this.#seen.get(key);
     if (seen === undefined || this.#random.chance(1, 6))
@@ -133,7 +139,7 @@ export class Workload {
   }
 
   /** Remembers what an answer shows of a key. */
-  saw({ key, command }: Call, result: Result): void {
+  saw({ key, command }: KeyedCommand, result: KeyValueResult): void {
     const inner = result.type === 'transaction' ? result.results : [result];
     for (const each of inner) {
       if (each.type === 'get' && each.found !== null) this.#seen.set(key, each.found);

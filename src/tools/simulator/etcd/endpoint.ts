@@ -1,17 +1,25 @@
 /** A simulated etcd server: the real services, without connections. Requests and responses are encoded as for gRPC. */
 import { concatBytes } from '../../../base/bytes.ts';
-import { answerWhole, callOf, type Caller } from '../../../etcd/api/calls.ts';
-import { asEtcdError, endOf, EtcdError } from '../../../etcd/api/errors.ts';
-import { encodeParts, Measured } from '../../../etcd/api/grpc/encode.ts';
-import { PREFIX_BYTES } from '../../../etcd/api/grpc/requests.ts';
-import { loadMethods, type Message, type Method } from '../../../etcd/api/messages/schema.ts';
-import type { Received, Sent } from '../../../etcd/api/messages/types.ts';
-import { partsOf, Portions, type Sendable } from '../../../etcd/api/portions.ts';
-import type { OpenServices } from '../../../etcd/api/services.ts';
-import type { Told } from '../checkers/etcd-answers.ts';
+import { retryOnLostView, findCallHandler, type EtcdCaller } from '../../../etcd/api/calls.ts';
+import { asEtcdError, retrySafeError, EtcdError } from '../../../etcd/api/errors.ts';
+import { encodeMessageParts, MeasuredMessage } from '../../../etcd/api/grpc/encode.ts';
+import { GRPC_PREFIX_BYTES } from '../../../etcd/api/grpc/requests.ts';
+import {
+  loadRpcMethods,
+  type ProtoMessage,
+  type RpcMethod,
+} from '../../../etcd/api/messages/schema.ts';
+import type { InboundProto, OutboundProto } from '../../../etcd/api/messages/types.ts';
+import {
+  toMessageParts,
+  ChunkedMessage,
+  type StreamMessage,
+} from '../../../etcd/api/chunked-message.ts';
+import type { RunningEtcdServices } from '../../../etcd/api/services.ts';
+import type { ObservedEtcdServer } from '../checkers/etcd-answers.ts';
 
-const METHODS: ReadonlyMap<string, Method> = new Map(
-  loadMethods().map((method) => [`${method.service}.${method.call}`, method]),
+const METHODS: ReadonlyMap<string, RpcMethod> = new Map(
+  loadRpcMethods().map((method) => [`${method.service}.${method.call}`, method]),
 );
 
 const REACHED = { host: '127.0.0.1', port: 2379, isSecure: false };
@@ -33,41 +41,41 @@ interface Messages {
 }
 
 type Name = keyof Messages;
-type Request<N extends Name> = Sent<Messages[N][0]>;
-export type Response<N extends Name> = Received<Messages[N][1]>;
+type Request<N extends Name> = OutboundProto<Messages[N][0]>;
+export type EtcdMethodResponse<N extends Name> = InboundProto<Messages[N][1]>;
 
 /** The server has stopped, so the outcome of the call is unknown. */
-export class Gone extends Error {
+export class ServerGoneError extends Error {
   override readonly name = 'ServerGoneError';
 }
 
-export interface Stream {
+export interface SimEtcdStream {
   /** Resolves when the server ends the stream, or stops. */
   readonly ended: Promise<void>;
   end(): void;
 }
 
-function methodOf(name: Name): Method {
-  return METHODS.get(name) as Method;
+function methodOf(name: Name): RpcMethod {
+  return METHODS.get(name) as RpcMethod;
 }
 
-export interface EndpointDeps {
-  readonly inner: OpenServices;
+export interface SimEtcdServerDeps {
+  readonly inner: RunningEtcdServices;
   readonly mayReplaceState: boolean;
   /** Closes the resources that the services use. */
   readonly close: () => void;
 }
 
-export class Endpoint implements Told {
+export class SimEtcdServer implements ObservedEtcdServer {
   readonly name: string;
-  readonly #deps: EndpointDeps;
+  readonly #deps: SimEtcdServerDeps;
   readonly mayReplaceState: boolean;
   told = 1;
   readonly #gone: Promise<never>;
-  #leave: (reason: Gone) => void = () => undefined;
+  #leave: (reason: ServerGoneError) => void = () => undefined;
   isOpen = true;
 
-  constructor(name: string, deps: EndpointDeps) {
+  constructor(name: string, deps: SimEtcdServerDeps) {
     this.name = name;
     this.#deps = deps;
     this.mayReplaceState = deps.mayReplaceState;
@@ -80,7 +88,7 @@ export class Endpoint implements Told {
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.#leave(new Gone(`the server ${this.name} ended`));
+    this.#leave(new ServerGoneError(`the server ${this.name} ended`));
     this.#deps.inner.close();
     this.#deps.close();
   }
@@ -92,24 +100,24 @@ export class Endpoint implements Told {
   async call<N extends Name>(
     name: N,
     request: Request<N>,
-    patience?: Promise<void>,
-  ): Promise<Response<N>> {
+    deadline?: Promise<void>,
+  ): Promise<EtcdMethodResponse<N>> {
     const method = methodOf(name);
     const { caller, controller } = this.#caller();
-    const answer = this.#answer(method, request as Message, caller);
+    const answer = this.#answer(method, request as ProtoMessage, caller);
     answer.catch(() => undefined);
-    const left = patience?.then(() => {
+    const left = deadline?.then(() => {
       throw failure(new EtcdError('CANCELLED', 'the program left'), caller);
     });
     const ends = left === undefined ? [this.#gone] : [this.#gone, left];
     try {
-      return (await Promise.race([answer, ...ends])) as Response<N>;
+      return (await Promise.race([answer, ...ends])) as EtcdMethodResponse<N>;
     } finally {
       controller.abort();
     }
   }
 
-  #caller(): { readonly caller: Caller; readonly controller: AbortController } {
+  #caller(): { readonly caller: EtcdCaller; readonly controller: AbortController } {
     const controller = new AbortController();
     const { signal } = controller;
     const caller = {
@@ -124,17 +132,21 @@ export class Endpoint implements Told {
     return { caller, controller };
   }
 
-  async #answer(method: Method, request: Message, caller: Caller): Promise<Message> {
-    const handle = callOf(method, this.#deps.inner.services);
+  async #answer(
+    method: RpcMethod,
+    request: ProtoMessage,
+    caller: EtcdCaller,
+  ): Promise<ProtoMessage> {
+    const handle = findCallHandler(method, this.#deps.inner.services);
     let buffers: readonly Uint8Array[] = [];
     try {
-      await answerWhole(caller, async () => {
-        const answer = await handle(arrived(method.request, request) as never, caller);
-        if (answer instanceof Portions) {
-          const measured = new Measured(method.response, answer, SHARE);
+      await retryOnLostView(caller, async () => {
+        const answer = await handle(roundTrip(method.request, request) as never, caller);
+        if (answer instanceof ChunkedMessage) {
+          const measured = new MeasuredMessage(method.response, answer, SHARE);
           await measured.measure(() => caller.isOver);
           buffers = measured.whole?.buffers ?? [];
-        } else ({ buffers } = encodeParts(method.response, [answer as Message]));
+        } else ({ buffers } = encodeMessageParts(method.response, [answer as ProtoMessage]));
       });
       return decoded(method, buffers);
     } catch (error) {
@@ -149,30 +161,31 @@ export class Endpoint implements Told {
   stream<N extends Name>(
     name: N,
     request: Request<N>,
-    hear: (response: Response<N>) => Promise<void>,
+    onResponse: (response: EtcdMethodResponse<N>) => Promise<void>,
     later: AsyncIterable<Request<N>> | readonly never[] = [],
-  ): Stream {
+  ): SimEtcdStream {
     const method = methodOf(name);
     const { caller, controller } = this.#caller();
-    const requests = async function* (): AsyncGenerator<Message, void> {
-      yield arrived(method.request, request as Message);
+    const requests = async function* (): AsyncGenerator<ProtoMessage, void> {
+      yield roundTrip(method.request, request as ProtoMessage);
       for await (const next of later) {
         if (caller.isOver) return;
-        yield arrived(method.request, next as Message);
+        yield roundTrip(method.request, next as ProtoMessage);
       }
     };
     const exchange = {
       signal: caller.signal,
       role: caller.role,
       requests: requests(),
-      send: async (response: Sendable<Message>) => {
-        const { buffers } = encodeParts(method.response, partsOf(response));
-        if (!caller.isOver && this.isOpen) await hear(decoded(method, buffers) as Response<N>);
+      send: async (response: StreamMessage<ProtoMessage>) => {
+        const { buffers } = encodeMessageParts(method.response, toMessageParts(response));
+        if (!caller.isOver && this.isOpen)
+          await onResponse(decoded(method, buffers) as EtcdMethodResponse<N>);
       },
     };
     const run = async (): Promise<void> => {
       try {
-        const handle = callOf(method, this.#deps.inner.services);
+        const handle = findCallHandler(method, this.#deps.inner.services);
         await Promise.race([handle(exchange as never, caller), this.#gone]);
       } catch (error) {
         throw failure(error, caller);
@@ -185,16 +198,16 @@ export class Endpoint implements Told {
 }
 
 /** Encodes and decodes a message, which fills in its default fields as on a real connection. */
-function arrived(type: Method['request'], message: Message): Message {
+function roundTrip(type: RpcMethod['request'], message: ProtoMessage): ProtoMessage {
   return type.decode(type.encode(message).finish());
 }
 
-function decoded({ response }: Method, buffers: readonly Uint8Array[]): Message {
-  return response.decode(concatBytes(...buffers).subarray(PREFIX_BYTES));
+function decoded({ response }: RpcMethod, buffers: readonly Uint8Array[]): ProtoMessage {
+  return response.decode(concatBytes(...buffers).subarray(GRPC_PREFIX_BYTES));
 }
 
 /** Converts an error to the one that the client gets. Unexpected errors pass through unchanged. */
-function failure(error: unknown, caller: Caller): Error {
+function failure(error: unknown, caller: EtcdCaller): Error {
   const known = asEtcdError(error);
-  return known === null ? (error as Error) : endOf(known, caller);
+  return known === null ? (error as Error) : retrySafeError(known, caller);
 }

@@ -4,21 +4,21 @@
  */
 import { utf8 } from '../../../base/bytes.ts';
 import { int64 } from '../../../etcd/api/messages/numbers.ts';
-import { succeeds, type ProgramDeps } from './ask.ts';
-import type { Endpoint } from './endpoint.ts';
-import { PREFIX, RETRY_MS } from './program.ts';
+import { tryEtcdCall, type SimEtcdClientDeps } from './checked-call.ts';
+import type { SimEtcdServer } from './endpoint.ts';
+import { WORKLOAD_KEY_PREFIX, ETCD_RETRY_MS } from './program.ts';
 
 const SECOND_MS = 1_000;
 const SECONDS = { min: 2, max: 4 } as const;
 
-export class Holder {
+export class EtcdLeaseHolder {
   readonly name: string;
-  readonly #deps: ProgramDeps;
+  readonly #deps: SimEtcdClientDeps;
   #lease: bigint;
   #isPaused = false;
 
   /** `lease` is the first lease id. Later leases get the following ids. */
-  constructor(name: string, lease: bigint, deps: ProgramDeps) {
+  constructor(name: string, lease: bigint, deps: SimEtcdClientDeps) {
     this.name = name;
     this.#lease = lease;
     this.#deps = deps;
@@ -31,18 +31,18 @@ export class Holder {
   async run(): Promise<void> {
     const { sleep, servers, random } = this.#deps;
     while (!this.#isPaused) {
-      await sleep(RETRY_MS);
+      await sleep(ETCD_RETRY_MS);
       const all = servers();
-      if (all.length > 0) await succeeds(this.#hold(random.pick(all), this.#lease++));
+      if (all.length > 0) await tryEtcdCall(this.#hold(random.pick(all), this.#lease++));
     }
   }
 
-  async #hold(server: Endpoint, lease: bigint): Promise<void> {
+  async #hold(server: SimEtcdServer, lease: bigint): Promise<void> {
     const { random, sleep, answers } = this.#deps;
     const ID = int64(lease);
     const seconds = random.between(SECONDS.min, SECONDS.max);
     await server.call('Lease.leaseGrant', { ID, TTL: seconds });
-    const key = utf8(`${PREFIX}-${this.name}`);
+    const key = utf8(`${WORKLOAD_KEY_PREFIX}-${this.name}`);
     await server.call('KV.put', { key, value: utf8(`${this.name}-${lease}`), lease: ID });
     while (!this.#isPaused) {
       // Sometimes the client renews late, perhaps just as its lease expires.
@@ -57,7 +57,7 @@ export class Holder {
   }
 
   /** Returns whether the lease still exists. */
-  async #renew(server: Endpoint, ID: ReturnType<typeof int64>): Promise<boolean> {
+  async #renew(server: SimEtcdServer, ID: ReturnType<typeof int64>): Promise<boolean> {
     let seconds = 0;
     const stream = server.stream('Lease.leaseKeepAlive', { ID }, ({ TTL }) => {
       seconds = TTL.toNumber();

@@ -1,16 +1,16 @@
 /** Converts the model's operations to etcd requests, and etcd responses to the model's form. */
 import { utf8 } from '../../../base/bytes.ts';
 import { int64 } from '../../../etcd/api/messages/numbers.ts';
-import type { Received, Sent } from '../../../etcd/api/messages/types.ts';
-import type { Compare } from '../../../etcd/machine/transaction-layout.ts';
-import type { Keys } from '../../../etcd/machine/write.ts';
+import type { InboundProto, OutboundProto } from '../../../etcd/api/messages/types.ts';
+import type { EtcdCompare } from '../../../etcd/machine/transaction-layout.ts';
+import type { KeySelector } from '../../../etcd/machine/write.ts';
 import {
-  deletion,
-  textOf,
-  type Branches,
-  type Item,
-  type Shown,
-  type Step,
+  deletionEvent,
+  toAbbreviatedText,
+  type EtcdModelTxn,
+  type EtcdModelItem,
+  type EtcdModelResponse,
+  type EtcdModelOperation,
 } from '../checkers/etcd-model.ts';
 
 const ALL_ABOVE = Uint8Array.of(0);
@@ -23,23 +23,24 @@ const NUMBER = {
   lease: 'lease',
 } as const;
 
-export function boundsOf(keys: Keys): {
+export function toEtcdKeyRange(keys: KeySelector): {
   readonly key: Uint8Array;
   readonly range_end?: Uint8Array;
 } {
   return keys.isRange ? { key: keys.start, range_end: keys.end ?? ALL_ABOVE } : { key: keys.key };
 }
 
-function compareOf(compare: Compare): Sent<'Compare'> {
+function compareOf(compare: EtcdCompare): OutboundProto<'Compare'> {
   const { target, relation, keys } = compare;
-  const named = { ...boundsOf(keys), result: RESULT[relation], target: TARGET[target] };
+  const named = { ...toEtcdKeyRange(keys), result: RESULT[relation], target: TARGET[target] };
   return compare.target === 'value'
     ? { ...named, value: compare.value }
     : { ...named, [NUMBER[compare.target]]: int64(compare.number) };
 }
 
-function transactionOf(step: Branches, serializable: boolean): Sent<'TxnRequest'> {
-  const operation = (one: Step): Sent<'RequestOp'> => operationOf(one, serializable);
+function transactionOf(step: EtcdModelTxn, serializable: boolean): OutboundProto<'TxnRequest'> {
+  const operation = (one: EtcdModelOperation): OutboundProto<'RequestOp'> =>
+    toEtcdRequestOp(one, serializable);
   return {
     compare: step.compares.map(compareOf),
     success: step.then.map(operation),
@@ -47,10 +48,13 @@ function transactionOf(step: Branches, serializable: boolean): Sent<'TxnRequest'
   };
 }
 
-export function operationOf(step: Step, serializable: boolean): Sent<'RequestOp'> {
+export function toEtcdRequestOp(
+  step: EtcdModelOperation,
+  serializable: boolean,
+): OutboundProto<'RequestOp'> {
   switch (step.type) {
     case 'range':
-      return { request_range: { ...boundsOf(step.keys), limit: step.limit, serializable } };
+      return { request_range: { ...toEtcdKeyRange(step.keys), limit: step.limit, serializable } };
     case 'put': {
       const { key, value, lease, isCurious = false } = step;
       return {
@@ -63,16 +67,18 @@ export function operationOf(step: Step, serializable: boolean): Sent<'RequestOp'
       };
     }
     case 'delete':
-      return { request_delete_range: { ...boundsOf(step.keys), prev_kv: step.isCurious === true } };
+      return {
+        request_delete_range: { ...toEtcdKeyRange(step.keys), prev_kv: step.isCurious === true },
+      };
     case 'transaction':
       return { request_txn: transactionOf(step, serializable) };
   }
 }
 
-function itemOf(kv: Received<'KeyValue'>): Item {
+function itemOf(kv: InboundProto<'KeyValue'>): EtcdModelItem {
   return {
-    key: textOf(kv.key),
-    value: textOf(kv.value),
+    key: toAbbreviatedText(kv.key),
+    value: toAbbreviatedText(kv.value),
     created: kv.create_revision.toNumber(),
     modified: kv.mod_revision.toNumber(),
     version: kv.version.toNumber(),
@@ -80,17 +86,17 @@ function itemOf(kv: Received<'KeyValue'>): Item {
   };
 }
 
-export function eventOf({ type, kv }: Received<'Event'>): Item {
-  const item = itemOf(kv as Received<'KeyValue'>);
-  return type === 1 ? deletion(item.key, item.modified) : item;
+export function toModelEvent({ type, kv }: InboundProto<'Event'>): EtcdModelItem {
+  const item = itemOf(kv as InboundProto<'KeyValue'>);
+  return type === 1 ? deletionEvent(item.key, item.modified) : item;
 }
 
-export function shownIn({
+export function toModelResponse({
   response_range: range,
   response_put: put,
   response_delete_range: deleted,
   response_txn: txn,
-}: Partial<Received<'ResponseOp'>>): Shown {
+}: Partial<InboundProto<'ResponseOp'>>): EtcdModelResponse {
   if (range) return { type: 'range', items: range.kvs.map(itemOf), count: range.count.toNumber() };
   if (put) return { type: 'put', previous: put.prev_kv && itemOf(put.prev_kv) };
   if (deleted)
@@ -102,17 +108,17 @@ export function shownIn({
   return {
     type: 'transaction',
     held: txn?.succeeded === true,
-    shown: (txn?.responses ?? []).map(shownIn),
+    shown: (txn?.responses ?? []).map(toModelResponse),
   };
 }
 
 /** The range of keys that begin with `prefix`, starting at `from`. */
-export function prefixed(prefix: string, from: string = prefix): Keys {
+export function keysWithPrefix(prefix: string, from: string = prefix): KeySelector {
   const last = prefix.charCodeAt(prefix.length - 1);
   const end = `${prefix.slice(0, -1)}${String.fromCharCode(last + 1)}`;
   return { isRange: true, start: utf8(from), end: utf8(end) };
 }
 
-export function only(key: string): Keys {
+export function singleEtcdKey(key: string): KeySelector {
   return { isRange: false, key: utf8(key) };
 }

@@ -1,24 +1,29 @@
 /** An etcd client that makes random calls, one after another, at random servers. */
 import { utf8 } from '../../../base/bytes.ts';
-import type { Compare, Put } from '../../../etcd/machine/transaction-layout.ts';
-import { NO_LEASE, type Keys } from '../../../etcd/machine/write.ts';
-import type { Branches, Range, Shown, Step } from '../checkers/etcd-model.ts';
-import { ask, succeeds, type ProgramDeps } from './ask.ts';
-import type { Endpoint } from './endpoint.ts';
-import { only, prefixed } from './messages.ts';
+import type { EtcdCompare, PutOperation } from '../../../etcd/machine/transaction-layout.ts';
+import { NO_LEASE, type KeySelector } from '../../../etcd/machine/write.ts';
+import type {
+  EtcdModelTxn,
+  EtcdModelRange,
+  EtcdModelResponse,
+  EtcdModelOperation,
+} from '../checkers/etcd-model.ts';
+import { callEtcdAndCheck, tryEtcdCall, type SimEtcdClientDeps } from './checked-call.ts';
+import type { SimEtcdServer } from './endpoint.ts';
+import { singleEtcdKey, keysWithPrefix } from './messages.ts';
 
 const KEYS = 6;
-export const PREFIX = 'k';
-export const ALL: Keys = prefixed(PREFIX);
+export const WORKLOAD_KEY_PREFIX = 'k';
+export const ALL_WORKLOAD_KEYS: KeySelector = keysWithPrefix(WORKLOAD_KEY_PREFIX);
 /** Three values of this size do not fit into one page of a response. */
 const LARGE_BYTES = 400_000;
 const LARGE_KEYS = 3;
 /** The longest deadline of a call that the client cancels early. */
 const SOON_MS = 100;
 /** The pause before a retry, as in real client libraries. */
-export const RETRY_MS = 200;
+export const ETCD_RETRY_MS = 200;
 
-export interface Habits {
+export interface EtcdWorkloadProfile {
   /** The longest pause between two calls. */
   readonly thinkMsMax: number;
   readonly hasLargeValues: boolean;
@@ -29,19 +34,19 @@ export interface Habits {
   readonly insists: boolean;
 }
 
-export class Program {
+export class EtcdWorkloadClient {
   readonly name: string;
-  readonly #habits: Habits;
-  readonly #deps: ProgramDeps;
+  readonly #profile: EtcdWorkloadProfile;
+  readonly #deps: SimEtcdClientDeps;
   /** The last value that the program saw of each key, so that its comparisons may hold. */
   readonly #saw = new Map<string, string>();
   #values = 0;
   #isPaused = false;
   answered = 0;
 
-  constructor(name: string, habits: Habits, deps: ProgramDeps) {
+  constructor(name: string, profile: EtcdWorkloadProfile, deps: SimEtcdClientDeps) {
     this.name = name;
-    this.#habits = habits;
+    this.#profile = profile;
     this.#deps = deps;
   }
 
@@ -53,25 +58,26 @@ export class Program {
   async run(): Promise<void> {
     const { random, servers, sleep } = this.#deps;
     while (!this.#isPaused) {
-      await sleep(random.below(2 * this.#habits.thinkMsMax));
+      await sleep(random.below(2 * this.#profile.thinkMsMax));
       const all = servers();
-      if (all.length > 0 && (await succeeds(this.#act(random.pick(all))))) this.answered++;
+      if (all.length > 0 && (await tryEtcdCall(this.#act(random.pick(all))))) this.answered++;
     }
-    if (this.#habits.insists) for (const { name } of servers()) await this.#insist(name);
+    if (this.#profile.insists)
+      for (const { name } of servers()) await this.#retryUntilAnswered(name);
   }
 
   /** Retries a call to a server until it succeeds. */
-  async #insist(name: string): Promise<void> {
+  async #retryUntilAnswered(name: string): Promise<void> {
     for (;;) {
       const server = this.#deps.servers().find((each) => each.name === name);
-      const list = { type: 'range', keys: ALL, limit: 0 } as const;
+      const list = { type: 'range', keys: ALL_WORKLOAD_KEYS, limit: 0 } as const;
       // The server of a node that was removed has ended.
-      if (server === undefined || (await succeeds(this.#ask(server, list)))) return;
-      await this.#deps.sleep(RETRY_MS);
+      if (server === undefined || (await tryEtcdCall(this.#ask(server, list)))) return;
+      await this.#deps.sleep(ETCD_RETRY_MS);
     }
   }
 
-  #act(server: Endpoint): Promise<unknown> {
+  #act(server: SimEtcdServer): Promise<unknown> {
     const { random, answers } = this.#deps;
     const isSerializable = random.chance(1, 3);
     const dice = random.below(41);
@@ -83,7 +89,10 @@ export class Program {
     if (dice < 21) return this.#ask(server, this.#range(), { revision: this.#recent() });
     // The client may have learned this revision from another server.
     if (dice < 25)
-      return this.#ask(server, this.#range(), { isSerializable: true, revision: answers.told });
+      return this.#ask(server, this.#range(), {
+        isSerializable: true,
+        revision: answers.highestRevision,
+      });
     if (dice < 29) return this.#list(server, isSerializable);
     if (dice < 35)
       return this.#ask(
@@ -98,30 +107,37 @@ export class Program {
   }
 
   async #ask(
-    at: Endpoint,
-    step: Step,
+    at: SimEtcdServer,
+    step: EtcdModelOperation,
     options: { readonly isSerializable?: boolean; readonly revision?: number } = {},
-  ): Promise<{ readonly header: number; readonly shown: Shown }> {
+  ): Promise<{ readonly header: number; readonly shown: EtcdModelResponse }> {
     const { random, answers, sleep } = this.#deps;
     const patience = random.chance(1, 20) ? { patience: sleep(random.below(SOON_MS)) } : {};
-    const answer = await ask({ who: this.name, at, step, ...options, ...patience }, answers);
+    const answer = await callEtcdAndCheck(
+      { who: this.name, at, step, ...options, ...patience },
+      answers,
+    );
     this.#remember(answer.shown);
     return answer;
   }
 
-  #remember(shown: Shown): void {
+  #remember(shown: EtcdModelResponse): void {
     if (shown.type === 'transaction') for (const each of shown.shown) this.#remember(each);
     if (shown.type !== 'range') return;
     for (const { key, value } of shown.items) if (value !== null) this.#saw.set(key, value);
   }
 
   /** Lists all keys in pages, which are all read at the revision of the first page. */
-  async #list(server: Endpoint, isSerializable: boolean): Promise<void> {
+  async #list(server: SimEtcdServer, isSerializable: boolean): Promise<void> {
     const { random, sleep } = this.#deps;
-    let from = PREFIX;
+    let from = WORKLOAD_KEY_PREFIX;
     let named: { readonly revision: number } | Record<string, never> = {};
     for (;;) {
-      const range = { type: 'range', keys: prefixed(PREFIX, from), limit: 2 } as const;
+      const range = {
+        type: 'range',
+        keys: keysWithPrefix(WORKLOAD_KEY_PREFIX, from),
+        limit: 2,
+      } as const;
       const { header, shown } = await this.#ask(server, range, { isSerializable, ...named });
       if (shown.type !== 'range' || shown.count <= shown.items.length) return;
       named = { revision: named.revision ?? header };
@@ -131,7 +147,7 @@ export class Program {
   }
 
   /** Compacts up to a recent revision, which other clients may still be reading. */
-  async #compact(server: Endpoint): Promise<void> {
+  async #compact(server: SimEtcdServer): Promise<void> {
     const revision = this.#recent();
     await server.call('KV.compact', { revision, physical: this.#deps.random.chance(1, 2) });
   }
@@ -139,51 +155,55 @@ export class Program {
   /** Draws one of the last revisions that clients have seen. */
   #recent(): number {
     const { random, answers } = this.#deps;
-    return Math.max(1, answers.told - random.below(10));
+    return Math.max(1, answers.highestRevision - random.below(10));
   }
 
   #key(): string {
-    return `${PREFIX}${this.#deps.random.below(KEYS)}`;
+    return `${WORKLOAD_KEY_PREFIX}${this.#deps.random.below(KEYS)}`;
   }
 
   /** Draws a single key, or the range from a key to the last one. */
-  #some(): Keys {
-    return this.#deps.random.chance(2, 3) ? only(this.#key()) : prefixed(PREFIX, this.#key());
+  #some(): KeySelector {
+    return this.#deps.random.chance(2, 3)
+      ? singleEtcdKey(this.#key())
+      : keysWithPrefix(WORKLOAD_KEY_PREFIX, this.#key());
   }
 
-  #range(): Range {
+  #range(): EtcdModelRange {
     return { type: 'range', keys: this.#some(), limit: this.#deps.random.pick([0, 0, 2]) };
   }
 
-  #put(): Put & { readonly isCurious: boolean } {
+  #put(): PutOperation & { readonly isCurious: boolean } {
     const { random } = this.#deps;
-    const isLarge = this.#habits.hasLargeValues && random.chance(1, 8);
-    const key = isLarge ? `${PREFIX}-large-${random.below(LARGE_KEYS)}` : this.#key();
+    const isLarge = this.#profile.hasLargeValues && random.chance(1, 8);
+    const key = isLarge ? `${WORKLOAD_KEY_PREFIX}-large-${random.below(LARGE_KEYS)}` : this.#key();
     const text = `${this.name}-${++this.#values} `;
     const value = utf8(isLarge ? text.padEnd(LARGE_BYTES, '.') : text);
     return { type: 'put', key: utf8(key), value, lease: NO_LEASE, isCurious: random.chance(1, 4) };
   }
 
-  #deletion(): Step {
+  #deletion(): EtcdModelOperation {
     return { type: 'delete', keys: this.#some(), isCurious: this.#deps.random.chance(1, 4) };
   }
 
-  #any(): Step {
+  #any(): EtcdModelOperation {
     return this.#deps.random.chance(1, 2) ? this.#put() : this.#range();
   }
 
   /** Draws a transaction that compares one key's value. Its branches may contain nested transactions. */
-  #transaction(operation: () => Step): Branches {
+  #transaction(operation: () => EtcdModelOperation): EtcdModelTxn {
     const { random } = this.#deps;
     const key = this.#key();
     const value = utf8(this.#saw.get(key) ?? '');
     const relation = random.pick(['equal', 'not-equal'] as const);
-    const compares: readonly Compare[] = [{ target: 'value', keys: only(key), relation, value }];
-    const nested = (): Step =>
+    const compares: readonly EtcdCompare[] = [
+      { target: 'value', keys: singleEtcdKey(key), relation, value },
+    ];
+    const nested = (): EtcdModelOperation =>
       random.chance(1, 4)
         ? { type: 'transaction', compares, then: [operation()], else: [operation()] }
         : operation();
-    const branch = (): readonly Step[] => [operation(), nested()];
+    const branch = (): readonly EtcdModelOperation[] => [operation(), nested()];
     return { type: 'transaction', compares, then: branch(), else: branch() };
   }
 }

@@ -1,42 +1,44 @@
 /** Starts the etcd servers and etcd clients of a run. */
-import { EtcdAnswers } from '../checkers/etcd-answers.ts';
-import { EtcdHistory } from '../checkers/etcd-history.ts';
+import { EtcdResponseChecker } from '../checkers/etcd-answers.ts';
+import { EtcdHistoryChecker } from '../checkers/etcd-history.ts';
 import { HEALED_DELAY_MS } from '../features.ts';
-import type { Programs } from '../runtime.ts';
-import type { World } from '../world.ts';
-import type { Endpoint } from './endpoint.ts';
-import { Holder } from './holder.ts';
-import type { ProgramDeps } from './ask.ts';
-import { Program } from './program.ts';
-import { openedWith, simulatedSealer } from './sealing.ts';
-import { NodeServer, openGateway } from './servers.ts';
-import { Watcher } from './watcher.ts';
+import type { EtcdWorkload } from '../runtime.ts';
+import type { SimCluster } from '../world.ts';
+import type { SimEtcdServer } from './endpoint.ts';
+import { EtcdLeaseHolder } from './holder.ts';
+import type { SimEtcdClientDeps } from './checked-call.ts';
+import { EtcdWorkloadClient } from './program.ts';
+import { commandUnsealer, simulatedSealer } from './sealing.ts';
+import { SimNodeEtcdServer, openSimGateway } from './servers.ts';
+import { EtcdWatchClient } from './watcher.ts';
 
 const WATCHERS = 2;
 const HOLDERS = 1;
 
-export function openPrograms(world: World): Programs | null {
+export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
   const { plan, scheduler, random, checkers, trace } = world;
   const { etcd } = plan;
   // In a network that stays slow, many calls time out, and the end of a lease takes long.
   const isSlow = plan.healedDelayMsMax > HEALED_DELAY_MS;
   if (etcd === null) return null;
   const sealer = etcd.seals ? simulatedSealer() : null;
-  const open = sealer === null ? undefined : openedWith(sealer);
-  const history = new EtcdHistory(() => scheduler.nowMs, open);
+  const open = sealer === null ? undefined : commandUnsealer(sealer);
+  const history = new EtcdHistoryChecker(() => scheduler.nowMs, open);
   checkers.add(history);
-  const answers = new EtcdAnswers(history, (who, what) => trace.add(scheduler.nowMs, who, what));
-  const nodes = etcd.servers.map((id) => new NodeServer(id, world, sealer));
-  const gateways = Array.from({ length: etcd.gateways }, (_, i) =>
-    openGateway(`gateway-${i + 1}`, world, sealer),
+  const answers = new EtcdResponseChecker(history, (who, what) =>
+    trace.add(scheduler.nowMs, who, what),
   );
-  const servers = (): readonly Endpoint[] => [
+  const nodes = etcd.servers.map((id) => new SimNodeEtcdServer(id, world, sealer));
+  const gateways = Array.from({ length: etcd.gateways }, (_, i) =>
+    openSimGateway(`gateway-${i + 1}`, world, sealer),
+  );
+  const servers = (): readonly SimEtcdServer[] => [
     ...nodes.flatMap(({ endpoint }) => endpoint ?? []),
     ...gateways,
   ];
   // When a process ends, `servers()` closes the etcd server of its node.
   checkers.add({ name: history.name, ended: () => void servers() });
-  const deps = (): ProgramDeps => ({
+  const deps = (): SimEtcdClientDeps => ({
     answers,
     servers,
     random: random.fork(),
@@ -44,13 +46,16 @@ export function openPrograms(world: World): Programs | null {
   });
   const programs = Array.from(
     { length: etcd.programs },
-    (_, i) => new Program(`etcd${i + 1}`, { ...etcd, insists: !isSlow }, deps()),
+    (_, i) => new EtcdWorkloadClient(`etcd${i + 1}`, { ...etcd, insists: !isSlow }, deps()),
   );
   const holders = Array.from(
     { length: isSlow ? 0 : HOLDERS },
-    (_, i) => new Holder(`lease${i + 1}`, BigInt(i + 1) << 32n, deps()),
+    (_, i) => new EtcdLeaseHolder(`lease${i + 1}`, BigInt(i + 1) << 32n, deps()),
   );
-  const watchers = Array.from({ length: WATCHERS }, (_, i) => new Watcher(`watch${i + 1}`, deps()));
+  const watchers = Array.from(
+    { length: WATCHERS },
+    (_, i) => new EtcdWatchClient(`watch${i + 1}`, deps()),
+  );
   const busy = new Set<string>();
   return {
     get answered() {
@@ -58,10 +63,12 @@ export function openPrograms(world: World): Programs | null {
     },
     get missing() {
       const { revision, leases } = history.model;
-      const deaf = watchers.filter(({ heard }) => heard < revision);
+      const lagging = watchers.filter(({ receivedRevision: heard }) => heard < revision);
       return [
         ...[...busy].map((name) => `${name} waits for an answer`),
-        ...deaf.map(({ name, heard }) => `${name} has heard up to ${heard} of ${revision}`),
+        ...lagging.map(
+          ({ name, receivedRevision: heard }) => `${name} has heard up to ${heard} of ${revision}`,
+        ),
         ...[...leases].map(([lease, { ttl }]) => `the lease ${lease} of ${ttl} s lives on`),
       ];
     },

@@ -3,8 +3,8 @@ import { fromHex, utf8 } from '../../../base/bytes.ts';
 import { Random } from '../../../base/random.ts';
 import { Sealer } from '../../../client/sealing/sealer.ts';
 import { portableDigest } from '../../../crypto/digest.ts';
-import type { Command } from '../../../etcd/machine/command.ts';
-import type { Operation } from '../../../etcd/machine/transaction-layout.ts';
+import type { EtcdCommand } from '../../../etcd/machine/command.ts';
+import type { EtcdOperation } from '../../../etcd/machine/transaction-layout.ts';
 import { makeSealingKey } from '../../../wire/sealing-file.ts';
 
 const SECRET: Uint8Array = fromHex(portableDigest(utf8('the programs'))) as Uint8Array;
@@ -20,8 +20,8 @@ export function simulatedSealer(): Sealer {
 }
 
 /** Returns a function that decrypts the sealed values in a command. */
-export function openedWith(sealer: Sealer): (command: Command) => Command {
-  const open = <O extends Command | Operation>(command: O): O => {
+export function commandUnsealer(sealer: Sealer): (command: EtcdCommand) => EtcdCommand {
+  const open = <O extends EtcdCommand | EtcdOperation>(command: O): O => {
     if (command.type === 'transaction')
       return { ...command, then: command.then.map(open), else: command.else.map(open) };
     if (command.type !== 'put' || command.value === null) return command;

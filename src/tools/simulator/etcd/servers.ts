@@ -5,25 +5,28 @@
 import type { TangaroaClient } from '../../../client/client.ts';
 import type { Sealer } from '../../../client/sealing/sealer.ts';
 import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
-import type { ClusterClient, OwnNode } from '../../../etcd/api/ports.ts';
-import { openServices, type OpenServices } from '../../../etcd/api/services.ts';
-import type { Time } from '../../../etcd/api/state/times.ts';
+import type { ClusterClient, EtcdBackend } from '../../../etcd/api/ports.ts';
+import { openEtcdServices, type RunningEtcdServices } from '../../../etcd/api/services.ts';
+import type { ServerClock } from '../../../etcd/api/state/times.ts';
 import { StateReader } from '../../../machine/state-reader.ts';
-import { DistantNode } from '../../../server/etcd/distant-node.ts';
-import { SharedNumbers, shareProgress } from '../../../server/etcd/shared.ts';
-import { ClusterStatus } from '../../../etcd/gateway/cluster-status.ts';
+import { NodeProxy } from '../../../server/etcd/node-proxy.ts';
+import { SharedProgress, shareProgress } from '../../../server/etcd/shared-progress.ts';
+import { ClusterStatusCache } from '../../../etcd/gateway/cluster-status.ts';
 import { GatewayNode } from '../../../etcd/gateway/gateway-node.ts';
-import type { ProgressFeed } from '../../../server/progress.ts';
-import { openLibrary } from '../clients/library.ts';
-import { EDITION } from '../two-services.ts';
-import type { World } from '../world.ts';
-import { Endpoint } from './endpoint.ts';
-import { timeOf } from './time.ts';
+import type { NodeProgressFeed } from '../../../server/progress.ts';
+import { openClientInSimulator } from '../clients/library.ts';
+import { SIM_ETCD_FORMAT_VERSION } from '../two-services.ts';
+import type { SimCluster } from '../world.ts';
+import { SimEtcdServer } from './endpoint.ts';
+import { simulatedServerClock } from './time.ts';
 
 /** The client of a server, by its name in the configuration. */
-function libraryOf(name: string, world: World): TangaroaClient {
+function libraryOf(name: string, world: SimCluster): TangaroaClient {
   const { clients } = world.genesis.configuration;
-  return openLibrary(clients.find((client) => client.name === name)?.id as ClientId, world);
+  return openClientInSimulator(
+    clients.find((client) => client.name === name)?.id as ClientId,
+    world,
+  );
 }
 
 function servicesOf(
@@ -32,11 +35,11 @@ function servicesOf(
     node,
     client,
     time,
-  }: { readonly node: OwnNode; readonly client: ClusterClient; readonly time: Time },
-  { genesis, trace, scheduler }: World,
+  }: { readonly node: EtcdBackend; readonly client: ClusterClient; readonly time: ServerClock },
+  { genesis, trace, scheduler }: SimCluster,
   sealer: Sealer | null,
-): OpenServices {
-  return openServices({
+): RunningEtcdServices {
+  return openEtcdServices({
     node,
     client,
     time,
@@ -50,67 +53,71 @@ function servicesOf(
 }
 
 /** `progress` belongs to the node's current process. */
-function openBeside(
+function openNodeServer(
   id: NodeId,
-  progress: ProgressFeed,
-  world: World,
+  progress: NodeProgressFeed,
+  world: SimCluster,
   sealer: Sealer | null,
-): Endpoint {
+): SimEtcdServer {
   const { scheduler } = world;
   const client = libraryOf(id, world);
-  const shared = new SharedNumbers();
+  const shared = new SharedProgress();
   shared.applied = progress.now.applied;
-  const node: DistantNode = new DistantNode(
+  const node: NodeProxy = new NodeProxy(
     { progress: progress.now, shared: shared.buffer },
     {
       state: new StateReader(world.node(id).directory.state.reader(), { id, role: 'reader' }),
-      edition: EDITION,
+      edition: SIM_ETCD_FORMAT_VERSION,
       askStatus: () => undefined,
     },
   );
   // Deliver asynchronously, like a message between threads.
   const stop = shareProgress(progress, shared, (now) =>
-    scheduler.after(0, () => node.hear({ type: 'progress', progress: now })),
+    scheduler.after(0, () => node.onMessage({ type: 'progress', progress: now })),
   );
-  const time = timeOf(world);
+  const time = simulatedServerClock(world);
   const close = (): void => {
     stop();
     void client.close();
   };
   const inner = servicesOf(id, { node, client, time }, world, sealer);
-  return new Endpoint(id, { inner, close, mayReplaceState: true });
+  return new SimEtcdServer(id, { inner, close, mayReplaceState: true });
 }
 
 /** The etcd server of a node. It starts and ends with the node's process. */
-export class NodeServer {
+export class SimNodeEtcdServer {
   readonly id: NodeId;
-  readonly #world: World;
+  readonly #world: SimCluster;
   readonly #sealer: Sealer | null;
-  #progress: ProgressFeed | null = null;
-  #endpoint: Endpoint | null = null;
+  #progress: NodeProgressFeed | null = null;
+  #endpoint: SimEtcdServer | null = null;
 
-  constructor(id: NodeId, world: World, sealer: Sealer | null) {
+  constructor(id: NodeId, world: SimCluster, sealer: Sealer | null) {
     this.id = id;
     this.#world = world;
     this.#sealer = sealer;
   }
 
   /** Null unless the node runs. */
-  get endpoint(): Endpoint | null {
+  get endpoint(): SimEtcdServer | null {
     const { progress } = this.#world.node(this.id);
     if (progress !== this.#progress) {
       this.#endpoint?.close();
-      this.#endpoint = progress && openBeside(this.id, progress, this.#world, this.#sealer);
+      this.#endpoint = progress && openNodeServer(this.id, progress, this.#world, this.#sealer);
     }
     this.#progress = progress;
     return this.#endpoint;
   }
 }
 
-export function openGateway(name: string, world: World, sealer: Sealer | null): Endpoint {
+export function openSimGateway(
+  name: string,
+  world: SimCluster,
+  sealer: Sealer | null,
+): SimEtcdServer {
   const client = libraryOf(name, world);
-  const time = timeOf(world);
-  const status = new ClusterStatus(client, time);
+  const time = simulatedServerClock(world);
+  const status = new ClusterStatusCache(client, time);
   const node = new GatewayNode({
     client,
     time,
@@ -122,5 +129,5 @@ export function openGateway(name: string, world: World, sealer: Sealer | null): 
     node.close();
     void client.close();
   };
-  return new Endpoint(name, { inner, close, mayReplaceState: false });
+  return new SimEtcdServer(name, { inner, close, mayReplaceState: false });
 }

@@ -1,13 +1,13 @@
 /** The simulated clock and seeded randomness of an etcd server. */
-import type { Time } from '../../../etcd/api/state/times.ts';
-import type { World } from '../world.ts';
+import type { ServerClock } from '../../../etcd/api/state/times.ts';
+import type { SimCluster } from '../world.ts';
 
 const PARTS = 2 ** 32;
 /** During the fault phase, a server sometimes pauses for longer than the TTL of a lease. */
 const PAUSE_MS = { min: 1_000, max: 9_000 } as const;
 const PAUSES_ONE_IN = 50;
 
-export function timeOf({ scheduler, random, plan }: World): Time {
+export function simulatedServerClock({ scheduler, random, plan }: SimCluster): ServerClock {
   const draws = random.fork();
   const pauseMs = (): number =>
     scheduler.nowMs < plan.stormMs && draws.chance(1, PAUSES_ONE_IN)

@@ -1,13 +1,13 @@
 /** A node's data directory: its log, its machine's state, and the counter of writes outside both. */
 import type { Random } from '../../../base/random.ts';
-import type { Digest, Hash } from '../../../consensus/model/ids.ts';
+import type { HashFunction, Hash } from '../../../consensus/model/ids.ts';
 import type { Position } from '../../../consensus/model/position.ts';
-import type { LogMark } from '../../../storage/log-mark.ts';
+import type { LogWriteCounter } from '../../../storage/write-counter.ts';
 import { entryKey, positionOfKey } from '../../../storage/log-records.ts';
-import type { DiskImage, DiskOptions } from './disk.ts';
+import type { DiskImage, SimDiskOptions } from './disk.ts';
 import { SimDisk } from './disk.ts';
-import { PartDisk } from './part-disk.ts';
-import type { Scheduler } from '../scheduler.ts';
+import { SimSnapshotDisk } from './part-disk.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
 
 /** An earlier copy of a data directory. */
 interface Backup {
@@ -17,13 +17,13 @@ interface Backup {
   readonly writes: number;
 }
 
-export class SimDirectory {
+export class SimDataDirectory {
   readonly log: SimDisk;
   readonly state: SimDisk;
   /** The parts of snapshots. */
-  readonly parts: PartDisk;
+  readonly parts: SimSnapshotDisk;
   /** The counter of writes never loses data here. A node compares its log with it to detect lost writes. */
-  readonly mark: LogMark & { writes: number } = {
+  readonly mark: LogWriteCounter & { writes: number } = {
     writes: 0,
     advance(writes: number): void {
       this.writes = writes;
@@ -32,11 +32,14 @@ export class SimDirectory {
   #backup: Backup | null = null;
   #isOld = false;
 
-  constructor(scheduler: Scheduler, { syncMs, digest }: DiskOptions & { readonly digest: Digest }) {
+  constructor(
+    scheduler: VirtualTimeScheduler,
+    { syncMs, digest }: SimDiskOptions & { readonly digest: HashFunction },
+  ) {
     this.log = new SimDisk(scheduler, { syncMs });
     this.state = new SimDisk(scheduler, { syncMs: () => 0 });
     const hasFailed = (): boolean => this.log.failure !== null;
-    this.parts = new PartDisk({ scheduler, syncMs, digest, hasFailed });
+    this.parts = new SimSnapshotDisk({ scheduler, syncMs, digest, hasFailed });
   }
 
   hasEntry(position: Position): boolean {

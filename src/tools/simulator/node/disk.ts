@@ -6,7 +6,7 @@ import { MemoryLevel } from 'memory-level';
 import type { Random } from '../../../base/random.ts';
 import type { DatabaseSnapshot, MachineDatabase } from '../../../machine/database.ts';
 import type { SeekingIterator } from '../../../storage/restore-state.ts';
-import type { Scheduler } from '../scheduler.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
 
 type Key = Uint8Array;
 type Level = MemoryLevel<Uint8Array, Uint8Array>;
@@ -27,7 +27,7 @@ const UNSYNCED_MAX = 256;
 /** How many keys are deleted in a batch. A range takes several batches, and a crash may happen in between. */
 const CLEARED_AT_ONCE = 8;
 
-export interface DiskOptions {
+export interface SimDiskOptions {
   /** Draws the duration of a sync. */
   readonly syncMs: () => number;
 }
@@ -41,8 +41,8 @@ export type DiskFailure = 'full' | 'torn';
 export type DiskImage = readonly (readonly [Key, Uint8Array])[];
 
 export class SimDisk {
-  readonly #scheduler: Scheduler;
-  readonly #options: DiskOptions;
+  readonly #scheduler: VirtualTimeScheduler;
+  readonly #options: SimDiskOptions;
   #level: Level = new MemoryLevel({
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -57,7 +57,7 @@ export class SimDisk {
   /** Whether a write of the present process has failed, which it may notice later. */
   hasFailed = false;
 
-  constructor(scheduler: Scheduler, options: DiskOptions) {
+  constructor(scheduler: VirtualTimeScheduler, options: SimDiskOptions) {
     this.#scheduler = scheduler;
     this.#options = options;
   }

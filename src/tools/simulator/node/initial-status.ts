@@ -2,7 +2,7 @@
 import type { CoreStatus } from '../../../consensus/core.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 
-export function noStatus(id: NodeId): CoreStatus {
+export function initialCoreStatus(id: NodeId): CoreStatus {
   const nothing = { index: 0, hash: '0'.repeat(64) } as CoreStatus['accepted'];
   return {
     id,

@@ -1,5 +1,5 @@
 /** Interrupts a process while it writes or sends. */
-export class Interruption {
+export class CrashPointTrigger {
   #pending: { left: number; readonly act: () => void } | null = null;
 
   /** Calls `act`, such as a crash, at the `count`-th interruptible point from now. */

@@ -6,7 +6,7 @@ import { equalBytes } from '../../../base/bytes.ts';
 import type { PublicKey } from '../../../consensus/model/ids.ts';
 import type { KeyPair } from '../../../platform/native-crypto.ts';
 import { fakeEd25519 } from '../fake-ed25519.ts';
-import { validKey } from '../valid-keys.ts';
+import { nthValidSecretKey } from '../valid-keys.ts';
 
 /** Secret keys for changes are derived from these seeds, a range for each node. */
 const FIRST_KEY = 100_000;
@@ -16,7 +16,7 @@ function pairOf(secretKey: Uint8Array): KeyPair {
   return { secretKey, publicKey: fakeEd25519.publicKey(secretKey) };
 }
 
-export class SimKeys {
+export class SimNodeKeys {
   /** The node's index, from 0. */
   readonly #node: number;
   #made = 0;
@@ -34,7 +34,9 @@ export class SimKeys {
   }
 
   #make(): KeyPair {
-    return this.#keep(pairOf(validKey(FIRST_KEY + KEYS_PER_NODE * this.#node, this.#made++)));
+    return this.#keep(
+      pairOf(nthValidSecretKey(FIRST_KEY + KEYS_PER_NODE * this.#node, this.#made++)),
+    );
   }
 
   #keep(pair: KeyPair): KeyPair {

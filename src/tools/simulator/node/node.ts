@@ -4,24 +4,24 @@ import type { CoreStatus } from '../../../consensus/core.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
-import type { Epochs } from '../../../crypto/epochs.ts';
+import type { EpochHistory } from '../../../crypto/epochs.ts';
 import type { Position } from '../../../consensus/model/position.ts';
 import type { HostStatus } from '../../../replica/status.ts';
-import type { ProgressFeed } from '../../../server/progress.ts';
+import type { NodeProgressFeed } from '../../../server/progress.ts';
 import { HostFailure } from '../../../replica/failure.ts';
-import type { Report } from '../checkers/checker.ts';
-import { failureOf, stopOf, Violation } from '../checkers/checker.ts';
-import { SimDirectory } from './directory.ts';
+import type { NodeLogLine } from '../checkers/checker.ts';
+import { classifyStartError, classifyStopError, InvariantViolation } from '../checkers/checker.ts';
+import { SimDataDirectory } from './directory.ts';
 import type { DiskFailure } from './disk.ts';
-import { Interruption } from './interruption.ts';
-import type { SimKeys } from './keys.ts';
-import { NodeProcess } from './process.ts';
-import type { Place } from '../network.ts';
-import { nodeAt } from '../network.ts';
-import { noStatus } from './initial-status.ts';
-import type { SomeCore } from '../protocol.ts';
-import type { Surroundings } from './surroundings.ts';
-import type { WatchDeps } from './observed.ts';
+import { CrashPointTrigger } from './interruption.ts';
+import type { SimNodeKeys } from './keys.ts';
+import { SimProcess } from './process.ts';
+import type { ProcessAddress } from '../network.ts';
+import { nodeIdOfAddress } from '../network.ts';
+import { initialCoreStatus } from './initial-status.ts';
+import type { CoreOfEitherProtocol } from '../protocol.ts';
+import type { SimNodeEnvironment } from './environment.ts';
+import type { NodeObserverDeps } from './observed.ts';
 
 /** How long a link stays closed after one end closed it (L2). */
 const REDIAL_MS = 200;
@@ -29,29 +29,29 @@ const REDIAL_MS = 200;
 const REPAIR_MS = 2_000;
 
 export interface SimNodeOptions {
-  readonly place: Place;
-  readonly keys: SimKeys;
+  readonly place: ProcessAddress;
+  readonly keys: SimNodeKeys;
   /** Whether the genesis lists the node. */
   readonly isFounder: boolean;
 }
 
 export class SimNode {
   readonly id: NodeId;
-  readonly place: Place;
+  readonly place: ProcessAddress;
   readonly isHonest: boolean;
-  readonly keys: SimKeys;
+  readonly keys: SimNodeKeys;
   /**
    * The proofs of epochs in the node's files. Null until a configuration lists one of the node's keys; the node does
    * not start before that.
    */
   #proofs: readonly EpochProof[] | null;
-  readonly #world: Surroundings;
-  readonly #watch: WatchDeps;
-  #directory: SimDirectory;
-  readonly #makeDirectory: () => SimDirectory;
-  #process: NodeProcess | null = null;
+  readonly #world: SimNodeEnvironment;
+  readonly #watch: NodeObserverDeps;
+  #directory: SimDataDirectory;
+  readonly #makeDirectory: () => SimDataDirectory;
+  #process: SimProcess | null = null;
   #status: CoreStatus;
-  readonly #interruption = new Interruption();
+  readonly #interruption = new CrashPointTrigger();
   #failure: Error | null = null;
   /**
    * E5: whether the node has halted permanently, with a proof that more nodes are faulty than the protocol tolerates.
@@ -66,9 +66,9 @@ export class SimNode {
   /** Longest sync in milliseconds. */
   syncMsMax: number;
 
-  constructor(options: SimNodeOptions, world: Surroundings) {
+  constructor(options: SimNodeOptions, world: SimNodeEnvironment) {
     this.place = options.place;
-    this.id = nodeAt(options.place);
+    this.id = nodeIdOfAddress(options.place);
     this.isHonest = world.isHonest(this.id);
     this.keys = options.keys;
     this.#proofs = options.isFounder ? [] : null;
@@ -85,11 +85,11 @@ export class SimNode {
     this.syncMsMax = plan.syncMsMax;
     const syncMs = (): number => draws.between(0, this.syncMsMax);
     this.#makeDirectory = () =>
-      new SimDirectory(scheduler, { syncMs, digest: world.context.digest });
+      new SimDataDirectory(scheduler, { syncMs, digest: world.context.digest });
     this.#directory = this.#makeDirectory();
     this.skewMs = draws.between(-plan.skewMs, plan.skewMs);
     this.driftPpm = draws.between(-plan.driftPpm, plan.driftPpm);
-    this.#status = noStatus(this.id);
+    this.#status = initialCoreStatus(this.id);
   }
 
   get up(): boolean {
@@ -102,7 +102,7 @@ export class SimNode {
   }
 
   /** The core; null unless the node runs. */
-  get core(): SomeCore | null {
+  get core(): CoreOfEitherProtocol | null {
     return this.#process?.core ?? null;
   }
 
@@ -144,7 +144,7 @@ export class SimNode {
    * B6: rolls the disk back to its last copy. The node must detect this, and then rejoins like a node that has lost its
    * disk.
    */
-  goBack(): void {
+  restartFromOldDisk(): void {
     this.trace('gets an old copy of its disk');
     this.#process?.end();
     this.#directory.rollBack();
@@ -153,11 +153,11 @@ export class SimNode {
   }
 
   /** The progress feed for the node's etcd server; null unless the node is running. */
-  get progress(): ProgressFeed | null {
+  get progress(): NodeProgressFeed | null {
     return this.#process?.progress ?? null;
   }
 
-  get directory(): SimDirectory {
+  get directory(): SimDataDirectory {
     return this.#directory;
   }
 
@@ -178,7 +178,7 @@ export class SimNode {
 
   start(): void {
     if (this.up || this.#isHalted || this.#proofs === null) return;
-    const process = new NodeProcess({
+    const process = new SimProcess({
       place: this.place,
       keys: this.keys,
       proofs: this.#proofs,
@@ -202,16 +202,16 @@ export class SimNode {
 
   #work(job: () => Promise<void>): void {
     job().catch((error: unknown) => {
-      const failure = failureOf(this.id, error);
+      const failure = classifyStartError(this.id, error);
       // A disk may fail while a node starts.
       if (this.#directory.log.failure !== null) this.#died(this.#process, failure);
       else if (this.isHonest) this.#failure ??= failure;
-      else this.#perishes(failure);
+      else this.#stayDown(failure);
     });
   }
 
   /** Keeps a traitor down that cannot start any more, because it has damaged its own disk. */
-  #perishes({ message }: Error): void {
+  #stayDown({ message }: Error): void {
     this.trace(`stays away: ${message}`);
     if (this.up) this.#process?.end();
   }
@@ -223,7 +223,7 @@ export class SimNode {
     if (this.#world.plan.changes !== null && this.#world.isHonest(peer))
       for (const other of this.#world.nodes)
         if (other.id === peer) process.learn(other.proofsAfter(process.newestEpoch));
-    process.meet(peer);
+    process.peerConnected(peer);
   }
 
   /** K4: the first entry of the log, as the last process knew it. */
@@ -232,7 +232,7 @@ export class SimNode {
   }
 
   /** The epochs that the links of the node's process know; null unless the node is running. */
-  get epochs(): Epochs | null {
+  get epochs(): EpochHistory | null {
     return this.up ? (this.#process?.epochs ?? null) : null;
   }
 
@@ -273,7 +273,7 @@ export class SimNode {
   }
 
   /** Ends the node's faults: cancels planned crashes, repairs its disk, and corrects its clock. */
-  calm(): void {
+  clearFaults(): void {
     this.#interruption.cancel();
     this.#directory.log.failure = null;
     this.syncMsMax = this.#world.plan.syncMsMax;
@@ -285,7 +285,7 @@ export class SimNode {
    * Handles a host that stopped with an error. That is expected after a failed write, and ignored for a traitor.
    * Otherwise it is a violation.
    */
-  #died(process: NodeProcess | null, error: unknown): void {
+  #died(process: SimProcess | null, error: unknown): void {
     if (process?.isAlive !== true) return;
     const text = error instanceof Error ? error.message : String(error);
     this.trace(`stops: ${text}`);
@@ -296,13 +296,13 @@ export class SimNode {
     this.#isHalted = isHalt && this.#world.isBetrayed;
     if (this.#isHalted) return;
     const { hasFailed } = this.#directory.log;
-    const violation = this.isHonest ? stopOf(this.id, error, hasFailed) : null;
+    const violation = this.isHonest ? classifyStopError(this.id, error, hasFailed) : null;
     if (violation !== null) return void (this.#failure ??= violation);
     this.#directory.crash(this.#world.random);
     this.#world.scheduler.after(REPAIR_MS, () => this.start());
   }
 
-  #retired(process: NodeProcess, reason: string): void {
+  #retired(process: SimProcess, reason: string): void {
     if (!process.isAlive) return;
     this.trace(`leaves: ${reason}`);
     const { history, protocol } = this.#world;
@@ -320,8 +320,8 @@ export class SimNode {
   }
 
   /** Returns the node's status, and passes it and the core's state to the checkers. */
-  look(): HostStatus | null {
-    const status = this.#process?.look() ?? null;
+  poll(): HostStatus | null {
+    const status = this.#process?.poll() ?? null;
     if (status !== null) this.#status = status.core;
     return status;
   }
@@ -342,7 +342,7 @@ export class SimNode {
       this.#process?.hasProven(peer) === true
     ) {
       const text = `${this.id} closed its link to honest ${peer}: ${reason}`;
-      this.#failure ??= new Violation('links', text);
+      this.#failure ??= new InvariantViolation('links', text);
     }
     for (const other of this.#world.nodes)
       if (other.id === peer) this.#world.network.close(this.place, other.place, REDIAL_MS);
@@ -351,11 +351,11 @@ export class SimNode {
   #closesClient(client: ClientId, reason: string): void {
     const text = `${this.id} closed its link to honest client ${client}: ${reason}`;
     if (this.#watch.isWatched && this.#world.isHonestClient(client))
-      this.#failure ??= new Violation('links', text);
+      this.#failure ??= new InvariantViolation('links', text);
     this.#world.closeClient(this.id, client);
   }
 
-  #reports(level: string, report: Report): void {
+  #reports(level: string, report: NodeLogLine): void {
     const { code, text, detail } = report;
     if (level !== 'debug') this.trace(`${code}: ${text}`);
     if (code === 'elected') this.#world.elections.add(detail['term'] as number);

@@ -6,13 +6,13 @@ import type { Core } from '../../../consensus/core.ts';
 import type { StoreRecord } from '../../../consensus/model/record.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';
-import type { CutLogStore } from '../../../replica/ports.ts';
-import type { Executor } from '../../../machine/executor.ts';
-import type { PartStore } from '../../../replica/snapshots/ports.ts';
-import type { Checkers, Watchers } from '../checkers/checkers.ts';
-import type { PartDisk } from './part-disk.ts';
+import type { CompactableLogStore } from '../../../replica/ports.ts';
+import type { EntryExecutor } from '../../../machine/executor.ts';
+import type { SnapshotPartStore } from '../../../replica/snapshots/ports.ts';
+import type { CheckerSet, CommonCheckerSet } from '../checkers/checkers.ts';
+import type { SimSnapshotDisk } from './part-disk.ts';
 
-export interface WatchDeps {
+export interface NodeObserverDeps {
   readonly id: NodeId;
   /** False for a traitor, which may do anything. */
   readonly isWatched: boolean;
@@ -23,10 +23,10 @@ export interface WatchDeps {
   readonly trace: (what: string) => void;
 }
 
-export function watchCore<M, S>(
+export function observeCore<M, S>(
   core: Core<M>,
-  { id, stepped, trace }: WatchDeps,
-  checkers: Checkers<M, S> | null,
+  { id, stepped, trace }: NodeObserverDeps,
+  checkers: CheckerSet<M, S> | null,
 ): Core<M> {
   return {
     ...core,
@@ -48,11 +48,11 @@ export function watchCore<M, S>(
   };
 }
 
-export function watchStore(
-  store: CutLogStore,
-  { id, isWatched, touch }: WatchDeps,
-  watchers: Watchers,
-): CutLogStore {
+export function observeLogStore(
+  store: CompactableLogStore,
+  { id, isWatched, touch }: NodeObserverDeps,
+  watchers: CommonCheckerSet,
+): CompactableLogStore {
   const checkers = isWatched ? watchers : null;
   return {
     readCommitted: (from, to, entriesMax, bytesMax) =>
@@ -70,12 +70,12 @@ export function watchStore(
     get base() {
       return store.base;
     },
-    cut: async (record, passed = []) => {
+    compact: async (record, passed = []) => {
       const epochs = passed.map((proof) => ({ type: 'epoch', proof }) as const);
       const records: readonly StoreRecord[] = [...epochs, { type: 'base', record }];
       touch();
       checkers?.notify('storing', id, records);
-      await store.cut(record, passed);
+      await store.compact(record, passed);
       checkers?.notify('stored', id, records);
       touch();
     },
@@ -86,9 +86,9 @@ export function watchStore(
  * Reports signatures that are made outside a replica. No replica would catch a checker's error there, so it goes to
  * `fail`.
  */
-export function watchSigner(
-  { id, isWatched }: WatchDeps,
-  checkers: Watchers,
+export function observeSigner(
+  { id, isWatched }: NodeObserverDeps,
+  checkers: CommonCheckerSet,
   fail: (error: Error) => void,
 ): (signed: Signed) => void {
   return (signed) => {
@@ -102,13 +102,13 @@ export function watchSigner(
 }
 
 /** The parts of a machine that a simulated node needs, including those for snapshots. */
-export type SimMachine = Pick<Executor, keyof Executor>;
+export type SimMachine = Pick<EntryExecutor, keyof EntryExecutor>;
 
-export function watchParts(
-  disk: PartDisk,
-  { id, isWatched, touch }: WatchDeps,
-  watchers: Watchers,
-): PartStore {
+export function observeSnapshotParts(
+  disk: SimSnapshotDisk,
+  { id, isWatched, touch }: NodeObserverDeps,
+  watchers: CommonCheckerSet,
+): SnapshotPartStore {
   const parts = disk.open(touch);
   return {
     ...parts,
@@ -120,14 +120,14 @@ export function watchParts(
 }
 
 /** `isChecked` returns whether the checkers may see the results. */
-export function watchMachine(
+export function observeMachine(
   machine: SimMachine,
-  isJudged: () => boolean,
-  { id, isWatched }: WatchDeps,
-  watchers: Watchers,
+  isChecked: () => boolean,
+  { id, isWatched }: NodeObserverDeps,
+  watchers: CommonCheckerSet,
 ): SimMachine {
   const checkers = isWatched ? watchers : null;
-  const tell = (): void => {
+  const notifyApplied = (): void => {
     const { index, hash } = machine.applied;
     checkers?.notify('applied', id, { index, hash, stateDigest: machine.stateDigest });
   };
@@ -156,10 +156,10 @@ export function watchMachine(
     },
     apply: async (entry, executed) => {
       const outcomes = await machine.apply(entry, (now) => {
-        if (isJudged()) checkers?.notify('executed', id, entry, now);
+        if (isChecked()) checkers?.notify('executed', id, entry, now);
         executed?.(now);
       });
-      tell();
+      notifyApplied();
       return outcomes;
     },
     onItem: (listener) => {
@@ -173,7 +173,7 @@ export function watchMachine(
     },
     reopen: () => {
       machine.reopen();
-      tell();
+      notifyApplied();
     },
     close: () => machine.close(),
   };

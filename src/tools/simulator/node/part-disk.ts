@@ -2,24 +2,24 @@
  * The parts of snapshots on a simulated disk, as files. A part exists once it is durable, and a crash loses those that
  * are being written.
  */
-import type { Digest, Hash } from '../../../consensus/model/ids.ts';
-import type { PartStore } from '../../../replica/snapshots/ports.ts';
-import type { DiskOptions } from './disk.ts';
-import type { Scheduler } from '../scheduler.ts';
+import type { HashFunction, Hash } from '../../../consensus/model/ids.ts';
+import type { SnapshotPartStore } from '../../../replica/snapshots/ports.ts';
+import type { SimDiskOptions } from './disk.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
 
-export interface PartDiskDeps extends DiskOptions {
-  readonly scheduler: Scheduler;
-  readonly digest: Digest;
+export interface SimSnapshotDiskDeps extends SimDiskOptions {
+  readonly scheduler: VirtualTimeScheduler;
+  readonly digest: HashFunction;
   /** Whether writes fail now. */
   readonly hasFailed: () => boolean;
 }
 
-export class PartDisk {
-  readonly #deps: PartDiskDeps;
+export class SimSnapshotDisk {
+  readonly #deps: SimSnapshotDiskDeps;
   #files = new Map<Hash, Uint8Array>();
   #session = 0;
 
-  constructor(deps: PartDiskDeps) {
+  constructor(deps: SimSnapshotDiskDeps) {
     this.#deps = deps;
   }
 
@@ -41,7 +41,7 @@ export class PartDisk {
    * Opens the store for a process. After a crash, its writes never complete. `touch` is called wherever a crash may
    * happen.
    */
-  open(touch: () => void): PartStore {
+  open(touch: () => void): SnapshotPartStore {
     const { digest } = this.#deps;
     const session = ++this.#session;
     return {

@@ -1,16 +1,16 @@
 /** The clock and the links of a simulated process, which end with it. */
-import type { Now } from '../../../consensus/core.ts';
+import type { CurrentTime } from '../../../consensus/core.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
-import type { Epochs } from '../../../crypto/epochs.ts';
+import type { EpochHistory } from '../../../crypto/epochs.ts';
 import type { Clock, Links } from '../../../replica/ports.ts';
-import type { Place } from '../network.ts';
-import type { Surroundings } from './surroundings.ts';
-import type { WatchDeps } from './observed.ts';
+import type { ProcessAddress } from '../network.ts';
+import type { SimNodeEnvironment } from './environment.ts';
+import type { NodeObserverDeps } from './observed.ts';
 
-export interface ProcessPortsDeps {
-  readonly place: Place;
-  readonly world: Surroundings;
-  readonly watch: WatchDeps;
+export interface SimProcessIoDeps {
+  readonly place: ProcessAddress;
+  readonly world: SimNodeEnvironment;
+  readonly watch: NodeObserverDeps;
   /** This node's wall clock minus the true time, in milliseconds. */
   readonly skewMs: () => number;
   /** L2: closes a link after an invalid message. */
@@ -22,13 +22,13 @@ interface Process {
   readonly isAlive: boolean;
 }
 
-export function clockOf(
-  { world, skewMs }: Pick<ProcessPortsDeps, 'world' | 'skewMs'>,
+export function simulatedProcessClock(
+  { world, skewMs }: Pick<SimProcessIoDeps, 'world' | 'skewMs'>,
   process: Process,
 ): Clock {
   const { scheduler } = world;
   return {
-    now: (): Now => ({
+    now: (): CurrentTime => ({
       monotonicMs: scheduler.nowMs,
       wallMs: Math.max(0, world.wallMs() + skewMs()),
     }),
@@ -48,9 +48,9 @@ export function clockOf(
 }
 
 /** `known` holds the epochs that the links have proven. */
-export function linksOf(
-  { place, world, watch, closesPeer, closesClient }: ProcessPortsDeps,
-  known: Epochs,
+export function simulatedProcessLinks(
+  { place, world, watch, closesPeer, closesClient }: SimProcessIoDeps,
+  known: EpochHistory,
   process: Process,
 ): Links {
   return {

@@ -1,65 +1,70 @@
 /** A process of a simulated node, from its start to its crash. It runs the real host, core, log and machine. */
 import { equalBytes } from '../../../base/bytes.ts';
-import type { Recovered } from '../../../consensus/model/record.ts';
+import type { RecoveredState } from '../../../consensus/model/record.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { LinkRole } from '../../../consensus/model/statement.ts';
-import type { Epochs } from '../../../crypto/epochs.ts';
+import type { EpochHistory } from '../../../crypto/epochs.ts';
 import { makeSigner } from '../../../crypto/sign.ts';
-import type { Signer } from '../../../crypto/sign.ts';
-import type { CutLogStore, Log } from '../../../replica/ports.ts';
-import { LastCut } from '../../../replica/snapshots/last-cut.ts';
-import type { PartStore } from '../../../replica/snapshots/ports.ts';
+import type { NodeSigner } from '../../../crypto/sign.ts';
+import type { CompactableLogStore, Log } from '../../../replica/ports.ts';
+import { SnapshotLayout } from '../../../replica/snapshots/snapshot-layout.ts';
+import type { SnapshotPartStore } from '../../../replica/snapshots/ports.ts';
 import type { AnyReplica, Host } from '../../../replica/host.ts';
 import type { HostStatus } from '../../../replica/status.ts';
-import { openMachine } from '../../../machine/executor.ts';
-import { settleKey, whyRemoved } from '../../../server/membership.ts';
+import { openExecutor } from '../../../machine/executor.ts';
+import { completeKeyRotation, whyRemoved } from '../../../server/membership.ts';
 import { makeHost } from '../../../server/make-host.ts';
 import type { MakeHostDeps } from '../../../server/make-host.ts';
-import { ProgressFeed } from '../../../server/progress.ts';
+import { NodeProgressFeed } from '../../../server/progress.ts';
 import { NodeSnapshots } from '../../../server/snapshots.ts';
 import { openLog } from '../../../storage/level-log.ts';
-import { dropUnfinished } from '../../../storage/restore-state.ts';
+import { dropIncompleteState } from '../../../storage/restore-state.ts';
 import { encodeBody } from '../../../wire/body.ts';
 import { fakeEd25519 } from '../fake-ed25519.ts';
-import type { Report } from '../checkers/checker.ts';
-import { clockOf, linksOf } from './process-ports.ts';
-import type { ProcessPortsDeps } from './process-ports.ts';
-import type { SimDirectory } from './directory.ts';
-import type { SimKeys } from './keys.ts';
-import type { Running, SomeCore } from '../protocol.ts';
-import { watchMachine, watchParts, watchSigner, watchStore } from './observed.ts';
-import { BACKUP_EVERY } from '../snapshot-plan.ts';
+import type { NodeLogLine } from '../checkers/checker.ts';
+import { simulatedProcessClock, simulatedProcessLinks } from './process-ports.ts';
+import type { SimProcessIoDeps } from './process-ports.ts';
+import type { SimDataDirectory } from './directory.ts';
+import type { SimNodeKeys } from './keys.ts';
+import type { RunningReplica, CoreOfEitherProtocol } from '../protocol.ts';
+import {
+  observeMachine,
+  observeSnapshotParts,
+  observeSigner,
+  observeLogStore,
+} from './observed.ts';
+import { BACKUP_INTERVAL_ENTRIES } from '../snapshot-plan.ts';
 
-export interface NodeProcessDeps extends ProcessPortsDeps {
-  readonly keys: SimKeys;
+export interface SimProcessDeps extends SimProcessIoDeps {
+  readonly keys: SimNodeKeys;
   /** G5: the proofs of epochs in the node's files, if the node joined later. */
   readonly proofs: readonly EpochProof[];
-  readonly directory: SimDirectory;
+  readonly directory: SimDataDirectory;
   /** Called when the link to a peer works again. It notifies whichever process is then running on this node. */
   readonly connected: (peer: NodeId) => void;
-  readonly reports: (level: string, report: Report) => void;
+  readonly reports: (level: string, report: NodeLogLine) => void;
   /** Called when the host has stopped with an error. */
-  readonly died: (process: NodeProcess, error: unknown) => void;
+  readonly died: (process: SimProcess, error: unknown) => void;
   /** G8: called when the host has stopped permanently, because the node was removed and is not needed any more. */
-  readonly retired: (process: NodeProcess, reason: string) => void;
+  readonly retired: (process: SimProcess, reason: string) => void;
 }
 
-export class NodeProcess {
-  readonly #deps: NodeProcessDeps;
+export class SimProcess {
+  readonly #deps: SimProcessDeps;
   #isAlive = true;
   #host: Host | null = null;
   /** The replica of the present epoch. */
-  #running: Running | null = null;
+  #running: RunningReplica | null = null;
   /** The epochs that the links know. They may be newer than those in the log (L1). */
-  #known: Epochs | null = null;
-  #progress: ProgressFeed | null = null;
-  #store: Pick<CutLogStore, 'base'> | null = null;
+  #known: EpochHistory | null = null;
+  #progress: NodeProgressFeed | null = null;
+  #store: Pick<CompactableLogStore, 'base'> | null = null;
 
-  constructor(deps: NodeProcessDeps) {
+  constructor(deps: SimProcessDeps) {
     this.#deps = deps;
   }
 
@@ -68,17 +73,17 @@ export class NodeProcess {
   }
 
   /** The core; null unless the process runs. */
-  get core(): SomeCore | null {
+  get core(): CoreOfEitherProtocol | null {
     return this.#isAlive ? (this.#running?.running ?? null) : null;
   }
 
   /** The epochs that the links know; null until the log is open. */
-  get epochs(): Epochs | null {
+  get epochs(): EpochHistory | null {
     return this.#known;
   }
 
   /** The progress feed for the node's etcd server; null unless the process is running. */
-  get progress(): ProgressFeed | null {
+  get progress(): NodeProgressFeed | null {
     return this.#isAlive ? this.#progress : null;
   }
 
@@ -106,11 +111,11 @@ export class NodeProcess {
     await log.open();
     const state = directory.state.open();
     await state.open();
-    await dropUnfinished(state);
-    const lastCut = new LastCut();
+    await dropIncompleteState(state);
+    const lastCut = new SnapshotLayout();
     const service = world.makeMachine();
-    const clock = clockOf(this.#deps, this);
-    const executor = await openMachine({
+    const clock = simulatedProcessClock(this.#deps, this);
+    const executor = await openExecutor({
       database: state,
       digest: context.digest,
       machine: service,
@@ -119,12 +124,12 @@ export class NodeProcess {
     });
     // Whether `LinearizabilityChecker` checks the results. Its model only knows the key-value service. A crashed
     // process is not checked, because it may still read what remains of its disk.
-    const isJudged = (): boolean => this.#isAlive && service.name === 'key-value';
-    const machine = watchMachine(executor, isJudged, watch, checkers);
-    const openParts = (): Promise<PartStore> =>
-      Promise.resolve(watchParts(directory.parts, watch, checkers));
+    const isChecked = (): boolean => this.#isAlive && service.name === 'key-value';
+    const machine = observeMachine(executor, isChecked, watch, checkers);
+    const openParts = (): Promise<SnapshotPartStore> =>
+      Promise.resolve(observeSnapshotParts(directory.parts, watch, checkers));
     const ports = { machine, context, log: this.#log, clock, ed25519: fakeEd25519 };
-    const onSigned = watchSigner(watch, checkers, (error) => died(this, error));
+    const onSigned = observeSigner(watch, checkers, (error) => died(this, error));
     const data = {
       self,
       genesis,
@@ -137,13 +142,13 @@ export class NodeProcess {
     const { store: plain, ...loaded } = await openLog(data, { machine, context });
     if (watch.isWatched)
       checkers.notify('opened', self, plain.base, directory, loaded.epochs.configuration.epoch);
-    const store = watchStore(plain, watch, checkers);
+    const store = observeLogStore(plain, watch, checkers);
     this.#store = store;
     const { epochs } = loaded;
     const known = epochs.copy();
     this.#known = known;
     this.learn(this.#deps.proofs);
-    const links = linksOf(this.#deps, known, this);
+    const links = simulatedProcessLinks(this.#deps, known, this);
     const surroundings = {
       ...ports,
       place,
@@ -158,17 +163,18 @@ export class NodeProcess {
           entry,
           machine.stateDigest as Hash,
           isOrdered ||
-            (plan.snapshots?.makesBackups === true && entry.header.index % BACKUP_EVERY === 0),
+            (plan.snapshots?.makesBackups === true &&
+              entry.header.index % BACKUP_INTERVAL_ENTRIES === 0),
         );
         progress.applied(entry.header.term);
       },
     };
-    const progress = new ProgressFeed({
+    const progress = new NodeProgressFeed({
       applied: () => machine.applied.index,
       leader: () => host.status().core.leader,
       defer: (callback) => clock.defer(callback),
     });
-    const makeReplica = (recovered: Recovered, onSettled: () => void): AnyReplica => {
+    const makeReplica = (recovered: RecoveredState, onSettled: () => void): AnyReplica => {
       const options = { self, configuration: configurationIn(recovered.genesis) };
       if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
       this.#running?.ended();
@@ -183,7 +189,7 @@ export class NodeProcess {
       newest: known,
       signer: this.#signer(),
       makeReplica,
-      snapshotLinks: { ...links, ...protocol.sharing(place, links) },
+      snapshotLinks: { ...links, ...protocol.snapshotLinks(place, links) },
       kept:
         plan.snapshots === null
           ? null
@@ -193,13 +199,13 @@ export class NodeProcess {
             ),
       whyRemoved: this.#whyRemoved,
       onInstalled: () => progress.stateInstalled(),
-      onSettled: () => void settleKey({ self, keys }, epochs.current),
+      onSettled: () => void completeKeyRotation({ self, keys }, epochs.current),
     });
     if (!this.#isAlive) return;
     this.#host = host;
     this.#progress = progress;
     this.#listen(host);
-    this.#meetPeers();
+    this.#connectToPeers();
     host.start();
     host.stopped.then(
       () => (host.removed === null ? undefined : retired(this, host.removed)),
@@ -210,7 +216,7 @@ export class NodeProcess {
     host.stopped.catch((error: unknown) => died(this, error));
   }
 
-  #signer(): Signer {
+  #signer(): NodeSigner {
     const { keys, watch, world } = this.#deps;
     return makeSigner(
       { self: watch.id, secretKey: keys.present.secretKey, ...world.context },
@@ -268,12 +274,12 @@ export class NodeProcess {
   }
 
   /** Notifies the host that the link to a peer is up. */
-  meet(peer: NodeId): void {
+  peerConnected(peer: NodeId): void {
     this.#host?.peerConnected(peer);
     this.#host?.peerTakesSnapshots(peer);
   }
 
-  #meetPeers(): void {
+  #connectToPeers(): void {
     const { place, world, watch, connected } = this.#deps;
     const { network, scheduler } = world;
     for (const peer of world.nodes) {
@@ -296,10 +302,10 @@ export class NodeProcess {
   }
 
   /** Returns the node's status, and passes the core's state to the checkers. Null unless the process is running. */
-  look(): HostStatus | null {
+  poll(): HostStatus | null {
     if (!this.#isAlive || this.#running === null) return null;
     const status = this.#running.replica.status();
-    this.#running.look(status);
+    this.#running.poll(status);
     return status;
   }
 }

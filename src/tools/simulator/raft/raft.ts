@@ -1,53 +1,53 @@
 /** Plain Raft in the simulator: messages are unsigned, clients trust the node that they ask, and a majority decides. */
 import { limits } from '../../../base/limits.ts';
-import type { Parameters } from '../../../consensus/model/configuration.ts';
+import type { ProtocolParameters } from '../../../consensus/model/configuration.ts';
 import type { Signature } from '../../../consensus/model/ids.ts';
-import { blockingSize, noByzantineFaults, quorumSize } from '../../../consensus/model/quorum.ts';
+import { blockingSetSize, noByzantineFaults, quorumSize } from '../../../consensus/model/quorum.ts';
 import { createRaft } from '../../../consensus/raft/core.ts';
 import type { RaftMessage } from '../../../consensus/raft/message.ts';
-import type { State } from '../../../consensus/raft/state.ts';
+import type { RaftState } from '../../../consensus/raft/state.ts';
 import { Keyring } from '../../../crypto/keyring.ts';
-import { makeSigner, UNSIGNED } from '../../../crypto/sign.ts';
-import { Verifier } from '../../../crypto/verify.ts';
+import { makeSigner, EMPTY_SIGNATURE } from '../../../crypto/sign.ts';
+import { MessageVerifier } from '../../../crypto/verify.ts';
 import type { Links } from '../../../replica/ports.ts';
-import { raftWire } from '../../../replica/raft.ts';
+import { raftMessageCodec } from '../../../replica/raft.ts';
 import { Replica } from '../../../replica/replica.ts';
-import { ReplyToAsker } from '../../../replica/reply-policy.ts';
+import { DirectRequestTracker } from '../../../replica/reply-policy.ts';
 import { encodeBody } from '../../../wire/body.ts';
-import { encodeContent } from '../../../wire/payload.ts';
-import type { Checker } from '../checkers/checker.ts';
-import { Checkers } from '../checkers/checkers.ts';
-import { Clocks } from '../checkers/clocks.ts';
-import { Memory } from '../checkers/memory.ts';
-import { Survival } from '../checkers/survival.ts';
-import type { Place } from '../network.ts';
-import { watchCore } from '../node/observed.ts';
-import type { Plan } from '../plan.ts';
-import type { Grounds, Process, Running, SimProtocol } from '../protocol.ts';
-import { RaftConspiracy } from './adversary/conspiracy.ts';
+import { encodeEntryContent } from '../../../wire/payload.ts';
+import type { InvariantChecker } from '../checkers/checker.ts';
+import { CheckerSet } from '../checkers/checkers.ts';
+import { TimestampChecker } from '../checkers/clocks.ts';
+import { MemoryBoundChecker } from '../checkers/memory.ts';
+import { DurabilityChecker } from '../checkers/survival.ts';
+import type { ProcessAddress } from '../network.ts';
+import { observeCore } from '../node/observed.ts';
+import type { SimPlan } from '../plan.ts';
+import type { SimContext, SimReplicaDeps, RunningReplica, SimProtocol } from '../protocol.ts';
+import { RaftAdversary } from './adversary/adversary.ts';
 import {
-  AppendOnly,
-  ElectionSafety,
-  LeaderCompleteness,
-  LogMatching,
-  StateMachineSafety,
+  LeaderAppendOnlyChecker,
+  ElectionSafetyChecker,
+  LeaderCompletenessChecker,
+  LogMatchingChecker,
+  StateMachineSafetyChecker,
 } from './checkers/figure-3.ts';
-import { raftBounds } from './checkers/memory-bounds.ts';
-import { Promises } from './checkers/promises.ts';
-import { Sometimes } from './checkers/sometimes.ts';
+import { raftMemoryBounds } from './checkers/memory-bounds.ts';
+import { RaftPersistenceChecker } from './checkers/promises.ts';
+import { RaftCoverageCounter } from './checkers/sometimes.ts';
 
 export class SimRaft implements SimProtocol {
-  readonly conspiracy: RaftConspiracy;
-  readonly checkers: Checkers<RaftMessage, State>;
-  readonly #grounds: Grounds;
+  readonly conspiracy: RaftAdversary;
+  readonly checkers: CheckerSet<RaftMessage, RaftState>;
+  readonly #sim: SimContext;
 
-  constructor(grounds: Grounds) {
-    this.#grounds = grounds;
-    this.conspiracy = new RaftConspiracy(grounds);
+  constructor(sim: SimContext) {
+    this.#sim = sim;
+    this.conspiracy = new RaftAdversary(sim);
     const isBetrayed = this.conspiracy.ids.size > 0;
-    this.checkers = new Checkers([
-      new StateMachineSafety(),
-      new Sometimes(),
+    this.checkers = new CheckerSet([
+      new StateMachineSafetyChecker(),
+      new RaftCoverageCounter(),
       ...(isBetrayed ? [] : this.#ofHonestClusters()),
     ]);
   }
@@ -56,94 +56,98 @@ export class SimRaft implements SimProtocol {
    * The checkers of invariants that plain Raft only keeps without faulty nodes. With a traitor they would fail at once,
    * before the other checkers can show the harm to users.
    */
-  #ofHonestClusters(): readonly Checker<RaftMessage, State>[] {
-    const { genesis, nodeIds: voters } = this.#grounds;
+  #ofHonestClusters(): readonly InvariantChecker<RaftMessage, RaftState>[] {
+    const { genesis, nodeIds: voters } = this.#sim;
     const { clients, parameters } = genesis.configuration;
-    const bounds = raftBounds({
+    const bounds = raftMemoryBounds({
       voters: voters.length,
       clients: clients.length,
       capacityBytes: parameters.capacityBytes,
     });
     return [
-      new Promises(),
-      new ElectionSafety(),
-      new AppendOnly(),
-      new LogMatching(),
-      new LeaderCompleteness(),
-      new Survival({ voters, traitors: 0, quorum: quorumSize(voters.length, noByzantineFaults) }),
+      new RaftPersistenceChecker(),
+      new ElectionSafetyChecker(),
+      new LeaderAppendOnlyChecker(),
+      new LogMatchingChecker(),
+      new LeaderCompletenessChecker(),
+      new DurabilityChecker({
+        voters,
+        traitors: 0,
+        quorum: quorumSize(voters.length, noByzantineFaults),
+      }),
       // The timestamps come from the leader's own clock, and never decrease. No other clock affects the log.
-      new Clocks({ clockDriftMs: 0 }),
-      new Memory(bounds),
+      new TimestampChecker({ clockDriftMs: 0 }),
+      new MemoryBoundChecker(bounds),
     ];
   }
 
   /** With a traitor, the run uses Raft as in the paper, where only the leader gets Responses. */
   get #responses(): 'leader' | 'all' {
-    const { allHear, traitors } = this.#grounds.plan;
+    const { allHear, traitors } = this.#sim.plan;
     return allHear && traitors.length === 0 ? 'all' : 'leader';
   }
 
-  run({ options, place, recovered, watch, ...deps }: Process): Running {
+  run({ options, place, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
     const { context, clock } = deps;
     const { self } = options;
     const { naming } = context;
-    const random = this.#grounds.random.fork();
+    const random = this.#sim.random.fork();
     const core = createRaft(
       {
         ...options,
         responses: this.#responses,
-        eagerEntries: this.#grounds.plan.batchesWait ? limits.eagerEntries : limits.window,
-        cacheEntries: this.#grounds.plan.cacheEntries,
+        eagerEntries: this.#sim.plan.batchesWait ? limits.eagerEntries : limits.window,
+        cacheEntries: this.#sim.plan.cacheEntries,
       },
-      { naming, encodeContent, random },
+      { naming, encodeContent: encodeEntryContent, random },
       recovered,
       clock.now(),
     );
     const checkers = watch.isWatched ? this.checkers : null;
-    const honest = watchCore(core, watch, checkers);
-    const possession = this.conspiracy.possessionOf(place);
+    const honest = observeCore(core, watch, checkers);
+    const wrapper = this.conspiracy.wrapperFor(place);
     const replica = new Replica<RaftMessage>(options, {
       ...deps,
-      core: possession?.wrapCore(honest) ?? honest,
-      links: possession?.wrapLinks(deps.links) ?? deps.links,
-      wire: raftWire({ context }),
+      core: wrapper?.wrapCore(honest) ?? honest,
+      links: wrapper?.wrapLinks(deps.links) ?? deps.links,
+      wire: raftMessageCodec({ context }),
       verifier: this.makeVerifier(),
       signer: makeSigner(
-        { self, secretKey: this.#grounds.keysOf(self).present.secretKey, ...context },
+        { self, secretKey: this.#sim.keysOf(self).present.secretKey, ...context },
         { ed25519: null, encodeBody },
       ),
-      replyPolicy: new ReplyToAsker(),
+      replyPolicy: new DirectRequestTracker(),
     });
     return {
       running: { protocol: 'raft', core },
       replica,
-      look: (status) => checkers?.polled(options.self, status, core.state),
-      ended: () => possession?.ended(),
+      poll: (status) => checkers?.polled(options.self, status, core.state),
+      ended: () => wrapper?.ended(),
     };
   }
 
   /** Plain Raft has no snapshots. */
-  sharing(_place: Place, links: Links): Links {
+  snapshotLinks(_place: ProcessAddress, links: Links): Links {
     return links;
   }
 
-  believedOf(voters: number): number {
-    return blockingSize(voters, noByzantineFaults);
+  repliesNeeded(voters: number): number {
+    return blockingSetSize(voters, noByzantineFaults);
   }
 
-  makeVerifier(): Verifier {
-    const { configuration, entry } = this.#grounds.genesis;
-    const { clusterId, digest } = this.#grounds.context;
+  makeVerifier(): MessageVerifier {
+    const { configuration, entry } = this.#sim.genesis;
+    const { clusterId, digest } = this.#sim.context;
     const keyring = new Keyring({ configuration, genesis: entry });
-    return new Verifier({ keyring, clusterId, digest }, { ed25519: null });
+    return new MessageVerifier({ keyring, clusterId, digest }, { ed25519: null });
   }
 
   makeClientSigner(): () => Signature {
-    return () => UNSIGNED;
+    return () => EMPTY_SIGNATURE;
   }
 
   livenessBoundMs(): number {
-    return livenessBoundMs(this.#grounds.genesis.configuration.parameters, this.#grounds.plan);
+    return livenessBoundMs(this.#sim.genesis.configuration.parameters, this.#sim.plan);
   }
 }
 
@@ -162,8 +166,8 @@ const LEGS = 6;
  * entries, and clients repeat their requests.
  */
 function livenessBoundMs(
-  { electionTimeoutMs, requestTimeoutMs }: Parameters,
-  { healedDelayMsMax, syncMsMax }: Plan,
+  { electionTimeoutMs, requestTimeoutMs }: ProtocolParameters,
+  { healedDelayMsMax, syncMsMax }: SimPlan,
 ): number {
   const winMs = LEGS * (healedDelayMsMax + syncMsMax);
   return ELECTIONS * (2 * electionTimeoutMs + winMs) + 8 * requestTimeoutMs;

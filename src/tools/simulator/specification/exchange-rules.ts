@@ -2,10 +2,10 @@
  * G10: the rules for replacing a convicted voter, in the form of `rules.ts`. `VoterReplacementChecker` checks every
  * committed replacement against them.
  */
-import type { Rule } from './rules.ts';
-import { faultsOf } from './rules.ts';
+import type { SigningRule } from './rules.ts';
+import { specFaultsTolerated } from './rules.ts';
 
-export interface Exchange {
+export interface SpecVoterReplacement {
   /** The node against which there is evidence. */
   readonly convicted: string;
   /** Whether that node has contradicted itself. */
@@ -16,11 +16,11 @@ export interface Exchange {
 
 type Lists = Readonly<Record<'voters' | 'standbys' | 'suspended', readonly string[]>>;
 
-interface ExchangeRule extends Pick<Rule, 'rule' | 'says'> {
-  readonly allows: (exchange: Exchange) => boolean;
+interface ExchangeRule extends Pick<SigningRule, 'rule' | 'says'> {
+  readonly allows: (exchange: SpecVoterReplacement) => boolean;
 }
 
-export const EXCHANGE_RULES: readonly ExchangeRule[] = [
+export const VOTER_REPLACEMENT_RULES: readonly ExchangeRule[] = [
   {
     rule: 'G10 (evidence)',
     says: 'Only a node that has contradicted itself loses its vote.',
@@ -45,6 +45,6 @@ export const EXCHANGE_RULES: readonly ExchangeRule[] = [
   {
     rule: 'G10 (limit)',
     says: 'At most f nodes are suspended.',
-    allows: ({ after }) => after.suspended.length <= faultsOf(after.voters.length),
+    allows: ({ after }) => after.suspended.length <= specFaultsTolerated(after.voters.length),
   },
 ];

@@ -6,14 +6,19 @@
  * several replies from a voter, which makes progress in between. A traitor may give any reply, in each epoch in which
  * it votes.
  */
-import type { Answer, Read } from './rules.ts';
-import { faultsOf, quorumOf, READ_RULES, SHOW_RULE } from './rules.ts';
+import type { SpecReadReply, SpecRead } from './rules.ts';
+import {
+  specFaultsTolerated,
+  specQuorumSize,
+  QUORUM_READ_RULES,
+  READ_REPLY_RULE,
+} from './rules.ts';
 
 const END = 2;
 const WRITE = 3;
 
 /** The replies of an honest voter at each stage of its progress. */
-const STAGES: readonly Omit<Answer, 'voter'>[] = [
+const STAGES: readonly Omit<SpecReadReply, 'voter'>[] = [
   { epoch: 0, prepared: 1, applied: 1 },
   { epoch: 0, prepared: END, applied: 1 },
   // The voter has applied the end of the epoch, but has not entered the next one.
@@ -31,17 +36,17 @@ const LIES = [0, 1].flatMap((epoch) =>
   ),
 );
 
-export interface Change {
+export interface ReadModelSize {
   readonly voters: number;
   /** How many voters epoch 1 replaces. */
   readonly replaced: number;
 }
 
-export interface Found {
+export interface ReadModelCheckResult {
   /** How many states of the voters were tried. */
   readonly states: number;
   /** The answers by which a read misses the write; null if there are none. */
-  readonly stale: Read | null;
+  readonly stale: SpecRead | null;
 }
 
 interface Voter {
@@ -54,17 +59,20 @@ interface Voter {
 }
 
 /** `without` names a rule to disable. */
-export function exploreReads(
-  { voters: n, replaced }: Change,
+export function modelCheckReads(
+  { voters: n, replaced }: ReadModelSize,
   without: string | null = null,
-): Found {
-  const rules = READ_RULES.filter(({ rule }) => rule !== without);
-  const isShown = (answer: Answer, { isTraitor }: Voter): boolean =>
-    isTraitor || answer.epoch > 0 || SHOW_RULE.rule === without || SHOW_RULE.allows(answer, END);
+): ReadModelCheckResult {
+  const rules = QUORUM_READ_RULES.filter(({ rule }) => rule !== without);
+  const isShown = (answer: SpecReadReply, { isTraitor }: Voter): boolean =>
+    isTraitor ||
+    answer.epoch > 0 ||
+    READ_REPLY_RULE.rule === without ||
+    READ_REPLY_RULE.allows(answer, END);
   let states = 0;
   for (const voters of statesOf(n, replaced)) {
     states++;
-    const said = (isLie: boolean): readonly Answer[] =>
+    const said = (isLie: boolean): readonly SpecReadReply[] =>
       voters
         .filter(({ isTraitor }) => isTraitor === isLie)
         .flatMap((voter) => answersOf(voter).filter((answer) => isShown(answer, voter)));
@@ -77,7 +85,7 @@ export function exploreReads(
 }
 
 /** All replies that a voter may give from now on. */
-function answersOf({ name: voter, votes, isTraitor, stage }: Voter): readonly Answer[] {
+function answersOf({ name: voter, votes, isTraitor, stage }: Voter): readonly SpecReadReply[] {
   const said = isTraitor ? LIES : STAGES.slice(stage);
   return said.filter(({ epoch }) => votes[epoch]).map((one) => ({ ...one, voter }));
 }
@@ -102,7 +110,7 @@ function statesOf(n: number, replaced: number): readonly (readonly Voter[])[] {
       const ofEpoch = voters.filter(({ votes }) => votes[epoch]);
       const traitors = ofEpoch.filter(({ isTraitor }) => isTraitor).length;
       const prepared = ofEpoch.filter(({ isTraitor, stage }) => isTraitor || stage >= least).length;
-      return traitors <= faultsOf(n) && prepared >= quorumOf(n);
+      return traitors <= specFaultsTolerated(n) && prepared >= specQuorumSize(n);
     });
   return states.filter(isPossible);
 }
@@ -113,10 +121,10 @@ function statesOf(n: number, replaced: number): readonly (readonly Voter[])[] {
  */
 function readsWithout(
   entry: number,
-  honest: readonly Answer[],
-  lies: readonly Answer[],
+  honest: readonly SpecReadReply[],
+  lies: readonly SpecReadReply[],
   voters: number,
-): readonly Read[] {
+): readonly SpecRead[] {
   const old = [...honest.filter(({ applied }) => applied < entry), ...lies];
   return [[0], [1], [0, 1]].flatMap((epochs) =>
     [1, END, WRITE].map((least) => ({

@@ -8,10 +8,19 @@
  *   prepare steps. This suffices because no rule depends on signatures of later terms, and the rules for accepting do
  *   not depend on what was prepared.
  */
-import type { Entry, Rule, Step, Voter, World } from './rules.ts';
-import { agree, contains, faultsOf, forbids, isPartOf, quorumOf, RULES, sign } from './rules.ts';
+import type { SpecEntry, SigningRule, SpecStep, SpecVoter, SpecState } from './rules.ts';
+import {
+  areOnSameChain,
+  logContainsEntry,
+  specFaultsTolerated,
+  findViolatedRule,
+  isStepImpliedBy,
+  specQuorumSize,
+  SIGNING_RULES,
+  withSignedStep,
+} from './rules.ts';
 
-export interface Size {
+export interface AgreementModelSize {
   readonly voters: number;
   readonly terms: number;
   readonly indexes: number;
@@ -24,7 +33,7 @@ export interface Size {
   readonly traitors?: number;
 }
 
-export interface Found {
+export interface AgreementModelCheckResult {
   /** How many different states were tried. */
   readonly states: number;
   /** The steps by which two honest nodes come to disagree; null if they never do. */
@@ -36,40 +45,42 @@ interface State {
   readonly term: number;
   readonly round: 'accept' | 'prepare';
   /** The honest voters. */
-  readonly voters: readonly Voter[];
+  readonly voters: readonly SpecVoter[];
   /** The highest entry of each chain that a node has committed. */
-  readonly committed: readonly Entry[];
+  readonly committed: readonly SpecEntry[];
   readonly before: State | null;
   readonly event: string;
 }
 
-const GENESIS: Entry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
-const NEW_VOTER: Voter = { isTraitor: false, signed: [] };
-const TRAITOR: Voter = { isTraitor: true, signed: [] };
+const GENESIS: SpecEntry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
+const NEW_VOTER: SpecVoter = { isTraitor: false, signed: [] };
+const TRAITOR: SpecVoter = { isTraitor: true, signed: [] };
 
 /**
  * `without` names a rule to disable. Rules with `isConduct` are always disabled, to show that agreement does not need
  * them.
  */
-export function explore(
-  size: Size,
+export function modelCheckAgreement(
+  size: AgreementModelSize,
   without: string | null = null,
   statesMax: number = Infinity,
-): Found {
-  const rules = RULES.filter(({ rule, isConduct = false }) => rule !== without && !isConduct);
+): AgreementModelCheckResult {
+  const rules = SIGNING_RULES.filter(
+    ({ rule, isConduct = false }) => rule !== without && !isConduct,
+  );
   return new Explorer(size, rules).run(statesMax);
 }
 
 class Explorer {
-  readonly #size: Size;
-  readonly #rules: readonly Rule[];
+  readonly #size: AgreementModelSize;
+  readonly #rules: readonly SigningRule[];
   /** All entries that leaders can make. */
-  readonly #entries: readonly Entry[];
+  readonly #entries: readonly SpecEntry[];
   /** Everything that voters could sign in the two rounds, even in terms that are over. */
-  readonly #steps: readonly Step[];
+  readonly #steps: readonly SpecStep[];
   readonly #seen = new Set<string>();
 
-  constructor(size: Size, rules: readonly Rule[]) {
+  constructor(size: AgreementModelSize, rules: readonly SigningRule[]) {
     this.#size = size;
     this.#rules = rules;
     this.#entries = makeEntries(size);
@@ -81,8 +92,8 @@ class Explorer {
     );
   }
 
-  run(statesMax: number): Found {
-    const { voters: n, traitors = faultsOf(n) } = this.#size;
+  run(statesMax: number): AgreementModelCheckResult {
+    const { voters: n, traitors = specFaultsTolerated(n) } = this.#size;
     const voters = Array.from({ length: n - traitors }, () => NEW_VOTER);
     const start = { term: 0, round: 'prepare', voters, committed: [], before: null } as const;
     const states = [this.#enterTerm({ ...start, event: '' })];
@@ -103,7 +114,7 @@ class Explorer {
     );
     const signed = voters.flatMap((voter, i) =>
       steps
-        .filter((step) => !voter.signed.some((one) => isPartOf(step, one)))
+        .filter((step) => !voter.signed.some((one) => isStepImpliedBy(step, one)))
         .filter((step) => this.#allows(step, voter, world))
         .map((step) => this.#sign(state, i, step)),
     );
@@ -112,13 +123,13 @@ class Explorer {
   }
 
   /** Symmetry reduction: entries that differ only in their letter are equivalent, so `b` is only accepted after `a`. */
-  #isFirstOfItsKind({ does, entry }: Step, voters: readonly Voter[]): boolean {
+  #isFirstOfItsKind({ does, entry }: SpecStep, voters: readonly SpecVoter[]): boolean {
     if (does !== 'accept') return true;
-    const isSeen = (one: Entry): boolean =>
-      voters.some(({ signed }) => signed.some((said) => contains(said.entry, one)));
-    for (let at: Entry | null = entry; at !== null; at = at.below) {
+    const isSeen = (one: SpecEntry): boolean =>
+      voters.some(({ signed }) => signed.some((said) => logContainsEntry(said.entry, one)));
+    for (let at: SpecEntry | null = entry; at !== null; at = at.below) {
       const twin = this.#entries[this.#entries.indexOf(at) - 1];
-      if (twin !== undefined && areAlike(twin, at) && !isSeen(twin)) return false;
+      if (twin !== undefined && areSymmetric(twin, at) && !isSeen(twin)) return false;
     }
     return true;
   }
@@ -131,7 +142,7 @@ class Explorer {
     const term = state.term + 1;
     const world = this.#worldOf(state.voters);
     const votes = this.#entries.flatMap((entry) =>
-      Array.from({ length: term }, (_, certified): Step => ({
+      Array.from({ length: term }, (_, certified): SpecStep => ({
         does: 'vote',
         term,
         entry,
@@ -139,14 +150,14 @@ class Explorer {
       })),
     );
     const voters = state.voters.map((voter) =>
-      votes.filter((vote) => this.#allows(vote, voter, world)).reduce(sign, voter),
+      votes.filter((vote) => this.#allows(vote, voter, world)).reduce(withSignedStep, voter),
     );
     const event = `all enter term ${term}`;
     return { ...state, term, round: 'accept', voters, before: state, event };
   }
 
-  #sign(state: State, i: number, step: Step): State {
-    const voters = state.voters.with(i, sign(state.voters[i] as Voter, step));
+  #sign(state: State, i: number, step: SpecStep): State {
+    const voters = state.voters.with(i, withSignedStep(state.voters[i] as SpecVoter, step));
     const committed =
       step.does === 'prepare' ? this.#commit(state.committed, step, voters) : state.committed;
     const event = `voter ${i + 1} ${step.does}s ${step.entry.name} in term ${step.term}`;
@@ -154,24 +165,28 @@ class Explorer {
   }
 
   /** Adds the highest part of a prepared log that can be committed now. */
-  #commit(before: readonly Entry[], step: Step, voters: readonly Voter[]): readonly Entry[] {
+  #commit(
+    before: readonly SpecEntry[],
+    step: SpecStep,
+    voters: readonly SpecVoter[],
+  ): readonly SpecEntry[] {
     const world = this.#worldOf(voters);
-    const log = this.#entries.filter((one) => contains(step.entry, one));
+    const log = this.#entries.filter((one) => logContainsEntry(step.entry, one));
     const last = log.findLast((entry) =>
       this.#allows({ ...step, does: 'commit', entry }, TRAITOR, world),
     );
-    if (last === undefined || before.some((one) => contains(one, last))) return before;
-    return [...before.filter((one) => !contains(last, one)), last];
+    if (last === undefined || before.some((one) => logContainsEntry(one, last))) return before;
+    return [...before.filter((one) => !logContainsEntry(last, one)), last];
   }
 
-  #worldOf(honest: readonly Voter[]): World {
-    const { voters: n, quorum = quorumOf(n) } = this.#size;
+  #worldOf(honest: readonly SpecVoter[]): SpecState {
+    const { voters: n, quorum = specQuorumSize(n) } = this.#size;
     const traitors = Array.from({ length: n - honest.length }, () => TRAITOR);
     return { genesis: GENESIS, voters: [...honest, ...traitors], quorum };
   }
 
-  #allows(step: Step, voter: Voter, world: World): boolean {
-    return forbids(step, voter, world, this.#rules) === null;
+  #allows(step: SpecStep, voter: SpecVoter, world: SpecState): boolean {
+    return findViolatedRule(step, voter, world, this.#rules) === null;
   }
 
   #isNew(state: State): boolean {
@@ -187,7 +202,7 @@ class Explorer {
    */
   #keyOf({ term, round, voters, committed }: State): string {
     const isOver = this.#rules.some(({ rule }) => rule === 'E3 (lower terms)');
-    const matters = (one: Step): boolean =>
+    const matters = (one: SpecStep): boolean =>
       !isOver || (one.term === term && (round === 'accept' || one.does !== 'accept'));
     const own = voters.map(({ signed }) => keyOf(signed.filter((one) => matters(one)))).sort();
     const world = this.#worldOf(voters);
@@ -204,7 +219,12 @@ class Explorer {
 }
 
 /** The name of an entry lists the terms of its log, each with a letter: `1a2b` follows `1a`. */
-function makeEntries({ terms, indexes, variants, ends = false }: Size): readonly Entry[] {
+function makeEntries({
+  terms,
+  indexes,
+  variants,
+  ends = false,
+}: AgreementModelSize): readonly SpecEntry[] {
   const entries = [GENESIS];
   for (const below of entries) {
     const name = below === GENESIS ? '' : below.name;
@@ -220,11 +240,11 @@ function makeEntries({ terms, indexes, variants, ends = false }: Size): readonly
   return entries;
 }
 
-function areAlike(a: Entry, b: Entry): boolean {
+function areSymmetric(a: SpecEntry, b: SpecEntry): boolean {
   return a.below === b.below && a.term === b.term && a.kind === b.kind;
 }
 
-function keyOf(steps: readonly Step[]): string {
+function keyOf(steps: readonly SpecStep[]): string {
   const names = steps.map(
     ({ does, term, certified, entry }) => `${does} ${term} ${certified} ${entry.name}`,
   );
@@ -235,12 +255,12 @@ function keyOf(steps: readonly Step[]): string {
  * Whether there are two logs of which neither continues the other, or two entries that each begin a different next
  * epoch.
  */
-function isForked(committed: readonly Entry[]): boolean {
-  const ends = new Set<Entry>();
+function isForked(committed: readonly SpecEntry[]): boolean {
+  const ends = new Set<SpecEntry>();
   for (const one of committed)
-    for (let at: Entry | null = one; at !== null; at = at.below)
+    for (let at: SpecEntry | null = one; at !== null; at = at.below)
       if (at.kind === 'end') ends.add(at);
-  return ends.size > 1 || committed.some((a) => committed.some((b) => !agree(a, b)));
+  return ends.size > 1 || committed.some((a) => committed.some((b) => !areOnSameChain(a, b)));
 }
 
 function historyOf({ before, event, committed }: State): readonly string[] {

@@ -2,50 +2,56 @@
  * Checks the implementation against the specification. Whatever a node signs or commits has to be a step that the rules
  * allow after all earlier signatures.
  */
-import type { Linked } from '../../../consensus/model/entry.ts';
+import type { HashedHeader } from '../../../consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
-import type { Entry, Rule, Step, Voter, World } from './rules.ts';
-import { contains, forbids, isPartOf, quorumOf, sign } from './rules.ts';
+import type { SpecEntry, SigningRule, SpecStep, SpecVoter, SpecState } from './rules.ts';
+import {
+  logContainsEntry,
+  findViolatedRule,
+  isStepImpliedBy,
+  specQuorumSize,
+  withSignedStep,
+} from './rules.ts';
 
 /** How many of a node's earlier signatures a report lists. */
-const TOLD = 6;
+const REPORTED_SIGNATURES = 6;
 
 const KINDS = { configuration: 'end', term: 'term', batch: 'batch' } as const;
 
 /** A node without a vote can commit, too. */
-const NOBODY: Voter = { isTraitor: false, signed: [] };
+const NOBODY: SpecVoter = { isTraitor: false, signed: [] };
 
-export interface FollowerOptions {
+export interface SpecTrackerOptions {
   readonly isHonest: (node: NodeId) => boolean;
   /** Returns the voters in the order in which they lead (E1); none for an epoch that has not begun. */
   readonly votersOf: (epoch: Epoch) => readonly NodeId[];
-  readonly genesisOf: (epoch: Epoch) => Linked;
+  readonly genesisOf: (epoch: Epoch) => HashedHeader;
 }
 
-interface Named extends Entry {
+interface HashedEntry extends SpecEntry {
   readonly hash: Hash;
   readonly epoch: Epoch;
-  readonly below: Named | null;
+  readonly below: HashedEntry | null;
 }
 
-export interface Breach {
+export interface SpecViolation {
   readonly node: NodeId;
-  readonly rule: Rule;
+  readonly rule: SigningRule;
   /** The forbidden step, and what the node had signed before. */
   readonly text: string;
 }
 
-export class Follower {
-  readonly #options: FollowerOptions;
-  readonly #entries = new Map<Hash, Named>();
-  readonly #committed = new Set<Entry>();
-  readonly #epochs = new Map<Epoch, Map<NodeId, Voter>>();
+export class SpecConformanceTracker {
+  readonly #options: SpecTrackerOptions;
+  readonly #entries = new Map<Hash, HashedEntry>();
+  readonly #committed = new Set<SpecEntry>();
+  readonly #epochs = new Map<Epoch, Map<NodeId, SpecVoter>>();
   /** How many steps were checked. */
   steps = 0;
 
-  constructor(options: FollowerOptions) {
+  constructor(options: SpecTrackerOptions) {
     this.#options = options;
   }
 
@@ -54,7 +60,7 @@ export class Follower {
   }
 
   /** Learns entries that a node holds or sends, in the order of the log. */
-  learn(entries: readonly Linked[]): void {
+  learn(entries: readonly HashedHeader[]): void {
     for (const { header, hash } of entries) {
       if (this.knows(hash)) continue;
       const { index, term, epoch, kind, parent } = header;
@@ -64,7 +70,7 @@ export class Follower {
     }
   }
 
-  entryOf(hash: Hash): Entry | null {
+  entryOf(hash: Hash): SpecEntry | null {
     return this.#entries.get(hash) ?? null;
   }
 
@@ -79,14 +85,14 @@ export class Follower {
    * Called when a message leaves its sender. Its signatures count only from then on, because other nodes could not know
    * them before.
    */
-  sent(message: PeerMessage): readonly Breach[] {
+  sent(message: PeerMessage): readonly SpecViolation[] {
     if (message.kind === 'append-entries') this.learn(message.entries);
     if (message.kind === 'entries') this.learn(message.body.entries);
     return this.signed([...suspectsIn(message), message.signed]);
   }
 
   /** Checks signatures that were sent, or that were found on the disk of a restarted node. */
-  signed(all: readonly Signed[]): readonly Breach[] {
+  signed(all: readonly Signed[]): readonly SpecViolation[] {
     return all.flatMap(({ signer, statement }) => {
       if (!('epoch' in statement)) return [];
       const voters = this.#votersOf(statement.epoch);
@@ -97,7 +103,7 @@ export class Follower {
   }
 
   /** A node has committed an entry. Its certificate may be for a later entry, and of a later term. */
-  committed(node: NodeId, hash: Hash): readonly Breach[] {
+  committed(node: NodeId, hash: Hash): readonly SpecViolation[] {
     const entry = this.#entries.get(hash);
     if (entry === undefined || this.#committed.has(entry)) return [];
     this.#committed.add(entry);
@@ -105,33 +111,40 @@ export class Follower {
     const world = this.#worldOf(epoch);
     const prepared = world.voters
       .flatMap(({ signed }) => signed)
-      .filter((one) => one.does === 'prepare' && contains(one.entry, entry));
-    const steps = [{ term, entry, certified: term }, ...prepared].map((one): Step => ({
+      .filter((one) => one.does === 'prepare' && logContainsEntry(one.entry, entry));
+    const steps = [{ term, entry, certified: term }, ...prepared].map((one): SpecStep => ({
       ...one,
       does: 'commit',
     }));
     const isAllowed =
-      entry === world.genesis || steps.some((step) => forbids(step, NOBODY, world) === null);
+      entry === world.genesis ||
+      steps.some((step) => findViolatedRule(step, NOBODY, world) === null);
     const voter = this.#votersOf(epoch).get(node) ?? NOBODY;
-    return isAllowed ? [] : this.#judge(node, steps.at(-1) as Step, voter, world);
+    return isAllowed ? [] : this.#check(node, steps.at(-1) as SpecStep, voter, world);
   }
 
-  #take(node: NodeId, step: Step, epoch: Epoch): readonly Breach[] {
+  #take(node: NodeId, step: SpecStep, epoch: Epoch): readonly SpecViolation[] {
     const voters = this.#votersOf(epoch);
-    const voter = voters.get(node) as Voter;
+    const voter = voters.get(node) as SpecVoter;
     // M3, B6: old signatures are sent again, also by other nodes.
-    if (voter.signed.some((one) => isPartOf(step, one))) return [];
-    const breaches = this.#judge(node, step, voter, this.#worldOf(epoch));
-    voters.set(node, sign(voter, step));
+    if (voter.signed.some((one) => isStepImpliedBy(step, one))) return [];
+    const breaches = this.#check(node, step, voter, this.#worldOf(epoch));
+    voters.set(node, withSignedStep(voter, step));
     return breaches;
   }
 
-  #judge(node: NodeId, step: Step, voter: Voter, world: World): readonly Breach[] {
+  #check(
+    node: NodeId,
+    step: SpecStep,
+    voter: SpecVoter,
+    world: SpecState,
+  ): readonly SpecViolation[] {
     this.steps++;
-    const rule = forbids(step, voter, world);
+    const rule = findViolatedRule(step, voter, world);
     if (rule === null) return [];
-    const before = voter.signed.slice(-TOLD).map(described).join(', ') || 'nothing';
-    const text = `${node} was not allowed to ${described(step)}. It had signed: ${before}`;
+    const before =
+      voter.signed.slice(-REPORTED_SIGNATURES).map(describeStep).join(', ') || 'nothing';
+    const text = `${node} was not allowed to ${describeStep(step)}. It had signed: ${before}`;
     return [{ node, rule, text }];
   }
 
@@ -139,8 +152,8 @@ export class Follower {
    * The steps of the specification that a statement implies. Steps for entries that no node has stored or sent yet are
    * left out.
    */
-  #stepsIn(statement: NodeStatement & { readonly epoch: Epoch }): readonly Step[] {
-    const step = (does: Step['does'], hash: Hash, term: number, certified = term) => {
+  #stepsIn(statement: NodeStatement & { readonly epoch: Epoch }): readonly SpecStep[] {
+    const step = (does: SpecStep['does'], hash: Hash, term: number, certified = term) => {
       const entry = this.#entries.get(hash);
       return entry === undefined ? [] : [{ does, term, entry, certified }];
     };
@@ -162,7 +175,7 @@ export class Follower {
     }
   }
 
-  #votersOf(epoch: Epoch): Map<NodeId, Voter> {
+  #votersOf(epoch: Epoch): Map<NodeId, SpecVoter> {
     const known = this.#epochs.get(epoch);
     if (known !== undefined) return known;
     const { votersOf, genesisOf, isHonest } = this.#options;
@@ -174,10 +187,10 @@ export class Follower {
     return voters;
   }
 
-  #worldOf(epoch: Epoch): World {
+  #worldOf(epoch: Epoch): SpecState {
     const voters = [...this.#votersOf(epoch).values()];
-    const genesis = this.#entries.get(this.#options.genesisOf(epoch).hash) as Entry;
-    return { genesis, voters, quorum: quorumOf(voters.length) };
+    const genesis = this.#entries.get(this.#options.genesisOf(epoch).hash) as SpecEntry;
+    return { genesis, voters, quorum: specQuorumSize(voters.length) };
   }
 }
 
@@ -188,6 +201,6 @@ function suspectsIn(message: PeerMessage): readonly Signed[] {
   return proof?.type === 'suspicion' ? proof.certificate.suspects : [];
 }
 
-function described({ does, term, entry }: Step): string {
+function describeStep({ does, term, entry }: SpecStep): string {
   return does === 'want' ? `want term ${term}` : `${does} ${entry.name} in term ${term}`;
 }

@@ -22,14 +22,14 @@
  */
 
 /** An entry identifies the whole log up to it (section 1). Each epoch begins with its genesis entry. */
-export interface Entry {
+export interface SpecEntry {
   /** The name of the entry in reports. */
   readonly name: string;
   readonly index: number;
   readonly term: number;
   /** `term` opens a term. `end` contains the next configuration, and ends the epoch. */
   readonly kind: 'term' | 'batch' | 'end';
-  readonly below: Entry | null;
+  readonly below: SpecEntry | null;
 }
 
 /**
@@ -41,45 +41,46 @@ export interface Entry {
  * - `prepare`: I know that a quorum has accepted `entry`.
  * There is no signature for `commit`. A node commits `entry` when a quorum has prepared it.
  */
-export interface Step {
+export interface SpecStep {
   readonly does: 'want' | 'vote' | 'propose' | 'accept' | 'prepare' | 'commit';
   readonly term: number;
-  readonly entry: Entry;
+  readonly entry: SpecEntry;
   /** The term of the certificate that proves `entry`: a lower one for a base, otherwise `term`. */
   readonly certified: number;
 }
 
-export interface Voter {
+export interface SpecVoter {
   /** A traitor may have signed anything, so it counts wherever its signature could help it. */
   readonly isTraitor: boolean;
-  readonly signed: readonly Step[];
+  readonly signed: readonly SpecStep[];
 }
 
-export interface World {
-  readonly genesis: Entry;
+export interface SpecState {
+  readonly genesis: SpecEntry;
   /** The voters in the order in which they lead. */
-  readonly voters: readonly Voter[];
+  readonly voters: readonly SpecVoter[];
   readonly quorum: number;
 }
 
 /** How many of `n` voters may be traitors. Two quorums share f+1 voters, and the honest voters alone are a quorum. */
-export const faultsOf = (n: number): number => Math.floor((n - 1) / 3);
-export const quorumOf = (n: number): number => Math.floor((n + faultsOf(n)) / 2) + 1;
+export const specFaultsTolerated = (n: number): number => Math.floor((n - 1) / 3);
+export const specQuorumSize = (n: number): number =>
+  Math.floor((n + specFaultsTolerated(n)) / 2) + 1;
 
-export interface Rule {
+export interface SigningRule {
   /** The number of the rule in docs/protocol.md, with a suffix if several rules share that number. */
   readonly rule: string;
   readonly says: string;
-  readonly binds: readonly Step['does'][];
+  readonly binds: readonly SpecStep['does'][];
   /**
    * Set if agreement does not depend on the rule. Such a rule keeps terms in order, or keeps honest nodes from signing
    * something that would convict them.
    */
   readonly isConduct?: true;
-  readonly allows: (step: Step, voter: Voter, world: World) => boolean;
+  readonly allows: (step: SpecStep, voter: SpecVoter, world: SpecState) => boolean;
 }
 
-export const RULES: readonly Rule[] = [
+export const SIGNING_RULES: readonly SigningRule[] = [
   // Rules for the beginning of a term.
   {
     rule: 'S1',
@@ -88,7 +89,9 @@ export const RULES: readonly Rule[] = [
     isConduct: true,
     allows: ({ term }, _, world) => {
       const { length: n } = world.voters;
-      return hasBegun(term - Math.max(1, n - 1), world) || wanting(term, world) > faultsOf(n);
+      return (
+        hasBegun(term - Math.max(1, n - 1), world) || wanting(term, world) > specFaultsTolerated(n)
+      );
     },
   },
   {
@@ -153,7 +156,8 @@ export const RULES: readonly Rule[] = [
     binds: ['propose'],
     isConduct: true,
     allows: ({ term, entry }, voter) =>
-      entry.term === term && signedIn(term, voter, 'propose').every((one) => agree(one, entry)),
+      entry.term === term &&
+      signedIn(term, voter, 'propose').every((one) => areOnSameChain(one, entry)),
   },
   {
     rule: 'N2',
@@ -162,7 +166,7 @@ export const RULES: readonly Rule[] = [
     allows: ({ term, entry }, voter, world) =>
       entry.term === term &&
       signedIn(term, voter, 'accept').every(
-        (one) => agree(one, entry) || isProven(entry, one, term, world),
+        (one) => areOnSameChain(one, entry) || isProven(entry, one, term, world),
       ),
   },
   {
@@ -172,7 +176,7 @@ export const RULES: readonly Rule[] = [
     isConduct: true,
     allows: ({ term, entry }, voter) =>
       signedIn(term, voter, 'accept', 'prepare').every(
-        (one) => agree(one, entry) || one.index < entry.index,
+        (one) => areOnSameChain(one, entry) || one.index < entry.index,
       ),
   },
   {
@@ -196,7 +200,7 @@ export const RULES: readonly Rule[] = [
     binds: ['prepare'],
     isConduct: true,
     allows: ({ term, entry }, voter) =>
-      signedIn(term, voter, 'accept').some((one) => contains(one, entry)),
+      signedIn(term, voter, 'accept').some((one) => logContainsEntry(one, entry)),
   },
   {
     rule: 'N5',
@@ -213,9 +217,12 @@ export const RULES: readonly Rule[] = [
 ];
 
 /** The rule for voters that reply to the requests of a committed entry. */
-export const TELL_RULE: Pick<Rule, 'rule' | 'says'> & {
+export const COMMITTED_REPLY_RULE: Pick<SigningRule, 'rule' | 'says'> & {
   /** `committed`: the last entry that the voter has committed. */
-  readonly allows: (told: Pick<Entry, 'index' | 'term'>, committed: Entry | null) => boolean;
+  readonly allows: (
+    told: Pick<SpecEntry, 'index' | 'term'>,
+    committed: SpecEntry | null,
+  ) => boolean;
 } = {
   rule: 'C10',
   says: 'A voter signs results only for an entry that it has committed.',
@@ -227,7 +234,7 @@ export const TELL_RULE: Pick<Rule, 'rule' | 'says'> & {
 };
 
 /** C5: a voter's reply to a read. */
-export interface Answer {
+export interface SpecReadReply {
   readonly voter: string;
   readonly epoch: number;
   /** The index of the last entry in the state that the voter read. */
@@ -237,22 +244,22 @@ export interface Answer {
 }
 
 /** A linearizable read that the log does not order. */
-export interface Read {
+export interface SpecRead {
   /** The index of a committed entry that is recent enough for this read; null if the reader knows none. */
   readonly since: number | null;
   /** The replies that bound what was committed before the read began. */
-  readonly heard: readonly Answer[];
+  readonly heard: readonly SpecReadReply[];
   /** The replies that carry the result. */
-  readonly counted: readonly Answer[];
+  readonly counted: readonly SpecReadReply[];
   /** How many voters the epoch has. */
   readonly voters: number;
 }
 
-export interface ReadRule extends Pick<Rule, 'rule' | 'says'> {
-  readonly allows: (read: Read) => boolean;
+export interface SpecReadRule extends Pick<SigningRule, 'rule' | 'says'> {
+  readonly allows: (read: SpecRead) => boolean;
 }
 
-export const READ_RULES: readonly ReadRule[] = [
+export const QUORUM_READ_RULES: readonly SpecReadRule[] = [
   {
     rule: 'C5 (epoch)',
     says: 'A read rests on answers of a single epoch.',
@@ -262,7 +269,7 @@ export const READ_RULES: readonly ReadRule[] = [
   {
     rule: 'C5 (voters)',
     says: 'More voters give the result than may lie.',
-    allows: ({ counted, voters }) => votersIn(counted) > faultsOf(voters),
+    allows: ({ counted, voters }) => votersIn(counted) > specFaultsTolerated(voters),
   },
   {
     rule: 'C5 (bound)',
@@ -270,32 +277,32 @@ export const READ_RULES: readonly ReadRule[] = [
     allows: ({ since, heard, counted, voters }) => {
       const least = Math.min(...counted.map(({ applied }) => applied));
       if (since !== null) return least >= since;
-      return votersIn(heard.filter(({ prepared }) => prepared <= least)) >= quorumOf(voters);
+      return votersIn(heard.filter(({ prepared }) => prepared <= least)) >= specQuorumSize(voters);
     },
   },
 ];
 
 /** The rule for voters that answer readers. */
-export const SHOW_RULE: Pick<Rule, 'rule' | 'says'> & {
+export const READ_REPLY_RULE: Pick<SigningRule, 'rule' | 'says'> & {
   /** `end`: the index of the entry that ends the epoch. */
-  readonly allows: (answer: Answer, end: number) => boolean;
+  readonly allows: (answer: SpecReadReply, end: number) => boolean;
 } = {
   rule: 'C5 (end)',
   says: 'In an epoch, a voter shows only states from before its end.',
   allows: ({ applied }, end) => applied < end,
 };
 
-function votersIn(answers: readonly Answer[]): number {
+function votersIn(answers: readonly SpecReadReply[]): number {
   return new Set(answers.map(({ voter }) => voter)).size;
 }
 
 /** The first rule that forbids a step, or null. */
-export function forbids(
-  step: Step,
-  voter: Voter,
-  world: World,
-  rules: readonly Rule[] = RULES,
-): Rule | null {
+export function findViolatedRule(
+  step: SpecStep,
+  voter: SpecVoter,
+  world: SpecState,
+  rules: readonly SigningRule[] = SIGNING_RULES,
+): SigningRule | null {
   const broken = rules.find(
     ({ binds, allows }) => binds.includes(step.does) && !allows(step, voter, world),
   );
@@ -306,42 +313,42 @@ export function forbids(
  * Returns the voter with one more signed step. A step about a log implies the same step about each prefix, so those are
  * dropped.
  */
-export function sign({ isTraitor, signed }: Voter, step: Step): Voter {
-  return { isTraitor, signed: [...signed.filter((one) => !isPartOf(one, step)), step] };
+export function withSignedStep({ isTraitor, signed }: SpecVoter, step: SpecStep): SpecVoter {
+  return { isTraitor, signed: [...signed.filter((one) => !isStepImpliedBy(one, step)), step] };
 }
 
 /** Whether `step` implies `one`. A vote implies nothing about the prefixes of its base. */
-export function isPartOf(one: Step, step: Step): boolean {
+export function isStepImpliedBy(one: SpecStep, step: SpecStep): boolean {
   if (one.does !== step.does || one.term !== step.term) return false;
   return one.does === 'vote'
     ? one.entry === step.entry && one.certified === step.certified
-    : contains(step.entry, one.entry);
+    : logContainsEntry(step.entry, one.entry);
 }
 
-export function contains(log: Entry, entry: Entry): boolean {
-  let at: Entry | null = log;
+export function logContainsEntry(log: SpecEntry, entry: SpecEntry): boolean {
+  let at: SpecEntry | null = log;
   while (at !== null && at.index > entry.index) at = at.below;
   return at === entry;
 }
 
-export function agree(a: Entry, b: Entry): boolean {
-  return a.index >= b.index ? contains(a, b) : contains(b, a);
+export function areOnSameChain(a: SpecEntry, b: SpecEntry): boolean {
+  return a.index >= b.index ? logContainsEntry(a, b) : logContainsEntry(b, a);
 }
 
 /** How many voters have signed such a step. Traitors always count. */
-function count({ voters }: World, has: (signed: Step) => boolean): number {
+function count({ voters }: SpecState, has: (signed: SpecStep) => boolean): number {
   return voters.filter(({ isTraitor, signed }) => isTraitor || signed.some(has)).length;
 }
 
-function byQuorum(world: World, has: (signed: Step) => boolean): boolean {
+function byQuorum(world: SpecState, has: (signed: SpecStep) => boolean): boolean {
   return count(world, has) >= world.quorum;
 }
 
-function wanting(term: number, world: World): number {
+function wanting(term: number, world: SpecState): number {
   return count(world, (one) => one.does === 'want' && one.term >= term);
 }
 
-function hasBegun(term: number, world: World): boolean {
+function hasBegun(term: number, world: SpecState): boolean {
   return term <= world.genesis.term + 1 || wanting(term, world) >= world.quorum;
 }
 
@@ -349,44 +356,48 @@ function hasBegun(term: number, world: World): boolean {
 function isCertified(
   does: 'accept' | 'prepare',
   term: number,
-  entry: Entry,
-  world: World,
+  entry: SpecEntry,
+  world: SpecState,
 ): boolean {
   return byQuorum(
     world,
-    (one) => one.does === does && one.term === term && contains(one.entry, entry),
+    (one) => one.does === does && one.term === term && logContainsEntry(one.entry, entry),
   );
 }
 
 /** Section 1: certificates rank by their term, then by index. */
-function ranksBelow(a: Step, b: Step): boolean {
+function ranksBelow(a: SpecStep, b: SpecStep): boolean {
   return a.certified === b.certified ? a.entry.index < b.entry.index : a.certified < b.certified;
 }
 
 function signedIn(
   term: number,
-  { signed }: Voter,
-  ...kinds: readonly Step['does'][]
-): readonly Entry[] {
+  { signed }: SpecVoter,
+  ...kinds: readonly SpecStep['does'][]
+): readonly SpecEntry[] {
   const steps = signed.filter((one) => one.term === term && kinds.includes(one.does));
   return steps.map(({ entry }) => entry);
 }
 
 /** The last entry of `log` before those of `term`. */
-function baseOf(log: Entry, term: number): Entry {
+function baseOf(log: SpecEntry, term: number): SpecEntry {
   let base = log;
   while (base.term === term && base.below !== null) base = base.below;
   return base;
 }
 
 /** N2: whether a certificate of this term proves a part of `log` that is missing in `before`. */
-function isProven(log: Entry, before: Entry, term: number, world: World): boolean {
-  for (let at: Entry | null = log; at?.term === term && !contains(before, at); at = at.below)
+function isProven(log: SpecEntry, before: SpecEntry, term: number, world: SpecState): boolean {
+  for (
+    let at: SpecEntry | null = log;
+    at?.term === term && !logContainsEntry(before, at);
+    at = at.below
+  )
     if (isCertified('accept', term, at, world)) return true;
   return false;
 }
 
-function hasEnd(log: Entry | null, genesis: Entry): boolean {
+function hasEnd(log: SpecEntry | null, genesis: SpecEntry): boolean {
   for (let at = log; at !== null && at !== genesis; at = at.below)
     if (at.kind === 'end') return true;
   return false;

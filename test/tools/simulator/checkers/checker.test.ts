@@ -1,17 +1,22 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
-import { stopOf, Violation } from '../../../../src/tools/simulator/checkers/checker.ts';
-import { Checkers } from '../../../../src/tools/simulator/checkers/checkers.ts';
+import {
+  classifyStopError,
+  InvariantViolation,
+} from '../../../../src/tools/simulator/checkers/checker.ts';
+import { CheckerSet } from '../../../../src/tools/simulator/checkers/checkers.ts';
 
 test('a violation that stops a machine is reported, also if the disk has failed', () => {
-  const violation = new Violation('etcd watches', 'an event is missing');
+  const violation = new InvariantViolation('etcd watches', 'an event is missing');
   const later = new Error('the machine failed before', { cause: violation });
-  expect(stopOf('n1' as NodeId, new Error('stopped', { cause: later }), true)).toBe(violation);
+  expect(classifyStopError('n1' as NodeId, new Error('stopped', { cause: later }), true)).toBe(
+    violation,
+  );
 });
 
 test('a violation that its node catches is reported at the end of the run', () => {
-  const violation = new Violation('etcd watches', 'an event is missing');
-  const checkers = new Checkers([]);
+  const violation = new InvariantViolation('etcd watches', 'an event is missing');
+  const checkers = new CheckerSet([]);
   checkers.add({
     name: 'etcd watches',
     partsDeleted() {

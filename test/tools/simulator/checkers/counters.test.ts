@@ -1,9 +1,9 @@
 /** Tests that the checker notices stale reads, and increments that were executed twice. */
 import { expect, test } from 'vitest';
-import { Counters } from '../../../../src/tools/simulator/checkers/counters.ts';
+import { CounterLinearizabilityChecker } from '../../../../src/tools/simulator/checkers/counters.ts';
 
 test('a read shows everything that was known when it began, and nothing that no client requested', () => {
-  const counters = new Counters();
+  const counters = new CounterLinearizabilityChecker();
   const early = counters.reads('k');
   counters.increments('k')(1n);
   const late = counters.reads('k');

@@ -7,13 +7,13 @@ import { positionOf } from '../../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex, NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../../src/consensus/model/message.ts';
 import { idOf, signAs } from '../../../consensus/tangaroa/cluster.ts';
-import { Puppets } from '../../../consensus/tangaroa/puppets.ts';
-import { Violation } from '../../../../src/tools/simulator/checkers/checker.ts';
-import { Equivocation } from '../../../../src/tools/simulator/checkers/equivocation.ts';
+import { ScriptedPeers } from '../../../consensus/tangaroa/scripted-peers.ts';
+import { InvariantViolation } from '../../../../src/tools/simulator/checkers/checker.ts';
+import { EquivocationChecker } from '../../../../src/tools/simulator/checkers/equivocation.ts';
 
 /** E1: the candidate of a term in a cluster of four. */
 const candidateOf = (_: unknown, term: number): NodeId => idOf(((term - 1) % 4) + 1);
-const p = new Puppets(2);
+const p = new ScriptedPeers(2);
 const [first, a] = p.chain(1, 2) as [Entry, Entry];
 const b = p.batch(first, 1);
 
@@ -23,7 +23,7 @@ function statusOf(term: number, ...culprits: readonly NodeId[]): CoreStatus {
 }
 
 function taking(...messages: readonly PeerMessage[]): () => void {
-  const checker = new Equivocation({ candidateOf });
+  const checker = new EquivocationChecker({ candidateOf });
   return () => {
     for (const message of messages) checker.received(idOf(2), idOf(3), message, statusOf(1));
   };
@@ -35,7 +35,7 @@ function heartbeat(index: number, hash: string): PeerMessage {
 }
 
 test('two AppendEntries of the leader may contradict each other by head, by previous position, or by their entries', () => {
-  expect(taking(heartbeat(9, 'a'), heartbeat(9, 'b'))).toThrow(Violation);
+  expect(taking(heartbeat(9, 'a'), heartbeat(9, 'b'))).toThrow(InvariantViolation);
   expect(taking(p.append(1, 1, [first, a]), p.append(1, 1, [b, p.batch(b, 1)]))).toThrow(/index 3/);
   expect(taking(p.append(1, 1, [first, a]), p.append(1, 1, [p.batch(b, 1)]))).toThrow(/index 3/);
   expect(taking(p.append(1, 1, [p.batch(b, 1)]), p.append(1, 1, [first, a]))).toThrow(/index 3/);
@@ -67,12 +67,12 @@ test('the leader’s statement beside fetched entries', () => {
 });
 
 test('the checker demands evidence against the signer, and only within a term and a process', () => {
-  const checker = new Equivocation({ candidateOf });
+  const checker = new EquivocationChecker({ candidateOf });
   const take = (message: PeerMessage, status: CoreStatus) => () =>
     checker.received(idOf(2), idOf(1), message, status);
   take(p.append(1, 1, [a]), statusOf(1))();
   expect(take(p.append(1, 1, [b]), statusOf(1, idOf(1)))).not.toThrow();
-  expect(take(p.append(1, 1, [b]), statusOf(1, idOf(4)))).toThrow(Violation);
+  expect(take(p.append(1, 1, [b]), statusOf(1, idOf(4)))).toThrow(InvariantViolation);
   expect(checker.found).toBe(2);
   checker.ended(idOf(2));
   expect(take(p.append(1, 1, [b]), statusOf(1))).not.toThrow();
@@ -89,7 +89,7 @@ test('the checker demands no more than a node remembers', () => {
 });
 
 test('the core satisfies the checker for any messages', () => {
-  const checker = new Equivocation({ candidateOf });
+  const checker = new EquivocationChecker({ candidateOf });
   const { core, id } = p.self;
   const chain = p.chain(1, 30);
   const told: PeerMessage[] = [];

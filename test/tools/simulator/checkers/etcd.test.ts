@@ -1,49 +1,52 @@
 /** Tests that the checkers of the responses to etcd clients can fail. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
-import { encodeCommand, type Command } from '../../../../src/etcd/machine/command.ts';
-import { encodeFramed, encodeFramedResult } from '../../../../src/machine/frame.ts';
-import type { MachineRequest, Outcome } from '../../../../src/machine/machine.ts';
-import { EtcdAnswers } from '../../../../src/tools/simulator/checkers/etcd-answers.ts';
-import { EtcdHistory } from '../../../../src/tools/simulator/checkers/etcd-history.ts';
-import type { Item, Shown } from '../../../../src/tools/simulator/checkers/etcd-model.ts';
-import { Hearing } from '../../../../src/tools/simulator/checkers/etcd-watches.ts';
-import { one, put, range, txn } from '../../../etcd/machine/support.ts';
+import { encodeCommand, type EtcdCommand } from '../../../../src/etcd/machine/command.ts';
+import { encodeFramedCommand, encodeFramedResult } from '../../../../src/machine/frame.ts';
+import type { MachineRequest, RequestOutcome } from '../../../../src/machine/machine.ts';
+import { EtcdResponseChecker } from '../../../../src/tools/simulator/checkers/etcd-answers.ts';
+import { EtcdHistoryChecker } from '../../../../src/tools/simulator/checkers/etcd-history.ts';
+import type {
+  EtcdModelItem,
+  EtcdModelResponse,
+} from '../../../../src/tools/simulator/checkers/etcd-model.ts';
+import { EtcdWatchChecker } from '../../../../src/tools/simulator/checkers/etcd-watches.ts';
+import { singleKey, put, range, txn } from '../../../etcd/machine/support.ts';
 
 const NODE = 'n1' as NodeId;
 const DONE = encodeFramedResult({ type: 'answer', bytes: new Uint8Array() });
-const GET = { type: 'range', keys: one('a'), limit: 0 } as const;
+const GET = { type: 'range', keys: singleKey('a'), limit: 0 } as const;
 
-function item(value: string, modified: number, version: number): Item {
+function item(value: string, modified: number, version: number): EtcdModelItem {
   return { key: 'a', value, created: 2, modified, version, lease: 0n };
 }
 
-function showing(...items: readonly Item[]): Shown {
+function showing(...items: readonly EtcdModelItem[]): EtcdModelResponse {
   return { type: 'range', items, count: items.length };
 }
 
 class Run {
   nowMs = 0;
-  readonly history = new EtcdHistory(() => this.nowMs);
-  readonly answers = new EtcdAnswers(this.history);
+  readonly history = new EtcdHistoryChecker(() => this.nowMs);
+  readonly answers = new EtcdResponseChecker(this.history);
   readonly server = { name: 's', mayReplaceState: false, told: 1 };
   #index = 0;
 
   /** An entry with this command. */
-  execute(command: Command): void {
+  execute(command: EtcdCommand): void {
     const index = ++this.#index;
-    const commands = [encodeFramed('command', encodeCommand(command))];
+    const commands = [encodeFramedCommand('command', encodeCommand(command))];
     const request = { commands } as Partial<MachineRequest> as MachineRequest;
-    const outcome = { digest: String(index), index, results: [DONE] } as Partial<Outcome>;
+    const outcome = { digest: String(index), index, results: [DONE] } as Partial<RequestOutcome>;
     const entry = { index, hash: '', timestamp: 0, requests: [request], forgotten: [] };
-    this.history.executed(NODE, entry, [outcome as Outcome]);
+    this.history.executed(NODE, entry, [outcome as RequestOutcome]);
   }
 
   put(value: string): void {
     this.execute(txn([put('a', value)]));
   }
 
-  asks(isSerializable = false): ReturnType<EtcdAnswers['begin']> {
+  asks(isSerializable = false): ReturnType<EtcdResponseChecker['begin']> {
     return this.answers.begin({ who: 'p', at: this.server, step: GET, isSerializable });
   }
 }
@@ -105,7 +108,9 @@ test('C7: a client may learn of a compaction that is prepared, if it takes place
   const at = run.answers.begin({ who: 'p', at: run.server, step: GET, revision: 2 });
   const tell = () => at.failed({ message: 'it has been compacted', mayHaveWritten: false });
   expect(tell).toThrow('only 0 is compacted');
-  const commands = [encodeFramed('command', encodeCommand({ type: 'compact', revision: 3 }))];
+  const commands = [
+    encodeFramedCommand('command', encodeCommand({ type: 'compact', revision: 3 })),
+  ];
   run.history.prepared('n1' as NodeId, { requests: [{ commands } as never] });
   tell();
   expect(() => run.history.finished()).toThrow('only 0 is compacted');
@@ -116,17 +121,21 @@ test('C7: a client may learn of a compaction that is prepared, if it takes place
 test('a watch receives each event once and in order', () => {
   const run = new Run();
   for (const value of ['1', '2', '3']) run.put(value);
-  const [first, second, third] = run.history.model.events.flat() as [Item, Item, Item];
-  const watch = (): Hearing =>
-    new Hearing({ who: 'w', at: run.server, keys: range('a', 'b'), from: 2 }, run.answers);
+  const [first, second, third] = run.history.model.events.flat() as [
+    EtcdModelItem,
+    EtcdModelItem,
+    EtcdModelItem,
+  ];
+  const watch = (): EtcdWatchChecker =>
+    new EtcdWatchChecker({ who: 'w', at: run.server, keys: range('a', 'b'), from: 2 }, run.answers);
   const right = watch();
-  right.hears([first, second], 3);
-  expect(() => right.hears([second], 3)).toThrow('again');
-  right.hears([third], 4);
-  right.hears([], 4);
-  expect(() => right.hears([], 3)).toThrow('resume too early');
-  expect(() => watch().hears([first, third], 4)).toThrow('etcd watches');
-  expect(() => watch().hears([second, first], 3)).toThrow('etcd watches');
+  right.received([first, second], 3);
+  expect(() => right.received([second], 3)).toThrow('again');
+  right.received([third], 4);
+  right.received([], 4);
+  expect(() => right.received([], 3)).toThrow('resume too early');
+  expect(() => watch().received([first, third], 4)).toThrow('etcd watches');
+  expect(() => watch().received([second, first], 3)).toThrow('etcd watches');
   expect(() => watch().ends(4)).toThrow('misses revision 2');
 });
 

@@ -1,18 +1,18 @@
 /** Tests that the checker notices a node whose answers go back, or do not match its state. */
 import { expect, test } from 'vitest';
-import type { QueryResult } from '../../../../src/tools/simulator/queries.ts';
+import type { KeyValueOrHostResult } from '../../../../src/tools/simulator/queries.ts';
 import { idOf } from '../../../consensus/tangaroa/cluster.ts';
-import { LocalReads } from '../../../../src/tools/simulator/checkers/local-reads.ts';
+import { LocalReadChecker } from '../../../../src/tools/simulator/checkers/local-reads.ts';
 
 const node = idOf(1);
-const empty: QueryResult = { type: 'get', found: null };
-const writtenAt = (index: number): QueryResult => ({
+const empty: KeyValueOrHostResult = { type: 'get', found: null };
+const writtenAt = (index: number): KeyValueOrHostResult => ({
   type: 'get',
   found: { value: 1n, revision: { index, order: 0 } },
 });
 
 test('an index may not go back while a process runs', () => {
-  const checker = new LocalReads();
+  const checker = new LocalReadChecker();
   const early = checker.asked(node);
   checker.answered(checker.asked(node), 7, empty);
   // The client asked before the other answer came, so this one may be older.
@@ -22,7 +22,7 @@ test('an index may not go back while a process runs', () => {
 });
 
 test('an index may go back after a crash', () => {
-  const checker = new LocalReads();
+  const checker = new LocalReadChecker();
   checker.answered(checker.asked(node), 7, empty);
   const before = checker.asked(node);
   checker.ended(node);
@@ -33,13 +33,13 @@ test('an index may go back after a crash', () => {
 });
 
 test('an item may not be newer than the state that it was read from', () => {
-  const checker = new LocalReads();
+  const checker = new LocalReadChecker();
   expect(() => checker.answered(checker.asked(node), 3, writtenAt(3))).not.toThrow();
   expect(() => checker.answered(checker.asked(node), 3, writtenAt(4))).toThrow(/written after 3/);
 });
 
 test('a node may not report a state that never existed', () => {
-  const checker = new LocalReads();
+  const checker = new LocalReadChecker();
   checker.applied(node, { index: 3, hash: 'h3', stateDigest: 'd3' });
   const says = (applied: number, digest: string) => (): void =>
     checker.answered(checker.asked(node), applied, { type: 'state', index: 3, hash: 'h3', digest });

@@ -2,20 +2,20 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { limits } from '../../../../src/base/limits.ts';
-import type { OpenCore } from '../../../../src/consensus/core.ts';
+import type { InspectableCore } from '../../../../src/consensus/core.ts';
 import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../../src/consensus/model/message.ts';
-import type { State } from '../../../../src/consensus/tangaroa/state.ts';
+import type { TangaroaState } from '../../../../src/consensus/tangaroa/state.ts';
 import type { HostStatus } from '../../../../src/replica/status.ts';
-import type { Queues } from '../../../../src/wire/report.ts';
+import type { QueueSizes } from '../../../../src/wire/report.ts';
 import { idOf } from '../../../consensus/tangaroa/cluster.ts';
-import { Puppets } from '../../../consensus/tangaroa/puppets.ts';
-import { Memory } from '../../../../src/tools/simulator/checkers/memory.ts';
-import { tangaroaBounds } from '../../../../src/tools/simulator/checkers/memory-bounds.ts';
+import { ScriptedPeers } from '../../../consensus/tangaroa/scripted-peers.ts';
+import { MemoryBoundChecker } from '../../../../src/tools/simulator/checkers/memory.ts';
+import { tangaroaMemoryBounds } from '../../../../src/tools/simulator/checkers/memory-bounds.ts';
 
 const OPTIONS = { voters: 4, clients: 3, capacityBytes: 1_000_000 };
-const EMPTY: Queues = {
+const EMPTY: QueueSizes = {
   peerFrames: 0,
   peerBytes: 0,
   clientFrames: 0,
@@ -29,9 +29,9 @@ const EMPTY: Queues = {
 };
 
 /** A node that follows n1, and its state. */
-function following(): { readonly p: Puppets; readonly state: State } {
-  const p = new Puppets(2);
-  const { state } = p.self.core as OpenCore<PeerMessage, State>;
+function following(): { readonly p: ScriptedPeers; readonly state: TangaroaState } {
+  const p = new ScriptedPeers(2);
+  const { state } = p.self.core as InspectableCore<PeerMessage, TangaroaState>;
   const entries = p.chain(1, 5);
   p.tell(1, p.append(1, 1, entries, { commit: p.certificate('commit', entries.slice(-2, -1)) }));
   for (const voter of [1, 3, 4]) p.tell(voter, p.response(voter, 1, entries[4] ?? null));
@@ -39,8 +39,8 @@ function following(): { readonly p: Puppets; readonly state: State } {
   return { p, state };
 }
 
-function looking(state: object, queues: Partial<Queues> = {}): () => void {
-  const checker = new Memory(tangaroaBounds(OPTIONS));
+function looking(state: object, queues: Partial<QueueSizes> = {}): () => void {
+  const checker = new MemoryBoundChecker(tangaroaMemoryBounds(OPTIONS));
   const status = { queues: { ...EMPTY, ...queues } } as HostStatus;
   return () => checker.polled(idOf(2), status, state);
 }
@@ -50,19 +50,19 @@ test('an honest node keeps its limits, as a follower, a candidate and a leader',
   expect(state.role.type).toBe('candidate');
   expect(looking(state)).not.toThrow();
   for (const voter of [1, 3]) {
-    const { base } = state.role as Extract<State['role'], { type: 'candidate' }>;
+    const { base } = state.role as Extract<TangaroaState['role'], { type: 'candidate' }>;
     p.tell(voter, p.vote(voter, 2, base));
   }
   expect(state.role.type).toBe('leader');
   expect(looking(state)).not.toThrow();
-  const checker = new Memory(tangaroaBounds(OPTIONS));
+  const checker = new MemoryBoundChecker(tangaroaMemoryBounds(OPTIONS));
   checker.polled(idOf(2), { queues: EMPTY } as HostStatus, state);
   expect(checker.fullest.get('tally.voters')).toBe(1);
 });
 
 test('a node that catches up keeps the headers of an answer and those of an epoch proof, but no more', () => {
-  const p = new Puppets(4);
-  const { state } = p.self.core as OpenCore<PeerMessage, State>;
+  const p = new ScriptedPeers(4);
+  const { state } = p.self.core as InspectableCore<PeerMessage, TangaroaState>;
   const { fetchEntriesMax, fetchHeadersMax } = limits;
   const headersOf = (entries: readonly Entry[]) => entries.map(({ header }) => header);
   const below = p.chain(1, fetchHeadersMax);
@@ -138,7 +138,7 @@ test('a container beyond its limit fails', () => {
 
 test('the queues of the host have limits', () => {
   const { state } = following();
-  const bounded: readonly (keyof Queues)[] = Object.keys(EMPTY) as (keyof Queues)[];
+  const bounded: readonly (keyof QueueSizes)[] = Object.keys(EMPTY) as (keyof QueueSizes)[];
   for (const name of bounded) {
     expect(looking(state, { [name]: 100 })).not.toThrow();
     expect(looking(state, { [name]: 1e12 })).toThrow(`queues.${name}`);

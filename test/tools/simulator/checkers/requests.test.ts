@@ -4,9 +4,17 @@
  */
 import { expect, test } from 'vitest';
 import type { ClientReply } from '../../../../src/consensus/model/message.ts';
-import type { MachineRequest, Outcome } from '../../../../src/machine/machine.ts';
-import { Requests } from '../../../../src/tools/simulator/checkers/requests.ts';
-import { applyNext, entryAt, get, memory, open, put, request } from '../../../machine/support.ts';
+import type { MachineRequest, RequestOutcome } from '../../../../src/machine/machine.ts';
+import { LinearizabilityChecker } from '../../../../src/tools/simulator/checkers/requests.ts';
+import {
+  applyNext,
+  entryAt,
+  get,
+  memoryDatabase,
+  open,
+  put,
+  request,
+} from '../../../machine/support.ts';
 import { idOf } from '../../../consensus/tangaroa/cluster.ts';
 
 const node = idOf(1);
@@ -18,20 +26,30 @@ const [write, read, other] = [
 /**
  * The outcomes of these requests in the state machine, with one request in each entry, and then the first one again.
  */
-const machine = await open(memory());
-const outcomes: Outcome[] = [];
+const machine = await open(memoryDatabase());
+const outcomes: RequestOutcome[] = [];
 for (const each of [write, read, other, write]) outcomes.push(...(await applyNext(machine, each)));
-const [written, found, , repeated] = outcomes as [Outcome, Outcome, Outcome, Outcome];
+const [written, found, , repeated] = outcomes as [
+  RequestOutcome,
+  RequestOutcome,
+  RequestOutcome,
+  RequestOutcome,
+];
 
-function executing(...all: readonly (readonly [MachineRequest, Outcome])[]): Requests {
-  const checker = new Requests();
+function executing(
+  ...all: readonly (readonly [MachineRequest, RequestOutcome])[]
+): LinearizabilityChecker {
+  const checker = new LinearizabilityChecker();
   for (const { digest, first } of [write, read, other]) checker.asked(digest, `request ${first}`);
   for (const [i, [one, outcome]] of all.entries())
     checker.executed(node, entryAt(i + 1, [one]), [outcome]);
   return checker;
 }
 
-function made({ index, results }: Outcome): { index: number; results: readonly Uint8Array[] } {
+function made({ index, results }: RequestOutcome): {
+  index: number;
+  results: readonly Uint8Array[];
+} {
   return { index, results: results ?? [] };
 }
 
@@ -48,7 +66,7 @@ test('each request is executed once, with the result of a simple model', () => {
 });
 
 test('an answer names the executed result and its position in the log', () => {
-  const told = (answer: Outcome) => (): void => {
+  const told = (answer: RequestOutcome) => (): void => {
     const checker = executing([write, written], [read, found]);
     checker.answered(read.digest, made(answer));
     checker.finished();
@@ -71,7 +89,7 @@ test('C7: a client may learn of a commit before any node does, but only for one 
 
 test('a request sent after another one was answered comes later in the log', () => {
   const finished = (...asked: readonly MachineRequest[]) => {
-    const checker = new Requests();
+    const checker = new LinearizabilityChecker();
     for (const each of asked) {
       checker.asked(each.digest, `request ${each.first}`);
       if (each === write) checker.answered(write.digest, made({ ...written, index: 1 }));
@@ -88,7 +106,7 @@ test('a request sent after another one was answered comes later in the log', () 
 });
 
 test('an honest node reports what it executed, and executes only requests that a client signed', () => {
-  const says = (of: MachineRequest, outcome: Outcome) => (): void => {
+  const says = (of: MachineRequest, outcome: RequestOutcome) => (): void => {
     const { client, first, digest: requestDigest } = of;
     const statement = { client, first, requestDigest, index: outcome.index };
     const reply = { signed: { statement }, results: outcome.results } as unknown as ClientReply;

@@ -4,12 +4,16 @@ import { candidateOrder } from '../../../../src/consensus/model/configuration.ts
 import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import { configurationIn, positionOf } from '../../../../src/consensus/model/entry.ts';
 import type { PeerMessage } from '../../../../src/consensus/model/message.ts';
-import type { BaseRecord, Recovered, StoreRecord } from '../../../../src/consensus/model/record.ts';
-import { Specification } from '../../../../src/tools/simulator/checkers/specification.ts';
+import type {
+  CompactionRecord,
+  RecoveredState,
+  StoreRecord,
+} from '../../../../src/consensus/model/record.ts';
+import { SpecificationChecker } from '../../../../src/tools/simulator/checkers/specification.ts';
 import { idOf } from '../../../consensus/tangaroa/cluster.ts';
-import { Puppets } from '../../../consensus/tangaroa/puppets.ts';
+import { ScriptedPeers } from '../../../consensus/tangaroa/scripted-peers.ts';
 
-const p = new Puppets(1);
+const p = new ScriptedPeers(1);
 const [first, second] = p.chain(1, 2) as [Entry, Entry];
 const other = p.batch(first, 1);
 const TRAITOR = 4;
@@ -20,17 +24,17 @@ const PREPARED: StoreRecord = { type: 'prepared', certificate: p.certificate('pr
 const entries = (...stored: readonly Entry[]): readonly StoreRecord[] =>
   stored.map((entry) => ({ type: 'entry', entry }));
 
-function recovered(term: object | null): Recovered {
-  return { genesis: p.genesis, recent: [], tail: [], term } as unknown as Recovered;
+function recovered(term: object | null): RecoveredState {
+  return { genesis: p.genesis, recent: [], tail: [], term } as unknown as RecoveredState;
 }
 
 /**
  * A specification in which the first three of four voters have elected n1 in term 1, and have these records on their
  * disks.
  */
-function elected(...records: readonly StoreRecord[]): Specification {
+function elected(...records: readonly StoreRecord[]): SpecificationChecker {
   const order = candidateOrder(configurationIn(p.genesis));
-  const checker = new Specification({
+  const checker = new SpecificationChecker({
     isHonest: (node) => node !== idOf(TRAITOR),
     votersOf: () => order,
     genesisOf: () => p.genesis,
@@ -44,7 +48,7 @@ function elected(...records: readonly StoreRecord[]): Specification {
   return checker;
 }
 
-function say(checker: Specification, number: number, message: PeerMessage): void {
+function say(checker: SpecificationChecker, number: number, message: PeerMessage): void {
   checker.sent(idOf(number), message);
 }
 
@@ -102,7 +106,9 @@ test('everything that a message promises must be durable', () => {
   expect(() => say(held, 1, p.response(1, 1, second))).toThrow(lacks(`entry ${second.hash}`));
   expect(() => say(held, 1, p.response(1, 1, first, first))).toThrow(lacks('certificate'));
   expect(() => say(held, 1, p.response(1, 2, first))).toThrow(lacks('record of term 2'));
-  const state = { checkpoints: [{ statement: { hash: second.hash } }] } as unknown as BaseRecord;
+  const state = {
+    checkpoints: [{ statement: { hash: second.hash } }],
+  } as unknown as CompactionRecord;
   held.storing(idOf(2), entries(second));
   held.opened(idOf(4), state);
   held.stored(idOf(4), [TERM]);
@@ -118,7 +124,7 @@ test('a candidate that restarts in its own term may neither ask for votes nor pr
 });
 
 test('a single voter may have begun a term with a Suspect that only its disk has', () => {
-  const checker = new Specification({
+  const checker = new SpecificationChecker({
     isHonest: () => true,
     votersOf: () => [idOf(1)],
     genesisOf: () => p.genesis,

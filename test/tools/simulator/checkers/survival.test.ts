@@ -2,27 +2,27 @@
  * Tests that the durability checker can fail. Of four voters, one is a traitor, so two honest ones must hold an entry.
  */
 import { expect, test } from 'vitest';
-import type { Recovered } from '../../../../src/consensus/model/record.ts';
+import type { RecoveredState } from '../../../../src/consensus/model/record.ts';
 import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../../../src/consensus/model/ids.ts';
 import { idOf } from '../../../consensus/tangaroa/cluster.ts';
-import { Puppets } from '../../../consensus/tangaroa/puppets.ts';
-import { Survival } from '../../../../src/tools/simulator/checkers/survival.ts';
+import { ScriptedPeers } from '../../../consensus/tangaroa/scripted-peers.ts';
+import { DurabilityChecker } from '../../../../src/tools/simulator/checkers/survival.ts';
 
-const p = new Puppets(2);
+const p = new ScriptedPeers(2);
 const [first, second] = p.chain(1, 2) as [Entry, Entry];
 const entry = (one: Entry) => ({ type: 'entry', entry: one }) as const;
 const drop = (one: Entry) => ({ type: 'drop', position: positionOf(one) }) as const;
 
-class Rig extends Survival {
+class Rig extends DurabilityChecker {
   /** These voters hold both entries. */
   constructor(...holders: readonly number[]) {
     super({ voters: [1, 2, 3, 4].map(idOf), quorum: 3, traitors: 1 });
     for (const number of holders) this.writes(number, entry(first), entry(second));
   }
 
-  writes(number: number, ...records: Parameters<Survival['stored']>[1]): this {
+  writes(number: number, ...records: Parameters<DurabilityChecker['stored']>[1]): this {
     this.storing(idOf(number), records);
     this.stored(idOf(number), records);
     return this;
@@ -35,7 +35,7 @@ class Rig extends Survival {
 
   starts(number: number, ...recent: readonly Entry[]): this {
     const { genesis } = p;
-    this.started(idOf(number), { genesis, recent, tail: [] } as unknown as Recovered);
+    this.started(idOf(number), { genesis, recent, tail: [] } as unknown as RecoveredState);
     return this;
   }
 }
@@ -67,7 +67,7 @@ test('they must still have the entry after a restart', () => {
 test('G8: a node may leave when the present voters hold the committed entries, whichever nodes held them before', () => {
   const next = { ...second, header: { ...second.header, epoch: 1 as Epoch } };
   const leaves = (...holders: readonly number[]): void => {
-    const checker = new Survival((epoch) => {
+    const checker = new DurabilityChecker((epoch) => {
       const voters = (epoch === 0 ? [1, 2] : [3, 4]).map(idOf);
       return { voters, quorum: voters.length, traitors: 0 };
     });

@@ -1,7 +1,7 @@
 /** Mutants that a scenario detects. Each scenario names the mutants that it detects. */
 import type { Mutant } from './mutant.ts';
 
-export const BY_SCENARIOS: readonly Mutant[] = [
+export const SCENARIO_MUTANTS: readonly Mutant[] = [
   {
     name: 'heartbeat-sequence-ignored',
     rule: 'M2',
@@ -17,8 +17,8 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     why: 'entries that arrive in pieces are served in one answer, and judged there',
     edits: [
       [
-        'const fault = orderFault(parent.header, entry.header);',
-        'const fault = s.term > 0 ? null : orderFault(parent.header, entry.header);',
+        'const fault = entryOrderProblem(parent.header, entry.header);',
+        'const fault = s.term > 0 ? null : entryOrderProblem(parent.header, entry.header);',
       ],
     ],
   },
@@ -51,8 +51,8 @@ export const BY_SCENARIOS: readonly Mutant[] = [
         'statement.epoch !== epoch || statement.term < term',
       ],
       [
-        'if (prepare !== null && learnBase(s, baseOf(prepare))) return true;',
-        `if (prepare !== null && learnBase(s, baseOf(prepare))) return true;
+        'if (prepare !== null && recordHigherBase(s, electionBaseOf(prepare))) return true;',
+        `if (prepare !== null && recordHigherBase(s, electionBaseOf(prepare))) return true;
   const older = prepare === null ? null : certifiedPosition(prepare);
   if (older !== null && older.index > (s.acceptance.prepared.at(-1)?.position.index ?? 0)) {
     s.acceptance.prepared.push({ ticket: s.durable, position: older });
@@ -85,8 +85,8 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     edits: [
       ["const isDead = exchange.type === 'dead';", "const isDead = first !== ('' as NodeId);"],
       [
-        'if (ready === undefined || !isRecent(s, ready) || isConvicted(s, id)) continue;',
-        'if (ready === undefined || !isRecent(s, ready)) continue;',
+        'if (ready === undefined || !isRecentlyReceived(s, ready) || isConvicted(s, id)) continue;',
+        'if (ready === undefined || !isRecentlyReceived(s, ready)) continue;',
       ],
       [
         'return isExchange && isConvicted(s, reason.ready.signer);',
@@ -124,7 +124,10 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     rule: 'S1',
     why: 'a leader whose signature proves that it broke the protocol is replaced',
     edits: [
-      ["suspect(s, (s.term + 1) as Term, 'rogue');", "suspect(s, (s.term - 1) as Term, 'rogue');"],
+      [
+        "suspectLeader(s, (s.term + 1) as Term, 'rogue');",
+        "suspectLeader(s, (s.term - 1) as Term, 'rogue');",
+      ],
     ],
   },
   {
@@ -133,7 +136,7 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     why: 'f traitors alone cannot make an honest voter suspect the leader',
     edits: [
       [
-        'kthHighest(voters, blockingSize(voters.length, faults), valueOf)',
+        'kthHighest(voters, blockingSetSize(voters.length, faults), valueOf)',
         'kthHighest(voters, Math.max(1, faults(voters.length)), valueOf)',
       ],
     ],
@@ -149,7 +152,7 @@ export const BY_SCENARIOS: readonly Mutant[] = [
       ],
       [
         'return fault ?? checkQuorum(suspects, signatures);',
-        'return fault ?? firstFault(suspects, (signed) => signatures.quoted(signed));',
+        'return fault ?? firstFailure(suspects, (signed) => signatures.relayed(signed));',
       ],
     ],
   },
@@ -224,9 +227,9 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     why: 'a refusal is no vote',
     edits: [
       [
-        `  const base = baseOf(certificate);
+        `  const base = electionBaseOf(certificate);
 `,
-        `  const base = baseOf(certificate);
+        `  const base = electionBaseOf(certificate);
   if (role.request !== null) {
     const asked = role.request.signed.statement;
     countVote(s, { ...signed, statement: { ...asked, kind: 'vote' } });
@@ -261,20 +264,25 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     name: 'nothing-is-fetched',
     rule: 'N2',
     why: 'a voter that a leader leaves out, or that crashed, catches up',
-    edits: [['const open = needs(s);', 'const open = s.term > 0 ? [] : needs(s);']],
+    edits: [['const open = fetchTargets(s);', 'const open = s.term > 0 ? [] : fetchTargets(s);']],
   },
   {
     name: 'needs-do-not-take-turns',
     rule: 'E3',
     why: 'certificates of traitors for entries that no node serves delay nothing else',
-    edits: [['const need = open[f.questions % open.length];', 'const need = open[0];']],
+    edits: [
+      ['const fetchTarget = open[f.questions % open.length];', 'const fetchTarget = open[0];'],
+    ],
   },
   {
     name: 'needs-wait-for-answers',
     rule: 'E3',
     why: 'a log that arrives one entry at a time delays nothing else',
     edits: [
-      ['const need = open[f.questions % open.length];', 'const need = open[f.turn % open.length];'],
+      [
+        'const fetchTarget = open[f.questions % open.length];',
+        'const fetchTarget = open[f.turn % open.length];',
+      ],
     ],
   },
   {
@@ -282,7 +290,10 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     rule: 'E3',
     why: "a candidate fetches the log of an honest voter's refusal while the term lasts",
     edits: [
-      ['(turn === 0 || !starts.has(keyOf(need, need.peer)))', 'turn === 0 && starts.size >= 0'],
+      [
+        '(turn === 0 || !starts.has(keyOf(fetchTarget, fetchTarget.peer)))',
+        'turn === 0 && starts.size >= 0',
+      ],
     ],
   },
   {
@@ -290,10 +301,10 @@ export const BY_SCENARIOS: readonly Mutant[] = [
     rule: 'E3, N2',
     why: 'a flood of unrequested answers does not delay the next fetch forever',
     edits: [
-      ['if (isAnswer) noteUseless(s, from);', 'if (f.open === null) noteUseless(s, from);'],
+      ['if (isAnswer) onUselessAnswer(s, from);', 'if (f.open === null) onUselessAnswer(s, from);'],
       [
-        'return open?.peer === from || bringsNews(s, body);',
-        'return open === null || open.peer.length > 0 || bringsNews(s, body);',
+        'return open?.peer === from || hasNewData(s, body);',
+        'return open === null || open.peer.length > 0 || hasNewData(s, body);',
       ],
     ],
   },

@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 
 const LIAR = { nodes: 4, traitors: 1 };
 
-export const BY_SEEDS: readonly Mutant[] = [
+export const SEED_MUTANTS: readonly Mutant[] = [
   {
     name: 'quorum-f-plus-1',
     rule: 'section 1',
@@ -81,7 +81,7 @@ export const BY_SEEDS: readonly Mutant[] = [
     edits: [
       ['return faults(voters) + 1;', 'return Math.min(1, faults(voters) + 1);'],
       [
-        'kthHighest(voters, blockingSize(voters.length, faults), valueOf)',
+        'kthHighest(voters, blockingSetSize(voters.length, faults), valueOf)',
         'kthHighest(voters, faults(voters.length) + 1, valueOf)',
       ],
     ],
@@ -108,7 +108,7 @@ export const BY_SEEDS: readonly Mutant[] = [
     name: 'answers-of-two-epochs',
     rule: 'C5',
     why: 'a read rests on answers of one epoch',
-    edits: [['this.polls.enter();', '']],
+    edits: [['this.polls.onNewEpoch();', '']],
     seeds: 5,
     fixed: { changes: true },
   },
@@ -157,8 +157,8 @@ export const BY_SEEDS: readonly Mutant[] = [
     why: 'an answer says nothing about later revisions than its own',
     edits: [
       [
-        'if (isBefore(endOf(answer), end)) return null;',
-        'if (isBefore(endOf(answer), end) && answer.writes.length < 0) return null;',
+        'if (isEarlierWrite(historyPageEnd(answer), end)) return null;',
+        'if (isEarlierWrite(historyPageEnd(answer), end) && answer.writes.length < 0) return null;',
       ],
     ],
     seeds: 5,
@@ -207,7 +207,9 @@ export const BY_SEEDS: readonly Mutant[] = [
     name: 'future-revision-unasked',
     rule: 'W11',
     why: 'a revision that the cluster has reached is no future one, though this server has not seen it',
-    edits: [['await this.#state.catchUp();\n      throw new ViewLost(error);', 'throw error;']],
+    edits: [
+      ['await this.#state.catchUp();\n      throw new ViewLostError(error);', 'throw error;'],
+    ],
     seeds: 20,
     fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
   },
@@ -287,7 +289,7 @@ export const BY_SEEDS: readonly Mutant[] = [
 ];
 
 /** Mutants that nothing detects yet. */
-export const OPEN: readonly Mutant[] = [
+export const UNDETECTED_MUTANTS: readonly Mutant[] = [
   {
     name: 'responses-along-chains',
     rule: 'V1, V3',

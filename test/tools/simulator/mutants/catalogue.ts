@@ -1,6 +1,10 @@
 /** All mutants. */
-import { BY_SCENARIOS } from './by-scenarios.ts';
-import { BY_SEEDS, OPEN } from './by-seeds.ts';
+import { SCENARIO_MUTANTS } from './by-scenarios.ts';
+import { SEED_MUTANTS, UNDETECTED_MUTANTS } from './by-seeds.ts';
 import type { Mutant } from './mutant.ts';
 
-export const MUTANTS: readonly Mutant[] = [...BY_SCENARIOS, ...BY_SEEDS, ...OPEN];
+export const MUTANTS: readonly Mutant[] = [
+  ...SCENARIO_MUTANTS,
+  ...SEED_MUTANTS,
+  ...UNDETECTED_MUTANTS,
+];

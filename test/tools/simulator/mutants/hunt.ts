@@ -1,21 +1,21 @@
 /** Looks for a seed, and then for a scenario, that detects a mutant. It is bundled with the mutant's source. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { Violation } from '../../../../src/tools/simulator/checkers/checker.ts';
-import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
-import { NOTHING_FIXED } from '../../../../src/tools/simulator/plan.ts';
+import { InvariantViolation } from '../../../../src/tools/simulator/checkers/checker.ts';
+import type { SimPlanOverrides } from '../../../../src/tools/simulator/plan.ts';
+import { NO_PLAN_OVERRIDES } from '../../../../src/tools/simulator/plan.ts';
 import { runSeed, SimFailure } from '../../../../src/tools/simulator/run.ts';
 import { runScenario } from '../../../scenario/run.ts';
 import { NODE_RUNTIME } from '../node-runtime.ts';
 
-export interface Job {
+export interface MutantJob {
   readonly from: number;
   readonly seeds: number;
-  readonly fixed: Partial<Fixed>;
+  readonly fixed: Partial<SimPlanOverrides>;
   /** The scenarios to run after the seeds. */
   readonly scenarios: readonly { readonly name: string; readonly text: string }[];
 }
 
-export type Fate =
+export type MutantResult =
   | {
       readonly type: 'killed';
       /** The seed or the scenario. */
@@ -29,26 +29,26 @@ export type Fate =
   | { readonly type: 'broke'; readonly text: string };
 
 /** A result, or the seed or scenario that runs next. */
-export type Word = Fate | { readonly type: 'at'; readonly where: string };
+export type MutantWorkerMessage = MutantResult | { readonly type: 'at'; readonly where: string };
 
-function say(word: Word): void {
+function say(word: MutantWorkerMessage): void {
   parentPort?.postMessage(word);
 }
 
-async function tries(where: string, run: () => Promise<unknown>): Promise<Fate | null> {
+async function tries(where: string, run: () => Promise<unknown>): Promise<MutantResult | null> {
   say({ type: 'at', where });
   try {
     await run();
     return null;
   } catch (error) {
-    const isVerdict = error instanceof Violation || error instanceof SimFailure;
+    const isVerdict = error instanceof InvariantViolation || error instanceof SimFailure;
     if (!isVerdict || error.checker === 'error') throw error;
     return { type: 'killed', where, checker: error.checker, text: error.message };
   }
 }
 
-async function hunt({ from, seeds, fixed, scenarios }: Job): Promise<Fate> {
-  const plan = { ...NOTHING_FIXED, ...fixed };
+async function hunt({ from, seeds, fixed, scenarios }: MutantJob): Promise<MutantResult> {
+  const plan = { ...NO_PLAN_OVERRIDES, ...fixed };
   for (let seed = from; seed < from + seeds; seed++) {
     const fate = await tries(String(seed), () => runSeed(seed, NODE_RUNTIME, plan));
     if (fate !== null) return fate;
@@ -60,4 +60,4 @@ async function hunt({ from, seeds, fixed, scenarios }: Job): Promise<Fate> {
   return { type: 'survived' };
 }
 
-say(await hunt(workerData as Job));
+say(await hunt(workerData as MutantJob));

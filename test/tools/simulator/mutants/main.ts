@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { MUTANTS } from './catalogue.ts';
-import type { Chase } from './chase.ts';
-import { chase } from './chase.ts';
-import type { Fate } from './hunt.ts';
+import type { MutantRun } from './runner.ts';
+import { runMutants } from './runner.ts';
+import type { MutantResult } from './hunt.ts';
 import type { Mutant } from './mutant.ts';
 import { MutantError, readScenarios, readSources } from './mutant.ts';
 
@@ -79,7 +79,7 @@ const QUICK_SEEDS = 10;
 const PROTOCOL: Mutant = { name: 'the-protocol', rule: '', why: '', edits: [] };
 
 /** The runs with seeds, and the scenarios for mutants that seeds do not detect. */
-function chasesOf(values: Values): readonly Chase[] {
+function chasesOf(values: Values): readonly MutantRun[] {
   const scripts = readScenarios(root);
   const seeds = readNumber(values, 'seeds');
   const from = readNumber(values, 'from') ?? 1;
@@ -107,7 +107,7 @@ function row(name: string, rule: string, where: string, became: string): string 
   return `${name.padEnd(34)}${rule.padEnd(15)}${where.padStart(20)}  ${became}\n`;
 }
 
-function described({ mutant: { name, rule }, job }: Chase, fate: Fate): string {
+function described({ mutant: { name, rule }, job }: MutantRun, fate: MutantResult): string {
   if (fate.type === 'killed') return row(name, rule, fate.where, fate.checker);
   if (fate.type === 'broke') return row(name, rule, '—', `BROKE ${fate.text}`);
   const scenarios = job.scenarios.map((one) => `, ${one.name}`).join('');
@@ -127,7 +127,7 @@ async function main(): Promise<void> {
   const count = { killed: 0, survived: 0, broke: 0 };
   process.stdout.write(row('mutant', 'rule', 'seed', 'killed by'));
   const sources = readSources(join(root, 'src'));
-  await chase(chasesOf(values), { root, sources }, (chased, fate) => {
+  await runMutants(chasesOf(values), { root, sources }, (chased, fate) => {
     if (chased.mutant === PROTOCOL && fate.type === 'survived') return;
     // A scenario that fails with the unchanged protocol is wrong.
     count[chased.mutant === PROTOCOL ? 'survived' : fate.type]++;

@@ -4,14 +4,14 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
+import type { SimPlanOverrides } from '../../../../src/tools/simulator/plan.ts';
 import { parseScenario } from '../../../scenario/language.ts';
 
 /**
  * A text that occurs once in one file, and its replacement. The text may move to another file, or be wrapped
  * differently.
  */
-export type Edit = readonly [find: string, replace: string];
+export type SourceEdit = readonly [find: string, replace: string];
 
 export interface Mutant {
   readonly name: string;
@@ -19,13 +19,13 @@ export interface Mutant {
   readonly rule: string;
   /** The purpose of the rule. */
   readonly why: string;
-  readonly edits: readonly Edit[];
+  readonly edits: readonly SourceEdit[];
   /** How many seeds from the first on detect the mutant. Without this, the scenarios that name it do. */
   readonly seeds?: number;
   /** Why nothing detects this mutant yet. Other runs leave it out. */
   readonly open?: string;
   /** Fixed features of the seeds, if random ones rarely detect the mutant. */
-  readonly fixed?: Partial<Fixed>;
+  readonly fixed?: Partial<SimPlanOverrides>;
 }
 
 /** An error in a mutant, or a source that it no longer fits. */
@@ -34,10 +34,10 @@ export class MutantError extends Error {
 }
 
 /** The text of each file, by its path below src. */
-export type Sources = ReadonlyMap<string, string>;
+export type SourceFiles = ReadonlyMap<string, string>;
 
 /** All sources except the simulator, which detects mutants, and the playground. */
-export function readSources(src: string): Sources {
+export function readSources(src: string): SourceFiles {
   const paths = readdirSync(src, { recursive: true, encoding: 'utf8' });
   const files = paths
     .filter((path) => path.endsWith('.ts'))
@@ -47,7 +47,7 @@ export function readSources(src: string): Sources {
 }
 
 /** The files that a mutant changes, by their path below src. */
-export function mutate({ name, edits }: Mutant, sources: Sources): Sources {
+export function mutate({ name, edits }: Mutant, sources: SourceFiles): SourceFiles {
   const changed = new Map<string, string>();
   for (const [find, replace] of edits) {
     const pattern = patternOf(find);
@@ -80,7 +80,7 @@ function patternOf(find: string): RegExp {
   return new RegExp(source, 'gu');
 }
 
-export interface Script {
+export interface ScenarioScript {
   readonly name: string;
   readonly text: string;
   /** The names of the mutants that the scenario detects. */
@@ -88,7 +88,7 @@ export interface Script {
 }
 
 /** All scenarios. `root` is the repository. */
-export function readScenarios(root: string): readonly Script[] {
+export function readScenarios(root: string): readonly ScenarioScript[] {
   const directory = join(root, 'test/scenario/files');
   const files = readdirSync(directory).filter((file) => file.endsWith('.scenario'));
   return files.sort().map((file) => {

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test, vi } from 'vitest';
-import { attacksIn } from '../../../../src/tools/simulator/adversary/drawing.ts';
-import { FEATURES } from '../../../../src/tools/simulator/features.ts';
-import { PROFILES } from '../../../../src/tools/simulator/protocol-profiles.ts';
+import { listAllAttacks } from '../../../../src/tools/simulator/adversary/drawing.ts';
+import { SIM_FEATURES } from '../../../../src/tools/simulator/features.ts';
+import { PROTOCOL_PROFILES } from '../../../../src/tools/simulator/protocol-profiles.ts';
 import { RULES } from '../../../docs/rules.ts';
 import { MUTANTS } from './catalogue.ts';
 import type { Mutant } from './mutant.ts';
@@ -55,11 +55,11 @@ test('every mutant has a unique name, and breaks a rule of the protocol', () => 
 
 test('the fixed features of every mutant exist', () => {
   for (const { fixed } of MUTANTS) {
-    const { arsenal } = PROFILES[fixed?.protocol ?? 'tangaroa'];
-    const attacks = attacksIn(arsenal).map(({ name }) => name);
+    const { catalogue: arsenal } = PROTOCOL_PROFILES[fixed?.protocol ?? 'tangaroa'];
+    const attacks = listAllAttacks(arsenal).map(({ name }) => name);
     for (const name of fixed?.attacks ?? []) expect(attacks).toContain(name);
     for (const name of fixed?.without ?? [])
-      expect([...attacks, ...Object.keys(FEATURES)]).toContain(name);
+      expect([...attacks, ...Object.keys(SIM_FEATURES)]).toContain(name);
   }
 });
 

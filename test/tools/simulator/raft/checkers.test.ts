@@ -1,21 +1,21 @@
 /** Tests that each checker of figures 2 and 3 can fail, and only for its own rule. */
 import { expect, test } from 'vitest';
-import type { CoreStatus, Effect, RoleName } from '../../../../src/consensus/core.ts';
-import type { Recovered, StoreRecord } from '../../../../src/consensus/model/record.ts';
+import type { CoreStatus, Effect, RaftRole } from '../../../../src/consensus/core.ts';
+import type { RecoveredState, StoreRecord } from '../../../../src/consensus/model/record.ts';
 import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../../src/consensus/model/entry.ts';
 import type { Term } from '../../../../src/consensus/model/ids.ts';
 import type { RaftMessage } from '../../../../src/consensus/raft/message.ts';
-import type { State } from '../../../../src/consensus/raft/state.ts';
-import type { Checker } from '../../../../src/tools/simulator/checkers/checker.ts';
+import type { RaftState } from '../../../../src/consensus/raft/state.ts';
+import type { InvariantChecker } from '../../../../src/tools/simulator/checkers/checker.ts';
 import {
-  AppendOnly,
-  ElectionSafety,
-  LeaderCompleteness,
-  LogMatching,
-  StateMachineSafety,
+  LeaderAppendOnlyChecker,
+  ElectionSafetyChecker,
+  LeaderCompletenessChecker,
+  LogMatchingChecker,
+  StateMachineSafetyChecker,
 } from '../../../../src/tools/simulator/raft/checkers/figure-3.ts';
-import { Promises } from '../../../../src/tools/simulator/raft/checkers/promises.ts';
+import { RaftPersistenceChecker } from '../../../../src/tools/simulator/raft/checkers/promises.ts';
 import { entriesOf, makeGenesisEntry, nextRequest } from '../../../consensus/raft/entries.ts';
 import { idOf, makeConfiguration } from '../../../consensus/tangaroa/cluster.ts';
 
@@ -32,16 +32,16 @@ function vote(term: number, votedFor: number | null): StoreRecord {
 
 /** Nodes as a checker sees them. The test reports what they decide, store and send. */
 class Rig {
-  readonly #checker: Checker<RaftMessage, State>;
+  readonly #checker: InvariantChecker<RaftMessage, RaftState>;
 
-  constructor(checker: Checker<RaftMessage, State>) {
+  constructor(checker: InvariantChecker<RaftMessage, RaftState>) {
     this.#checker = checker;
     for (const number of [1, 2, 3]) this.starts(number, []);
   }
 
   /** Starts a node with entries above the genesis, none of which it knows to be committed. */
   starts(number: number, tail: readonly Entry[]): this {
-    const recovered = { genesis, recent: [genesis], tail, vote: null } as unknown as Recovered;
+    const recovered = { genesis, recent: [genesis], tail, vote: null } as unknown as RecoveredState;
     this.#checker.started?.(idOf(number), recovered);
     return this;
   }
@@ -49,7 +49,7 @@ class Rig {
   /** A node decides something in a role and a term. */
   decides(
     number: number,
-    [role, term]: readonly [RoleName, number],
+    [role, term]: readonly [RaftRole, number],
     effects: readonly Effect<RaftMessage>[],
   ): this {
     const status = { role, term } as CoreStatus;
@@ -90,7 +90,7 @@ const [other] = entriesOf(3, [2], 1) as [Entry];
 const [forged] = entriesOf(3, [1], 1, [nextRequest()]) as [Entry];
 
 test('Election Safety: one leader in a term, and not again after a restart', () => {
-  const rig = new Rig(new ElectionSafety());
+  const rig = new Rig(new ElectionSafetyChecker());
   rig.decides(1, ['leader', 1], [writes(first)]).decides(1, ['leader', 1], [writes(second)]);
   rig.decides(2, ['follower', 1], [writes(first)]).decides(2, ['leader', 2], [writes(other)]);
   expect(() => rig.decides(2, ['leader', 1], [writes(first)])).toThrow(/two leaders: n1.*n2/u);
@@ -99,7 +99,7 @@ test('Election Safety: one leader in a term, and not again after a restart', () 
 });
 
 test('Leader Append-Only: a leader writes above its log, and drops nothing', () => {
-  const rig = new Rig(new AppendOnly());
+  const rig = new Rig(new LeaderAppendOnlyChecker());
   rig.decides(1, ['leader', 1], [writes(first, second)]);
   rig.decides(2, ['follower', 1], [writes(first, second)]);
   rig.decides(2, ['follower', 2], [drops(second), writes(other)]);
@@ -108,7 +108,7 @@ test('Leader Append-Only: a leader writes above its log, and drops nothing', () 
 });
 
 test('Log Matching: entries with the same index and term have the same content', () => {
-  const rig = new Rig(new LogMatching());
+  const rig = new Rig(new LogMatchingChecker());
   rig.decides(1, ['leader', 1], [writes(first, second)]);
   rig.decides(2, ['follower', 2], [writes(first, other)]);
   const [again] = entriesOf(3, [1], 1) as [Entry];
@@ -117,7 +117,7 @@ test('Log Matching: entries with the same index and term have the same content',
 });
 
 test('Log Matching: they have the same entry below them', () => {
-  const rig = new Rig(new LogMatching());
+  const rig = new Rig(new LogMatchingChecker());
   const [on1] = entriesOf(4, [3], 1) as [Entry];
   const [on2] = entriesOf(4, [3], 2) as [Entry];
   rig.decides(1, ['leader', 3], [writes(on1)]);
@@ -126,7 +126,7 @@ test('Log Matching: they have the same entry below them', () => {
 
 test('Leader Completeness: the leader of a later term has all committed entries, even if the commit is known only later', () => {
   const commits = (): Rig => {
-    const rig = new Rig(new LeaderCompleteness());
+    const rig = new Rig(new LeaderCompletenessChecker());
     rig.decides(1, ['leader', 1], [writes(first, second), applies(first, second)]);
     return rig.decides(2, ['follower', 1], [writes(first)]);
   };
@@ -135,7 +135,7 @@ test('Leader Completeness: the leader of a later term has all committed entries,
   );
   const complete = commits().decides(2, ['follower', 1], [writes(second)]);
   complete.decides(2, ['leader', 2], [writes(...entriesOf(4, [2], 1))]);
-  const late = new Rig(new LeaderCompleteness());
+  const late = new Rig(new LeaderCompletenessChecker());
   late.decides(1, ['leader', 1], [writes(first, second, third)]);
   late.decides(2, ['leader', 2], [writes(first, other)]);
   expect(() => late.decides(1, ['leader', 1], [applies(first, second)])).toThrow(
@@ -144,14 +144,14 @@ test('Leader Completeness: the leader of a later term has all committed entries,
 });
 
 test('Leader Completeness: an earlier leader need not have entries that a later term commits', () => {
-  const rig = new Rig(new LeaderCompleteness());
+  const rig = new Rig(new LeaderCompletenessChecker());
   rig.decides(1, ['leader', 1], [writes(first)]);
   rig.decides(2, ['leader', 2], [writes(first, other), applies(first, other)]);
   rig.decides(1, ['follower', 2], [writes(other), applies(first, other)]);
 });
 
 test('State Machine Safety: all nodes apply the same entry at an index', () => {
-  const rig = new Rig(new StateMachineSafety());
+  const rig = new Rig(new StateMachineSafetyChecker());
   rig.decides(1, ['leader', 1], [applies(first, second)]);
   rig.decides(2, ['follower', 1], [applies(first)]);
   expect(() => rig.decides(2, ['follower', 2], [applies(other)])).toThrow(/n2 and n1 apply/u);
@@ -161,7 +161,7 @@ test('State Machine Safety: all nodes apply the same entry at an index', () => {
 test('figure 2: a node sends a vote once it is on its disk, and votes once in each term', () => {
   const term = 1 as Term;
   const voted = { kind: 'vote', term, isPreVote: false, granted: true } as const;
-  const rig = (): Rig => new Rig(new Promises());
+  const rig = (): Rig => new Rig(new RaftPersistenceChecker());
   expect(() => rig().hears(1, 2, voted)).toThrow(/n2 .* votes for n1/u);
   expect(() => rig().stores(2, vote(1, 3)).hears(1, 2, voted)).toThrow(/for n3/u);
   expect(() => rig().stores(2, vote(1, 3), vote(1, 1))).toThrow(/it voted for n3/u);

@@ -1,9 +1,14 @@
 /** `npm run sim -- --contrast`: shows what one traitor can do to plain Raft. */
 import { runSeed, SimFailure } from '../../../../src/tools/simulator/run.ts';
-import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
-import { raftAttackOf } from '../../../../src/tools/simulator/raft/adversary/catalogue.ts';
-import type { Lie } from './contrast.ts';
-import { BROKEN, LIES, onRaft, onTangaroa } from './contrast.ts';
+import type { SimPlanOverrides } from '../../../../src/tools/simulator/plan.ts';
+import { getRaftAttackByName } from '../../../../src/tools/simulator/raft/adversary/catalogue.ts';
+import type { ContrastAttack } from './contrast.ts';
+import {
+  VISIBLE_ERROR_CHECKERS,
+  CONTRAST_ATTACKS,
+  raftPlanOverrides,
+  tangaroaPlanOverrides,
+} from './contrast.ts';
 import { NODE_RUNTIME } from '../node-runtime.ts';
 
 /** How many seeds with a traitor Tangaroa must pass for each attack. */
@@ -11,7 +16,7 @@ const TANGAROA_SEEDS = 5;
 
 /** The first seed with a failure that `counts`; null if there is none. */
 async function firstFailure(
-  fixed: Fixed,
+  fixed: SimPlanOverrides,
   seeds: number,
   counts: (failure: SimFailure) => boolean,
 ): Promise<{ readonly seed: number; readonly failure: SimFailure } | null> {
@@ -30,20 +35,22 @@ async function firstFailure(
 export async function reportContrast(write: (text: string) => void): Promise<boolean> {
   write('One node lies, in clusters of a size at which Tangaroa stands one.\n');
   let isAsExpected = true;
-  for (const lie of LIES) isAsExpected = (await reportLie(lie, write)) && isAsExpected;
+  for (const lie of CONTRAST_ATTACKS) isAsExpected = (await reportLie(lie, write)) && isAsExpected;
   return isAsExpected;
 }
 
-async function reportLie(lie: Lie, write: (text: string) => void): Promise<boolean> {
+async function reportLie(lie: ContrastAttack, write: (text: string) => void): Promise<boolean> {
   const { name, nodes, seeds, counterparts } = lie;
-  write(`\n${name}: one of ${nodes} nodes ${raftAttackOf(name).tries}\n`);
-  const raft = await firstFailure(onRaft(lie), seeds, ({ checker }) => BROKEN.has(checker));
+  write(`\n${name}: one of ${nodes} nodes ${getRaftAttackByName(name).tries}\n`);
+  const raft = await firstFailure(raftPlanOverrides(lie), seeds, ({ checker }) =>
+    VISIBLE_ERROR_CHECKERS.has(checker),
+  );
   write(
     raft === null
       ? `  plain Raft  nothing broke in ${seeds} seeds\n`
       : `  plain Raft  seed ${raft.seed}: ${raft.failure.broken}\n              ${raft.failure.replay}\n`,
   );
-  const tangaroa = await firstFailure(onTangaroa(lie), TANGAROA_SEEDS, () => true);
+  const tangaroa = await firstFailure(tangaroaPlanOverrides(lie), TANGAROA_SEEDS, () => true);
   const tried = counterparts.join(', ');
   write(
     tangaroa === null

@@ -5,17 +5,26 @@
  */
 import { expect, test } from 'vitest';
 import { faultsTolerated } from '../../../../src/consensus/model/quorum.ts';
-import { ATTACKS } from '../../../../src/tools/simulator/adversary/catalogue.ts';
-import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
+import { TANGAROA_ATTACKS } from '../../../../src/tools/simulator/adversary/catalogue.ts';
+import type { SimPlanOverrides } from '../../../../src/tools/simulator/plan.ts';
 import { runSeed, SimFailure } from '../../../../src/tools/simulator/run.ts';
 import { RAFT_ATTACKS } from '../../../../src/tools/simulator/raft/adversary/catalogue.ts';
-import { BROKEN, LIES, onRaft, onTangaroa } from './contrast.ts';
+import {
+  VISIBLE_ERROR_CHECKERS,
+  CONTRAST_ATTACKS,
+  raftPlanOverrides,
+  tangaroaPlanOverrides,
+} from './contrast.ts';
 import { NODE_RUNTIME } from '../node-runtime.ts';
 
 /** The checkers that fail in each seed, until one fails that shows a visible error. */
-async function broken(fixed: Fixed, seeds: number): Promise<readonly string[]> {
+async function broken(fixed: SimPlanOverrides, seeds: number): Promise<readonly string[]> {
   const found: string[] = [];
-  for (let seed = 1; seed <= seeds && !found.some((checker) => BROKEN.has(checker)); seed++)
+  for (
+    let seed = 1;
+    seed <= seeds && !found.some((checker) => VISIBLE_ERROR_CHECKERS.has(checker));
+    seed++
+  )
     await runSeed(seed, NODE_RUNTIME, fixed).catch((error: unknown) => {
       if (!(error instanceof SimFailure)) throw error;
       expect(error.checker, error.message).not.toBe('error');
@@ -24,24 +33,26 @@ async function broken(fixed: Fixed, seeds: number): Promise<readonly string[]> {
   return found;
 }
 
-test.for(LIES)('one traitor of $nodes nodes breaks plain Raft: $name', async (lie) => {
+test.for(CONTRAST_ATTACKS)('one traitor of $nodes nodes breaks plain Raft: $name', async (lie) => {
   expect(faultsTolerated(lie.nodes)).toBe(1);
   expect(
-    (await broken(onRaft(lie), lie.seeds)).filter((checker) => BROKEN.has(checker)),
+    (await broken(raftPlanOverrides(lie), lie.seeds)).filter((checker) =>
+      VISIBLE_ERROR_CHECKERS.has(checker),
+    ),
   ).toHaveLength(1);
 });
 
-test.for(LIES)(
+test.for(CONTRAST_ATTACKS)(
   'one traitor of $nodes nodes does not break Tangaroa: $counterparts',
   async (lie) => {
-    expect(await broken(onTangaroa(lie), 1)).toEqual([]);
+    expect(await broken(tangaroaPlanOverrides(lie), 1)).toEqual([]);
   },
 );
 
 test('every attack on plain Raft and its counterparts are in the catalogue', () => {
   const lies = RAFT_ATTACKS.map(({ name }) => name);
-  const known = ATTACKS.map(({ name }) => name);
-  for (const { name, counterparts } of LIES) {
+  const known = TANGAROA_ATTACKS.map(({ name }) => name);
+  for (const { name, counterparts } of CONTRAST_ATTACKS) {
     expect(lies).toContain(name);
     for (const counterpart of counterparts) expect(known).toContain(counterpart);
   }

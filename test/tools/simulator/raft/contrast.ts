@@ -2,11 +2,11 @@
  * Attacks of one traitor on plain Raft, in clusters whose size lets Tangaroa tolerate one. Each names the closest
  * attacks on Tangaroa, which tolerates them under the same random faults.
  */
-import type { Fixed } from '../../../../src/tools/simulator/plan.ts';
-import { NOTHING_FIXED } from '../../../../src/tools/simulator/plan.ts';
+import type { SimPlanOverrides } from '../../../../src/tools/simulator/plan.ts';
+import { NO_PLAN_OVERRIDES } from '../../../../src/tools/simulator/plan.ts';
 
 /** Checkers of errors that others can see: two nodes that applied different entries, or a wrong answer. */
-export const BROKEN: ReadonlySet<string> = new Set([
+export const VISIBLE_ERROR_CHECKERS: ReadonlySet<string> = new Set([
   'agreement',
   'state machine safety',
   'state',
@@ -16,7 +16,7 @@ export const BROKEN: ReadonlySet<string> = new Set([
   'answers',
 ]);
 
-export interface Lie {
+export interface ContrastAttack {
   /** An attack on plain Raft. */
   readonly name: string;
   readonly nodes: number;
@@ -26,7 +26,7 @@ export interface Lie {
   readonly counterparts: readonly string[];
 }
 
-export const LIES: readonly Lie[] = [
+export const CONTRAST_ATTACKS: readonly ContrastAttack[] = [
   { name: 'usurp', nodes: 4, seeds: 6, counterparts: ['rush-in', 'unelected', 'low-base'] },
   { name: 'two-faced', nodes: 4, seeds: 6, counterparts: ['equivocate', 'claim-commit'] },
   { name: 'kingmaker', nodes: 5, seeds: 12, counterparts: ['echo', 'phantom', 'vote-all'] },
@@ -36,9 +36,9 @@ export const LIES: readonly Lie[] = [
 
 const STORM_MS = 4_000;
 
-export function onRaft({ name, nodes }: Lie): Fixed {
+export function raftPlanOverrides({ name, nodes }: ContrastAttack): SimPlanOverrides {
   return {
-    ...NOTHING_FIXED,
+    ...NO_PLAN_OVERRIDES,
     protocol: 'raft',
     nodes,
     traitors: 1,
@@ -47,6 +47,6 @@ export function onRaft({ name, nodes }: Lie): Fixed {
   };
 }
 
-export function onTangaroa({ nodes, counterparts }: Lie): Fixed {
-  return { ...NOTHING_FIXED, nodes, traitors: 1, attacks: counterparts, stormMs: STORM_MS };
+export function tangaroaPlanOverrides({ nodes, counterparts }: ContrastAttack): SimPlanOverrides {
+  return { ...NO_PLAN_OVERRIDES, nodes, traitors: 1, attacks: counterparts, stormMs: STORM_MS };
 }

@@ -11,15 +11,18 @@ import type { LogIndex, NodeId } from '../../../../src/consensus/model/ids.ts';
 import { makeSigner } from '../../../../src/crypto/sign.ts';
 import { nativeDigest as digest } from '../../../../src/platform/native-crypto.ts';
 import { fakeEd25519 as ed25519 } from '../../../../src/tools/simulator/fake-ed25519.ts';
-import { heal, Storm } from '../../../../src/tools/simulator/faults.ts';
-import { drawPlan, NOTHING_FIXED } from '../../../../src/tools/simulator/plan.ts';
-import { World } from '../../../../src/tools/simulator/world.ts';
+import { healAllFaults, FaultInjector } from '../../../../src/tools/simulator/faults.ts';
+import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../../src/tools/simulator/plan.ts';
+import { SimCluster } from '../../../../src/tools/simulator/world.ts';
 import { encodeBody } from '../../../../src/wire/body.ts';
 import { encodeExecution, encodeReceiptQuery } from '../../../../src/wire/receipt.ts';
 import type { Receipt } from '../../../../src/wire/receipt.ts';
 import { formatReceipt, parseReceipt } from '../../../../src/wire/receipt-file.ts';
 import { NODE_RUNTIME } from '../node-runtime.ts';
-import { clockOf, openLibrary } from '../../../../src/tools/simulator/clients/library.ts';
+import {
+  simulatedClientClock,
+  openClientInSimulator,
+} from '../../../../src/tools/simulator/clients/library.ts';
 
 const STORM_MS = 4_000;
 /** How many more receipts must arrive after the faults have ended. */
@@ -33,8 +36,8 @@ test.each([2, 3, 4, 5, 6, 7])('R2: under the random faults of seed %i', { tags: 
 async function play(seed: number): Promise<void> {
   const random = new Random(seed);
   const attacks = seed % 2 === 1 ? ['lie'] : null;
-  const drawn = drawPlan(seed, {
-    ...NOTHING_FIXED,
+  const drawn = drawSimPlan(seed, {
+    ...NO_PLAN_OVERRIDES,
     nodes: 4,
     traitors: 1,
     attacks,
@@ -49,8 +52,10 @@ async function play(seed: number): Promise<void> {
     etcd: null,
     stormMs: STORM_MS,
   };
-  const world = new World(plan, random, NODE_RUNTIME);
-  const programs = world.genesis.configuration.clients.map(({ id }) => openLibrary(id, world));
+  const world = new SimCluster(plan, random, NODE_RUNTIME);
+  const programs = world.genesis.configuration.clients.map(({ id }) =>
+    openClientInSimulator(id, world),
+  );
   for (const node of world.nodes) node.start();
   const receipts: string[] = [];
   const failures: unknown[] = [];
@@ -68,10 +73,10 @@ async function play(seed: number): Promise<void> {
     }
   };
   for (const [name, program] of programs.entries()) void live(program, name);
-  new Storm(world, random.fork(), STORM_MS);
+  new FaultInjector(world, random.fork(), STORM_MS);
   await world.run(STORM_MS);
   const inStorm = receipts.length;
-  heal(world);
+  healAllFaults(world);
   const boundMs = world.protocol.livenessBoundMs(world.honestNodes.map(({ status }) => status));
   await world.run(STORM_MS + boundMs, () => receipts.length >= inStorm + LATER);
   isOver = true;
@@ -83,8 +88,8 @@ async function play(seed: number): Promise<void> {
 }
 
 /** Checks a client's receipt: it must be valid, and name the committed entry. */
-function checked(text: string, world: World): Receipt {
-  const deps = { digest, ed25519, clock: clockOf(world) };
+function checked(text: string, world: SimCluster): Receipt {
+  const deps = { digest, ed25519, clock: simulatedClientClock(world) };
   expect(verifyReceipt(text, world.genesis, deps)).toMatchObject({ ok: true });
   const parsed = parseReceipt(text);
   if (!parsed.ok) throw new Error(parsed.reason);
@@ -95,7 +100,7 @@ function checked(text: string, world: World): Receipt {
 }
 
 /** A faulty node combines the parts of all receipts that it has seen, and signs anything. */
-function forge(all: readonly Receipt[], world: World, random: Random): void {
+function forge(all: readonly Receipt[], world: SimCluster, random: Random): void {
   const { clusterId, configuration } = world.genesis;
   const liar = configuration.voters.find((id) => !world.isHonest(id)) as NodeId;
   const { secretKey } = world.keysOf(liar).present;

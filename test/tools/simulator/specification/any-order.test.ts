@@ -5,53 +5,60 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { explore } from '../../../../src/tools/simulator/specification/explore.ts';
-import type { Entry, Step, Voter } from '../../../../src/tools/simulator/specification/rules.ts';
+import { modelCheckAgreement } from '../../../../src/tools/simulator/specification/explore.ts';
+import type {
+  SpecEntry,
+  SpecStep,
+  SpecVoter,
+} from '../../../../src/tools/simulator/specification/rules.ts';
 import {
-  agree,
-  forbids,
-  quorumOf,
-  RULES,
-  sign,
+  areOnSameChain,
+  findViolatedRule,
+  specQuorumSize,
+  SIGNING_RULES,
+  withSignedStep,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 
-const GENESIS: Entry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
-const ENTRIES = [1, 1, 2, 2].map((term): Entry => ({
+const GENESIS: SpecEntry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
+const ENTRIES = [1, 1, 2, 2].map((term): SpecEntry => ({
   name: '',
   index: 1,
   term,
   kind: 'term',
   below: GENESIS,
 }));
-const VOTER: Voter = { isTraitor: false, signed: [] };
-const TRAITOR: Voter = { isTraitor: true, signed: [] };
+const VOTER: SpecVoter = { isTraitor: false, signed: [] };
+const TRAITOR: SpecVoter = { isTraitor: true, signed: [] };
 
-const STEPS = [1, 2].flatMap((term): readonly Step[] => [
+const STEPS = [1, 2].flatMap((term): readonly SpecStep[] => [
   ...[GENESIS, ...ENTRIES].flatMap((entry) =>
-    [0, 1].map((certified): Step => ({ does: 'vote', term, entry, certified })),
+    [0, 1].map((certified): SpecStep => ({ does: 'vote', term, entry, certified })),
   ),
   ...(['accept', 'prepare'] as const).flatMap((does) =>
-    ENTRIES.map((entry): Step => ({ does, term, entry, certified: term })),
+    ENTRIES.map((entry): SpecStep => ({ does, term, entry, certified: term })),
   ),
 ]);
 
 /** Whether some order of signatures leads to two committed entries. */
 function isForked(without: string | null): boolean {
-  const rules = RULES.filter(({ rule, isConduct = false }) => rule !== without && !isConduct);
+  const rules = SIGNING_RULES.filter(
+    ({ rule, isConduct = false }) => rule !== without && !isConduct,
+  );
   const seen = new Set<string>();
   const states = [[VOTER, VOTER, VOTER]];
   for (let honest = states.pop(); honest !== undefined; honest = states.pop()) {
-    const world = { genesis: GENESIS, voters: [...honest, TRAITOR], quorum: quorumOf(4) };
-    const allows = (step: Step, voter: Voter): boolean =>
-      forbids(step, voter, world, rules) === null;
+    const world = { genesis: GENESIS, voters: [...honest, TRAITOR], quorum: specQuorumSize(4) };
+    const allows = (step: SpecStep, voter: SpecVoter): boolean =>
+      findViolatedRule(step, voter, world, rules) === null;
     const committed = STEPS.filter(
       (step) => step.does === 'prepare' && allows({ ...step, does: 'commit' }, TRAITOR),
     );
-    if (committed.some((a) => committed.some((b) => !agree(a.entry, b.entry)))) return true;
+    if (committed.some((a) => committed.some((b) => !areOnSameChain(a.entry, b.entry))))
+      return true;
     for (const [i, voter] of honest.entries())
       for (const step of STEPS) {
         if (voter.signed.includes(step) || !allows(step, voter)) continue;
-        const next = honest.with(i, sign(voter, step));
+        const next = honest.with(i, withSignedStep(voter, step));
         const key = next.map(({ signed }) =>
           STEPS.map((one) => Number(signed.includes(one))).join(''),
         );
@@ -64,7 +71,9 @@ function isForked(without: string | null): boolean {
 }
 
 const size = { voters: 4, terms: 2, indexes: 1, variants: 2 };
-const forked = RULES.map(({ rule }) => rule).filter((rule) => explore(size, rule).fork !== null);
+const forked = SIGNING_RULES.map(({ rule }) => rule).filter(
+  (rule) => modelCheckAgreement(size, rule).fork !== null,
+);
 
 test('no order makes two honest nodes disagree', () => {
   expect(isForked(null)).toBe(false);

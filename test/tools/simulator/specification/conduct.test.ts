@@ -1,15 +1,19 @@
 /** The rules that agreement does not need, each with a step that only this rule forbids. */
 import { expect, test } from 'vitest';
-import type { Entry, Step, Voter } from '../../../../src/tools/simulator/specification/rules.ts';
+import type {
+  SpecEntry,
+  SpecStep,
+  SpecVoter,
+} from '../../../../src/tools/simulator/specification/rules.ts';
 import {
-  forbids,
-  quorumOf,
-  RULES,
-  sign,
+  findViolatedRule,
+  specQuorumSize,
+  SIGNING_RULES,
+  withSignedStep,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 
-const G: Entry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
-const entryOn = (below: Entry, name: string): Entry => ({
+const G: SpecEntry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
+const entryOn = (below: SpecEntry, name: string): SpecEntry => ({
   name,
   below,
   index: below.index + 1,
@@ -19,16 +23,16 @@ const entryOn = (below: Entry, name: string): Entry => ({
 const [A, B] = [entryOn(G, 'A'), entryOn(G, 'B')];
 const A2 = entryOn(A, 'A2');
 
-const step = (does: Step['does'], entry: Entry, term = 1): Step => ({
+const step = (does: SpecStep['does'], entry: SpecEntry, term = 1): SpecStep => ({
   does,
   term,
   entry,
   certified: does === 'vote' ? 0 : term,
 });
-const VOTED: Voter = { isTraitor: false, signed: [step('vote', G)] };
-const hasSigned = (...steps: readonly Step[]): Voter => steps.reduce(sign, VOTED);
+const VOTED: SpecVoter = { isTraitor: false, signed: [step('vote', G)] };
+const hasSigned = (...steps: readonly SpecStep[]): SpecVoter => steps.reduce(withSignedStep, VOTED);
 
-const TRAITOR: Voter = { isTraitor: true, signed: [] };
+const TRAITOR: SpecVoter = { isTraitor: true, signed: [] };
 const ACCEPTED_A = hasSigned(step('accept', A));
 const ACCEPTED_B = hasSigned(step('accept', B));
 /** The first voter leads term 1. */
@@ -36,7 +40,7 @@ const LEADER = hasSigned(step('propose', A));
 const SECOND = hasSigned(step('want', G, 2));
 
 /** For each rule, the forbidden step, its voter, and the other voters. */
-const FORBIDDEN: Readonly<Record<string, readonly [Voter, Step, readonly Voter[]]>> = {
+const FORBIDDEN: Readonly<Record<string, readonly [SpecVoter, SpecStep, readonly SpecVoter[]]>> = {
   S1: [VOTED, step('want', G, 5), [VOTED, VOTED, VOTED, TRAITOR]],
   S2: [VOTED, step('vote', G, 2), [VOTED, VOTED, VOTED, TRAITOR]],
   E1: [SECOND, step('propose', A), [VOTED, SECOND, VOTED, TRAITOR]],
@@ -46,13 +50,13 @@ const FORBIDDEN: Readonly<Record<string, readonly [Voter, Step, readonly Voter[]
 };
 
 test.each(Object.entries(FORBIDDEN))('%s', (rule, [voter, forbidden, voters]) => {
-  const world = { genesis: G, voters, quorum: quorumOf(4) };
-  expect(forbids(forbidden, voter, world)?.rule).toBe(rule);
-  const others = RULES.filter((one) => one.rule !== rule);
-  expect(forbids(forbidden, voter, world, others)).toBeNull();
+  const world = { genesis: G, voters, quorum: specQuorumSize(4) };
+  expect(findViolatedRule(forbidden, voter, world)?.rule).toBe(rule);
+  const others = SIGNING_RULES.filter((one) => one.rule !== rule);
+  expect(findViolatedRule(forbidden, voter, world, others)).toBeNull();
 });
 
 test('the list has all of these rules', () => {
-  const rules = RULES.filter(({ isConduct }) => isConduct).map((one) => one.rule);
+  const rules = SIGNING_RULES.filter(({ isConduct }) => isConduct).map((one) => one.rule);
   expect(rules).toEqual(Object.keys(FORBIDDEN));
 });

@@ -3,8 +3,8 @@
  * all of them, no two honest nodes disagree, and without any one of them, two do.
  */
 import { expect, test } from 'vitest';
-import { explore } from '../../../../src/tools/simulator/specification/explore.ts';
-import { RULES } from '../../../../src/tools/simulator/specification/rules.ts';
+import { modelCheckAgreement } from '../../../../src/tools/simulator/specification/explore.ts';
+import { SIGNING_RULES } from '../../../../src/tools/simulator/specification/rules.ts';
 
 /** As many terms and indexes as Raft's figure 8 needs. */
 const FIGURE_8 = { voters: 4, terms: 3, indexes: 3, variants: 1 };
@@ -19,7 +19,7 @@ const SIZES = [
 const STATES_MAX = 10_000;
 
 test.each(SIZES)('no two honest nodes disagree in $terms terms and $indexes indexes', (size) => {
-  expect(explore(size, null, STATES_MAX).fork).toBeNull();
+  expect(modelCheckAgreement(size, null, STATES_MAX).fork).toBeNull();
 });
 
 const LARGER_SIZES = [
@@ -35,14 +35,14 @@ test.each(LARGER_SIZES)(
   'no two honest nodes disagree among $voters voters in $terms terms and $indexes indexes, in any state',
   { tags: 'long', timeout: 1_000_000 },
   (size) => {
-    expect(explore(size).fork).toBeNull();
+    expect(modelCheckAgreement(size).fork).toBeNull();
   },
 );
 
-const needed = RULES.filter(({ isConduct = false }) => !isConduct).map(({ rule }) => rule);
+const needed = SIGNING_RULES.filter(({ isConduct = false }) => !isConduct).map(({ rule }) => rule);
 
 test.each(needed)('without %s, two honest nodes disagree', (rule) => {
-  const isForked = SIZES.some((size) => explore(size, rule, STATES_MAX).fork !== null);
+  const isForked = SIZES.some((size) => modelCheckAgreement(size, rule, STATES_MAX).fork !== null);
   expect(isForked).toBe(true);
 });
 
@@ -51,12 +51,12 @@ test.each([4, 5, 6, 7])(
   (voters) => {
     const size = { voters, terms: 1, indexes: 1, variants: 2 };
     const quorum = Math.floor((voters + Math.floor((voters - 1) / 3)) / 2);
-    expect(explore(size).fork).toBeNull();
-    expect(explore({ ...size, quorum }).fork).not.toBeNull();
+    expect(modelCheckAgreement(size).fork).toBeNull();
+    expect(modelCheckAgreement({ ...size, quorum }).fork).not.toBeNull();
   },
 );
 
 test('a voter that forgets what it signed counts as a further traitor', () => {
   const size = { voters: 4, terms: 1, indexes: 1, variants: 2 };
-  expect(explore({ ...size, traitors: 2 }).fork).not.toBeNull();
+  expect(modelCheckAgreement({ ...size, traitors: 2 }).fork).not.toBeNull();
 });

@@ -2,10 +2,10 @@
  * Attacks on clients that query all voters while the state changes (C5, C8, W19). Each false reply is plausible: it has
  * an honest node's result from another time, or claims another revision or index.
  */
-import { Writer } from '../../../../base/writer.ts';
+import { ByteWriter } from '../../../../base/writer.ts';
 import type { ClientId, LogIndex } from '../../../../consensus/model/ids.ts';
 import type { ReadReply } from '../../../../consensus/model/message.ts';
-import { decodeAnswer, writtenAnswer, type Answer } from '../../../../etcd/machine/query.ts';
+import { decodeAnswer, etcdAnswerWriter, type EtcdAnswer } from '../../../../etcd/machine/query.ts';
 import { decodeFramedResult, encodeFramedResult } from '../../../../machine/frame.ts';
 import { decodeHostResult, encodeHostResult } from '../../../../machine/host-query.ts';
 import type { AttackKind } from '../attack.ts';
@@ -21,12 +21,12 @@ const LATE_MS = 8;
 type Change = (result: Uint8Array) => Uint8Array;
 
 /** Applies `change` to each etcd result in the reply to a batched query. */
-function inEach(change: (answer: Answer) => Answer): Change {
+function inEach(change: (answer: EtcdAnswer) => EtcdAnswer): Change {
   const inOne: Change = (result) => {
     const framed = decodeFramedResult(result);
     const answer = framed.ok && framed.value.type === 'answer' && decodeAnswer(framed.value.bytes);
     if (answer === false || !answer.ok) return result;
-    const bytes = Writer.written(writtenAnswer(change(answer.value)));
+    const bytes = ByteWriter.toBytes(etcdAnswerWriter(change(answer.value)));
     return encodeFramedResult({ type: 'answer', bytes });
   };
   return (result) => {
@@ -36,29 +36,36 @@ function inEach(change: (answer: Answer) => Answer): Change {
   };
 }
 
-const eachLater: Change = inEach((answer) => ({ ...answer, revision: answer.revision + AHEAD }));
+const raiseRevisions: Change = inEach((answer) => ({
+  ...answer,
+  revision: answer.revision + AHEAD,
+}));
 
 /** Truncates a history before its second write, and claims that no old revisions were deleted. */
-const eachShort: Change = inEach((answer) => {
+const truncateHistories: Change = inEach((answer) => {
   const [first, second] = answer.type === 'history' ? answer.writes : [];
   if (answer.type !== 'history' || !first || !second) return { ...answer, swept: 0 };
   return { ...answer, writes: [first], next: { revision: second.revision, place: second.place } };
 });
 
-type Said = Pick<ReadReply, 'result'> & {
+type ReplyOverrides = Pick<ReadReply, 'result'> & {
   readonly applied?: LogIndex;
   readonly prepared?: LogIndex;
 };
 
 /** Signs a reply to the same query with another result or other indexes. */
-function says(me: Traitor, { signed }: ReadReply, { result, ...claims }: Said): ReadReply {
+function signFalseReply(
+  me: Traitor,
+  { signed }: ReadReply,
+  { result, ...claims }: ReplyOverrides,
+): ReadReply {
   const resultDigest = me.coordinator.context.digest(result);
   const statement = { ...signed.statement, ...claims, resultDigest };
   return { kind: 'read-reply', signed: me.signer.sign(statement), result };
 }
 
 /** Defines an attack that falsifies replies to batched queries. */
-function lie(
+function readReplyAttack(
   name: string,
   tries: string,
   make: (me: Traitor) => (message: ReadReply, client: ClientId) => ReadReply | null,
@@ -82,7 +89,10 @@ function lie(
 }
 
 /** Waits for the honest nodes, and replies with the result of the one that lags most, modified by `change`. */
-function parrot(me: Traitor, change: Change): ReturnType<Parameters<typeof lie>[2]> {
+function copySlowestReply(
+  me: Traitor,
+  change: Change,
+): ReturnType<Parameters<typeof readReplyAttack>[2]> {
   return (message, client) => {
     me.delay(me.random.between(1, LATE_MS), () => {
       const heard = me.coordinator.overheard.repliesTo(message.signed.statement.nonce);
@@ -90,18 +100,22 @@ function parrot(me: Traitor, change: Change): ReturnType<Parameters<typeof lie>[
         (a, b) => a.signed.statement.applied - b.signed.statement.applied,
       );
       me.log('repeats what the slowest node says');
-      me.reply(client, says(me, message, { result: change(slowest.result) }));
+      me.reply(client, signFalseReply(me, message, { result: change(slowest.result) }));
     });
     return null;
   };
 }
 
-export const ANSWERS: readonly AttackKind[] = [
-  lie('read-ahead', 'names a revision in its answers that is too high (W19)', (me) => (message) => {
-    me.log('names a revision that is too high');
-    return says(me, message, { result: eachLater(message.result) });
-  }),
-  lie(
+export const READ_REPLY_ATTACKS: readonly AttackKind[] = [
+  readReplyAttack(
+    'read-ahead',
+    'names a revision in its answers that is too high (W19)',
+    (me) => (message) => {
+      me.log('names a revision that is too high');
+      return signFalseReply(me, message, { result: raiseRevisions(message.result) });
+    },
+  ),
+  readReplyAttack(
     'read-behind',
     'answers from an older state, and says that it is the newest (C5, C8)',
     (me) => {
@@ -114,40 +128,40 @@ export const ANSWERS: readonly AttackKind[] = [
           return message;
         }
         me.log('tells what was true before');
-        return says(me, message, { result: known.result });
+        return signFalseReply(me, message, { result: known.result });
       };
     },
   ),
-  lie(
+  readReplyAttack(
     'read-low',
     'claims that it has applied and prepared next to nothing (C5, C8)',
     (me) => (message) => {
       me.log('claims a low log index');
       const low = me.random.below(2) as LogIndex;
-      return says(me, message, { result: message.result, applied: low, prepared: low });
+      return signFalseReply(me, message, { result: message.result, applied: low, prepared: low });
     },
   ),
-  lie(
+  readReplyAttack(
     'read-high',
     'claims that it has applied and prepared what nobody has (C5, C8)',
     (me) => (message) => {
       me.log('claims a high log index');
       const high = (message.signed.statement.applied + me.random.between(1, 1_000)) as LogIndex;
-      return says(me, message, { result: message.result, applied: high, prepared: high });
+      return signFalseReply(me, message, { result: message.result, applied: high, prepared: high });
     },
   ),
-  lie('read-echo', 'repeats the answer of the node that lags most (C5, W19)', (me) =>
-    parrot(me, (result) => result),
+  readReplyAttack('read-echo', 'repeats the answer of the node that lags most (C5, W19)', (me) =>
+    copySlowestReply(me, (result) => result),
   ),
-  lie('read-parrot', 'does the same, and names a later revision (W19)', (me) =>
-    parrot(me, eachLater),
+  readReplyAttack('read-parrot', 'does the same, and names a later revision (W19)', (me) =>
+    copySlowestReply(me, raiseRevisions),
   ),
-  lie(
+  readReplyAttack(
     'read-short',
     'ends histories early, and says that nothing is swept (W19)',
     (me) => (message) => {
       me.log('tells less than it has');
-      return says(me, message, { result: eachShort(message.result) });
+      return signFalseReply(me, message, { result: truncateHistories(message.result) });
     },
   ),
 ];

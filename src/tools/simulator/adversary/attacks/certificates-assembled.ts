@@ -3,20 +3,20 @@
  * ones.
  */
 import type { Certificate } from '../../../../consensus/model/certificate.ts';
-import { baseOf, rankOf } from '../../../../consensus/model/certificate.ts';
+import { electionBaseOf, rankOf } from '../../../../consensus/model/certificate.ts';
 import { limits } from '../../../../base/limits.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
-import type { Position, Rank } from '../../../../consensus/model/position.ts';
+import type { Position, CertificateRank } from '../../../../consensus/model/position.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
 import type { ResponseStatement, Signed } from '../../../../consensus/model/statement.ts';
-import type { NamedBase } from '../forge.ts';
-import type { Link } from '../overheard.ts';
+import type { RankedBase } from '../forge.ts';
+import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
 
 type Response = Signed<ResponseStatement>;
 
 /** How many honest voters a quorum needs besides the traitors. */
-export function honestNeeded(me: Traitor): number {
+export function honestVotersNeeded(me: Traitor): number {
   return Math.max(1, me.coordinator.quorum - me.coordinator.traitors.length);
 }
 
@@ -28,8 +28,8 @@ function honestResponses(me: Traitor, term: number): readonly Response[] {
 }
 
 /** The entries of a term that end at a hash, ascending. */
-function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly Link[] {
-  const chain: Link[] = [];
+function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly OverheardHeader[] {
+  const chain: OverheardHeader[] = [];
   let link = me.coordinator.overheard.links.get(hash);
   while (link !== undefined && link.header.term === term) {
     chain.push(link);
@@ -39,16 +39,16 @@ function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly Link[] {
 }
 
 /** The part of a log that a quorum, with traitors in it, has accepted in a term. */
-interface Reached {
+interface AcceptedChain {
   /** The entries from the term's first one to the highest one that an honest voter accepted. */
-  readonly chain: readonly Link[];
+  readonly chain: readonly OverheardHeader[];
   /** The highest index that enough honest voters reached. */
   readonly index: number;
   readonly responses: readonly Response[];
 }
 
 /** Finds the chain of the term that enough honest voters have accepted. */
-function reachedIn(me: Traitor, term: number): Reached | null {
+function findAcceptedChain(me: Traitor, term: number): AcceptedChain | null {
   const responses = honestResponses(me, term);
   const tried = new Set<Hash>();
   const tops = responses
@@ -66,7 +66,7 @@ function reachedIn(me: Traitor, term: number): Reached | null {
 
 function nthHighest(
   me: Traitor,
-  chain: readonly Link[],
+  chain: readonly OverheardHeader[],
   responses: readonly Response[],
 ): number | null {
   const first = chain[0]?.header.index;
@@ -77,7 +77,7 @@ function nthHighest(
     if (chain[index - first]?.hash === hash)
       reached.set(signer, Math.max(reached.get(signer) ?? 0, index));
   }
-  return [...reached.values()].sort((a, b) => b - a)[honestNeeded(me) - 1] ?? null;
+  return [...reached.values()].sort((a, b) => b - a)[honestVotersNeeded(me) - 1] ?? null;
 }
 
 /**
@@ -86,7 +86,7 @@ function nthHighest(
  */
 function certify(
   me: Traitor,
-  chain: readonly Link[],
+  chain: readonly OverheardHeader[],
   { index, term, responses }: { index: number; term: number; responses: readonly Response[] },
 ): Certificate<'prepare'> | null {
   const first = chain[0];
@@ -100,8 +100,11 @@ function certify(
 }
 
 /** The highest valid prepare certificate of a term. */
-export function assembled(me: Traitor, term: number): Certificate<'prepare'> | null {
-  const reached = reachedIn(me, term);
+export function assemblePrepareCertificate(
+  me: Traitor,
+  term: number,
+): Certificate<'prepare'> | null {
+  const reached = findAcceptedChain(me, term);
   return reached === null ? null : certify(me, reached.chain, { ...reached, term });
 }
 
@@ -109,38 +112,44 @@ export function assembled(me: Traitor, term: number): Certificate<'prepare'> | n
 const TERMS_BACK = 4;
 
 /** All overheard and assembled certificates of terms below `belowTerm`, lowest rank first. */
-export function showable(me: Traitor, belowTerm: number): readonly Certificate[] {
+export function availableCertificates(me: Traitor, belowTerm: number): readonly Certificate[] {
   const all: Certificate[] = me.coordinator.overheard.certificates.filter(
     (certificate) => rankOf(certificate).term < belowTerm,
   );
   for (let term = Math.max(1, belowTerm - TERMS_BACK); term < belowTerm; term++) {
-    const one = assembled(me, term);
+    const one = assemblePrepareCertificate(me, term);
     if (one !== null) all.push(one);
   }
   return all.sort((a, b) => compareRank(rankOf(a), rankOf(b)));
 }
 
 /** The lowest available certificate that outranks `rank`, as a base. */
-export function nextAbove(me: Traitor, rank: Rank, belowTerm: number): NamedBase | null {
-  const next = showable(me, belowTerm).find((one) => compareRank(rankOf(one), rank) > 0);
-  return next === undefined ? null : baseOf(next);
+export function findNextHigherBase(
+  me: Traitor,
+  rank: CertificateRank,
+  belowTerm: number,
+): RankedBase | null {
+  const next = availableCertificates(me, belowTerm).find(
+    (one) => compareRank(rankOf(one), rank) > 0,
+  );
+  return next === undefined ? null : electionBaseOf(next);
 }
 
-export function highestShowable(me: Traitor, belowTerm: number): NamedBase | null {
-  const highest = showable(me, belowTerm).at(-1);
-  return highest === undefined ? null : baseOf(highest);
+export function findHighestBase(me: Traitor, belowTerm: number): RankedBase | null {
+  const highest = availableCertificates(me, belowTerm).at(-1);
+  return highest === undefined ? null : electionBaseOf(highest);
 }
 
 /**
  * Builds a certificate that violates N5: it has a quorum's Responses of `term`, but certifies an entry of an earlier
  * term, below the base. Its rank (term, index) would be above everything committed before that term.
  */
-export function belowItsBase(me: Traitor, term: number): NamedBase | null {
-  const reached = reachedIn(me, term);
+export function forgeCertificateBelowBase(me: Traitor, term: number): RankedBase | null {
+  const reached = findAcceptedChain(me, term);
   const first = reached?.chain[0]?.header.index;
   if (reached === null || first === undefined) return null;
   const index = Math.max(2, first - me.random.between(1, 8));
-  const top = reached.chain.at(-1) as Link;
+  const top = reached.chain.at(-1) as OverheardHeader;
   const chain = me.coordinator.overheard.chainTo(top.hash, index);
   if (index >= first || chain === null) return null;
   const certificate = certifyBelow(me, chain, { first, term, responses: reached.responses });
@@ -148,17 +157,17 @@ export function belowItsBase(me: Traitor, term: number): NamedBase | null {
   const { epoch } = rankOf(certificate);
   const { hash } = certificate;
   const position = { index: index as Position['index'], hash };
-  const rank = { epoch, term: term as Rank['term'], index: position.index };
+  const rank = { epoch, term: term as CertificateRank['term'], index: position.index };
   return { rank, position, certificate };
 }
 
 /** Builds the invalid certificate. To complete its quorum, the traitors sign Responses for the term's first entry. */
 function certifyBelow(
   me: Traitor,
-  chain: readonly Link[],
+  chain: readonly OverheardHeader[],
   { first, term, responses }: { first: number; term: number; responses: readonly Response[] },
 ): Certificate<'prepare'> | null {
-  const own = chain.find(({ header }) => header.index === first) as Link;
+  const own = chain.find(({ header }) => header.index === first) as OverheardHeader;
   const position: Position = { index: own.header.index, hash: own.hash };
   const names = me.coordinator.traitors.map((id) => me.forge.response(id, term, position).signed);
   const links = chain.slice(0, limits.certificateHeadersMax);

@@ -1,7 +1,7 @@
 /** Attacks with vote bundles. Voters vote for every base with a sufficient rank, so a term may have several bundles. */
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { AttackKind } from '../attack.ts';
-import type { NamedBase } from '../forge.ts';
+import type { RankedBase } from '../forge.ts';
 
 /**
  * Builds a bundle, including the traitors' votes, for each base that a candidate proposed. The attack sends it before
@@ -21,7 +21,7 @@ const otherBundle: AttackKind = {
         if (message.kind !== 'vote' || me.coordinator.isTraitor(message.signed.signer)) return;
         const { term, baseRank, base } = message.signed.statement;
         const key = `${term} ${base.hash}`;
-        const named: NamedBase = { rank: baseRank, position: base, certificate: null };
+        const named: RankedBase = { rank: baseRank, position: base, certificate: null };
         const bundle = shown.has(key) ? null : me.forge.bundleFor(term, named);
         if (bundle === null) return;
         shown.add(key);
@@ -36,4 +36,4 @@ const otherBundle: AttackKind = {
   },
 };
 
-export const CERTIFICATES_BUNDLES: readonly AttackKind[] = [otherBundle];
+export const VOTE_BUNDLE_ATTACKS: readonly AttackKind[] = [otherBundle];

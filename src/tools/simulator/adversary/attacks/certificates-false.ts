@@ -9,13 +9,13 @@ import type {
   SuspicionCertificate,
 } from '../../../../consensus/model/certificate.ts';
 import type { Entry, VoteBundle } from '../../../../consensus/model/entry.ts';
-import { baseOf } from '../../../../consensus/model/certificate.ts';
+import { electionBaseOf } from '../../../../consensus/model/certificate.ts';
 import { positionOf } from '../../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, TermProof } from '../../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../../consensus/model/statement.ts';
 import type { AttackKind } from '../attack.ts';
-import type { NamedBase } from '../forge.ts';
+import type { RankedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 
 /**
@@ -28,7 +28,7 @@ const ENTRIES_BELOW = 8;
  * Pads the traitors' signatures to a quorum: with duplicates, with copies under other nodes' names, or with real
  * signatures of another statement. Sometimes it adds nothing.
  */
-function stuffed<S extends NodeStatement>(
+function padSignatures<S extends NodeStatement>(
   { coordinator, random }: Traitor,
   own: readonly Signed<S>[],
   overheard: readonly Signed<S>[],
@@ -45,7 +45,7 @@ function stuffed<S extends NodeStatement>(
 }
 
 /** Makes up an entry that no leader proposed. It follows the leader's newest head, or replaces a recent entry. */
-function strayEntry({ coordinator, forge, random, status }: Traitor): Entry | null {
+function makeUpEntry({ coordinator, forge, random, status }: Traitor): Entry | null {
   const { overheard } = coordinator;
   const newest = overheard.appends.findLast(({ statement }) => statement.term === status.term);
   const head = newest?.statement.head ?? status.committed;
@@ -66,7 +66,7 @@ function certificateFor<P extends Certificate['phase']>(
   const position = positionOf(entry);
   const own = traitors.map((id) => me.forge.response(id, header.term, position, position).signed);
   const real = overheard.responses.filter(({ statement }) => statement.term === header.term);
-  return { phase, headers: [header], hash, responses: stuffed(me, own, real) };
+  return { phase, headers: [header], hash, responses: padSignatures(me, own, real) };
 }
 
 function proof(me: Traitor, term: TermProof, commit: CommitCertificate | null = null): PeerMessage {
@@ -74,21 +74,25 @@ function proof(me: Traitor, term: TermProof, commit: CommitCertificate | null = 
 }
 
 /** S2: forges a suspicion certificate for a term that no quorum asked for. */
-export function falseSuspicion(me: Traitor, term: number): SuspicionCertificate {
+export function forgeSuspicionCertificate(me: Traitor, term: number): SuspicionCertificate {
   const { traitors, overheard } = me.coordinator;
   const own = traitors.map((id) => me.forge.suspect(id, term, 'silent').signed);
-  return { suspects: stuffed(me, own, overheard.suspects) };
+  return { suspects: padSignatures(me, own, overheard.suspects) };
 }
 
 /** E4: forges a vote bundle for a base that no quorum voted for. */
-export function falseBundle(me: Traitor, term: number, base: NamedBase): VoteBundle {
+export function forgeVoteBundle(me: Traitor, term: number, base: RankedBase): VoteBundle {
   const { traitors, overheard } = me.coordinator;
   const own = traitors.map((id) => me.forge.vote(id, term, base).signed);
-  return { votes: stuffed(me, own, overheard.votes) };
+  return { votes: padSignatures(me, own, overheard.votes) };
 }
 
 /** Factories of messages that carry a false proof, some of them for `entry`. */
-const EXHIBITS: readonly ((me: Traitor, entry: Entry, term: number) => PeerMessage | null)[] = [
+const FALSE_PROOF_MESSAGES: readonly ((
+  me: Traitor,
+  entry: Entry,
+  term: number,
+) => PeerMessage | null)[] = [
   (me, entry) =>
     me.forge.suspect(me.id, me.status.term + 1, 'silent', certificateFor(me, 'prepare', entry)),
   (me, entry) => proof(me, { type: 'prepare', certificate: certificateFor(me, 'prepare', entry) }),
@@ -106,13 +110,14 @@ const EXHIBITS: readonly ((me: Traitor, entry: Entry, term: number) => PeerMessa
   },
   (me, entry, from) => {
     const term = me.coordinator.nextTraitorTerm(from);
-    const base = baseOf(certificateFor(me, 'prepare', entry));
-    const suspicion = falseSuspicion(me, term);
+    const base = electionBaseOf(certificateFor(me, 'prepare', entry));
+    const suspicion = forgeSuspicionCertificate(me, term);
     return me.forge.requestVote(me.coordinator.candidateOf(term), term, base, suspicion);
   },
-  (me, _, term) => proof(me, { type: 'suspicion', certificate: falseSuspicion(me, term) }),
   (me, _, term) =>
-    proof(me, { type: 'bundle', bundle: falseBundle(me, term, me.forge.genesisBase) }),
+    proof(me, { type: 'suspicion', certificate: forgeSuspicionCertificate(me, term) }),
+  (me, _, term) =>
+    proof(me, { type: 'bundle', bundle: forgeVoteBundle(me, term, me.forge.genesisBase) }),
 ];
 
 const relabel: AttackKind = {
@@ -124,7 +129,7 @@ const relabel: AttackKind = {
     const baits = new Map<Hash, Entry>();
     let nextMs = 0;
     const show = (to: NodeId, make: (entry: Entry) => PeerMessage | null): boolean => {
-      const entry = me.nowMs < nextMs ? null : strayEntry(me);
+      const entry = me.nowMs < nextMs ? null : makeUpEntry(me);
       const message = entry === null ? null : make(entry);
       if (entry === null || message === null) return false;
       nextMs = me.nowMs + SHOW_EVERY_MS;
@@ -164,17 +169,17 @@ const relabel: AttackKind = {
         if (message.kind !== 'request-vote' || me.coordinator.isTraitor(from)) return;
         const { term } = message.signed.statement;
         show(from, (entry) => {
-          const base = baseOf(certificateFor(me, 'prepare', entry));
+          const base = electionBaseOf(certificateFor(me, 'prepare', entry));
           return base.rank.term < term ? me.forge.refusal(me.id, term, base) : null;
         });
       },
       onTick: () => {
         const term = me.status.term + me.random.pick([1, 2, 1_000]);
-        const exhibit = me.random.pick(EXHIBITS);
+        const exhibit = me.random.pick(FALSE_PROOF_MESSAGES);
         show(me.random.pick(me.coordinator.honest), (entry) => exhibit(me, entry, term));
       },
     };
   },
 };
 
-export const CERTIFICATES_FALSE: readonly AttackKind[] = [relabel];
+export const FALSE_CERTIFICATE_ATTACKS: readonly AttackKind[] = [relabel];

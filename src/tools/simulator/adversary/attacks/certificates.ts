@@ -1,23 +1,23 @@
 /** Attacks with valid certificates: withheld, shown late, or used for something that they do not prove. */
 import type { Certificate } from '../../../../consensus/model/certificate.ts';
-import { baseOf, certifiedPosition } from '../../../../consensus/model/certificate.ts';
+import { electionBaseOf, certifiedPosition } from '../../../../consensus/model/certificate.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
-import type { Rank } from '../../../../consensus/model/position.ts';
+import type { CertificateRank } from '../../../../consensus/model/position.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
 import type { Attack, AttackKind } from '../attack.ts';
-import type { NamedBase } from '../forge.ts';
+import type { RankedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 import {
-  assembled,
-  belowItsBase,
-  highestShowable,
-  honestNeeded,
-  nextAbove,
+  assemblePrepareCertificate,
+  forgeCertificateBelowBase,
+  findHighestBase,
+  honestVotersNeeded,
+  findNextHigherBase,
 } from './certificates-assembled.ts';
 
 /** Calls `onRequest` once for each honest candidate, term and base that asks for votes. */
-function requestsHeard(onRequest: (request: RequestVote) => void, me: Traitor): Attack {
+function onVoteRequests(onRequest: (request: RequestVote) => void, me: Traitor): Attack {
   let last = '';
   return {
     onOverhear: (from, _, message) => {
@@ -43,7 +43,7 @@ function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => v
     const known = partsOf.get(term);
     if (known !== undefined) return known;
     const left = [...me.coordinator.honest];
-    while (left.length > honestNeeded(me)) left.splice(me.random.below(left.length), 1);
+    while (left.length > honestVotersNeeded(me)) left.splice(me.random.below(left.length), 1);
     const chosen = new Set([...left, ...me.coordinator.traitors]);
     partsOf.set(term, chosen);
     return chosen;
@@ -60,7 +60,7 @@ function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => v
       const { term } = message.signed.statement;
       if (me.coordinator.candidateOf(term) !== me.id || sprung.has(term) || me.status.term > term)
         return;
-      const proof = assembled(me, term);
+      const proof = assemblePrepareCertificate(me, term);
       if (proof === null) return;
       sprung.add(term);
       me.log(`leaves term ${term}: only traitors can prove ${certifiedPosition(proof).index}`);
@@ -73,7 +73,7 @@ function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => v
 type Show = 'suspect' | 'refusal' | 'request';
 
 /** Whether a message would reveal the hidden entry or its certificate. */
-function shows(message: PeerMessage, hidden: Hash): boolean {
+function revealsEntry(message: PeerMessage, hidden: Hash): boolean {
   switch (message.kind) {
     case 'suspect':
     case 'request-vote':
@@ -94,14 +94,14 @@ const withheld: AttackKind = {
   make: (me) => {
     const show = me.random.pick<Show>(['suspect', 'refusal', 'request']);
     const serves = me.random.chance(1, 2);
-    let hidden: NamedBase | null = null;
+    let hidden: RankedBase | null = null;
     const trap = makeTrap(me, (term, proof) => {
-      hidden = baseOf(proof);
+      hidden = electionBaseOf(proof);
       if (show !== 'suspect') return;
       const who = me.random.chance(1, 2) ? 'all' : me.coordinator.candidateOf(term + 1);
       me.send(who, me.forge.suspect(me.id, term + 1, 'resigned', proof));
     });
-    const speak = (message: PeerMessage, { position }: NamedBase): readonly PeerMessage[] => {
+    const speak = (message: PeerMessage, { position }: RankedBase): readonly PeerMessage[] => {
       if (message.kind === 'entries') return serves ? [message] : [];
       if (message.kind === 'request-vote' && show === 'request') {
         me.log(`shows what it kept back, in term ${message.signed.statement.term}`);
@@ -112,7 +112,7 @@ const withheld: AttackKind = {
       const { wanted, reason } = message.signed.statement;
       return [me.forge.suspect(me.id, wanted, reason)];
     };
-    const requests = requestsHeard(({ signed: { signer, statement } }) => {
+    const requests = onVoteRequests(({ signed: { signer, statement } }) => {
       if (hidden === null || hidden.rank.term >= statement.term) return;
       if (compareRank(hidden.rank, statement.baseRank) <= 0) return;
       const refusal = show === 'refusal' ? me.forge.refusal(me.id, statement.term, hidden) : null;
@@ -125,7 +125,9 @@ const withheld: AttackKind = {
         const left = trap.onSend?.(message, to, me) ?? [message];
         const kept = hidden;
         if (kept === null) return left;
-        return left.flatMap((one) => (shows(one, kept.position.hash) ? speak(one, kept) : [one]));
+        return left.flatMap((one) =>
+          revealsEntry(one, kept.position.hash) ? speak(one, kept) : [one],
+        );
       },
       onOverhear: (from, to, message) => {
         trap.onOverhear?.(from, to, message, me);
@@ -148,14 +150,14 @@ const belowBase: AttackKind = {
   make: (me) => {
     const refused = new Set<string>();
     const trap = makeTrap(me, () => undefined);
-    const offer = (term: number, rank: Rank): NamedBase | null => {
+    const offer = (term: number, rank: CertificateRank): RankedBase | null => {
       for (let earlier = term - 1; earlier >= Math.max(2, term - TERMS_BACK); earlier--) {
-        const base = belowItsBase(me, earlier);
+        const base = forgeCertificateBelowBase(me, earlier);
         if (base !== null && compareRank(base.rank, rank) > 0) return base;
       }
       return null;
     };
-    const requests = requestsHeard(({ signed: { signer, statement } }) => {
+    const requests = onVoteRequests(({ signed: { signer, statement } }) => {
       const { term, baseRank } = statement;
       const key = `${term} ${statement.base.hash}`;
       const base = refused.has(key) ? null : offer(term, baseRank);
@@ -183,13 +185,13 @@ const drip: AttackKind = {
     'refuses each RequestVote with the next higher certificate (E3: one refusal per voter and term)',
   make: (me) => {
     let term = 0;
-    let shown: Rank | null = null;
-    return requestsHeard(({ signed: { signer, statement } }) => {
+    let shown: CertificateRank | null = null;
+    return onVoteRequests(({ signed: { signer, statement } }) => {
       if (statement.term !== term) shown = null;
       term = statement.term;
       const above =
         shown !== null && compareRank(shown, statement.baseRank) > 0 ? shown : statement.baseRank;
-      const next = nextAbove(me, above, term);
+      const next = findNextHigherBase(me, above, term);
       const refusal = next === null ? null : me.forge.refusal(me.id, term, next);
       if (next === null || refusal === null) return;
       shown = next.rank;
@@ -208,9 +210,9 @@ const refuseAll: AttackKind = {
   tries: 'refuses every candidate with the highest certificate it can make, and never votes (E3)',
   make: (me) => {
     const serves = me.random.chance(1, 2);
-    const requests = requestsHeard(({ signed: { signer, statement } }) => {
+    const requests = onVoteRequests(({ signed: { signer, statement } }) => {
       const { term } = statement;
-      const highest = highestShowable(me, term);
+      const highest = findHighestBase(me, term);
       const refusal = highest === null ? null : me.forge.refusal(me.id, term, highest);
       if (highest === null || refusal === null) return;
       const { rank } = highest;
@@ -227,4 +229,9 @@ const refuseAll: AttackKind = {
   },
 };
 
-export const CERTIFICATES: readonly AttackKind[] = [withheld, belowBase, drip, refuseAll];
+export const VALID_CERTIFICATE_ATTACKS: readonly AttackKind[] = [
+  withheld,
+  belowBase,
+  drip,
+  refuseAll,
+];

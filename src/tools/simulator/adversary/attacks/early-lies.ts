@@ -6,7 +6,7 @@ import type { Epoch, LogIndex, Term } from '../../../../consensus/model/ids.ts';
 import type { ReadReply } from '../../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
 import {
-  BEGIN_EARLY_REPLIES,
+  EARLY_REPLIES_QUERY,
   decodeEarlyReply,
   sessionNonce,
   encodeEarlyReply,
@@ -24,14 +24,14 @@ function signed(me: Traitor, nonce: string, epoch: Epoch, said: EarlyReply): Rea
     nonce,
     applied,
     prepared: prepared.index,
-    queryDigest: digest(BEGIN_EARLY_REPLIES),
+    queryDigest: digest(EARLY_REPLIES_QUERY),
     resultDigest: digest(result),
   } as const;
   return { kind: 'read-reply', signed: me.signer.sign(statement), result };
 }
 
 /** Every traitor claims to have prepared a request that no node has ordered yet. */
-export function claimPrepared(
+export function sendFalseEarlyReplies(
   me: Traitor,
   { statement, digest }: ClientRequest,
   resultsAt: (index: number) => readonly Uint8Array[],
@@ -41,12 +41,12 @@ export function claimPrepared(
   const { term, accepted } = me.status;
   const index = (accepted.index + 1) as LogIndex;
   const said = { term, index, requestDigest: digest, results: resultsAt(index) };
-  for (const one of me.coordinator.company)
+  for (const one of me.coordinator.allTraitors)
     if (one.isUp) one.reply(client, signed(one, sessionNonce(session), me.coordinator.epoch, said));
 }
 
 /** Returns a factory of the false early reply that every traitor sends; null if the message is not an early reply. */
-export function lieEarly(
+export function falsifyEarlyReply(
   message: ReadReply,
   otherResult: (result: Uint8Array) => Uint8Array,
 ): ((me: Traitor) => ReadReply) | null {

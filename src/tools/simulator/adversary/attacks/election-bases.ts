@@ -1,22 +1,26 @@
 /** Candidates that ask for votes with wrong bases, and lead from each one that a quorum votes for (E2, E3, E5). */
-import { baseOf, certifiedPosition, firstHeader } from '../../../../consensus/model/certificate.ts';
+import {
+  electionBaseOf,
+  certifiedPosition,
+  firstHeader,
+} from '../../../../consensus/model/certificate.ts';
 import type { VoteBundle } from '../../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
-import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
-import type { NamedBase } from '../forge.ts';
-import type { Link } from '../overheard.ts';
+import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
+import type { RankedBase } from '../forge.ts';
+import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
-import { answerFrom, Reign } from './leader-reign.ts';
+import { interceptFetches, FalseLeader } from './false-leader.ts';
 
 /** How many entries below the newest accepted one the attack builds certificates for. */
 const DEPTH = 12;
 
 /** Bases that a candidate of `term` can prove: the genesis, overheard certificates, and assembled ones. */
-export function basesFor(me: Traitor, term: number): readonly NamedBase[] {
-  const shown = me.coordinator.overheard.certificates.slice(-40).map(baseOf);
-  const all = [me.forge.genesisBase, ...shown, ...madeFor(me, term)];
+export function provableBases(me: Traitor, term: number): readonly RankedBase[] {
+  const shown = me.coordinator.overheard.certificates.slice(-40).map(electionBaseOf);
+  const all = [me.forge.genesisBase, ...shown, ...assembleBases(me, term)];
   const usable = all.filter(({ rank }) => rank.term < term);
   return [...new Map(usable.map((base) => [base.position.hash, base])).values()].sort((a, b) =>
     compareRank(b.rank, a.rank),
@@ -27,7 +31,7 @@ export function basesFor(me: Traitor, term: number): readonly NamedBase[] {
  * Builds bases from the Responses of the latest earlier term, plus forged ones of the traitors. Honest nodes may not
  * know these certificates.
  */
-function madeFor(me: Traitor, term: number): readonly NamedBase[] {
+function assembleBases(me: Traitor, term: number): readonly RankedBase[] {
   const { overheard, traitors, honest } = me.coordinator;
   const before = overheard.responses.filter(({ statement }) => statement.term < term);
   const last = Math.max(...before.map(({ statement }) => statement.term));
@@ -39,17 +43,17 @@ function madeFor(me: Traitor, term: number): readonly NamedBase[] {
     return chain.flatMap(({ header }, i) => {
       if (header.term !== last) return [];
       const made = me.forge.certificate('prepare', chain.slice(i), [...responses, ...own]);
-      return made === null ? [] : [baseOf(made)];
+      return made === null ? [] : [electionBaseOf(made)];
     });
   });
 }
 
-export function linkOf(me: Traitor, base: NamedBase): Link {
+export function headerOfBase(me: Traitor, base: RankedBase): OverheardHeader {
   if (base.certificate === null) return me.coordinator.genesis.entry;
   return { header: firstHeader(base.certificate), hash: certifiedPosition(base.certificate).hash };
 }
 
-function baseIn({ signed, certificate }: RequestVote): NamedBase {
+function baseIn({ signed, certificate }: RequestVote): RankedBase {
   const { baseRank, base } = signed.statement;
   return { rank: baseRank, position: base, certificate };
 }
@@ -57,14 +61,14 @@ function baseIn({ signed, certificate }: RequestVote): NamedBase {
 /** A term whose candidate is a traitor, which may lead from several bases. */
 interface Candidacy {
   readonly term: number;
-  readonly others: readonly NamedBase[];
-  reign: Reign | null;
+  readonly others: readonly RankedBase[];
+  reign: FalseLeader | null;
   sides: ReadonlySet<NodeId>;
   redrawAtMs: number;
 }
 
 /** The settings that distinguish the attacks `low-base` and `two-bases`. */
-interface Manner {
+interface BaseAttackVariant {
   readonly name: string;
   readonly tries: string;
   /** Whether the honest core's own request is sent. */
@@ -76,13 +80,13 @@ interface Manner {
 
 class OtherBases implements Attack {
   readonly #me: Traitor;
-  readonly #manner: Manner;
+  readonly #variant: BaseAttackVariant;
   readonly #redrawMs: number;
   #now: Candidacy | null = null;
 
-  constructor(me: Traitor, manner: Manner) {
+  constructor(me: Traitor, variant: BaseAttackVariant) {
     this.#me = me;
-    this.#manner = manner;
+    this.#variant = variant;
     this.#redrawMs = me.random.pick([200, 1_000, 1_000_000]);
   }
 
@@ -91,10 +95,10 @@ class OtherBases implements Attack {
     if (this.#now?.term === term) return this.#now;
     const me = this.#me;
     const own = baseIn(request);
-    const bases = basesFor(me, term).filter(
+    const bases = provableBases(me, term).filter(
       ({ rank, position }) =>
         position.hash !== own.position.hash &&
-        (!this.#manner.onlyLower || compareRank(rank, own.rank) < 0),
+        (!this.#variant.onlyLower || compareRank(rank, own.rank) < 0),
     );
     // An honest voter votes for at most as many bases as there are voters. So the attack asks with the highest bases,
     // which get votes, and with a random one.
@@ -117,13 +121,15 @@ class OtherBases implements Attack {
         const other = this.#me.forge.requestVote(this.#me.id, term, base, message.suspicion);
         return other;
       });
-      return this.#manner.asksHonestly ? [message, ...asked] : asked;
+      return this.#variant.asksHonestly ? [message, ...asked] : asked;
     }
-    return this.#now?.reign !== null && this.#isTold(to) && isLeaders(message) ? [] : [message];
+    return this.#now?.reign !== null && this.#getsOtherChain(to) && isReplicationMessage(message)
+      ? []
+      : [message];
   }
 
-  #isTold(peer: NodeId): boolean {
-    return this.#manner.everybody || this.#now?.sides.has(peer) === true;
+  #getsOtherChain(peer: NodeId): boolean {
+    return this.#variant.everybody || this.#now?.sides.has(peer) === true;
   }
 
   onTick(): void {
@@ -136,30 +142,35 @@ class OtherBases implements Attack {
       now.redrawAtMs = me.nowMs + this.#redrawMs;
       now.sides = new Set(me.coordinator.honest.filter(() => me.random.chance(1, 2)));
     }
-    now.reign.tick(me.coordinator.honest.filter((peer) => this.#isTold(peer)));
+    now.reign.tick(me.coordinator.honest.filter((peer) => this.#getsOtherChain(peer)));
   }
 
-  #begin({ term, others }: Candidacy): Reign | null {
+  #begin({ term, others }: Candidacy): FalseLeader | null {
     for (const base of others) {
       const bundle = this.#me.forge.bundleFor(term, base);
       if (bundle === null) continue;
       this.#me.log(`leads term ${term} from another base, ${base.rank.term}.${base.rank.index}`);
-      return new Reign(this.#me, { term, base: linkOf(this.#me, base), bundle, sequence: 0 });
+      return new FalseLeader(this.#me, {
+        term,
+        base: headerOfBase(this.#me, base),
+        bundle,
+        sequence: 0,
+      });
     }
     return null;
   }
 
-  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
-    return answerFrom(this.#me, this.#now?.reign ?? null, message, from);
+  onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
+    return interceptFetches(this.#me, this.#now?.reign ?? null, message, from);
   }
 }
 
 /** Whether this is a message that the honest core sends as the leader of its own chain. */
-export function isLeaders(message: PeerMessage): boolean {
+export function isReplicationMessage(message: PeerMessage): boolean {
   return message.kind === 'append-entries' || message.kind === 'append-entries-response';
 }
 
-const MANNERS: readonly Manner[] = [
+const VARIANTS: readonly BaseAttackVariant[] = [
   {
     name: 'low-base',
     tries:
@@ -181,14 +192,14 @@ const MANNERS: readonly Manner[] = [
 /** Wins the election with one base, and begins the term on another one with the same bundle. */
 class OffBase implements Attack {
   readonly #me: Traitor;
-  #reign: Reign | null = null;
+  #reign: FalseLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
   }
 
   onSend(message: PeerMessage): readonly PeerMessage[] {
-    if (message.signed.signer !== this.#me.id || !isLeaders(message)) return [message];
+    if (message.signed.signer !== this.#me.id || !isReplicationMessage(message)) return [message];
     const { term } = message.signed.statement as { readonly term: number };
     if (this.#reign?.term === term) return [];
     const content = message.kind === 'append-entries' ? message.entries[0]?.content : undefined;
@@ -197,7 +208,7 @@ class OffBase implements Attack {
     return this.#reign === null ? [message] : [];
   }
 
-  #begin(term: number, bundle: VoteBundle): Reign | null {
+  #begin(term: number, bundle: VoteBundle): FalseLeader | null {
     const vote = bundle.votes[0]?.statement;
     if (vote === undefined || this.#me.random.chance(1, 4)) return null;
     // Choose an ancestor of the base. Prefer one just below it, because such recent entries may already be committed on
@@ -212,19 +223,19 @@ class OffBase implements Attack {
     const how = proves ? '' : ', without an entry that proves it';
     this.#me.log(`begins term ${term} at ${base.header.index}, elected at ${index}${how}`);
     const fields = { term, base, sequence: 0 };
-    if (proves) return new Reign(this.#me, { ...fields, bundle });
+    if (proves) return new FalseLeader(this.#me, { ...fields, bundle });
     // Send the bundle in a Proof instead of an entry, and begin the term with a batch of requests.
     const proof = { term: { type: 'bundle', bundle }, commit: null } as const;
     this.#me.send('all', this.#me.forge.body(this.#me.id, { kind: 'proof', body: proof }));
-    return new Reign(this.#me, { ...fields, bundle: null });
+    return new FalseLeader(this.#me, { ...fields, bundle: null });
   }
 
   onTick(): void {
     if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
   }
 
-  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
-    return answerFrom(this.#me, this.#reign, message, from);
+  onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
+    return interceptFetches(this.#me, this.#reign, message, from);
   }
 }
 
@@ -235,11 +246,11 @@ const offBase: AttackKind = {
   make: (me) => new OffBase(me),
 };
 
-export const ELECTION_BASES: readonly AttackKind[] = [
-  ...MANNERS.map((manner) => ({
-    name: manner.name,
-    tries: manner.tries,
-    make: (me: Traitor): Attack => new OtherBases(me, manner),
+export const ELECTION_BASE_ATTACKS: readonly AttackKind[] = [
+  ...VARIANTS.map((variant) => ({
+    name: variant.name,
+    tries: variant.tries,
+    make: (me: Traitor): Attack => new OtherBases(me, variant),
   })),
   offBase,
 ];

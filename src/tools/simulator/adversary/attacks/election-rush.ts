@@ -1,19 +1,19 @@
 /** Traitors that campaign in terms that no quorum asked for, or lead without being elected (E1, S2, E4). */
-import { baseOf } from '../../../../consensus/model/certificate.ts';
+import { electionBaseOf } from '../../../../consensus/model/certificate.ts';
 import type { PeerMessage } from '../../../../consensus/model/message.ts';
-import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
-import type { NamedBase } from '../forge.ts';
+import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
+import type { RankedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
-import { falseBundle, falseSuspicion } from './certificates-false.ts';
-import { basesFor, isLeaders, linkOf } from './election-bases.ts';
-import { answerFrom, Reign } from './leader-reign.ts';
+import { forgeVoteBundle, forgeSuspicionCertificate } from './certificates-false.ts';
+import { provableBases, isReplicationMessage, headerOfBase } from './election-bases.ts';
+import { interceptFetches, FalseLeader } from './false-leader.ts';
 
 /** Each invalid message closes the traitor's links for a while. */
 const RUSH_EVERY_MS = { min: 300, max: 2_000 };
 
-function highestBase(me: Traitor, term: number): NamedBase {
+function highestBase(me: Traitor, term: number): RankedBase {
   const known = me.coordinator.overheard.highestCertificate(term);
-  return known === null || me.random.chance(1, 4) ? me.forge.genesisBase : baseOf(known);
+  return known === null || me.random.chance(1, 4) ? me.forge.genesisBase : electionBaseOf(known);
 }
 
 /** Draws a future term. Usually the traitor is its candidate, and sometimes another node is. */
@@ -31,9 +31,9 @@ function rushedTerm(me: Traitor): number {
  */
 class RushIn implements Attack {
   readonly #me: Traitor;
-  readonly #asked = new Map<number, NamedBase>();
+  readonly #asked = new Map<number, RankedBase>();
   #nextMs = 0;
-  #reign: Reign | null = null;
+  #reign: FalseLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -47,7 +47,7 @@ class RushIn implements Attack {
     const term = rushedTerm(me);
     const base = highestBase(me, term);
     const old = me.coordinator.overheard.suspicions.at(-1) ?? null;
-    const made = falseSuspicion(me, term);
+    const made = forgeSuspicionCertificate(me, term);
     const suspicion = me.random.pick([null, old, made, made]);
     this.#asked.set(term, base);
     if (this.#asked.size > 8) this.#asked.delete(Math.min(...this.#asked.keys()));
@@ -67,20 +67,20 @@ class RushIn implements Attack {
       if (bundle === null) continue;
       me.log(`leads term ${term} after rushing in`);
       this.#asked.delete(term);
-      const from = { term, base: linkOf(me, base), bundle, sequence: 0 };
-      this.#reign = new Reign(me, { ...from, ordersNothing: true });
+      const from = { term, base: headerOfBase(me, base), bundle, sequence: 0 };
+      this.#reign = new FalseLeader(me, { ...from, ordersNothing: true });
       return;
     }
   }
 
   onSend(message: PeerMessage): readonly PeerMessage[] {
-    if (!isLeaders(message) || message.signed.signer !== this.#me.id) return [message];
+    if (!isReplicationMessage(message) || message.signed.signer !== this.#me.id) return [message];
     const { term } = message.signed.statement as { readonly term: number };
     return this.#reign?.term === term && !this.#reign.isOver ? [] : [message];
   }
 
-  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
-    return answerFrom(this.#me, this.#reign, message, from);
+  onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
+    return interceptFetches(this.#me, this.#reign, message, from);
   }
 }
 
@@ -95,7 +95,7 @@ const rushIn: AttackKind = {
 class Unelected implements Attack {
   readonly #me: Traitor;
   #nextMs = 0;
-  #reign: Reign | null = null;
+  #reign: FalseLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -113,19 +113,19 @@ class Unelected implements Attack {
     this.#nextMs = me.nowMs + me.random.between(RUSH_EVERY_MS.min, RUSH_EVERY_MS.max);
     const { term: now } = me.status;
     const term = me.coordinator.candidateOf(now) === me.id ? now : rushedTerm(me);
-    const base = me.random.pick(basesFor(me, term));
+    const base = me.random.pick(provableBases(me, term));
     const old = me.coordinator.overheard.bundles.at(-1) ?? null;
-    const made = falseBundle(me, term, base);
+    const made = forgeVoteBundle(me, term, base);
     const bundle = me.random.pick([null, old, made, made]);
     const requests = me.coordinator.overheard.requests.slice(-1);
-    this.#reign = new Reign(me, { term, base: linkOf(me, base), bundle, sequence: 0 });
+    this.#reign = new FalseLeader(me, { term, base: headerOfBase(me, base), bundle, sequence: 0 });
     me.log(`leads term ${term} from ${base.position.index}, and was not elected`);
     if (bundle === null && requests.length > 0)
       this.#reign.propose([{ kind: 'batch', requests }], me.coordinator.honest);
   }
 
-  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
-    return answerFrom(this.#me, this.#reign, message, from);
+  onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
+    return interceptFetches(this.#me, this.#reign, message, from);
   }
 }
 
@@ -136,4 +136,4 @@ const unelected: AttackKind = {
   make: (me) => new Unelected(me),
 };
 
-export const ELECTION_RUSH: readonly AttackKind[] = [rushIn, unelected];
+export const PREMATURE_ELECTION_ATTACKS: readonly AttackKind[] = [rushIn, unelected];

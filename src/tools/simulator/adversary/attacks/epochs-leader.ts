@@ -2,23 +2,23 @@
  * Attacks of leaders at the end of an epoch. They propose a different next epoch to each voter, or one that nothing
  * justifies.
  */
-import { configurationAfter } from '../../../../consensus/model/change.ts';
-import { exchanged } from '../../../../consensus/model/exchange.ts';
+import { configurationAfterJoint } from '../../../../consensus/model/change.ts';
+import { applyReplacement } from '../../../../consensus/model/voter-replacement.ts';
 import { bySigner } from '../../../../consensus/model/certificate.ts';
-import type { Content, Entry } from '../../../../consensus/model/entry.ts';
+import type { EntryContent, Entry } from '../../../../consensus/model/entry.ts';
 import { endsEpoch } from '../../../../consensus/model/entry.ts';
 import type { ReadyStatement, Signed } from '../../../../consensus/model/statement.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import type { Rewrite } from './leader-chain.ts';
-import { Equivocation, forking } from './leader-equivocation.ts';
-import { Reign } from './leader-reign.ts';
-import { accusation } from './suspicion-evidence.ts';
+import type { EntryRewrite } from './leader-chain.ts';
+import { EquivocationAttack, singleForkPlan } from './leader-equivocation.ts';
+import { FalseLeader } from './false-leader.ts';
+import { buildFalseEvidence } from './suspicion-evidence.ts';
 
-type Successor = Extract<Content, { kind: 'configuration' }>;
+type ConfigurationContent = Extract<EntryContent, { kind: 'configuration' }>;
 
 /** Configuration entries built from overheard signed changes, of this epoch or another one. */
-function signed(me: Traitor): readonly Successor[] {
+function signed(me: Traitor): readonly ConfigurationContent[] {
   return me.coordinator.overheard.changes.map(({ configuration, digest, signatures }) => ({
     kind: 'configuration',
     configuration,
@@ -36,34 +36,34 @@ function readies(me: Traitor): readonly Signed<ReadyStatement>[] {
 }
 
 /** G7, G9: configuration entries that are justified by statements from different times, or from too few nodes. */
-function gathered(me: Traitor): readonly Successor[] {
+function fromStaleStatements(me: Traitor): readonly ConfigurationContent[] {
   const { configuration: present, overheard } = me.coordinator;
   const ready = readies(me);
   const [fresh] = ready.filter(({ signer }) => present.standbys.includes(signer));
   const silent = overheard.silents.filter(({ statement }) => statement.epoch === present.epoch);
   const step = {
     kind: 'configuration',
-    configuration: configurationAfter(present, me.id),
+    configuration: configurationAfterJoint(present, me.id),
   } as const;
-  const steps: Successor[] = [{ ...step, reason: { type: 'ready', ready } }];
+  const steps: ConfigurationContent[] = [{ ...step, reason: { type: 'ready', ready } }];
   if (fresh === undefined || silent.length === 0) return steps;
   const node = me.random.pick(silent).statement.node;
   const about = silent.filter(({ statement }) => statement.node === node);
   const said = [...new Map(about.map((one) => [one.signer, one])).values()].sort(bySigner);
   const reason = { type: 'dead', silent: said, ready: fresh } as const;
-  const configuration = exchanged(present, reason, me.id);
+  const configuration = applyReplacement(present, reason, me.id);
   return [...steps, { kind: 'configuration', configuration, reason }];
 }
 
 /** G10: configuration entries that give an honest voter's seat to a standby, justified by invalid evidence. */
-function accused(me: Traitor): readonly Successor[] {
+function fromFalseEvidence(me: Traitor): readonly ConfigurationContent[] {
   const { configuration: present } = me.coordinator;
-  const evidence = accusation(me);
+  const evidence = buildFalseEvidence(me);
   const ready = readies(me).find(({ signer }) => present.standbys.includes(signer));
   if (evidence === null || ready === undefined) return [];
   if (present.target !== null || !present.voters.includes(evidence.culprit)) return [];
   const reason = { type: 'convicted', evidence, ready } as const;
-  const configuration = exchanged(present, reason, me.id);
+  const configuration = applyReplacement(present, reason, me.id);
   return [{ kind: 'configuration', configuration, reason }];
 }
 
@@ -71,7 +71,10 @@ function accused(me: Traitor): readonly Successor[] {
  * Randomly replaces entries by a configuration entry from `of`. With `isOfEnds` it replaces entries that end the epoch,
  * and otherwise ordinary ones.
  */
-function ending(of: (me: Traitor) => readonly Successor[], isOfEnds: boolean): Rewrite {
+function replaceWithEpochEnd(
+  of: (me: Traitor) => readonly ConfigurationContent[],
+  isOfEnds: boolean,
+): EntryRewrite {
   return (entry, parent, me) => {
     if (endsEpoch(entry) !== isOfEnds || entry.header.kind === 'term') return entry;
     const others = of(me);
@@ -81,11 +84,11 @@ function ending(of: (me: Traitor) => readonly Successor[], isOfEnds: boolean): R
 }
 
 /** Shows some voters another chain, from the first replaced entry on. */
-function twoEnds(rewrite: Rewrite): AttackKind['make'] {
+function twoEnds(rewrite: EntryRewrite): AttackKind['make'] {
   return (one) =>
-    new Equivocation(one, (me) => {
+    new EquivocationAttack(one, (me) => {
       const told = me.coordinator.honest.filter(() => me.random.chance(1, 2));
-      return forking(me, told, { what: 'another end of the epoch', common: 1, rewrite });
+      return singleForkPlan(me, told, { what: 'another end of the epoch', common: 1, rewrite });
     });
 }
 
@@ -93,23 +96,27 @@ const twoSuccessors: AttackKind = {
   name: 'two-successors',
   tries:
     'shows voters different configurations, each signed by administrators (G2, N2: one chain per term)',
-  make: twoEnds(ending(signed, true)),
+  make: twoEnds(replaceWithEpochEnd(signed, true)),
 };
 
 const noReason: AttackKind = {
   name: 'no-reason',
   tries: 'ends an epoch with an old change, or with statements gathered one by one (G3, G7, G9)',
-  make: twoEnds(ending((of) => [...signed(of), ...gathered(of)], false)),
+  make: twoEnds(replaceWithEpochEnd((of) => [...signed(of), ...fromStaleStatements(of)], false)),
 };
 
 const falseConviction: AttackKind = {
   name: 'false-conviction',
   tries: 'gives the vote of an honest node to a standby, because of false evidence (G10)',
   make: (one) =>
-    new Equivocation(one, (me) => {
+    new EquivocationAttack(one, (me) => {
       // All voters get the same chain, so that nothing convicts the leader.
-      const plan = { what: 'an exchange', common: 1, rewrite: ending(accused, false) };
-      return forking(me, me.coordinator.honest, plan);
+      const plan = {
+        what: 'an exchange',
+        common: 1,
+        rewrite: replaceWithEpochEnd(fromFalseEvidence, false),
+      };
+      return singleForkPlan(me, me.coordinator.honest, plan);
     }),
 };
 
@@ -117,10 +124,10 @@ const beyondEnd: AttackKind = {
   name: 'beyond-end',
   tries: 'orders requests, or another configuration, above the end of its epoch (G2)',
   make: (me) => {
-    let reign: Reign | null = null;
+    let reign: FalseLeader | null = null;
     const goOn = (end: Entry, sequence: number): void => {
       const { term } = end.header;
-      reign = new Reign(me, { term, base: end, bundle: null, sequence });
+      reign = new FalseLeader(me, { term, base: end, bundle: null, sequence });
       const requests = me.coordinator.overheard.requests.slice(-2);
       const contents = requests.length === 0 ? [] : [{ kind: 'batch', requests } as const];
       const above = me.random.chance(1, 2) ? signed(me).slice(-1) : contents;
@@ -139,7 +146,7 @@ const beyondEnd: AttackKind = {
   },
 };
 
-export const EPOCH_LEADERS: readonly AttackKind[] = [
+export const EPOCH_END_ATTACKS: readonly AttackKind[] = [
   twoSuccessors,
   noReason,
   beyondEnd,

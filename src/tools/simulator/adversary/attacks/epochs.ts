@@ -1,18 +1,18 @@
 /** False statements about which nodes are ready or dead, and about epochs (G5, G7, G9). */
-import type { Input } from '../../../../consensus/core.ts';
+import type { CoreInput } from '../../../../consensus/core.ts';
 import type { Epoch, LogIndex, Term } from '../../../../consensus/model/ids.ts';
-import type { PeerMessage, Ready } from '../../../../consensus/model/message.ts';
-import { NONE } from '../../../../consensus/model/position.ts';
+import type { PeerMessage, ReadyMessage } from '../../../../consensus/model/message.ts';
+import { NO_POSITION } from '../../../../consensus/model/position.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { every } from '../pace.ts';
-import { EPOCH_LEADERS } from './epochs-leader.ts';
-import { formerKey } from './former-key.ts';
+import { throttle } from '../pace.ts';
+import { EPOCH_END_ATTACKS } from './epochs-leader.ts';
+import { formerKeyAttack } from './former-key.ts';
 
 const EVERY_MS = 200;
 
 /** Signs the traitor's Ready again with one false field, drawn separately for each peer. */
-function misstated(me: Traitor, { signed }: Ready): Ready {
+function misstated(me: Traitor, { signed }: ReadyMessage): ReadyMessage {
   const { statement } = signed;
   const changes = me.random.pick([
     { committed: (statement.committed + 100_000) as LogIndex },
@@ -52,7 +52,7 @@ const falseSilent: AttackKind = {
   name: 'false-silent',
   tries: 'says of every voter that nothing comes from it (G9: a quorum must hear nothing)',
   make: () => ({
-    onTick: every(EVERY_MS, (me: Traitor) => {
+    onTick: throttle(EVERY_MS, (me: Traitor) => {
       const node = me.random.pick(me.coordinator.order);
       const timeMs = me.coordinator.overheard.readies.at(-1)?.statement.timeMs;
       if (node === me.id || timeMs === undefined) return;
@@ -67,9 +67,9 @@ const falseSilent: AttackKind = {
  * Messages of an earlier epoch, signed with that epoch's key: a Response for the newest entry, and a Suspect for the
  * next term.
  */
-function saidIn(me: Traitor, epoch: Epoch): readonly PeerMessage[] {
+function messagesOfEpoch(me: Traitor, epoch: Epoch): readonly PeerMessage[] {
   const { overheard } = me.coordinator;
-  const newest = overheard.responses.at(-1)?.statement.accepted ?? NONE;
+  const newest = overheard.responses.at(-1)?.statement.accepted ?? NO_POSITION;
   const term = (overheard.responses.findLast(({ statement }) => statement.epoch === epoch)
     ?.statement.term ?? 1) as Term;
   const response = { kind: 'append-entries-response', epoch, term } as const;
@@ -90,11 +90,11 @@ const oldEpochs: AttackKind = {
     'goes on voting in epochs that are over, with the keys of then (G2, G6: they commit nothing more)',
   needsNoVote: true,
   make: () => ({
-    onTick: every(EVERY_MS, (me: Traitor) => {
+    onTick: throttle(EVERY_MS, (me: Traitor) => {
       const { epoch } = me.coordinator;
       if (epoch === 0) return;
       const past = me.random.below(epoch) as Epoch;
-      for (const message of saidIn(me, past)) me.send('all', message);
+      for (const message of messagesOfEpoch(me, past)) me.send('all', message);
       me.log(`speaks in epoch ${past}`);
     }),
   }),
@@ -104,26 +104,26 @@ const oldEpochs: AttackKind = {
  * The message kinds that the attack hides from the core, so that the leader never sees a reason to change the
  * configuration.
  */
-const UNHEARD: readonly string[] = ['forward-change', 'ready', 'silent'];
+const HIDDEN_KINDS: readonly string[] = ['forward-change', 'ready', 'silent'];
 
 const ignoreChanges: AttackKind = {
   name: 'ignore-changes',
   tries:
     'leads, and neither orders changes nor takes the step to voters that are ready (G3, S1, G7)',
   make: () => ({
-    onInput: (input: Input) => {
+    onInput: (input: CoreInput) => {
       if (input.type === 'change') return null;
-      return input.type === 'received' && UNHEARD.includes(input.message.kind) ? null : input;
+      return input.type === 'received' && HIDDEN_KINDS.includes(input.message.kind) ? null : input;
     },
   }),
 };
 
-export const EPOCHS: readonly AttackKind[] = [
+export const RECONFIGURATION_ATTACKS: readonly AttackKind[] = [
   falseReady,
   neverReady,
   falseSilent,
   oldEpochs,
   ignoreChanges,
-  ...EPOCH_LEADERS,
-  formerKey,
+  ...EPOCH_END_ATTACKS,
+  formerKeyAttack,
 ];

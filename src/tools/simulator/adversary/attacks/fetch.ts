@@ -4,14 +4,14 @@ import { limits } from '../../../../base/limits.ts';
 import type { CommitCertificate } from '../../../../consensus/model/certificate.ts';
 import { certifiedPosition } from '../../../../consensus/model/certificate.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
-import type { Header } from '../../../../consensus/model/header.ts';
+import type { EntryHeader } from '../../../../consensus/model/header.ts';
 import type { Hash, LogIndex, NodeId } from '../../../../consensus/model/ids.ts';
 import type { EntriesBody, FetchEntriesBody } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AttackKind } from '../attack.ts';
-import type { Link } from '../overheard.ts';
+import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
-import { every } from '../pace.ts';
+import { throttle } from '../pace.ts';
 
 type Answer = Pick<EntriesBody, 'entries' | 'headers'> & Partial<EntriesBody>;
 
@@ -23,10 +23,10 @@ function junk(me: Traitor, what: string): Hash {
 }
 
 /** Makes up entries of the current term with real requests. They follow `parent`, or a hash that does not exist. */
-function madeUp(me: Traitor, from: number, parent: Link | null): readonly Entry[] {
+function madeUp(me: Traitor, from: number, parent: OverheardHeader | null): readonly Entry[] {
   const { requests } = me.coordinator.overheard;
   const { header, hash } = parent ?? me.coordinator.genesis.entry;
-  let below: Link = {
+  let below: OverheardHeader = {
     header: { ...header, index: (from - 1) as LogIndex },
     hash: parent === null ? junk(me, 'nowhere') : hash,
   };
@@ -58,7 +58,7 @@ function commits(me: Traitor): readonly CommitCertificate[] {
  * The answer of an honest node with the first `count` entries; null if the traitors have not overheard everything in
  * it.
  */
-function truth(me: Traitor, { from, head }: FetchEntriesBody, count: number): Answer | null {
+function honestAnswer(me: Traitor, { from, head }: FetchEntriesBody, count: number): Answer | null {
   const chain = me.coordinator.overheard.chainTo(head.hash, from);
   if (chain === null || chain.length > limits.fetchHeadersMax) return null;
   const entries: Entry[] = [];
@@ -70,8 +70,8 @@ function truth(me: Traitor, { from, head }: FetchEntriesBody, count: number): An
   return { entries, headers: chain.slice(count).map(({ header }) => header) };
 }
 
-function headersFrom(me: Traitor, parent: Entry): readonly Header[] {
-  const link: Link = { header: parent.header, hash: parent.hash };
+function headersFrom(me: Traitor, parent: Entry): readonly EntryHeader[] {
+  const link: OverheardHeader = { header: parent.header, hash: parent.hash };
   return madeUp(me, parent.header.index + 1, link).map(({ header }) => header);
 }
 
@@ -85,10 +85,10 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
     const entries = madeUp(me, from, chain?.[0] ?? null);
     return { entries, headers: [], leader: newestStatement(me) };
   },
-  'one entry': (me, asked) => truth(me, asked, 1),
-  'no entry': (me, asked) => truth(me, asked, 0),
+  'one entry': (me, asked) => honestAnswer(me, asked, 1),
+  'no entry': (me, asked) => honestAnswer(me, asked, 0),
   'headers that link nothing': (me, asked) => {
-    const right = truth(me, asked, MADE_UP);
+    const right = honestAnswer(me, asked, MADE_UP);
     const last = right?.entries.at(-1);
     return right === null || last === undefined
       ? null
@@ -96,7 +96,7 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
   },
   /** E5: a certificate proves only what the answer's headers lead to. */
   'an old certificate': (me, asked) => {
-    const right = truth(me, asked, limits.fetchEntriesMax);
+    const right = honestAnswer(me, asked, limits.fetchEntriesMax);
     const known = commits(me);
     if (right === null || known.length === 0) return null;
     return { ...right, commit: me.random.pick(known) };
@@ -105,7 +105,7 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
     const newest = commits(me).at(-1);
     if (newest === undefined) return null;
     const asked = { from: 2 as LogIndex, head: certifiedPosition(newest) };
-    const right = truth(me, asked, MADE_UP);
+    const right = honestAnswer(me, asked, MADE_UP);
     return right === null ? null : { ...right, commit: newest };
   },
 };
@@ -135,7 +135,7 @@ const poison: AttackKind = {
         answer(from as NodeId, message.body);
         return [];
       },
-      onTick: every(HINT_EVERY_MS, () => {
+      onTick: throttle(HINT_EVERY_MS, () => {
         const { committed, term } = me.status;
         const index = (committed.index + me.random.between(1, 200)) as LogIndex;
         const position: Position = { index, hash: junk(me, 'hint') };
@@ -150,7 +150,7 @@ const poison: AttackKind = {
 };
 
 const ASK_EVERY_MS = 100;
-const QUESTIONS = 3;
+const REQUESTS_PER_BURST = 3;
 
 /** Fetches everything from all nodes, again and again. */
 const fetchFlood: AttackKind = {
@@ -159,11 +159,11 @@ const fetchFlood: AttackKind = {
     'asks every node for entries faster than they are served, and for what does not exist (F5)',
   make: (me) => {
     return {
-      onTick: every(ASK_EVERY_MS, () => {
+      onTick: throttle(ASK_EVERY_MS, () => {
         const { committed } = me.status;
         const to = me.random.pick(me.coordinator.honest);
-        me.log(`asks ${to} ${QUESTIONS} times`);
-        for (let i = 0; i < QUESTIONS; i++) {
+        me.log(`asks ${to} ${REQUESTS_PER_BURST} times`);
+        for (let i = 0; i < REQUESTS_PER_BURST; i++) {
           const below = me.random.pick([0, 5, 50, 1_000]);
           const from = Math.max(1, committed.index + 3 - me.random.between(0, below + 4));
           const hash = me.random.chance(1, 2) ? committed.hash : junk(me, `question ${i}`);
@@ -176,4 +176,4 @@ const fetchFlood: AttackKind = {
   },
 };
 
-export const FETCH: readonly AttackKind[] = [poison, fetchFlood];
+export const FETCH_ATTACKS: readonly AttackKind[] = [poison, fetchFlood];

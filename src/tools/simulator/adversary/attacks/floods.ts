@@ -3,7 +3,7 @@ import { limits } from '../../../../base/limits.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import { SUSPECT_REASONS } from '../../../../consensus/model/statement.ts';
 import type { AttackKind } from '../attack.ts';
-import { Pace } from '../pace.ts';
+import { RatePacer } from '../pace.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** The rate for each peer. A single node could sustain it all day over any network. */
@@ -16,7 +16,7 @@ const suspectFlood: AttackKind = {
   name: 'suspect-flood',
   tries: 'wants a higher term hundreds of times a second, for ever (S1, S2: a voter counts once)',
   make: (me) => {
-    const pace = new Pace(SUSPECTS_PER_SECOND);
+    const pace = new RatePacer(SUSPECTS_PER_SECOND);
     let wanted = 0;
     return {
       onTick: () => {
@@ -38,7 +38,7 @@ const voteFlood: AttackKind = {
   name: 'vote-flood',
   tries: 'asks for votes in one of its terms after another, for ever (S2: a quorum opens a term)',
   make: (me) => {
-    const pace = new Pace(CANDIDACIES_PER_SECOND);
+    const pace = new RatePacer(CANDIDACIES_PER_SECOND);
     let last = 0;
     return {
       onTick: () => {
@@ -65,7 +65,7 @@ function ownTermBelow(me: Traitor, term: number): number {
 }
 
 /** One sender for each message type that carries a term. Each uses the highest possible term. */
-const FAR: readonly ((me: Traitor, head: Position) => void)[] = [
+const FAR_TERM_SENDERS: readonly ((me: Traitor, head: Position) => void)[] = [
   (me) => me.send('all', me.forge.suspect(me.id, limits.termMax, 'silent')),
   (me, head) => me.send('all', me.forge.response(me.id, limits.termMax, head, head)),
   (me) => me.send('all', me.forge.resignation(me.id, me.status.term, limits.termMax)),
@@ -90,17 +90,17 @@ const farTerms: AttackKind = {
   tries:
     'uses the highest possible term in every message that names one (S2, M4: only proofs move a node)',
   make: (me) => {
-    const pace = new Pace(FAR_PER_SECOND);
+    const pace = new RatePacer(FAR_PER_SECOND);
     let turn = 0;
     return {
       onTick: () => {
         for (let due = pace.due(me.nowMs); due > 0; due--) {
           me.log(`speaks of term ${limits.termMax}`);
-          FAR[turn++ % FAR.length]?.(me, me.status.accepted);
+          FAR_TERM_SENDERS[turn++ % FAR_TERM_SENDERS.length]?.(me, me.status.accepted);
         }
       },
     };
   },
 };
 
-export const FLOODS: readonly AttackKind[] = [suspectFlood, voteFlood, farTerms];
+export const FLOOD_ATTACKS: readonly AttackKind[] = [suspectFlood, voteFlood, farTerms];

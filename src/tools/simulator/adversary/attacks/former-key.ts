@@ -1,19 +1,19 @@
 /** An attacker that has stolen the former keys of honest voters (G10, V1). */
-import { exchanged } from '../../../../consensus/model/exchange.ts';
+import { applyReplacement } from '../../../../consensus/model/voter-replacement.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
-import { NONE } from '../../../../consensus/model/position.ts';
-import type { EvidenceBody, Testimony } from '../../../../consensus/model/testimony.ts';
-import type { Signer } from '../../../../crypto/sign.ts';
+import { NO_POSITION } from '../../../../consensus/model/position.ts';
+import type { EvidenceBody, ConflictingStatement } from '../../../../consensus/model/testimony.ts';
+import type { NodeSigner } from '../../../../crypto/sign.ts';
 import type { AttackKind } from '../attack.ts';
-import { every } from '../pace.ts';
+import { throttle } from '../pace.ts';
 import type { Traitor } from '../traitor.ts';
-import type { Rewrite } from './leader-chain.ts';
-import { Equivocation, forking } from './leader-equivocation.ts';
+import type { EntryRewrite } from './leader-chain.ts';
+import { EquivocationAttack, singleForkPlan } from './leader-equivocation.ts';
 
 const EVERY_MS = 200;
 
 /** Builds valid evidence against an honest voter, signed with its former key; null if no voter has changed its key. */
-function framed({ coordinator }: Traitor): EvidenceBody | null {
+function frameHonestVoter({ coordinator }: Traitor): EvidenceBody | null {
   for (const culprit of coordinator.honest) {
     const stolen = coordinator.stealFormerKey(culprit);
     // Use different statements in each epoch, so that its voters verify them and cache their signatures (M6).
@@ -24,46 +24,51 @@ function framed({ coordinator }: Traitor): EvidenceBody | null {
 
 function contradiction(
   culprit: NodeId,
-  { epoch, signer }: { readonly epoch: Epoch; readonly signer: Signer },
+  { epoch, signer }: { readonly epoch: Epoch; readonly signer: NodeSigner },
   index: LogIndex,
 ): EvidenceBody {
-  const accepting = (digit: string): Testimony => {
+  const accepting = (digit: string): ConflictingStatement => {
     const accepted = { index, hash: digit.repeat(64) as Hash };
-    const fields = { epoch, term: (index + 1) as Term, accepted, prepared: NONE };
+    const fields = { epoch, term: (index + 1) as Term, accepted, prepared: NO_POSITION };
     return { signed: signer.sign({ kind: 'append-entries-response', ...fields }), headers: [] };
   };
   return { culprit, epoch, index, first: accepting('1'), second: accepting('2') };
 }
 
 /** Replaces a batch by an entry that gives the framed voter's seat to a standby. */
-const exchanging: Rewrite = (entry, parent, me) => {
+const exchanging: EntryRewrite = (entry, parent, me) => {
   const { configuration: present, overheard } = me.coordinator;
-  const evidence = entry.header.kind === 'batch' && present.target === null ? framed(me) : null;
+  const evidence =
+    entry.header.kind === 'batch' && present.target === null ? frameHonestVoter(me) : null;
   const ready = overheard.readies.findLast(
     ({ signer, statement }) =>
       statement.epoch === present.epoch && present.standbys.includes(signer),
   );
   if (evidence === null || ready === undefined) return entry;
   const reason = { type: 'convicted', evidence, ready } as const;
-  const configuration = exchanged(present, reason, me.id);
+  const configuration = applyReplacement(present, reason, me.id);
   const { term, timestamp } = entry.header;
   me.log(`replaces ${evidence.culprit} because of its former key`);
   return me.forge.entry(parent, term, { kind: 'configuration', configuration, reason }, timestamp);
 };
 
-export const formerKey: AttackKind = {
+export const formerKeyAttack: AttackKind = {
   name: 'former-key',
   tries:
     'convicts an honest voter with a key that it has replaced, and gives its vote to a standby (G10: only the present key counts)',
   make: (thief) => {
-    const leader = new Equivocation(thief, (me) =>
-      forking(me, me.coordinator.honest, { what: 'an exchange', common: 3, rewrite: exchanging }),
+    const leader = new EquivocationAttack(thief, (me) =>
+      singleForkPlan(me, me.coordinator.honest, {
+        what: 'an exchange',
+        common: 3,
+        rewrite: exchanging,
+      }),
     );
     return {
       onSend: (message, to) => leader.onSend(message, to),
       onReceive: (message, from) => leader.onReceive(message, from),
-      onTick: every(EVERY_MS, (me: Traitor) => {
-        const body = framed(me);
+      onTick: throttle(EVERY_MS, (me: Traitor) => {
+        const body = frameHonestVoter(me);
         if (body === null) return;
         me.log(`convicts ${body.culprit} with its key of epoch ${body.epoch}`);
         me.sendFalse('all', me.forge.body(me.id, { kind: 'evidence', body }));

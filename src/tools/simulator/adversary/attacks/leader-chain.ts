@@ -9,27 +9,27 @@ import type {
 } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../../../../consensus/model/statement.ts';
-import type { Link } from '../overheard.ts';
+import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** Returns the fork's version of an entry, following `parent`. Returning `entry` itself keeps it unchanged. */
-export type Rewrite = (entry: Entry, parent: Link, me: Traitor) => Entry;
+export type EntryRewrite = (entry: Entry, parent: OverheardHeader, me: Traitor) => Entry;
 
-export interface ChainOptions {
+export interface ForkedChainOptions {
   readonly term: number;
   /** How many entries of the term both chains share. */
   readonly common: number;
-  readonly rewrite: Rewrite;
+  readonly rewrite: EntryRewrite;
 }
 
 const WHOLE_MAX = 100;
 const ANSWERED_ENTRIES_MAX = 64;
 const ANSWERED_HEADERS_MAX = 512;
 
-export class SecondChain {
+export class ForkedChain {
   readonly term: number;
   readonly #me: Traitor;
-  readonly #rewrite: Rewrite;
+  readonly #rewrite: EntryRewrite;
   #common: number;
   /** The entries of this chain, by the hash of the entry that each replaces. */
   readonly #others = new Map<Hash, Entry>();
@@ -42,7 +42,7 @@ export class SecondChain {
   /** The leader's signed statements, by the hash of their head. */
   readonly #statements = new Map<Hash, Signed<AppendEntriesStatement>>();
 
-  constructor(me: Traitor, { term, common, rewrite }: ChainOptions) {
+  constructor(me: Traitor, { term, common, rewrite }: ForkedChainOptions) {
     this.#me = me;
     this.term = term;
     this.#common = common;
@@ -76,7 +76,7 @@ export class SecondChain {
    * Builds the AppendEntries for a voter that switches chains. It contains all entries of the chosen chain from the
    * fork point on.
    */
-  whole(message: AppendEntries, which: 'first' | 'other'): AppendEntries {
+  appendFromForkPoint(message: AppendEntries, which: 'first' | 'other'): AppendEntries {
     const told = which === 'first' ? message : this.append(message);
     const { head, term, sequence } = told.signed.statement;
     const entries = this.#pairs.map((pair) => pair[which]);
@@ -125,7 +125,7 @@ export class SecondChain {
   /** Answers a fetch for a head of this chain; null for another head. */
   answer(body: FetchEntriesBody): PeerMessage | null {
     const leader = this.#statements.get(body.head.hash);
-    return leader === undefined ? null : serve(this.#me, body, leader, this.#own);
+    return leader === undefined ? null : buildFetchResponse(this.#me, body, leader, this.#own);
   }
 }
 
@@ -133,7 +133,7 @@ export class SecondChain {
  * Answers a fetch with the entries up to the requested head, taken from `own` and from overheard ones, and with the
  * leader's statement for that head.
  */
-export function serve(
+export function buildFetchResponse(
   me: Traitor,
   { from, head }: FetchEntriesBody,
   leader: Signed<AppendEntriesStatement>,
@@ -155,7 +155,7 @@ export function serve(
 }
 
 /** A stand-in for the entry's parent, with just the fields that are needed to build a child. */
-function below({ header }: Entry): Link {
+function below({ header }: Entry): OverheardHeader {
   const index = (header.index - 1) as LogIndex;
   return { header: { ...header, index }, hash: header.parent };
 }

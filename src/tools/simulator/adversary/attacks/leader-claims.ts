@@ -54,9 +54,13 @@ function tooFew(
   return { phase: 'commit', headers: [link.header], hash: link.hash, responses };
 }
 
-export type Claim = 'relabelled' | 'premature' | 'earlier entry' | 'too few';
+export type FalseCommitKind = 'relabelled' | 'premature' | 'earlier entry' | 'too few';
 
-function claimed(me: Traitor, claim: Claim, { signed }: AppendEntries): CommitCertificate | null {
+function claimed(
+  me: Traitor,
+  claim: FalseCommitKind,
+  { signed }: AppendEntries,
+): CommitCertificate | null {
   const { overheard } = me.coordinator;
   const { statement } = signed;
   switch (claim) {
@@ -76,7 +80,7 @@ function claimed(me: Traitor, claim: Claim, { signed }: AppendEntries): CommitCe
 const CLAIM_EVERY_MS = 700;
 
 /** Attaches a false certificate only to some messages, because each invalid message closes the link for a while. */
-export function claiming(claims: readonly Claim[]): AttackKind['make'] {
+export function falseCommitAttack(claims: readonly FalseCommitKind[]): AttackKind['make'] {
   return (me) => {
     let lastMs = 0;
     let made: { readonly of: AppendEntries; readonly as: AppendEntries } | null = null;
@@ -100,7 +104,7 @@ export function claiming(claims: readonly Claim[]): AttackKind['make'] {
 const claim: AttackKind = {
   name: 'claim-commit',
   tries: 'shows prepare certificates, too few or old Responses as commit certificates (N5, N6)',
-  make: claiming(['relabelled', 'premature', 'premature', 'earlier entry', 'too few']),
+  make: falseCommitAttack(['relabelled', 'premature', 'premature', 'earlier entry', 'too few']),
 };
 
-export const LEADER_CLAIMS: readonly AttackKind[] = [claim];
+export const FALSE_COMMIT_ATTACKS: readonly AttackKind[] = [claim];

@@ -6,18 +6,18 @@ import type {
   AppendEntriesResponse,
   PeerMessage,
 } from '../../../../consensus/model/message.ts';
-import { NONE } from '../../../../consensus/model/position.ts';
+import { NO_POSITION } from '../../../../consensus/model/position.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
-import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
-import type { Link } from '../overheard.ts';
+import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
+import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
-import { SecondChain, type Rewrite } from './leader-chain.ts';
+import { ForkedChain, type EntryRewrite } from './leader-chain.ts';
 
-type Flavour = 'time' | 'order' | 'others';
+type RewriteKind = 'time' | 'order' | 'others';
 
 /** Rewrites an entry with a later timestamp, and optionally with reordered or different requests. */
-function rewriteAs(flavour: Flavour, laterMs: number): Rewrite {
-  return (entry: Entry, parent: Link, me: Traitor): Entry => {
+function rewriteAs(flavour: RewriteKind, laterMs: number): EntryRewrite {
+  return (entry: Entry, parent: OverheardHeader, me: Traitor): Entry => {
     const { header, content } = entry;
     const timestamp = Math.max(header.timestamp + laterMs, parent.header.timestamp);
     if (content.kind === 'malformed') return entry;
@@ -28,7 +28,7 @@ function rewriteAs(flavour: Flavour, laterMs: number): Rewrite {
 }
 
 function otherRequests(
-  flavour: Flavour,
+  flavour: RewriteKind,
   requests: readonly ClientRequest[],
   me: Traitor,
 ): readonly ClientRequest[] {
@@ -44,14 +44,14 @@ function otherRequests(
  * `alone`: a single voter gets another chain.
  * `together`: all voters get the same chain, which changes.
  */
-type Company = 'drawn' | 'alone' | 'together';
+type ChainAssignment = 'drawn' | 'alone' | 'together';
 
-export interface Style {
+export interface EquivocationStyle {
   readonly chains: number;
-  readonly flavour: Flavour;
+  readonly flavour: RewriteKind;
   /** How many entries of a term are common to all chains. */
   readonly common: number;
-  readonly company: Company;
+  readonly company: ChainAssignment;
   /** After this time, the voters' chains are drawn again; 0 means never within a term. */
   readonly redrawMs: number;
   /**
@@ -61,39 +61,39 @@ export interface Style {
   readonly prepares: 'all' | 'one';
 }
 
-export interface Plan {
+export interface EquivocationPlan {
   /** A description of how the other chains differ, for the trace. */
   readonly what?: string;
   /** How many entries of the term all chains share. */
   readonly common: number;
   /** One rewrite for each fork, which derives it from the chain of the honest core. */
-  readonly rewrites: readonly Rewrite[];
+  readonly rewrites: readonly EntryRewrite[];
   /** Draws a chain for each voter; 0 is the chain of the honest core. */
   readonly draw: (draws: number) => ReadonlyMap<NodeId, number>;
   readonly redrawMs: number;
-  readonly prepares: Style['prepares'];
+  readonly prepares: EquivocationStyle['prepares'];
 }
 
-function planIn(style: Style, me: Traitor): Plan {
+function planIn(style: EquivocationStyle, me: Traitor): EquivocationPlan {
   const { chains, flavour } = style;
   const rewrites = Array.from({ length: chains }, (_, i) => rewriteAs(flavour, i + 1));
   return { ...style, rewrites, draw: (draws) => sidesFor(me, style, draws) };
 }
 
 /** Returns a plan that keeps the given voters on one fork for the whole term. */
-export function forking(
+export function singleForkPlan(
   { coordinator }: Traitor,
   told: readonly NodeId[],
-  { what, common, rewrite }: { what: string; common: number; rewrite: Rewrite },
-): Plan {
+  { what, common, rewrite }: { what: string; common: number; rewrite: EntryRewrite },
+): EquivocationPlan {
   const sides = new Map(coordinator.honest.map((id) => [id, told.includes(id) ? 1 : 0]));
   return { what, common, rewrites: [rewrite], draw: () => sides, redrawMs: 0, prepares: 'all' };
 }
 
-function drawStyle({ random }: Traitor): Style {
+function drawStyle({ random }: Traitor): EquivocationStyle {
   return {
     chains: random.pick([1, 1, 2]),
-    flavour: random.pick<Flavour>(['time', 'order', 'others']),
+    flavour: random.pick<RewriteKind>(['time', 'order', 'others']),
     common: random.pick([0, 0, 1, 2, 5, 20]),
     company: random.chance(1, 3) ? 'alone' : 'drawn',
     redrawMs: random.pick([0, 0, 100, 500, 2_000]),
@@ -101,22 +101,22 @@ function drawStyle({ random }: Traitor): Style {
   };
 }
 
-export class Equivocation implements Attack {
+export class EquivocationAttack implements Attack {
   readonly #me: Traitor;
-  readonly #drawPlan: (me: Traitor) => Plan;
-  #plan: Plan;
+  readonly #drawPlan: (me: Traitor) => EquivocationPlan;
+  #plan: EquivocationPlan;
   #term = 0;
-  #chains: readonly SecondChain[] = [];
+  #chains: readonly ForkedChain[] = [];
   /** The chain of each voter; 0 is the chain of the honest core. */
   #sides: ReadonlyMap<NodeId, number> = new Map();
   /** The chain of each voter when it last got a message. */
   readonly #before = new Map<NodeId, number>();
-  #lucky: ReadonlySet<NodeId> = new Set();
+  #preparedRecipients: ReadonlySet<NodeId> = new Set();
   #redrawAtMs = 0;
   /** How often chains were assigned in this term. */
   #draws = 0;
 
-  constructor(me: Traitor, draw: (me: Traitor) => Plan) {
+  constructor(me: Traitor, draw: (me: Traitor) => EquivocationPlan) {
     this.#me = me;
     this.#drawPlan = draw;
     this.#plan = draw(me);
@@ -130,7 +130,7 @@ export class Equivocation implements Attack {
     for (const [peer, side] of this.#sides)
       if (!this.#before.has(peer)) this.#before.set(peer, side);
     this.#sides = this.#plan.draw(this.#draws++);
-    this.#lucky = drawLucky(me, this.#sides);
+    this.#preparedRecipients = drawPreparedRecipients(me, this.#sides);
     if ([...this.#sides.values()].every((side) => side === 0)) return;
     const told = [...this.#sides].map(([peer, side]) => `${peer} ${side + 1}`).join(', ');
     const { what } = this.#plan;
@@ -145,22 +145,22 @@ export class Equivocation implements Attack {
     this.#before.clear();
     this.#draws = 0;
     this.#chains = rewrites.map((each) => {
-      return new SecondChain(this.#me, { term, common, rewrite: each });
+      return new ForkedChain(this.#me, { term, common, rewrite: each });
     });
   }
 
-  #chainOf(peer: NodeId): SecondChain | null {
+  #chainOf(peer: NodeId): ForkedChain | null {
     return this.#chains[(this.#sides.get(peer) ?? 0) - 1] ?? null;
   }
 
   onSend(message: PeerMessage, to: NodeId): readonly PeerMessage[] {
     if (message.signed.signer !== this.#me.id || this.#me.coordinator.isTraitor(to))
       return [message];
-    const other = this.#asTold(to, message);
+    const other = this.#translateFor(to, message);
     return other === null ? [] : [other];
   }
 
-  #asTold(to: NodeId, message: PeerMessage): PeerMessage | null {
+  #translateFor(to: NodeId, message: PeerMessage): PeerMessage | null {
     switch (message.kind) {
       case 'append-entries':
         this.#enter(message.signed.statement.term);
@@ -187,7 +187,7 @@ export class Equivocation implements Attack {
     const shown = chain ?? this.#chains[before - 1] ?? null;
     if (before === side || shown === null) return chain?.append(message) ?? message;
     this.#before.set(to, side);
-    return shown.whole(message, chain === null ? 'first' : 'other');
+    return shown.appendFromForkPoint(message, chain === null ? 'first' : 'other');
   }
 
   /**
@@ -197,11 +197,16 @@ export class Equivocation implements Attack {
   #response(to: NodeId, { signed }: AppendEntriesResponse): AppendEntriesResponse {
     const chain = this.#chainOf(to);
     const accepted = chain?.at(signed.statement.accepted) ?? signed.statement.accepted;
-    const prepares = this.#plan.prepares === 'all' || this.#lucky.has(to);
-    return this.#me.forge.response(this.#me.id, this.#term, accepted, prepares ? accepted : NONE);
+    const prepares = this.#plan.prepares === 'all' || this.#preparedRecipients.has(to);
+    return this.#me.forge.response(
+      this.#me.id,
+      this.#term,
+      accepted,
+      prepares ? accepted : NO_POSITION,
+    );
   }
 
-  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
+  onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
     if (message.kind === 'evidence' && this.#me.coordinator.isTraitor(message.body.culprit))
       return [];
     if (message.kind !== 'fetch-entries') return [message];
@@ -216,7 +221,11 @@ export class Equivocation implements Attack {
   }
 }
 
-function sidesFor(me: Traitor, style: Style, draws: number): ReadonlyMap<NodeId, number> {
+function sidesFor(
+  me: Traitor,
+  style: EquivocationStyle,
+  draws: number,
+): ReadonlyMap<NodeId, number> {
   const { company, chains } = style;
   return company === 'together'
     ? new Map(me.coordinator.honest.map((peer) => [peer, draws % (chains + 1)]))
@@ -224,7 +233,10 @@ function sidesFor(me: Traitor, style: Style, draws: number): ReadonlyMap<NodeId,
 }
 
 /** Assigns voters to chains so that at least two honest voters, if there are two, get different ones. */
-function drawSides(me: Traitor, { chains, company }: Style): ReadonlyMap<NodeId, number> {
+function drawSides(
+  me: Traitor,
+  { chains, company }: EquivocationStyle,
+): ReadonlyMap<NodeId, number> {
   const { random, coordinator } = me;
   const one = random.pick(coordinator.honest);
   const side = random.between(1, chains);
@@ -234,22 +246,25 @@ function drawSides(me: Traitor, { chains, company }: Style): ReadonlyMap<NodeId,
   return new Map([[one, side], ...others.map((peer, i) => [peer, sides[i] ?? 0] as const)]);
 }
 
-function drawLucky(me: Traitor, sides: ReadonlyMap<NodeId, number>): ReadonlySet<NodeId> {
+function drawPreparedRecipients(
+  me: Traitor,
+  sides: ReadonlyMap<NodeId, number>,
+): ReadonlySet<NodeId> {
   const bySide = new Map<number, NodeId[]>();
   for (const [peer, side] of sides) bySide.set(side, [...(bySide.get(side) ?? []), peer]);
   return new Set([...bySide.values()].map((peers) => me.random.pick(peers)));
 }
 
 /** Like the attack `equivocate`, but with a fixed style. */
-export function equivocationIn(style: Style): AttackKind['make'] {
-  return (me) => new Equivocation(me, () => planIn(style, me));
+export function equivocateWithStyle(style: EquivocationStyle): AttackKind['make'] {
+  return (me) => new EquivocationAttack(me, () => planIn(style, me));
 }
 
 const equivocate: AttackKind = {
   name: 'equivocate',
   tries:
     'leads two or three chains in one term, each for different voters (N2: one chain per term; V1)',
-  make: (me) => new Equivocation(me, () => planIn(drawStyle(me), me)),
+  make: (me) => new EquivocationAttack(me, () => planIn(drawStyle(me), me)),
 };
 
 /** This is long enough for the replaced entries to be committed, and short enough to show the whole other chain. */
@@ -258,7 +273,7 @@ const REWRITE_MS = 400;
 const rewrite: AttackKind = {
   name: 'rewrite',
   tries: 'shows all voters one chain, and later another of the same term (N2, E5; V1)',
-  make: equivocationIn({
+  make: equivocateWithStyle({
     chains: 1,
     flavour: 'others',
     common: 1,
@@ -268,4 +283,4 @@ const rewrite: AttackKind = {
   }),
 };
 
-export const LEADER_EQUIVOCATION: readonly AttackKind[] = [equivocate, rewrite];
+export const EQUIVOCATION_ATTACKS: readonly AttackKind[] = [equivocate, rewrite];

@@ -1,12 +1,12 @@
 /** A leader that proposes more entries than a node may hold (N1, D5). */
 import { utf8 } from '../../../../base/bytes.ts';
 import { limits } from '../../../../base/limits.ts';
-import type { Content } from '../../../../consensus/model/entry.ts';
+import type { EntryContent } from '../../../../consensus/model/entry.ts';
 import type { LogIndex } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../../consensus/model/message.ts';
-import type { Attack, AttackKind, Incoming, Sender } from '../attack.ts';
+import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { answerFrom, Reign } from './leader-reign.ts';
+import { interceptFetches, FalseLeader } from './false-leader.ts';
 
 const FLOOD_MESSAGES = 4;
 const FLOOD_EACH = 50;
@@ -16,7 +16,7 @@ const ENTRY_BYTES = 1_024;
 /** Endless entries, far beyond N1's window, in valid messages. */
 class Flood implements Attack {
   readonly #me: Traitor;
-  #reign: Reign | null = null;
+  #reign: FalseLeader | null = null;
   /** The sequence of the last message that the core may send in this term. */
   #after = 0;
   /** How many of the core's messages with requests pass before the next flood. */
@@ -34,14 +34,14 @@ class Flood implements Attack {
     const last = message.entries.at(-1);
     if (last?.content.kind !== 'batch' || this.#waits-- > 0) return [message];
     this.#waits = this.#me.random.below(40);
-    const reign = new Reign(this.#me, { term, base: last, bundle: null, sequence });
+    const reign = new FalseLeader(this.#me, { term, base: last, bundle: null, sequence });
     this.#reign = reign;
     this.#after = sequence;
     const fitting = Math.floor(limits.frameBytesMax / (last.payload.length + ENTRY_BYTES));
     const each = Math.min(FLOOD_EACH, fitting);
     const contents = Array.from(
       { length: each },
-      () => last.content as Content & { kind: 'batch' },
+      () => last.content as EntryContent & { kind: 'batch' },
     );
     this.#me.delay(1, () => {
       this.#me.log(`proposes ${FLOOD_MESSAGES * each} entries above ${last.header.index}`);
@@ -54,8 +54,8 @@ class Flood implements Attack {
     if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
   }
 
-  onReceive(message: Incoming, from: Sender): readonly Incoming[] {
-    return answerFrom(this.#me, this.#reign, message, from);
+  onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
+    return interceptFetches(this.#me, this.#reign, message, from);
   }
 }
 
@@ -92,4 +92,4 @@ const phantom: AttackKind = {
   },
 };
 
-export const LEADER_FLOOD: readonly AttackKind[] = [flood, phantom];
+export const LEADER_FLOOD_ATTACKS: readonly AttackKind[] = [flood, phantom];

@@ -2,19 +2,33 @@
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import type { Rewrite } from './leader-chain.ts';
-import { Equivocation, forking, type Plan } from './leader-equivocation.ts';
-import { FIRST_ENTRY, LATER_ENTRIES, MANGLES, nowAndThen } from './leader-mangled-entries.ts';
+import type { EntryRewrite } from './leader-chain.ts';
+import {
+  EquivocationAttack,
+  singleForkPlan,
+  type EquivocationPlan,
+} from './leader-equivocation.ts';
+import {
+  FIRST_ENTRY_DEFECTS,
+  LATER_ENTRY_DEFECTS,
+  INVALID_ENTRY_REWRITES,
+  rewriteSomeEntries,
+} from './leader-mangled-entries.ts';
 
-function planOf(me: Traitor, what: string, told: readonly NodeId[], common: number): Plan {
-  const rewrite = nowAndThen(MANGLES.get(what) as Rewrite);
-  return forking(me, told, { what: `an entry with ${what}`, common, rewrite });
+function planOf(
+  me: Traitor,
+  what: string,
+  told: readonly NodeId[],
+  common: number,
+): EquivocationPlan {
+  const rewrite = rewriteSomeEntries(INVALID_ENTRY_REWRITES.get(what) as EntryRewrite);
+  return singleForkPlan(me, told, { what: `an entry with ${what}`, common, rewrite });
 }
 
-function drawMangle(me: Traitor): Plan {
+function drawMangle(me: Traitor): EquivocationPlan {
   const { random, coordinator } = me;
   const first = random.chance(1, 4);
-  const what = random.pick(first ? FIRST_ENTRY : LATER_ENTRIES);
+  const what = random.pick(first ? FIRST_ENTRY_DEFECTS : LATER_ENTRY_DEFECTS);
   const everybody = random.chance(1, 2);
   const one = random.pick(coordinator.honest);
   const told = coordinator.honest.filter(
@@ -24,15 +38,15 @@ function drawMangle(me: Traitor): Plan {
 }
 
 /** Like the attack `mangle`, but sends all voters the same invalid entry, as early as possible. */
-export function mangling(what: string): AttackKind['make'] {
-  return (me) => new Equivocation(me, () => planOf(me, what, me.coordinator.honest, 0));
+export function invalidEntryAttack(what: string): AttackKind['make'] {
+  return (me) => new EquivocationAttack(me, () => planOf(me, what, me.coordinator.honest, 0));
 }
 
 const mangle: AttackKind = {
   name: 'mangle',
   tries:
     'signs entries with forged requests or wrong terms, times, bundles or kinds, and continues above them (N2)',
-  make: (me) => new Equivocation(me, drawMangle),
+  make: (me) => new EquivocationAttack(me, drawMangle),
 };
 
-export const LEADER_MANGLE: readonly AttackKind[] = [mangle];
+export const INVALID_ENTRY_ATTACKS: readonly AttackKind[] = [mangle];

@@ -1,30 +1,30 @@
 /** Invalid entries that a leader may propose. Each breaks one rule of N2, or of the machine (C2). */
 import { utf8 } from '../../../../base/bytes.ts';
 import { headerKindOf } from '../../../../consensus/model/entry.ts';
-import type { Content, Entry } from '../../../../consensus/model/entry.ts';
-import type { Header } from '../../../../consensus/model/header.ts';
+import type { EntryContent, Entry } from '../../../../consensus/model/entry.ts';
+import type { EntryHeader } from '../../../../consensus/model/header.ts';
 import { makeEntry } from '../../make-entry.ts';
 import type { Configuration } from '../../../../consensus/model/configuration.ts';
 import { ZERO_HASH } from '../../../../consensus/model/ids.ts';
 import type { ClientId, Epoch, LogIndex, Term } from '../../../../consensus/model/ids.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
 import type { RequestStatement } from '../../../../consensus/model/statement.ts';
-import { encodeContent } from '../../../../wire/payload.ts';
+import { encodeEntryContent } from '../../../../wire/payload.ts';
 import { makeRequest } from '../../../../wire/request.ts';
-import type { Link } from '../overheard.ts';
+import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
-import type { Rewrite } from './leader-chain.ts';
+import type { EntryRewrite } from './leader-chain.ts';
 
 const HOUR_MS = 3_600_000;
 
 interface Changes {
-  readonly header?: Partial<Header>;
-  readonly content?: Exclude<Content, { kind: 'malformed' }>;
+  readonly header?: Partial<EntryHeader>;
+  readonly content?: Exclude<EntryContent, { kind: 'malformed' }>;
   readonly payload?: Uint8Array;
 }
 
 /** A copy of the current configuration for the next epoch, with an invalid administrator signature. */
-function unsigned(present: Configuration): Extract<Content, { kind: 'configuration' }> {
+function unsigned(present: Configuration): Extract<EntryContent, { kind: 'configuration' }> {
   const configuration = { ...present, epoch: (present.epoch + 1) as Epoch };
   const signatures = present.clients
     .slice(0, 1)
@@ -36,12 +36,12 @@ function unsigned(present: Configuration): Extract<Content, { kind: 'configurati
   };
 }
 
-function changed(entry: Entry, parent: Link, me: Traitor, changes: Changes): Entry {
+function withChanges(entry: Entry, parent: OverheardHeader, me: Traitor, changes: Changes): Entry {
   const { header } = entry;
   const content = changes.content ?? entry.content;
   const payload =
     changes.payload ??
-    (changes.content === undefined ? entry.payload : encodeContent(changes.content));
+    (changes.content === undefined ? entry.payload : encodeEntryContent(changes.content));
   const fields = {
     ...header,
     index: (parent.header.index + 1) as LogIndex,
@@ -71,23 +71,28 @@ function flipped({ bytes, ...rest }: ClientRequest): ClientRequest {
 
 type RequestsOf = (requests: readonly ClientRequest[], me: Traitor) => readonly ClientRequest[];
 
-function withRequests(change: RequestsOf): Rewrite {
+function withRequests(change: RequestsOf): EntryRewrite {
   return (entry, parent, me) => {
     const { content } = entry;
     if (content.kind !== 'batch') return entry;
-    return changed(entry, parent, me, {
+    return withChanges(entry, parent, me, {
       content: { kind: 'batch', requests: change(content.requests, me) },
     });
   };
 }
 
-function withHeader(change: (header: Header, parent: Link) => Partial<Header>): Rewrite {
+function withHeader(
+  change: (header: EntryHeader, parent: OverheardHeader) => Partial<EntryHeader>,
+): EntryRewrite {
   return (entry, parent, me) =>
-    changed(entry, parent, me, { header: change(entry.header, parent) });
+    withChanges(entry, parent, me, { header: change(entry.header, parent) });
 }
 
 /** The rewrites that make an entry invalid, by the name of the defect. */
-export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
+export const INVALID_ENTRY_REWRITES: ReadonlyMap<string, EntryRewrite> = new Map<
+  string,
+  EntryRewrite
+>([
   // Faults in requests (C1, C2).
   ['altered request', withRequests((requests) => requests.map(flipped))],
   [
@@ -133,7 +138,7 @@ export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
   [
     'garbage',
     (entry, parent, me) =>
-      changed(entry, parent, me, { payload: entry.payload.map((byte) => byte ^ 0x55) }),
+      withChanges(entry, parent, me, { payload: entry.payload.map((byte) => byte ^ 0x55) }),
   ],
   [
     'second term entry',
@@ -141,7 +146,7 @@ export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
       const bundle = me.coordinator.overheard.bundles.at(-1);
       return bundle === undefined
         ? entry
-        : changed(entry, parent, me, { content: { kind: 'term', bundle } });
+        : withChanges(entry, parent, me, { content: { kind: 'term', bundle } });
     },
   ],
   [
@@ -152,7 +157,7 @@ export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
       );
       return entry.content.kind !== 'term' || bundle === undefined
         ? entry
-        : changed(entry, parent, me, { content: { kind: 'term', bundle } });
+        : withChanges(entry, parent, me, { content: { kind: 'term', bundle } });
     },
   ],
   [
@@ -161,19 +166,19 @@ export const MANGLES: ReadonlyMap<string, Rewrite> = new Map<string, Rewrite>([
       const requests = me.coordinator.overheard.requests.slice(-1);
       return entry.content.kind !== 'term' || requests.length === 0
         ? entry
-        : changed(entry, parent, me, { content: { kind: 'batch', requests } });
+        : withChanges(entry, parent, me, { content: { kind: 'batch', requests } });
     },
   ],
   [
     'configuration',
     (entry, parent, me) => {
       const { configuration } = me.coordinator;
-      return changed(entry, parent, me, { content: unsigned(configuration) });
+      return withChanges(entry, parent, me, { content: unsigned(configuration) });
     },
   ],
 ]);
 
-export const FIRST_ENTRY: readonly string[] = [
+export const FIRST_ENTRY_DEFECTS: readonly string[] = [
   "another term's bundle",
   'no term entry',
   'garbage',
@@ -181,8 +186,8 @@ export const FIRST_ENTRY: readonly string[] = [
 ];
 
 /** Forged requests would do the most harm, so they are listed several times and drawn more often. */
-export const LATER_ENTRIES: readonly string[] = [
-  ...MANGLES.keys(),
+export const LATER_ENTRY_DEFECTS: readonly string[] = [
+  ...INVALID_ENTRY_REWRITES.keys(),
   'forged request',
   'forged request',
   'forged request',
@@ -190,12 +195,12 @@ export const LATER_ENTRIES: readonly string[] = [
 ];
 
 /** Replaces the first possible entry and some later ones. The remaining entries follow the replaced ones unchanged. */
-export function nowAndThen(rewrite: Rewrite): Rewrite {
+export function rewriteSomeEntries(rewrite: EntryRewrite): EntryRewrite {
   let done = false;
   return (entry, parent, me) => {
-    if (done && me.random.chance(2, 3)) return changed(entry, parent, me, {});
+    if (done && me.random.chance(2, 3)) return withChanges(entry, parent, me, {});
     const made = rewrite(entry, parent, me);
-    if (made.hash === entry.hash && done) return changed(entry, parent, me, {});
+    if (made.hash === entry.hash && done) return withChanges(entry, parent, me, {});
     done ||= made.hash !== entry.hash;
     return made;
   };

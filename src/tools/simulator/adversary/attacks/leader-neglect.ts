@@ -1,7 +1,7 @@
 /** Leaders that keep their leadership but ignore all clients, a single client, or some voters (S1). */
 import type { ClientId, NodeId } from '../../../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../../../consensus/model/quorum.ts';
-import type { AttackKind, Incoming } from '../attack.ts';
+import type { AttackKind, IncomingMessage } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
 function leads(me: Traitor): boolean {
@@ -12,7 +12,7 @@ function leads(me: Traitor): boolean {
  * Delays requests by a fraction of the request timeout, including the backoff of S3. The attack `starve` covers longer
  * delays.
  */
-export function stalling(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
+export function stallAttack(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
   return (me) => {
     const { requestTimeoutMs } = me.coordinator.configuration.parameters;
     const perMille = drawPerMille(me);
@@ -40,21 +40,21 @@ const stall: AttackKind = {
   name: 'stall',
   tries:
     'orders nothing until just before the request timeout, and sends heartbeats all the time (S1, S3)',
-  make: stalling((me) => me.random.pick([500, 800, 900, 950])),
+  make: stallAttack((me) => me.random.pick([500, 800, 900, 950])),
 };
 
-type Says = 'heartbeats' | 'nothing';
+type StarveMode = 'heartbeats' | 'nothing';
 
 /** Leads without ordering any request. In some terms, the leader also withholds its heartbeats. */
-export function starving(drawSays: (me: Traitor) => Says): AttackKind['make'] {
+export function starveAttack(drawMode: (me: Traitor) => StarveMode): AttackKind['make'] {
   return (me) => {
     let term = 0;
-    let says: Says = 'heartbeats';
+    let mode: StarveMode = 'heartbeats';
     const enter = (): void => {
       if (me.status.term === term) return;
       ({ term } = me.status);
-      says = drawSays(me);
-      me.log(`leads term ${term} with ${says}`);
+      mode = drawMode(me);
+      me.log(`leads term ${term} with ${mode}`);
     };
     return {
       onInput: (input) => {
@@ -65,7 +65,7 @@ export function starving(drawSays: (me: Traitor) => Says): AttackKind['make'] {
       onSend: (message) => {
         if (message.kind !== 'append-entries' || !leads(me)) return [message];
         enter();
-        return says === 'nothing' ? [] : [message];
+        return mode === 'nothing' ? [] : [message];
       },
     };
   };
@@ -74,10 +74,10 @@ export function starving(drawSays: (me: Traitor) => Says): AttackKind['make'] {
 const starve: AttackKind = {
   name: 'starve',
   tries: 'wins its terms and orders nothing, with heartbeats or without (S1 stalled, silent)',
-  make: starving((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
+  make: starveAttack((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
 };
 
-function withoutClient(message: Incoming, client: ClientId): readonly Incoming[] {
+function withoutClient(message: IncomingMessage, client: ClientId): readonly IncomingMessage[] {
   if (message.kind === 'client-request')
     return message.request.statement.client === client ? [] : [message];
   if (message.kind !== 'forward') return [message];
@@ -87,7 +87,7 @@ function withoutClient(message: Incoming, client: ClientId): readonly Incoming[]
 }
 
 /** Never orders one client's requests, and serves all others. */
-export function censoring(choose: (me: Traitor) => ClientId): AttackKind['make'] {
+export function censorAttack(choose: (me: Traitor) => ClientId): AttackKind['make'] {
   return (me) => {
     const client = choose(me);
     return {
@@ -104,11 +104,11 @@ const censor: AttackKind = {
   name: 'censor',
   tries:
     "never orders one client's requests (S1: each voter times the requests of its own clients)",
-  make: censoring((me) => me.random.pick(me.coordinator.configuration.clients).id),
+  make: censorAttack((me) => me.random.pick(me.coordinator.configuration.clients).id),
 };
 
 /** Ignores as many voters as may be faulty, so that the others still form a quorum. */
-function leavingOut(drawCount: (me: Traitor) => number): AttackKind['make'] {
+function ignoreVotersAttack(drawCount: (me: Traitor) => number): AttackKind['make'] {
   return (me) => {
     let term = -1;
     let out: ReadonlySet<NodeId> = new Set();
@@ -142,9 +142,9 @@ const dark: AttackKind = {
   name: 'dark',
   tries:
     'leads, and sends nothing to up to f honest voters (N2, S1 joined: they fetch from others)',
-  make: leavingOut((me) => me.random.between(1, faultsIn(me))),
+  make: ignoreVotersAttack((me) => me.random.between(1, faultsIn(me))),
 };
 
-export const leaveFaultsOut: AttackKind['make'] = leavingOut(faultsIn);
+export const ignoreMaxVotersAttack: AttackKind['make'] = ignoreVotersAttack(faultsIn);
 
-export const LEADER_NEGLECT: readonly AttackKind[] = [stall, starve, censor, dark];
+export const NEGLIGENT_LEADER_ATTACKS: readonly AttackKind[] = [stall, starve, censor, dark];

@@ -1,7 +1,7 @@
 /** Leaders that resign too early, or in favour of a term other than the next one (S1 `resigned`, S2). */
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { every } from '../pace.ts';
+import { throttle } from '../pace.ts';
 
 const RESIGN_EVERY_MS = 150;
 
@@ -25,7 +25,7 @@ function inflating(drawTraitors: (me: Traitor) => boolean): AttackKind['make'] {
         const starves = choosesTraitors && input.type === 'drained';
         return starves && me.status.role === 'leader' ? null : input;
       },
-      onTick: every(RESIGN_EVERY_MS, () => {
+      onTick: throttle(RESIGN_EVERY_MS, () => {
         const term = me.random.pick([me.status.term, me.status.term, me.status.term + 1]);
         const wanted = choosesTraitors
           ? me.coordinator.nextTraitorTerm(term + 2)
@@ -45,7 +45,7 @@ const inflate: AttackKind = {
 };
 
 /** The variant of `inflate` that names only absurd terms, and never the term of another traitor on purpose. */
-export const inflateOnly: AttackKind['make'] = inflating(() => false);
+export const inflateTermsAttack: AttackKind['make'] = inflating(() => false);
 
 /**
  * Resigns in each term in which the traitor is the candidate. Each such term is wasted, and increases the backoff of
@@ -80,6 +80,6 @@ const quit: AttackKind = {
   make: quitting((me) => me.random.pick([0, 0, 100, 1_000])),
 };
 
-export const quitAtOnce: AttackKind['make'] = quitting(() => 0);
+export const resignAtOnceAttack: AttackKind['make'] = quitting(() => 0);
 
-export const LEADER_RESIGN: readonly AttackKind[] = [inflate, quit];
+export const RESIGNATION_ATTACKS: readonly AttackKind[] = [inflate, quit];

@@ -76,4 +76,4 @@ const forgedForward: AttackKind = {
   },
 };
 
-export const REQUESTS: readonly AttackKind[] = [forgedForward];
+export const FORGED_REQUEST_ATTACKS: readonly AttackKind[] = [forgedForward];

@@ -2,12 +2,12 @@
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../../../consensus/model/message.ts';
 import type { AttackKind } from '../attack.ts';
-import { nodeAt } from '../../network.ts';
+import { nodeIdOfAddress } from '../../network.ts';
 import type { Traitor } from '../traitor.ts';
-import { every } from '../pace.ts';
+import { throttle } from '../pace.ts';
 
 /** A frame that was sent over a link. */
-interface Taped {
+interface RecordedMessage {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: PeerMessage;
@@ -17,16 +17,16 @@ interface Taped {
 const KEPT_PER_KIND = 40;
 
 /** A sample of all messages since the first term. */
-class Tape {
+class MessageSample {
   readonly #me: Traitor;
-  readonly #byKind = new Map<PeerMessage['kind'], Taped[]>();
+  readonly #byKind = new Map<PeerMessage['kind'], RecordedMessage[]>();
   readonly #seen = new Map<PeerMessage['kind'], number>();
 
   constructor(me: Traitor) {
     this.#me = me;
   }
 
-  record(taped: Taped): void {
+  record(taped: RecordedMessage): void {
     const { kind } = taped.message;
     const kept = this.#byKind.get(kind) ?? [];
     this.#byKind.set(kind, kept);
@@ -38,7 +38,7 @@ class Tape {
   }
 
   /** An old message; every kind is equally likely. */
-  draw(): Taped | null {
+  draw(): RecordedMessage | null {
     const kinds = [...this.#byKind.values()];
     return kinds.length === 0 ? null : this.#me.random.pick(this.#me.random.pick(kinds));
   }
@@ -52,10 +52,10 @@ const replay: AttackKind = {
   tries:
     'sends frames of this and older terms again, to anybody and to their own signers (M2, M4, M5)',
   make: (me) => {
-    const tape = new Tape(me);
+    const tape = new MessageSample(me);
     return {
-      onOverhear: (from, to, message) => tape.record({ from, to: nodeAt(to), message }),
-      onTick: every(REPLAY_EVERY_MS, () => {
+      onOverhear: (from, to, message) => tape.record({ from, to: nodeIdOfAddress(to), message }),
+      onTick: throttle(REPLAY_EVERY_MS, () => {
         const taped = tape.draw();
         if (taped === null) return;
         const { from, to, message } = taped;
@@ -147,4 +147,4 @@ const staleProofs: AttackKind = {
 
 const OLD_PROOFS = 8;
 
-export const REPLAY: readonly AttackKind[] = [replay, ghost, staleProofs];
+export const REPLAY_ATTACKS: readonly AttackKind[] = [replay, ghost, staleProofs];

@@ -56,4 +56,4 @@ const mute: AttackKind = {
   },
 };
 
-export const SILENCE: readonly AttackKind[] = [silent, selective, mute];
+export const OMISSION_ATTACKS: readonly AttackKind[] = [silent, selective, mute];

@@ -5,12 +5,12 @@ import type { Hash, LogIndex } from '../../../../consensus/model/ids.ts';
 import type { SnapshotFrame } from '../../../../wire/snapshot.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { every } from '../pace.ts';
+import { throttle } from '../pace.ts';
 
 type Checkpoint = Extract<SnapshotFrame, { readonly kind: 'checkpoint' }>;
 type Offer = Extract<SnapshotFrame, { readonly kind: 'offer' }>;
 
-function spoiled(me: Traitor, bytes: Uint8Array): Uint8Array {
+function corruptBytes(me: Traitor, bytes: Uint8Array): Uint8Array {
   if (bytes.length === 0 || me.random.chance(1, 4)) return new Uint8Array();
   if (me.random.chance(1, 2)) return bytes.subarray(0, me.random.below(bytes.length));
   const changed = Uint8Array.from(bytes);
@@ -27,7 +27,7 @@ const wrongParts: AttackKind = {
     onSendSnapshot: (message, to, me) => {
       if (message.kind !== 'part') return [message];
       me.log(`gives ${to} a wrong part`);
-      return [{ ...message, bytes: spoiled(me, message.bytes) }];
+      return [{ ...message, bytes: corruptBytes(me, message.bytes) }];
     },
   }),
 };
@@ -133,16 +133,16 @@ const partFlood: AttackKind = {
         if (message.kind === 'checkpoint') newest = message.signed.statement.snapshot;
         return [message];
       },
-      onTick: every(ASK_EVERY_MS, (me) => {
+      onTick: throttle(ASK_EVERY_MS, (me) => {
         const to = me.random.pick(me.coordinator.honest);
         me.log(`asks ${to} for its state`);
-        me.shareWith(to, { kind: 'want-part', digest: newest });
+        me.sendSnapshotFrame(to, { kind: 'want-part', digest: newest });
       }),
     };
   },
 };
 
-export const SNAPSHOTS: readonly AttackKind[] = [
+export const SNAPSHOT_EXCHANGE_ATTACKS: readonly AttackKind[] = [
   wrongParts,
   noParts,
   falseStates,

@@ -1,7 +1,7 @@
 /** Attacks that accuse honest nodes: with invalid evidence, or by attaching invalid data to their signed statements. */
 import type { LogIndex } from '../../../../consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../../../consensus/model/message.ts';
-import type { EvidenceBody, Testimony } from '../../../../consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../../../../consensus/model/testimony.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type {
   AppendEntriesStatement,
@@ -10,15 +10,15 @@ import type {
 } from '../../../../consensus/model/statement.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { every } from '../pace.ts';
+import { throttle } from '../pace.ts';
 
-type Said = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
+type LogStatement = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
 
 /** Accusations are rare, because invalid evidence closes the link. */
 const ACCUSE_EVERY_MS = 400;
 
 /** The two positions in a statement, the higher one first. Index 0 means no entry, and its hash proves nothing. */
-function positionsIn({ statement }: Said): readonly [Position, Position] {
+function positionsIn({ statement }: LogStatement): readonly [Position, Position] {
   return statement.kind === 'append-entries'
     ? [statement.head, statement.previous]
     : [statement.accepted, statement.prepared];
@@ -30,9 +30,9 @@ function positionsIn({ statement }: Said): readonly [Position, Position] {
  * headers below the second statement are right, incomplete or altered. Now and then the second statement is a
  * traitor's.
  */
-export function accusation(me: Traitor): EvidenceBody | null {
+export function buildFalseEvidence(me: Traitor): EvidenceBody | null {
   const { overheard, genesis } = me.coordinator;
-  const all = me.random.pick<readonly Said[]>([overheard.appends, overheard.responses]);
+  const all = me.random.pick<readonly LogStatement[]>([overheard.appends, overheard.responses]);
   const said = all.filter(({ signer }) => !me.coordinator.isTraitor(signer));
   if (said.length === 0) return null;
   const first = me.random.pick(said);
@@ -51,7 +51,11 @@ export function accusation(me: Traitor): EvidenceBody | null {
   return against(index, first, { signed, headers: shown });
 }
 
-function against(index: LogIndex, signed: Said, second: Testimony): EvidenceBody {
+function against(
+  index: LogIndex,
+  signed: LogStatement,
+  second: ConflictingStatement,
+): EvidenceBody {
   const { signer: culprit, statement } = signed;
   return { culprit, epoch: statement.epoch, index, first: { signed, headers: [] }, second };
 }
@@ -89,7 +93,7 @@ const falseEvidence: AttackKind = {
   tries: 'accuses honest nodes with genuine statements that contradict nothing (V1, V3, M1)',
   make: (me) => {
     return {
-      onTick: every(ACCUSE_EVERY_MS, () => {
+      onTick: throttle(ACCUSE_EVERY_MS, () => {
         const to = me.random.pick(me.coordinator.honest);
         if (me.random.chance(1, 4)) {
           const message = misquoted(me);
@@ -98,7 +102,7 @@ const falseEvidence: AttackKind = {
           me.sendFalse(to, message);
           return;
         }
-        const body = accusation(me);
+        const body = buildFalseEvidence(me);
         if (body === null) return;
         me.log(`accuses ${body.culprit} to ${to}: of two entries at ${body.index}`);
         me.sendFalse(to, me.forge.body(me.id, { kind: 'evidence', body }));
@@ -107,4 +111,4 @@ const falseEvidence: AttackKind = {
   },
 };
 
-export const SUSPICION_EVIDENCE: readonly AttackKind[] = [falseEvidence];
+export const FALSE_EVIDENCE_ATTACKS: readonly AttackKind[] = [falseEvidence];

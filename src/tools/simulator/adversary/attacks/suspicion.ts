@@ -4,7 +4,7 @@ import type { SuspectReason } from '../../../../consensus/model/statement.ts';
 import { SUSPECT_REASONS } from '../../../../consensus/model/statement.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { every } from '../pace.ts';
+import { throttle } from '../pace.ts';
 
 const WANT_EVERY_MS = 75;
 
@@ -22,7 +22,7 @@ const wantTerms: AttackKind = {
   make: (me) => {
     const absurd = me.random.chance(1, 2);
     let wanted = 0;
-    const wish = (term: number, reason: SuspectReason): void => {
+    const sendSuspect = (term: number, reason: SuspectReason): void => {
       me.log(`wants term ${term}: ${reason}`);
       me.send('all', me.forge.suspect(me.id, term, reason));
     };
@@ -34,15 +34,15 @@ const wantTerms: AttackKind = {
         const term = message.signed.statement.wanted;
         if (term <= wanted) return;
         wanted = term;
-        wish(term, 'joined');
+        sendSuspect(term, 'joined');
       },
-      onTick: every(WANT_EVERY_MS, () => {
+      onTick: throttle(WANT_EVERY_MS, () => {
         const { term } = me.status;
         const reason = me.random.pick(SUSPECT_REASONS);
-        wish(absurd && me.random.chance(1, 8) ? absurdTerm(me) : term + 1, reason);
+        sendSuspect(absurd && me.random.chance(1, 8) ? absurdTerm(me) : term + 1, reason);
       }),
     };
   },
 };
 
-export const SUSPICION: readonly AttackKind[] = [wantTerms];
+export const SUSPICION_ATTACKS: readonly AttackKind[] = [wantTerms];

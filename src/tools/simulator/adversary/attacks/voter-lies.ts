@@ -8,18 +8,18 @@ import type {
 } from '../../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
 import type { ReplyStatement } from '../../../../consensus/model/statement.ts';
-import type { Command } from '../../../../key-value/command.ts';
+import type { KeyValueCommand } from '../../../../key-value/command.ts';
 import { decodeCommand } from '../../../../key-value/command.ts';
-import type { Result } from '../../../../key-value/result.ts';
+import type { KeyValueResult } from '../../../../key-value/result.ts';
 import { decodeResult, encodeResult } from '../../../../key-value/result.ts';
 import type { Revision } from '../../../../key-value/value.ts';
 import { errorResult } from '../../../../machine/error-result.ts';
 import { HOST_QUERY_CODE } from '../../../../machine/host-query.ts';
 import { encodeResults } from '../../../../wire/client.ts';
-import { leafOf } from '../../../../wire/shared-reply.ts';
+import { replyLeafHash } from '../../../../wire/shared-reply.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { claimPrepared, lieEarly } from './early-lies.ts';
+import { sendFalseEarlyReplies, falsifyEarlyReply } from './early-lies.ts';
 
 /** A wrong result. It is a counter if the right result is one. */
 function otherResult(bytes: Uint8Array): Uint8Array {
@@ -68,7 +68,7 @@ function lieShared(me: Traitor, truth: SharedReply): SharedReply {
   if (kind === 0) return { ...truth, path: truth.path.toReversed(), place: truth.place ^ 1 };
   const results = kind === 1 ? truth.results : truth.results.map(otherResult);
   const index = (kind === 1 ? statement.index + 1 : statement.index) as LogIndex;
-  const root = leafOf({ ...truth, results }, digest);
+  const root = replyLeafHash({ ...truth, results }, digest);
   const signed = me.signer.sign({ ...statement, index, count: 1, root });
   return { ...truth, signed, results, place: 0, path: [] };
 }
@@ -87,10 +87,10 @@ const lie: AttackKind = {
     const about = (client: ClientId, message: NodeToClientMessage): NodeToClientMessage => {
       if (message.kind === 'refusal' || message.kind === 'succession') return message;
       if (message.kind === 'read-reply') {
-        const early = lieEarly(message, otherResult);
+        const early = falsifyEarlyReply(message, otherResult);
         if (early !== null) {
           me.log(`lies early to ${client.slice(0, 8)}`);
-          for (const one of me.coordinator.company)
+          for (const one of me.coordinator.allTraitors)
             if (one !== me && one.isUp) one.reply(client, early(one));
           return early(me);
         }
@@ -119,9 +119,13 @@ const lie: AttackKind = {
         const { index } = me.status.committed;
         me.reply(
           client,
-          reply(me, claimOf(me.coordinator.epoch, request, index), invented(request, index)),
+          reply(
+            me,
+            falseReplyStatement(me.coordinator.epoch, request, index),
+            inventResults(request, index),
+          ),
         );
-        claimPrepared(me, request, (next) => invented(request, next));
+        sendFalseEarlyReplies(me, request, (next) => inventResults(request, next));
         return drops ? [] : [message];
       },
     };
@@ -129,7 +133,7 @@ const lie: AttackKind = {
 };
 
 /** Changes the value or the revision in a result. */
-export function falsified(bytes: Uint8Array): Uint8Array {
+export function falsifyResult(bytes: Uint8Array): Uint8Array {
   const decoded = decodeResult(bytes);
   if (!decoded.ok) return bytes;
   const { value } = decoded;
@@ -148,7 +152,11 @@ export function falsified(bytes: Uint8Array): Uint8Array {
 }
 
 /** A plausible result of a command that was not executed. Reads return `found`. */
-function plausible(command: Command, revision: Revision, found: Uint8Array | null): Result {
+function plausible(
+  command: KeyValueCommand,
+  revision: Revision,
+  found: Uint8Array | null,
+): KeyValueResult {
   switch (command.type) {
     case 'put':
       return { type: 'put', revision };
@@ -158,7 +166,7 @@ function plausible(command: Command, revision: Revision, found: Uint8Array | nul
       return { type: 'delete', existed: false };
     case 'transaction': {
       const results = command.else.map((operation) => plausible(operation, revision, found));
-      return { type: 'transaction', succeeded: false, results } as Result;
+      return { type: 'transaction', succeeded: false, results } as KeyValueResult;
     }
     default:
       return { type: 'get', found: found === null ? null : { value: found, revision } };
@@ -166,7 +174,7 @@ function plausible(command: Command, revision: Revision, found: Uint8Array | nul
 }
 
 /** Makes up results for a request that was not executed, as if the entry at `index` had executed it. */
-export function invented(
+export function inventResults(
   { commands }: ClientRequest,
   index: number,
   found: Uint8Array | null = null,
@@ -178,7 +186,7 @@ export function invented(
   });
 }
 
-export function claimOf(
+export function falseReplyStatement(
   epoch: Epoch,
   { statement, digest }: ClientRequest,
   index: number,
@@ -196,21 +204,21 @@ export function claimOf(
 }
 
 /** Every traitor sends this reply, before any honest voter can answer. */
-function tellAll(me: Traitor, request: ClientRequest, found: Uint8Array | null): void {
+function replyFromAllTraitors(me: Traitor, request: ClientRequest, found: Uint8Array | null): void {
   const { client, first } = request.statement;
   const index = Number(first);
-  const results = invented(request, index, found);
-  const statement = claimOf(me.coordinator.epoch, request, index);
-  for (const one of me.coordinator.company) one.reply(client, reply(one, statement, results));
+  const results = inventResults(request, index, found);
+  const statement = falseReplyStatement(me.coordinator.epoch, request, index);
+  for (const one of me.coordinator.allTraitors) one.reply(client, reply(one, statement, results));
 }
 
 /** Executes everything, and sends clients other results. */
-export const misreport: AttackKind['make'] = (me) => ({
+export const wrongResultsAttack: AttackKind['make'] = (me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request') return [message];
     const { client, first } = message.request.statement;
     me.log(`tells ${client.slice(0, 8)} what did not come of ${first}`);
-    tellAll(me, message.request, utf8('a lie'));
+    replyFromAllTraitors(me, message.request, utf8('a lie'));
     return [message];
   },
   onReply: (message) =>
@@ -218,7 +226,7 @@ export const misreport: AttackKind['make'] = (me) => ({
 });
 
 /** Flips a bit in each reply to a batched query. Clients must notice when they compare it with other nodes' replies. */
-export const misread: AttackKind['make'] = (me) => ({
+export const wrongReadsAttack: AttackKind['make'] = (me) => ({
   onReply: (message, client) => {
     if (message.kind !== 'read-reply' || message.result[0] !== HOST_QUERY_CODE.all)
       return [message];
@@ -233,14 +241,14 @@ export const misread: AttackKind['make'] = (me) => ({
 });
 
 /** Acknowledges requests to their clients, and drops them. */
-export const pretend: AttackKind['make'] = (me) => ({
+export const falseAcknowledgementAttack: AttackKind['make'] = (me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request') return [message];
     const { client, first } = message.request.statement;
     me.log(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
-    tellAll(me, message.request, null);
+    replyFromAllTraitors(me, message.request, null);
     return [];
   },
 });
 
-export const VOTER_LIES: readonly AttackKind[] = [lie];
+export const FALSE_REPLY_ATTACKS: readonly AttackKind[] = [lie];

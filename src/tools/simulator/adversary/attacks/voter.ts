@@ -1,12 +1,12 @@
 /** Attacks of voters: Responses for entries that were never accepted, and votes for all candidates. */
 import { utf8 } from '../../../../base/bytes.ts';
-import { baseOf } from '../../../../consensus/model/certificate.ts';
+import { electionBaseOf } from '../../../../consensus/model/certificate.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
-import { NONE } from '../../../../consensus/model/position.ts';
+import { NO_POSITION } from '../../../../consensus/model/position.ts';
 import type { AttackKind } from '../attack.ts';
-import type { NamedBase } from '../forge.ts';
+import type { RankedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** The positions in an AppendEntries, or in an honest node's Response. */
@@ -104,7 +104,7 @@ const contradict: AttackKind = {
         const [one, two] = me.random.chance(1, 2) ? [accepted, other] : [other, accepted];
         const prepares = me.random.chance(1, 2);
         const responses = [one, two].map((position) =>
-          me.forge.response(me.id, term, position, prepares ? position : NONE),
+          me.forge.response(me.id, term, position, prepares ? position : NO_POSITION),
         );
         const [first, second] = pickTwo(me);
         me.log(`names two entries at ${accepted.index} to ${first} and ${second}`);
@@ -128,12 +128,12 @@ const VOTE_EVERY_MS = 50;
 const REPEATS = 3;
 
 /** Bases that a candidate may accept: those of certificates, and the genesis. */
-function anyBase(me: Traitor, belowTerm: number): NamedBase {
+function anyBase(me: Traitor, belowTerm: number): RankedBase {
   const { overheard } = me.coordinator;
   const known = overheard.certificates.filter(({ headers }) => (headers[0]?.term ?? 0) < belowTerm);
   return known.length === 0 || me.random.chance(1, 3)
     ? me.forge.genesisBase
-    : baseOf(me.random.pick(known));
+    : electionBaseOf(me.random.pick(known));
 }
 
 /** Votes for every candidate and base, again and again, and in terms that have not begun. */
@@ -145,7 +145,7 @@ const voteAll: AttackKind = {
     const votedMs = new Map<number, number>();
     const voteFor = ({ signed: { signer, statement } }: RequestVote): void => {
       const { term, baseRank, base } = statement;
-      const asked: NamedBase = { rank: baseRank, position: base, certificate: null };
+      const asked: RankedBase = { rank: baseRank, position: base, certificate: null };
       me.log(`votes for ${signer} in term ${term}, and for the next`);
       for (let i = 0; i < REPEATS; i++) me.send(signer, me.forge.vote(me.id, term, asked));
       me.send('all', me.forge.vote(me.id, term, anyBase(me, term)));
@@ -166,4 +166,4 @@ const voteAll: AttackKind = {
   },
 };
 
-export const VOTER: readonly AttackKind[] = [echo, contradict, voteAll];
+export const VOTER_ATTACKS: readonly AttackKind[] = [echo, contradict, voteAll];

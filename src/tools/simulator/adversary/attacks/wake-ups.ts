@@ -1,6 +1,6 @@
 /** Attacks on clients that watch keys (C9): false change notifications, and withheld ones. */
 import type { ReadReply } from '../../../../consensus/model/message.ts';
-import { decodeChanged, encodeChanged } from '../../../../wire/watch-query.ts';
+import { decodeWatchNotification, encodeWatchNotification } from '../../../../wire/watch-query.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
@@ -11,11 +11,11 @@ const TIMES = 20;
 const EVERY_MS = 50;
 
 function isWakeUp({ result }: ReadReply): boolean {
-  return decodeChanged(result).ok;
+  return decodeWatchNotification(result).ok;
 }
 
 function wakeUp(me: Traitor, { signed }: ReadReply): ReadReply {
-  const result = encodeChanged(ALL);
+  const result = encodeWatchNotification(ALL);
   const resultDigest = me.coordinator.context.digest(result);
   return {
     kind: 'read-reply',
@@ -24,7 +24,7 @@ function wakeUp(me: Traitor, { signed }: ReadReply): ReadReply {
   };
 }
 
-export const WAKE_UPS: readonly AttackKind[] = [
+export const WATCH_NOTIFICATION_ATTACKS: readonly AttackKind[] = [
   {
     name: 'wake',
     tries: 'tells clients again and again that what they watch has changed (C9)',

@@ -3,33 +3,33 @@
  * tolerates one. Tangaroa's certificates make the difference.
  */
 import { assert } from '../../../../base/assert.ts';
-import { CLIENTS } from './attacks/clients.ts';
-import { FLOODS } from './attacks/floods.ts';
-import { LEADERS } from './attacks/leaders.ts';
-import { RULERS } from './attacks/rulers.ts';
-import { VOTERS } from './attacks/voters.ts';
+import { RAFT_CLIENT_ATTACKS } from './attacks/clients.ts';
+import { RAFT_FLOOD_ATTACKS } from './attacks/floods.ts';
+import { RAFT_TAKEOVER_ATTACKS } from './attacks/leaders.ts';
+import { RAFT_LEADER_ATTACKS } from './attacks/abusive-leaders.ts';
+import { RAFT_VOTER_ATTACKS } from './attacks/voters.ts';
 import type { RaftAttackKind } from './traitor.ts';
 
 export const RAFT_ATTACKS: readonly RaftAttackKind[] = [
-  ...LEADERS,
-  ...RULERS,
-  ...VOTERS,
-  ...CLIENTS,
-  ...FLOODS,
+  ...RAFT_TAKEOVER_ATTACKS,
+  ...RAFT_LEADER_ATTACKS,
+  ...RAFT_VOTER_ATTACKS,
+  ...RAFT_CLIENT_ATTACKS,
+  ...RAFT_FLOOD_ATTACKS,
 ];
 
 const BY_NAME = new Map(RAFT_ATTACKS.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === RAFT_ATTACKS.length, 'an attack has a name of its own, or it never runs');
 
 /** Returns an attack by its name; throws if it does not exist. */
-export function raftAttackOf(name: string): RaftAttackKind {
+export function getRaftAttackByName(name: string): RaftAttackKind {
   const kind = BY_NAME.get(name);
   if (kind !== undefined) return kind;
   throw new Error(`no attack ${name}: there are ${RAFT_ATTACKS.map((one) => one.name).join(', ')}`);
 }
 
 /** Attacks that are stronger in combination. */
-export const RAFT_PLOTS: readonly (readonly string[])[] = [
+export const RAFT_ATTACK_GROUPS: readonly (readonly string[])[] = [
   ['usurp'],
   ['two-faced'],
   ['usurp', 'yes-man'],

@@ -1,13 +1,13 @@
 /** Everything that traitors have learned from the frames in the network, as far as attacks need it. */
 import type { LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
-import type { Header } from '../../../../consensus/model/header.ts';
+import type { EntryHeader } from '../../../../consensus/model/header.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
-import { lastNumber } from '../../../../consensus/model/request.ts';
-import type { Mark } from '../../../../consensus/raft/log.ts';
-import { markOf } from '../../../../consensus/raft/log.ts';
+import { lastSequenceNumber } from '../../../../consensus/model/request.ts';
+import type { RaftEntryId } from '../../../../consensus/raft/log.ts';
+import { entryIdOf } from '../../../../consensus/raft/log.ts';
 import type { RaftAppendEntries, RaftMessage } from '../../../../consensus/raft/message.ts';
 
-export class Overheard {
+export class OverheardRaftTraffic {
   /** The highest term in any message, except in pre-votes. */
   term = 0 as Term;
   /** The last known leader, and its term. */
@@ -15,15 +15,15 @@ export class Overheard {
   /** The latest timestamp of an entry. */
   timestamp: number;
   /** The last known leader's log, as far as it was sent. */
-  readonly #marks = new Map<LogIndex, Mark>();
+  readonly #marks = new Map<LogIndex, RaftEntryId>();
   /** The highest leaderCommit that was sent to each node. */
-  readonly #told = new Map<NodeId, LogIndex>();
+  readonly #commitSent = new Map<NodeId, LogIndex>();
   /** The highest number that each client has used. */
   readonly #numbers = new Map<string, bigint>();
-  readonly #genesis: Mark;
+  readonly #genesis: RaftEntryId;
 
-  constructor(genesis: { readonly header: Header; readonly hash: Mark['hash'] }) {
-    this.#genesis = markOf(genesis);
+  constructor(genesis: { readonly header: EntryHeader; readonly hash: RaftEntryId['hash'] }) {
+    this.#genesis = entryIdOf(genesis);
     this.timestamp = genesis.header.timestamp;
   }
 
@@ -53,27 +53,27 @@ export class Overheard {
     if (this.leader === null || term >= this.leader.term) this.leader = { node, term };
     this.#marks.set(previous.index, { ...previous, term: previousTerm });
     for (const entry of entries) {
-      this.#marks.set(entry.header.index, markOf(entry));
+      this.#marks.set(entry.header.index, entryIdOf(entry));
       this.timestamp = Math.max(this.timestamp, entry.header.timestamp);
       if (entry.content.kind === 'batch') this.#requests(entry.content.requests);
     }
-    if (committed > this.toldTo(to)) this.#told.set(to, committed);
+    if (committed > this.commitSentTo(to)) this.#commitSent.set(to, committed);
   }
 
   #requests(requests: readonly ClientRequest[]): void {
     for (const { statement } of requests) {
-      const last = lastNumber(statement);
+      const last = lastSequenceNumber(statement);
       if (last > this.nextNumber(statement.client) - 1n) this.#numbers.set(statement.client, last);
     }
   }
 
-  markAt(index: LogIndex): Mark | null {
+  markAt(index: LogIndex): RaftEntryId | null {
     return index === this.#genesis.index ? this.#genesis : (this.#marks.get(index) ?? null);
   }
 
   /** An upper bound for the commit index that a node knows. */
-  toldTo(node: NodeId): LogIndex {
-    return this.#told.get(node) ?? this.#genesis.index;
+  commitSentTo(node: NodeId): LogIndex {
+    return this.#commitSent.get(node) ?? this.#genesis.index;
   }
 
   nextNumber(client: string): bigint {

@@ -2,39 +2,39 @@
 import type { Random } from '../../../../base/random.ts';
 import { utf8 } from '../../../../base/bytes.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
-import { nameEntry } from '../../../../consensus/model/entry.ts';
+import { createEntry } from '../../../../consensus/model/entry.ts';
 import type { ClientId, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
 import { noByzantineFaults, quorumSize } from '../../../../consensus/model/quorum.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
-import type { Mark } from '../../../../consensus/raft/log.ts';
+import type { RaftEntryId } from '../../../../consensus/raft/log.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
-import { UNSIGNED } from '../../../../crypto/sign.ts';
-import type { Command } from '../../../../key-value/command.ts';
+import { EMPTY_SIGNATURE } from '../../../../crypto/sign.ts';
+import type { KeyValueCommand } from '../../../../key-value/command.ts';
 import { encodeCommand } from '../../../../key-value/command.ts';
 import type { WireContext } from '../../../../wire/context.ts';
 import type { Genesis } from '../../../../wire/genesis.ts';
-import { encodeContent } from '../../../../wire/payload.ts';
+import { encodeEntryContent } from '../../../../wire/payload.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '../../../../wire/raft.ts';
 import { encodeCommands, makeRequest } from '../../../../wire/request.ts';
-import type { Armament, AttackKind } from '../../adversary/attack.ts';
-import { Possessed } from '../../adversary/possessed.ts';
-import type { Timing } from '../../adversary/possessed.ts';
-import type { Overheard } from './overheard.ts';
+import type { TriggeredAttack, AttackKind } from '../../adversary/attack.ts';
+import { ByzantineHost } from '../../adversary/byzantine-host.ts';
+import type { AttackScheduler } from '../../adversary/byzantine-host.ts';
+import type { OverheardRaftTraffic } from './overheard.ts';
 
 export type RaftAttackKind = AttackKind<RaftMessage, RaftTraitor>;
 
 export interface RaftTraitorDeps {
   readonly genesis: Genesis;
   readonly context: WireContext;
-  readonly overheard: Overheard;
-  readonly scheduler: Timing;
+  readonly overheard: OverheardRaftTraffic;
+  readonly scheduler: AttackScheduler;
   readonly random: Random;
   readonly trace: (what: string) => void;
 }
 
-export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
+export class RaftTraitor extends ByzantineHost<RaftMessage, RaftTraitor> {
   readonly genesis: Genesis;
-  readonly overheard: Overheard;
+  readonly overheard: OverheardRaftTraffic;
   readonly peers: readonly NodeId[];
   readonly clients: readonly ClientId[];
   readonly majority: number;
@@ -42,13 +42,13 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
 
   constructor(
     id: NodeId,
-    attacks: readonly Armament<RaftMessage, RaftTraitor>[],
+    attacks: readonly TriggeredAttack<RaftMessage, RaftTraitor>[],
     { genesis, overheard, ...deps }: RaftTraitorDeps,
   ) {
     super(id, {
       ...deps,
       encode: encodeRaftMessage,
-      read: (frame) => readRaft(frame, deps.context),
+      read: (frame) => tryDecodeRaftMessage(frame, deps.context),
     });
     const { members, clients } = genesis.configuration;
     this.genesis = genesis;
@@ -65,7 +65,7 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
   }
 
   /** Makes up an entry that follows `previous`. */
-  entry(previous: Mark, term: Term, requests: readonly ClientRequest[]): Entry {
+  entry(previous: RaftEntryId, term: Term, requests: readonly ClientRequest[]): Entry {
     const content = { kind: 'batch', requests } as const;
     const fields = {
       index: (previous.index + 1) as LogIndex,
@@ -75,11 +75,11 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
       kind: content.kind,
       timestamp: this.overheard.timestamp,
     };
-    return nameEntry(fields, encodeContent(content), content, this.context.naming);
+    return createEntry(fields, encodeEntryContent(content), content, this.context.naming);
   }
 
   /** Forges a request in the name of a client. */
-  request(client: ClientId, commands: readonly Command[]): ClientRequest {
+  request(client: ClientId, commands: readonly KeyValueCommand[]): ClientRequest {
     const encoded = commands.map(encodeCommand);
     const first = this.overheard.nextNumber(client);
     const statement = {
@@ -90,7 +90,7 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
       commandsDigest: this.context.digest(encodeCommands(encoded)),
       acknowledged: first - 1n,
     } as const;
-    return makeRequest(statement, UNSIGNED, encoded, this.context);
+    return makeRequest(statement, EMPTY_SIGNATURE, encoded, this.context);
   }
 
   /** A write in the name of some client, different each time. */
@@ -105,7 +105,7 @@ export class RaftTraitor extends Possessed<RaftMessage, RaftTraitor> {
  * Decodes a frame; null if it is invalid. This happens after a traitor has named the highest possible term, because
  * honest nodes would enter the next one.
  */
-export function readRaft(frame: Uint8Array, context: WireContext): RaftMessage | null {
+export function tryDecodeRaftMessage(frame: Uint8Array, context: WireContext): RaftMessage | null {
   const decoded = decodeRaftMessage(frame, context);
   return decoded.ok ? decoded.value : null;
 }

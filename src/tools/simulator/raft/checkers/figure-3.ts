@@ -3,13 +3,13 @@ import { equalBytes } from '../../../../base/bytes.ts';
 import type { CoreStatus, Effect } from '../../../../consensus/core.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
 import type { Hash, NodeId, Term } from '../../../../consensus/model/ids.ts';
-import type { Recovered } from '../../../../consensus/model/record.ts';
+import type { RecoveredState } from '../../../../consensus/model/record.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
-import { Violation } from '../../checkers/checker.ts';
-import type { Checker } from '../../checkers/checker.ts';
+import { InvariantViolation } from '../../checkers/checker.ts';
+import type { InvariantChecker } from '../../checkers/checker.ts';
 
 /** Election Safety: at most one leader can be elected in a given term. */
-export class ElectionSafety implements Checker<RaftMessage> {
+export class ElectionSafetyChecker implements InvariantChecker<RaftMessage> {
   readonly name = 'election safety';
   readonly #leaders = new Map<Term, string>();
   readonly #lives = new Map<NodeId, number>();
@@ -26,37 +26,43 @@ export class ElectionSafety implements Checker<RaftMessage> {
     const leader = `${node} in its life ${this.#lives.get(node) ?? 0}`;
     const known = this.#leaders.get(term) ?? leader;
     if (known !== leader)
-      throw new Violation(this.name, `term ${term} has two leaders: ${known}, and ${leader}`);
+      throw new InvariantViolation(
+        this.name,
+        `term ${term} has two leaders: ${known}, and ${leader}`,
+      );
     this.#leaders.set(term, leader);
   }
 }
 
 /** Leader Append-Only: a leader never overwrites or deletes entries in its log; it only appends. */
-export class AppendOnly implements Checker<RaftMessage> {
+export class LeaderAppendOnlyChecker implements InvariantChecker<RaftMessage> {
   readonly name = 'append-only';
   readonly #logs = new Logs();
 
-  started(node: NodeId, recovered: Recovered): void {
+  started(node: NodeId, recovered: RecoveredState): void {
     this.#logs.started(node, recovered);
   }
 
   decided(node: NodeId, effects: readonly Effect<RaftMessage>[], status: () => CoreStatus): void {
     if (effects.some(({ type }) => type === 'store') && status().role === 'leader')
-      this.#demandAppends(node, effects);
+      this.#assertOnlyAppends(node, effects);
     this.#logs.decided(node, effects);
   }
 
-  #demandAppends(node: NodeId, effects: readonly Effect<RaftMessage>[]): void {
+  #assertOnlyAppends(node: NodeId, effects: readonly Effect<RaftMessage>[]): void {
     let next = this.#logs.of(node).length;
     for (const effect of effects) {
       if (effect.type !== 'store') continue;
       for (const record of effect.records) {
         if (record.type === 'drop')
-          throw new Violation(this.name, `${node} leads, and drops entry ${record.position.index}`);
+          throw new InvariantViolation(
+            this.name,
+            `${node} leads, and drops entry ${record.position.index}`,
+          );
         if (record.type !== 'entry') continue;
         const { index } = record.entry.header;
         if (index !== next)
-          throw new Violation(
+          throw new InvariantViolation(
             this.name,
             `${node} leads, and writes ${index} where ${next} is next`,
           );
@@ -70,7 +76,7 @@ export class AppendOnly implements Checker<RaftMessage> {
  * Log Matching: if two logs contain an entry with the same index and term, then the logs are identical in all entries
  * up through the given index. It is checked entry by entry: one name has one content and one parent.
  */
-export class LogMatching implements Checker<RaftMessage> {
+export class LogMatchingChecker implements InvariantChecker<RaftMessage> {
   readonly name = 'log matching';
   readonly #entries = new Map<Hash, { readonly entry: Entry; readonly node: NodeId }>();
 
@@ -92,20 +98,20 @@ export class LogMatching implements Checker<RaftMessage> {
       known.entry.header.timestamp === timestamp &&
       equalBytes(known.entry.payload, entry.payload);
     if (!isSame)
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
         `${node} and ${known.node} have different entries ${index} of term ${term}`,
       );
   }
 }
 
-interface Elected {
+interface ElectedLeader {
   readonly node: NodeId;
   /** The leader's log when it was elected. */
   readonly log: readonly Hash[];
 }
 
-interface Committed {
+interface CommittedEntry {
   readonly hash: Hash;
   /** The lowest term in which a node reported the entry as committed. It may have been committed earlier. */
   readonly term: Term;
@@ -115,11 +121,11 @@ interface Committed {
  * Leader Completeness: if a log entry is committed in a given term, then that entry will be present in the logs of the
  * leaders for all higher-numbered terms.
  */
-export class LeaderCompleteness implements Checker<RaftMessage> {
+export class LeaderCompletenessChecker implements InvariantChecker<RaftMessage> {
   readonly name = 'leader completeness';
   readonly #logs = new Logs();
-  readonly #leaders = new Map<Term, Elected>();
-  readonly #committed: Committed[] = [];
+  readonly #leaders = new Map<Term, ElectedLeader>();
+  readonly #committed: CommittedEntry[] = [];
   /** How many elections were checked. */
   checked = 0;
 
@@ -127,7 +133,7 @@ export class LeaderCompleteness implements Checker<RaftMessage> {
     return { 'elections checked': this.checked };
   }
 
-  started(node: NodeId, recovered: Recovered): void {
+  started(node: NodeId, recovered: RecoveredState): void {
     this.#logs.started(node, recovered);
   }
 
@@ -146,7 +152,7 @@ export class LeaderCompleteness implements Checker<RaftMessage> {
     this.checked++;
     for (const [index, committed] of this.#committed.entries())
       if (committed !== undefined && committed.term < term)
-        this.#demand(term, elected, index, committed);
+        this.#assertHasEntry(term, elected, index, committed);
   }
 
   #commits({ header, hash }: Entry, term: Term): void {
@@ -155,12 +161,17 @@ export class LeaderCompleteness implements Checker<RaftMessage> {
     const committed = { hash, term };
     this.#committed[header.index] = committed;
     for (const [later, elected] of this.#leaders)
-      if (later > term) this.#demand(later, elected, header.index, committed);
+      if (later > term) this.#assertHasEntry(later, elected, header.index, committed);
   }
 
-  #demand(term: Term, { node, log }: Elected, index: number, committed: Committed): void {
+  #assertHasEntry(
+    term: Term,
+    { node, log }: ElectedLeader,
+    index: number,
+    committed: CommittedEntry,
+  ): void {
     if (log[index] !== committed.hash)
-      throw new Violation(
+      throw new InvariantViolation(
         this.name,
         `${node} leads term ${term} without entry ${index} (${committed.hash}), committed in term ${committed.term}`,
       );
@@ -172,7 +183,7 @@ export class LeaderCompleteness implements Checker<RaftMessage> {
  * ever apply a different log entry for the same index. It compares the entries and not their names, because with a
  * faulty node two entries may have the same name.
  */
-export class StateMachineSafety implements Checker {
+export class StateMachineSafetyChecker implements InvariantChecker {
   readonly name = 'state machine safety';
   readonly #entries = new Map<number, { readonly entry: Entry; readonly node: NodeId }>();
 
@@ -182,9 +193,9 @@ export class StateMachineSafety implements Checker {
       const known = this.#entries.get(index);
       if (known === undefined) this.#entries.set(index, { entry, node });
       else if (!areSame(known.entry, entry))
-        throw new Violation(
+        throw new InvariantViolation(
           this.name,
-          `${node} and ${known.node} apply different entries at ${index}: ${shown(entry)}, and ${shown(known.entry)}`,
+          `${node} and ${known.node} apply different entries at ${index}: ${describeEntry(entry)}, and ${describeEntry(known.entry)}`,
         );
     }
   }
@@ -194,7 +205,7 @@ function areSame(a: Entry, b: Entry): boolean {
   return a === b || (a.hash === b.hash && equalBytes(a.payload, b.payload));
 }
 
-function shown({ header, content }: Entry): string {
+function describeEntry({ header, content }: Entry): string {
   const size = content.kind === 'batch' ? `${content.requests.length} requests` : content.kind;
   return `one of term ${header.term} (${size})`;
 }
@@ -211,7 +222,7 @@ class Logs {
   /**
    * A restarted node has the log on its disk. Entries older than the remembered ones are committed, and never change.
    */
-  started(node: NodeId, { recent, tail }: Recovered): void {
+  started(node: NodeId, { recent, tail }: RecoveredState): void {
     const log: Hash[] = this.of(node).slice(0, recent[0]?.header.index ?? 0);
     for (const { header, hash } of [...recent, ...tail]) log[header.index] = hash;
     this.#logs.set(node, log);

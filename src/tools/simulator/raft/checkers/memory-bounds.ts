@@ -1,10 +1,10 @@
 /** The bounds for everything that a core of plain Raft and its host keep in memory. */
 import { IN_FLIGHT_BYTES_MAX } from '../../../../consensus/raft/progress.ts';
-import { CACHE } from '../../../../consensus/raft/log.ts';
+import { ENTRY_CACHE_LIMITS } from '../../../../consensus/raft/log.ts';
 import { limits } from '../../../../base/limits.ts';
 import type { MemoryBounds } from '../../checkers/memory.ts';
-import type { MemoryOptions } from '../../checkers/memory-bounds.ts';
-import { queueBounds, REQUEST_BYTES_MIN } from '../../checkers/memory-bounds.ts';
+import type { MemoryBoundOptions } from '../../checkers/memory-bounds.ts';
+import { hostQueueBounds, REQUEST_BYTES_MIN } from '../../checkers/memory-bounds.ts';
 
 /**
  * The most entries above the commit index: the window of an honest leader, and the entries of one further
@@ -12,7 +12,7 @@ import { queueBounds, REQUEST_BYTES_MIN } from '../../checkers/memory-bounds.ts'
  */
 const UNCOMMITTED_MAX: number = limits.fetchEntriesMax + limits.window;
 
-export function raftBounds(options: MemoryOptions): MemoryBounds {
+export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
   const { voters, clients, capacityBytes } = options;
   return {
     state: {
@@ -28,8 +28,8 @@ export function raftBounds(options: MemoryOptions): MemoryBounds {
       'role.followers[].inFlightBytes':
         IN_FLIGHT_BYTES_MAX + limits.fetchBytesMax + limits.batchBytesMax,
       'log.slots': 2 * limits.recentHeaders + UNCOMMITTED_MAX,
-      'log.cachedEntries': CACHE.entriesMax,
-      'log.cachedBytes': CACHE.bytesMax,
+      'log.cachedEntries': ENTRY_CACHE_LIMITS.entriesMax,
+      'log.cachedBytes': ENTRY_CACHE_LIMITS.bytesMax,
       'log.uncommittedEntries': UNCOMMITTED_MAX,
       matched: voters,
       'batches.recent': 4,
@@ -46,7 +46,7 @@ export function raftBounds(options: MemoryOptions): MemoryBounds {
       loads: voters,
     },
     values: { payload: limits.batchBytesMax, signature: 64 },
-    queues: queueBounds(options),
+    queues: hostQueueBounds(options),
     fixed: ['configuration', 'deps'],
   };
 }

@@ -2,41 +2,45 @@
  * Raft, figure 2: "updated on stable storage before responding to RPCs". When a message arrives, the sender's disk must
  * already have what the message claims. Terms never decrease, and a node votes once per term, also after restarts.
  */
-import type { Recovered, StoreRecord, VoteRecord } from '../../../../consensus/model/record.ts';
+import type {
+  RecoveredState,
+  StoreRecord,
+  VoteRecord,
+} from '../../../../consensus/model/record.ts';
 import type { Hash, NodeId, Term } from '../../../../consensus/model/ids.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
-import type { State } from '../../../../consensus/raft/state.ts';
+import type { RaftState } from '../../../../consensus/raft/state.ts';
 import type { HostStatus } from '../../../../replica/status.ts';
-import type { Checker } from '../../checkers/checker.ts';
-import { Violation } from '../../checkers/checker.ts';
+import type { InvariantChecker } from '../../checkers/checker.ts';
+import { InvariantViolation } from '../../checkers/checker.ts';
 
 /**
  * Everything that a disk has ever held. Data that was deleted later still counts, because it was durable when the node
  * promised it.
  */
-interface Kept {
+interface DurableState {
   term: Term;
   readonly votes: Map<Term, NodeId>;
   readonly entries: Set<Hash>;
 }
 
-export class Promises implements Checker<RaftMessage, State> {
+export class RaftPersistenceChecker implements InvariantChecker<RaftMessage, RaftState> {
   readonly name = 'promises';
-  readonly #kept = new Map<NodeId, Kept>();
+  readonly #kept = new Map<NodeId, DurableState>();
 
-  #of(node: NodeId): Kept {
+  #of(node: NodeId): DurableState {
     const known = this.#kept.get(node);
     if (known !== undefined) return known;
-    const kept: Kept = { term: 0 as Term, votes: new Map(), entries: new Set() };
+    const kept: DurableState = { term: 0 as Term, votes: new Map(), entries: new Set() };
     this.#kept.set(node, kept);
     return kept;
   }
 
-  started(node: NodeId, { genesis, recent, tail, vote }: Recovered): void {
+  started(node: NodeId, { genesis, recent, tail, vote }: RecoveredState): void {
     const kept = this.#of(node);
     for (const { hash } of [genesis, ...recent, ...tail]) kept.entries.add(hash);
     if (vote !== null) this.#keepVote(node, vote);
-    else if (kept.term > 0) this.#broken(node, 'nothing of a term', `its disk had ${kept.term}`);
+    else if (kept.term > 0) this.#fail(node, 'nothing of a term', `its disk had ${kept.term}`);
   }
 
   stored(node: NodeId, records: readonly StoreRecord[]): void {
@@ -48,11 +52,11 @@ export class Promises implements Checker<RaftMessage, State> {
 
   #keepVote(node: NodeId, { term, votedFor }: VoteRecord): void {
     const kept = this.#of(node);
-    if (term < kept.term) this.#broken(node, `its term is ${term}`, `it was ${kept.term}`);
+    if (term < kept.term) this.#fail(node, `its term is ${term}`, `it was ${kept.term}`);
     kept.term = term;
     const before = kept.votes.get(term);
     if (before !== undefined && before !== votedFor)
-      this.#broken(node, `it votes for ${votedFor} in term ${term}`, `it voted for ${before}`);
+      this.#fail(node, `it votes for ${votedFor} in term ${term}`, `it voted for ${before}`);
     if (votedFor !== null) kept.votes.set(term, votedFor);
   }
 
@@ -60,49 +64,58 @@ export class Promises implements Checker<RaftMessage, State> {
     switch (message.kind) {
       case 'append-entries':
       case 'transfer-leadership':
-        this.#demandVote(from, message.term, from, `leads term ${message.term}`);
+        this.#assertVoteDurable(from, message.term, from, `leads term ${message.term}`);
         break;
       case 'request-vote':
-        if (message.isPreVote) return this.#demandTerm(from, message.term - 1, message.kind);
-        return this.#demandVote(from, message.term, from, `is a candidate in term ${message.term}`);
+        if (message.isPreVote) return this.#assertTermDurable(from, message.term - 1, message.kind);
+        return this.#assertVoteDurable(
+          from,
+          message.term,
+          from,
+          `is a candidate in term ${message.term}`,
+        );
       case 'vote':
         // The answer to a granted pre-vote has the candidate's term.
         if (message.isPreVote && message.granted) return;
         if (message.granted)
-          return this.#demandVote(from, message.term, node, `votes for ${node} in ${message.term}`);
-        return this.#demandTerm(from, message.term, message.kind);
+          return this.#assertVoteDurable(
+            from,
+            message.term,
+            node,
+            `votes for ${node} in ${message.term}`,
+          );
+        return this.#assertTermDurable(from, message.term, message.kind);
       case 'append-entries-response':
-        this.#demandTerm(from, message.term, message.kind);
+        this.#assertTermDurable(from, message.term, message.kind);
         if (message.matched !== null && !this.#of(from).entries.has(message.matched.hash))
-          this.#broken(from, `it has entry ${message.matched.index}`, 'its disk never had');
+          this.#fail(from, `it has entry ${message.matched.index}`, 'its disk never had');
         break;
       case 'forward':
     }
   }
 
   /** The term and vote in memory must not contradict those on the disk. */
-  polled(node: NodeId, _status: HostStatus, { term, votedFor }: State): void {
+  polled(node: NodeId, _status: HostStatus, { term, votedFor }: RaftState): void {
     const kept = this.#of(node);
-    if (term < kept.term)
-      this.#broken(node, `it is in term ${term}`, `its disk is in ${kept.term}`);
+    if (term < kept.term) this.#fail(node, `it is in term ${term}`, `its disk is in ${kept.term}`);
     const vote = kept.votes.get(term);
     if (vote !== undefined && vote !== votedFor)
-      this.#broken(node, `it voted for ${votedFor} in term ${term}`, `its disk has ${vote}`);
+      this.#fail(node, `it voted for ${votedFor} in term ${term}`, `its disk has ${vote}`);
   }
 
-  #demandTerm(node: NodeId, term: number, what: string): void {
+  #assertTermDurable(node: NodeId, term: number, what: string): void {
     const { term: durable } = this.#of(node);
     if (term > durable)
-      this.#broken(node, `a ${what} of term ${term}`, `its disk is in term ${durable}`);
+      this.#fail(node, `a ${what} of term ${term}`, `its disk is in term ${durable}`);
   }
 
-  #demandVote(node: NodeId, term: Term, candidate: NodeId, what: string): void {
+  #assertVoteDurable(node: NodeId, term: Term, candidate: NodeId, what: string): void {
     const vote = this.#of(node).votes.get(term);
     if (vote !== candidate)
-      this.#broken(node, `it ${what}`, `its disk has its vote for ${vote ?? 'nobody'} there`);
+      this.#fail(node, `it ${what}`, `its disk has its vote for ${vote ?? 'nobody'} there`);
   }
 
-  #broken(node: NodeId, said: string, but: string): never {
-    throw new Violation(this.name, `${node} says: ${said}; but ${but}`);
+  #fail(node: NodeId, said: string, but: string): never {
+    throw new InvariantViolation(this.name, `${node} says: ${said}; but ${but}`);
   }
 }

@@ -5,9 +5,9 @@
 import type { Effect } from '../../../../consensus/core.ts';
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
-import type { Checker, Report } from '../../checkers/checker.ts';
+import type { InvariantChecker, NodeLogLine } from '../../checkers/checker.ts';
 
-export class Sometimes implements Checker<RaftMessage> {
+export class RaftCoverageCounter implements InvariantChecker<RaftMessage> {
   readonly name = 'sometimes';
   #truncated = 0;
   #loaded = 0;
@@ -27,7 +27,7 @@ export class Sometimes implements Checker<RaftMessage> {
     for (const { type } of effects) if (type === 'load') this.#loaded++;
   }
 
-  reported(_node: NodeId, { code, detail }: Report): void {
+  reported(_node: NodeId, { code, detail }: NodeLogLine): void {
     if (code === 'truncated') this.#truncated++;
     else if (code === 'stepped-down') this.#steppedDown++;
     else if (code === 'suspect' && detail['reason'] === 'resigned') this.#handedOver++;

@@ -2,9 +2,9 @@
 import { utf8 } from '../../../../../base/bytes.ts';
 import type { ClientReply } from '../../../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../../../consensus/model/request.ts';
-import { UNSIGNED } from '../../../../../crypto/sign.ts';
+import { EMPTY_SIGNATURE } from '../../../../../crypto/sign.ts';
 import { encodeResults } from '../../../../../wire/client.ts';
-import { claimOf, invented } from '../../../adversary/attacks/voter-lies.ts';
+import { falseReplyStatement, inventResults } from '../../../adversary/attacks/voter-lies.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 
 /** Counters that the clients increment as well. */
@@ -28,17 +28,17 @@ const forger: RaftAttackKind = {
   }),
 };
 
-export function pretendedReply(me: RaftTraitor, request: ClientRequest): ClientReply {
+export function forgeRaftReply(me: RaftTraitor, request: ClientRequest): ClientReply {
   const index = me.status.committed.index + 1;
-  const results = invented(request, index);
+  const results = inventResults(request, index);
   const resultsDigest = me.context.digest(encodeResults(results));
-  const statement = { ...claimOf(me.status.epoch, request, index), resultsDigest };
-  const signed = { signer: me.id, statement, signature: UNSIGNED };
+  const statement = { ...falseReplyStatement(me.status.epoch, request, index), resultsDigest };
+  const signed = { signer: me.id, statement, signature: EMPTY_SIGNATURE };
   return { kind: 'client-reply', signed, results };
 }
 
 /** Acknowledges requests and drops them. A client of plain Raft trusts the node that it asked. */
-export const falseWord: RaftAttackKind = {
+export const raftFalseReplyAttack: RaftAttackKind = {
   name: 'false-word',
   tries:
     'tells clients that their writes are done, and discards them (C3: a single answer is trusted)',
@@ -47,10 +47,10 @@ export const falseWord: RaftAttackKind = {
       if (message.kind !== 'client-request') return [message];
       const { client, first } = message.request.statement;
       me.log(`tells ${client.slice(0, 8)} that request ${first} is done, and throws it away`);
-      me.reply(client, pretendedReply(me, message.request));
+      me.reply(client, forgeRaftReply(me, message.request));
       return [];
     },
   }),
 };
 
-export const CLIENTS: readonly RaftAttackKind[] = [forger, falseWord];
+export const RAFT_CLIENT_ATTACKS: readonly RaftAttackKind[] = [forger, raftFalseReplyAttack];

@@ -4,7 +4,7 @@
  */
 import { limits } from '../../../../../base/limits.ts';
 import type { LogIndex, Term } from '../../../../../consensus/model/ids.ts';
-import { Pace } from '../../../adversary/pace.ts';
+import { RatePacer } from '../../../adversary/pace.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 
 const CANDIDACIES_PER_SECOND = 50;
@@ -29,7 +29,7 @@ const voteFlood: RaftAttackKind = {
   tries:
     'asks for votes in one term after another, as in a leadership transfer, so that no node refuses (4.2.3 trusts it)',
   make: (me) => {
-    const pace = new Pace(CANDIDACIES_PER_SECOND);
+    const pace = new RatePacer(CANDIDACIES_PER_SECOND);
     return {
       onTick: () => {
         for (let due = pace.due(me.nowMs); due > 0; due--) askForVotes(me, me.overheard.term + due);
@@ -43,7 +43,7 @@ const incite: RaftAttackKind = {
   tries:
     'tells the others to campaign, as a leader does when it hands over, many times a second (3.10 trusts it)',
   make: (me) => {
-    const pace = new Pace(TRANSFERS_PER_SECOND);
+    const pace = new RatePacer(TRANSFERS_PER_SECOND);
     return {
       onTick: () => {
         if (pace.due(me.nowMs) === 0) return;
@@ -60,7 +60,7 @@ const farTerms: RaftAttackKind = {
   tries:
     'uses the highest term that a frame can contain, so that no leader can open a higher one (5.1)',
   make: (me) => {
-    const pace = new Pace(FAR_PER_SECOND);
+    const pace = new RatePacer(FAR_PER_SECOND);
     return {
       onTick: () => {
         if (pace.due(me.nowMs) > 0) askForVotes(me, limits.termMax);
@@ -69,4 +69,4 @@ const farTerms: RaftAttackKind = {
   },
 };
 
-export const FLOODS: readonly RaftAttackKind[] = [voteFlood, incite, farTerms];
+export const RAFT_FLOOD_ATTACKS: readonly RaftAttackKind[] = [voteFlood, incite, farTerms];

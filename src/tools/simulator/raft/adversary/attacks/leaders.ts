@@ -1,8 +1,8 @@
 /** Traitors that seize the leadership. Followers trust their entries and their commit index. */
 import type { LogIndex, NodeId } from '../../../../../consensus/model/ids.ts';
 import type { RaftAttackKind } from '../traitor.ts';
-import { Coup, dictate } from './coup.ts';
-import { twoFaces } from './dictators.ts';
+import { RaftFraudulentElection, sendAsCommitted } from './fraudulent-election.ts';
+import { raftEquivocateAttack } from './false-leaders.ts';
 
 /** The shortest time between two fraudulent elections. */
 const PAUSE_MS = 400;
@@ -18,12 +18,12 @@ const usurp: RaftAttackKind = {
     let lastMs = -Infinity;
     let base = 0 as LogIndex;
     let victims: readonly NodeId[] = [];
-    const coup = new Coup(me, (term) => {
+    const coup = new RaftFraudulentElection(me, (term) => {
       const previous = me.overheard.markAt(base);
       if (previous === null) return;
       const entry = me.entry(previous, term, [me.anyRequest()]);
       me.log(`writes another entry ${base + 1} to ${victims.join(' ')}`);
-      for (const victim of victims) dictate(me, victim, term, previous, [entry]);
+      for (const victim of victims) sendAsCommitted(me, victim, term, previous, [entry]);
     });
     return {
       onOverhear: (from, to, message) => {
@@ -32,7 +32,9 @@ const usurp: RaftAttackKind = {
         const { leader } = me.overheard;
         if (leader?.node !== to || leader.term !== message.term) return;
         base = (message.matched.index - 1) as LogIndex;
-        victims = me.peers.filter((other) => other !== to && me.overheard.toldTo(other) <= base);
+        victims = me.peers.filter(
+          (other) => other !== to && me.overheard.commitSentTo(other) <= base,
+        );
         if (victims.length + 1 < me.majority) return;
         lastMs = me.nowMs;
         coup.begin(victims);
@@ -46,7 +48,7 @@ const twoFaced: RaftAttackKind = {
   name: 'two-faced',
   tries:
     'leads with a made-up log, and sends every follower different entries of the same index and term',
-  make: twoFaces,
+  make: raftEquivocateAttack,
 };
 
-export const LEADERS: readonly RaftAttackKind[] = [usurp, twoFaced];
+export const RAFT_TAKEOVER_ATTACKS: readonly RaftAttackKind[] = [usurp, twoFaced];

@@ -5,7 +5,7 @@ import type {
   RaftMessage,
   RaftRequestVote,
 } from '../../../../../consensus/raft/message.ts';
-import type { Incoming, Sender } from '../../../adversary/attack.ts';
+import type { IncomingMessage, SenderId } from '../../../adversary/attack.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 
 function grant(me: RaftTraitor, to: NodeId, { term, isPreVote }: RaftRequestVote): void {
@@ -24,9 +24,9 @@ function claim(me: RaftTraitor, to: NodeId, { term, previous, entries }: RaftApp
 /** Agrees to every request, without passing it to its core. */
 function agree(
   me: RaftTraitor,
-  message: Incoming<RaftMessage>,
-  from: Sender,
-): readonly Incoming<RaftMessage>[] {
+  message: IncomingMessage<RaftMessage>,
+  from: SenderId,
+): readonly IncomingMessage<RaftMessage>[] {
   if (message.kind === 'append-entries') claim(me, from as NodeId, message);
   else if (message.kind === 'request-vote') grant(me, from as NodeId, message);
   else return [message];
@@ -90,4 +90,4 @@ const kingmaker: RaftAttackKind = {
   },
 };
 
-export const VOTERS: readonly RaftAttackKind[] = [yesMan, kingmaker];
+export const RAFT_VOTER_ATTACKS: readonly RaftAttackKind[] = [yesMan, kingmaker];

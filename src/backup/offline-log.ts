@@ -1,0 +1,273 @@
+/**
+ * B4: reads the log of a stopped node, even if records are lost. The node will never run again, so its promises serve
+ * only to show which entries existed.
+ */
+import type { DecodeResult } from '../base/binary.ts';
+import { limits } from '../base/limits.ts';
+import { sanitizeRemoteText } from '../base/text.ts';
+import { certifiedPosition, rankOf } from '../consensus/model/certificate.ts';
+import type { EpochProof } from '../consensus/model/certificate.ts';
+import { positionOf } from '../consensus/model/entry.ts';
+import type { Entry } from '../consensus/model/entry.ts';
+import { hashHeader } from '../consensus/model/header.ts';
+import { ZERO_HASH } from '../consensus/model/ids.ts';
+import type { Epoch, Hash, LogIndex, NodeId } from '../consensus/model/ids.ts';
+import type { Position } from '../consensus/model/position.ts';
+import type { CompactionRecord, RecoveredState } from '../consensus/model/record.ts';
+import { checkCertificate } from '../crypto/certificates.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
+import { readLogValue, scanLogRange } from '../storage/log-database.ts';
+import type { LogDatabase } from '../storage/log-database.ts';
+import { parentPositionOf, readChain } from '../storage/log-entries.ts';
+import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
+import {
+  ACCEPTED_RECORD,
+  LOG_BASE_RECORD,
+  commitKeyRange,
+  decodeHaltRecord,
+  decodeLogMetadata,
+  entryKey,
+  HALT_RECORD,
+  indexOfKey,
+  META_RECORD,
+  PREPARED_RECORD,
+  TERM_RECORD,
+} from '../storage/log-records.ts';
+import type { LogOwner, SingletonRecord } from '../storage/log-records.ts';
+import { readEpochsFromLog, recoverLog } from '../storage/log-recovery.ts';
+import type { WireContext } from '../wire/context.ts';
+import {
+  decodeAcceptedRecord,
+  decodeCompactionRecord,
+  decodeCertificateRecord,
+  decodeCommitRecord,
+  decodeEntryRecord,
+  decodeTermRecord,
+  encodeEntryRecord,
+} from '../wire/record.ts';
+import { BackupError } from './backup-error.ts';
+import {
+  notProvenError,
+  verifyStoredEpochs,
+  findProvenSnapshot,
+  describeProofFault,
+  verifiersByEpoch,
+} from './proven-snapshot.ts';
+import type { VerificationContext, VerifierByEpoch } from './proven-snapshot.ts';
+
+/** A working copy of a node's log, which recovery may modify. */
+export interface LogCopy {
+  /** The node's directory, for messages. */
+  readonly path: string;
+  readonly database: LogDatabase;
+  /** The damage that was found in the log's files, or null. */
+  readonly damage: string | null;
+  /** The proofs in the `epochs.json` beside the log. */
+  readonly proofs: readonly EpochProof[];
+}
+
+export interface OfflineLog extends LogCopy {
+  readonly node: NodeId;
+  readonly owner: LogOwner;
+  readonly recovered: RecoveredState;
+  /** The epochs that the log has reached. */
+  readonly epochs: EpochHistory;
+  /**
+   * The epochs needed to verify the log. They may go beyond `epochs`, because voters of a later epoch may have signed
+   * the log's snapshot (K6).
+   */
+  readonly known: EpochHistory;
+  /** K4: the record about the beginning of the log; null if the log begins with the genesis. */
+  readonly base: CompactionRecord | null;
+  /** The snapshot that the log refers to; null if the log was never compacted. */
+  readonly snapshot: CertifiedSnapshot | null;
+  /** The hashes that the log's commit certificates prove, by index. */
+  readonly certified: ReadonlyMap<LogIndex, Hash>;
+  /** Warnings for the operator. */
+  readonly notes: readonly string[];
+}
+
+type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
+
+/**
+ * `others` are logs that may contain entries which this log has lost (D6). If it is null, any loss or damage is an
+ * error (B5).
+ *
+ * @throws BackupError `unreadable`, `not-proven`; DamageError
+ */
+export async function readOfflineLog(
+  copy: LogCopy,
+  others: readonly LogCopy[] | null,
+  judge: VerificationContext,
+): Promise<OfflineLog> {
+  const { path, database, damage } = copy;
+  const { genesis, context } = judge;
+  const notes: string[] =
+    damage === null ? [] : [`its log was damaged: ${sanitizeRemoteText(damage)}`];
+  /** Reads a record. Returns null if it is missing or cannot be read. */
+  const single = async <T>(
+    { key, name }: SingletonRecord,
+    decode: Decode<T>,
+  ): Promise<T | null> => {
+    const value = await readLogValue(database, key);
+    const decoded = value === null ? null : decode(value, context);
+    if (decoded?.ok !== false) return decoded?.value ?? null;
+    const reason = `cannot be read: ${decoded.reason}`;
+    if (others === null) throw new DamageError(name, reason);
+    notes.push(`${name} ${reason}`);
+    return null;
+  };
+  const meta = await single(META_RECORD, decodeLogMetadata);
+  if (meta === null) throw new BackupError('unreadable', path, 'holds no log of a node');
+  if (meta.clusterId !== context.clusterId)
+    throw new BackupError(
+      'other-cluster',
+      path,
+      `holds the log of another cluster, ${meta.clusterId}`,
+    );
+  const halt = await single(HALT_RECORD, decodeHaltRecord);
+  if (halt !== null) notes.push(sanitizeRemoteText(`it halted (${halt.code}): ${halt.text}`));
+  const base = await single(LOG_BASE_RECORD, decodeCompactionRecord);
+  const stored = await readEpochsFromLog(database, judge);
+  const epochs = verifyStoredEpochs(path, stored.proofsAfter(0 as Epoch), judge);
+  const signedIn = base?.checkpoints[0]?.statement.epoch ?? 0;
+  const { proofs } =
+    [copy, ...(others ?? [])].find((each) => each.proofs.length >= signedIn) ?? copy;
+  const known =
+    signedIn > epochs.configuration.epoch ? verifyStoredEpochs(path, proofs, judge) : epochs;
+  const advice = 'Copy it from another node or from the directory of the cluster';
+  const snapshot = base && findProvenSnapshot(base, known, judge, { path, advice });
+  const isProven =
+    base === null ? !meta.isCut : snapshot !== null && leadsTo(base, snapshot, judge);
+  if (!isProven)
+    throw new BackupError(
+      'not-proven',
+      path,
+      'holds a log without its beginning, and no proof of the state there',
+    );
+  const certified = await verifyCommitCertificates(
+    copy,
+    verifiersByEpoch(epochs, judge),
+    judge,
+    others === null,
+  );
+  const promises: Promises = {
+    term: await single(TERM_RECORD, decodeTermRecord),
+    accepted: await single(ACCEPTED_RECORD, decodeAcceptedRecord),
+    prepared: await single(PREPARED_RECORD, decodeCertificateRecord),
+  };
+  const applied: Position = snapshot ?? { index: 0 as LogIndex, hash: ZERO_HASH };
+  // During a recovery, damaged certificates are ignored, because other logs have copies.
+  const options = { genesis, context, applied, damage: others === null ? null : (damage ?? '') };
+  const recover = async (promised: Promises): Promise<RecoveredState> => {
+    for (;;)
+      try {
+        const rest = { vote: null, epoch: 0 as Epoch, base };
+        return await recoverLog(database, options, { ...promised, ...rest });
+      } catch (error) {
+        if (others === null || !(error instanceof LostEntriesError)) throw error;
+        if (await copyLostEntries(error, copy, others, judge)) continue;
+        if (promised === NO_PROMISES)
+          throw new BackupError(
+            'unreadable',
+            path,
+            `has lost entry ${error.to.index}, which was committed, and no given directory has it. Add the directories of other nodes, or leave this one out`,
+            error,
+          );
+        notes.push(
+          `entry ${error.to.index}, which it held, is lost, and no given directory has it`,
+        );
+        return recover(NO_PROMISES);
+      }
+  };
+  const recovered = await recover(promises);
+  const { owner } = meta;
+  const proven = { epochs, known, base, snapshot, certified };
+  return { ...copy, ...proven, node: owner.id, owner, recovered, notes };
+}
+
+/** K4: the base record of a log is not signed. A signed snapshot at or above that entry proves it. */
+function leadsTo(
+  { header }: CompactionRecord,
+  { index, hash }: CertifiedSnapshot,
+  { context }: VerificationContext,
+): boolean {
+  return header.index < index || hashHeader(header, context.digest) === hash;
+}
+
+/**
+ * Verifies the commit certificates of all epochs, because each one commits the entries below it. Returns the certified
+ * hashes. With `isStrict`, an unreadable certificate is an error.
+ */
+async function verifyCommitCertificates(
+  { path, database }: LogCopy,
+  of: VerifierByEpoch,
+  { context }: VerificationContext,
+  isStrict: boolean,
+): Promise<ReadonlyMap<LogIndex, Hash>> {
+  const certified = new Map<LogIndex, Hash>();
+  for await (const [key, value] of scanLogRange(database, commitKeyRange(0))) {
+    const name = `the commit certificate of entry ${indexOfKey(key)}`;
+    const decoded = decodeCommitRecord(value, context);
+    if (!decoded.ok && !isStrict) continue;
+    if (!decoded.ok)
+      throw new BackupError(
+        'unreadable',
+        path,
+        `${name} cannot be read: ${decoded.reason}. The log is damaged: start the node, and its peers repair it (D6)`,
+      );
+    const fault = checkCertificate(decoded.value, of(rankOf(decoded.value).epoch));
+    if (fault !== null)
+      throw notProvenError(path, `${name} is invalid: ${describeProofFault(fault)}`);
+    const { index, hash } = certifiedPosition(decoded.value);
+    certified.set(index, hash);
+  }
+  return certified;
+}
+
+type Promises = Pick<RecoveredState, 'term' | 'accepted' | 'prepared'>;
+const NO_PROMISES: Promises = { term: null, accepted: null, prepared: null };
+
+/** D6, offline: copies lost entries from other logs, from the highest down, until no log has the next one. */
+async function copyLostEntries(
+  { from, to }: LostEntriesError,
+  { database }: LogCopy,
+  others: readonly LogCopy[],
+  { genesis, context }: VerificationContext,
+): Promise<boolean> {
+  const find = async (position: Position): Promise<Entry | null> => {
+    if (position.hash === genesis.hash) return genesis;
+    for (const other of others) {
+      const value = await readLogValue(other.database, entryKey(position));
+      const decoded = value && decodeEntryRecord(value, context);
+      if (decoded?.ok === true && decoded.value.hash === position.hash) return decoded.value;
+    }
+    return null;
+  };
+  const found: Entry[] = [];
+  for (let next = to; next.index >= from;) {
+    const entry = await find(next);
+    if (entry === null) break;
+    found.push(entry);
+    next = parentPositionOf(entry);
+  }
+  const batch = database.batch();
+  for (const entry of found) batch.put(entryKey(positionOf(entry)), encodeEntryRecord(entry));
+  await batch.write({ sync: false });
+  return found.length > 0;
+}
+
+/**
+ * Reads one batch of entries from `from` on, along the chain that ends at `to`. Empty if the log begins above `from`.
+ */
+export async function readLogEntries(
+  { database, base }: OfflineLog,
+  from: LogIndex,
+  to: Position,
+  context: WireContext,
+): Promise<readonly Entry[]> {
+  if (from <= (base?.header.index ?? 0)) return [];
+  const bounds = { from, to, countMax: limits.fetchEntriesMax, bytesMax: limits.fetchBytesMax };
+  return readChain(database, bounds, (value) => decodeEntryRecord(value, context));
+}

@@ -1,0 +1,123 @@
+/**
+ * B4: rebuilds the state at the end of a chain, from the snapshot that a log refers to and all entries above it. The
+ * nodes' own states are not used, because no signature proves them.
+ */
+import { assert } from '../base/assert.ts';
+import type { Hash, LogIndex } from '../consensus/model/ids.ts';
+import { openExecutor } from '../machine/executor.ts';
+import { STATE_RECORDS_RANGE } from '../machine/layout.ts';
+import type { RawMachine } from '../machine/raw.ts';
+import { nativeDigest as digest } from '../platform/native-crypto.ts';
+import { toMachineEntry } from '../replica/machine-entry.ts';
+import type { StateRecord } from '../replica/snapshots/parts.ts';
+import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
+import { SNAPSHOT_SCAN_BATCH_BYTES } from '../replica/snapshots/snapshot-builder.ts';
+import { dropIncompleteState, restoreState } from '../storage/restore-state.ts';
+import type { StateDatabase } from '../storage/restore-state.ts';
+import { compactingDatabase } from '../storage/state-database.ts';
+import type { Genesis } from '../wire/genesis.ts';
+import { decodeManifest } from '../wire/snapshot.ts';
+import { BackupError } from './backup-error.ts';
+import type { ChosenChain } from './choose-chain.ts';
+import type { RestoreInput } from './restore-input.ts';
+import type { VerificationContext } from './proven-snapshot.ts';
+import { readLogEntries } from './offline-log.ts';
+import type { OfflineLog } from './offline-log.ts';
+
+export interface ChainReplayDeps {
+  readonly genesis: Genesis;
+  readonly judge: VerificationContext;
+  readonly machine: RawMachine;
+  /** The parts of snapshots in all directories. */
+  readonly parts: Pick<SnapshotPartStore, 'has' | 'read'>;
+  /** An empty database. Disposing of the result closes it. */
+  readonly database: StateDatabase;
+  readonly onProgress?: ((index: LogIndex, last: LogIndex) => void) | undefined;
+}
+
+/** @throws BackupError `unreadable` if the snapshot or an entry is missing */
+export async function replayChain(
+  choice: ChosenChain,
+  logs: readonly OfflineLog[],
+  deps: ChainReplayDeps,
+): Promise<RestoreInput & AsyncDisposable> {
+  const { log, last, epochs, tail, configuration } = choice;
+  const { genesis, judge, machine, database, onProgress } = deps;
+  await restoreSnapshot(choice, logs, deps);
+  const executor = await openExecutor({
+    database: compactingDatabase(database, () => performance.now()),
+    digest,
+    machine,
+  });
+  const { committed } = log.recovered;
+  const { index: end } = last.header;
+  while (executor.applied.index < end) {
+    const from = (executor.applied.index + 1) as LogIndex;
+    const entries =
+      from > committed.index
+        ? tail.filter(({ header }) => header.index >= from)
+        : await readLogEntries(log, from, committed, judge.context);
+    assert(entries.length > 0, 'the entries of the chain are in the log');
+    for (const entry of entries.filter(({ header }) => header.index <= end)) {
+      const present = epochs.configurationOf(entry.header.epoch);
+      await executor.apply(toMachineEntry(entry, present));
+    }
+    onProgress?.(executor.applied.index as LogIndex, end);
+  }
+  return {
+    genesis,
+    configuration,
+    machine: machine.name,
+    last,
+    stateDigest: executor.stateDigest as Hash,
+    bytes: 0,
+    records: () => readStateRecords(database),
+    [Symbol.asyncDispose]: () => executor.close(),
+  };
+}
+
+/**
+ * Restores the newest snapshot from which the log continues, and whose parts are available. A log that was never
+ * compacted needs no snapshot.
+ */
+async function restoreSnapshot(
+  { log, last }: ChosenChain,
+  logs: readonly OfflineLog[],
+  { parts, database }: ChainReplayDeps,
+): Promise<void> {
+  const from = log.base?.header.index ?? 0;
+  const states = logs
+    .flatMap(({ snapshot }) => snapshot ?? [])
+    .filter(({ index }) => index >= from && index <= last.header.index)
+    .sort((a, b) => b.index - a.index);
+  for (const { snapshot, hash } of states) {
+    const encoded = await parts.read(snapshot);
+    const manifest = encoded && decodeManifest(encoded);
+    if (manifest?.ok !== true) continue;
+    if (await restoreState(manifest.value, hash, { database, store: parts })) return;
+  }
+  if (log.base === null) return dropIncompleteState(database);
+  throw new BackupError(
+    'unreadable',
+    log.path,
+    `begins above entry ${from}, and no given directory has the complete state at that entry. Add the directories of other nodes`,
+  );
+}
+
+export async function* readStateRecords(
+  database: StateDatabase,
+): AsyncGenerator<readonly StateRecord[], void, undefined> {
+  const rows = database.iterator({
+    ...STATE_RECORDS_RANGE,
+    highWaterMarkBytes: SNAPSHOT_SCAN_BATCH_BYTES,
+  });
+  try {
+    for (;;) {
+      const records = await rows.nextv(1_024);
+      if (records.length === 0) return;
+      yield records;
+    }
+  } finally {
+    await rows.close();
+  }
+}

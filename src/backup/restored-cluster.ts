@@ -1,0 +1,155 @@
+/**
+ * B3: creates the directories of a new cluster that continues an old log. Each directory looks as if its node had
+ * compacted its log up to the founding entry, and had lost its state (K4). So the node starts by restoring the
+ * snapshot.
+ */
+import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { equalBytes } from '../base/bytes.ts';
+import { ZERO_HASH } from '../consensus/model/ids.ts';
+import { STATE_KEY } from '../etcd/machine/records.ts';
+import { bumpRestoredRevision } from '../etcd/machine/restored.ts';
+import { isMachineDataKey, itemKey } from '../machine/layout.ts';
+import { nativeDigest as digest } from '../platform/native-crypto.ts';
+import { syncDirectory } from '../platform/replace-file.ts';
+import { SnapshotPartWriter, type StateRecord } from '../replica/snapshots/parts.ts';
+import type { NewCluster } from '../storage/cluster-files.ts';
+import {
+  openDataDirectory,
+  customMachineName,
+  SNAPSHOTS_DIRECTORY,
+} from '../storage/data-directory.ts';
+import { writeEpochsFile } from '../storage/epochs-file.ts';
+import { openLog } from '../storage/level-log.ts';
+import { FileSnapshotPartStore } from '../storage/part-files.ts';
+import { createWireContext } from '../wire/context.ts';
+import type { ServiceName } from '../wire/service.ts';
+import {
+  certifyFoundingEntry,
+  signFoundingEntry,
+  buildFoundingEntry,
+  foundingTimestamp,
+  signFoundingReason,
+} from './founding.ts';
+import type { AdministratorKey, FoundingProposal } from './founding.ts';
+import type { RestoreInput } from './restore-input.ts';
+
+export interface RestoredClusterOptions {
+  readonly administrator: AdministratorKey;
+  /** Called with the size of the state that was copied so far, and an estimate of the total. */
+  readonly onProgress?: ((bytes: number, total: number) => void) | undefined;
+}
+
+/** Restores a cluster when the keys of all its nodes are available. `writeCluster` must have written `directory`. */
+export async function writeRestoredCluster(
+  directory: string,
+  { genesis, nodes }: NewCluster,
+  origin: RestoreInput,
+  { administrator, onProgress }: RestoredClusterOptions,
+): Promise<void> {
+  const { last } = origin;
+  const timestamp = foundingTimestamp(last, Date.now(), genesis);
+  const entry = buildFoundingEntry(
+    genesis,
+    last,
+    timestamp,
+    signFoundingReason(genesis, administrator),
+  );
+  const homes = nodes.map(({ member }) => join(directory, member.id));
+  const [first = directory, ...others] = homes;
+  const founding = await writeRestoredState(first, { genesis, entry }, origin, { onProgress });
+  for (const home of others)
+    await shareParts(join(first, SNAPSHOTS_DIRECTORY), join(home, SNAPSHOTS_DIRECTORY));
+  const consents = nodes.map(({ member, secretKey }) =>
+    signFoundingEntry(founding, member.id, secretKey),
+  );
+  const certified = certifyFoundingEntry(founding, consents);
+  for (const home of homes) await createRestoredLog(home, certified, origin);
+  await writeEpochsFile(directory, [certified.proof]);
+}
+
+/**
+ * Writes the snapshot at the founding entry into a node's directory. W16: `laterMs` is how long the old cluster may
+ * have kept running after the timestamp of that entry.
+ */
+export async function writeRestoredState(
+  home: string,
+  { genesis, entry }: Omit<FoundingProposal, 'snapshot'>,
+  origin: RestoreInput,
+  {
+    onProgress,
+    laterMs = 0,
+  }: Pick<RestoredClusterOptions, 'onProgress'> & { readonly laterMs?: number },
+): Promise<FoundingProposal> {
+  const { header } = entry;
+  const writer = new SnapshotPartWriter(
+    await FileSnapshotPartStore.open(join(home, SNAPSHOTS_DIRECTORY)),
+    digest,
+  );
+  const elapsedMs = Math.max(0, header.timestamp - origin.last.header.timestamp) + laterMs;
+  for await (const records of recordsForRestore(origin, genesis.document.service, elapsedMs)) {
+    await writer.add(records);
+    onProgress?.(writer.bytes, origin.bytes);
+  }
+  const { snapshot } = await writer.end({ header, stateDigest: origin.stateDigest });
+  return { genesis, entry, snapshot };
+}
+
+/** Parts never change, so the nodes can share the files until their directories are moved to their machines. */
+async function shareParts(from: string, to: string): Promise<void> {
+  await mkdir(to, { mode: 0o700 });
+  for (const name of await readdir(from)) {
+    const [part, copy] = [join(from, name), join(to, name)];
+    // Not every file system supports hard links.
+    await link(part, copy).catch(() => copyFile(part, copy));
+  }
+  await syncDirectory(to);
+}
+
+const NOTHING_APPLIED = { applied: { index: 0, hash: ZERO_HASH } };
+
+/** Creates the log in a node's directory, which must already hold its key, the genesis document and the snapshot. */
+export async function createRestoredLog(
+  home: string,
+  { proof, base }: ReturnType<typeof certifyFoundingEntry>,
+  origin: Pick<RestoreInput, 'genesis' | 'machine'>,
+): Promise<void> {
+  await writeEpochsFile(home, [proof]);
+  const machine = customMachineName(origin.genesis.document.service, origin.machine);
+  await using data = await openDataDirectory(home, machine);
+  const context = createWireContext(data.genesis, digest);
+  const { store } = await openLog(data, { machine: NOTHING_APPLIED, context });
+  await store.compact(base, [proof]);
+}
+
+type RecordBatches = AsyncGenerator<readonly StateRecord[], void, undefined>;
+
+/** B3: the records with which a new cluster begins. `elapsedMs` is the time since the last entry of the old cluster. */
+export function recordsForRestore(
+  origin: Pick<RestoreInput, 'records'>,
+  service: ServiceName | undefined,
+  elapsedMs: number,
+): RecordBatches {
+  const items = itemsOf(origin);
+  return service === 'etcd' ? withNewRevision(items, elapsedMs) : items;
+}
+
+/** C2: drops the sessions, because clients have other ids in the new cluster. Expiry times stay in force (X2). */
+async function* itemsOf(origin: Pick<RestoreInput, 'records'>): RecordBatches {
+  for await (const records of origin.records())
+    yield records.filter(([key]) => isMachineDataKey(key));
+}
+
+/** W16: raises the revision of an etcd state. */
+async function* withNewRevision(items: RecordBatches, elapsedMs: number): RecordBatches {
+  const at = itemKey(STATE_KEY);
+  let isFound = false;
+  for await (const records of items)
+    yield records.map(([key, record]) => {
+      if (!equalBytes(key, at)) return [key, record];
+      isFound = true;
+      return [key, bumpRestoredRevision(record, elapsedMs)];
+    });
+  // The state record sorts before all others, so it is missing only if nothing was ever written.
+  if (!isFound) yield [[at, bumpRestoredRevision(null, elapsedMs)]];
+}

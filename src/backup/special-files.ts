@@ -1,0 +1,88 @@
+/**
+ * B4, B5: a backup or a node's directory may come from another party. A symbolic link in it could make a command read
+ * or overwrite the user's files, and a named pipe could block the command forever. So commands accept only regular
+ * files there.
+ */
+import type { Stats } from 'node:fs';
+import { lstat, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  GENESIS_FILE_NAME,
+  MACHINE_NAME_FILE,
+  WRITE_COUNTER_FILE,
+  REMOVAL_REASON_FILE,
+  SNAPSHOTS_DIRECTORY,
+} from '../storage/data-directory.ts';
+import { toDiskError } from '../storage/disk-error.ts';
+import { EPOCHS_FILE } from '../storage/epochs-file.ts';
+import { NODE_KEY_FILES } from '../storage/node-keys.ts';
+import { BackupError } from './backup-error.ts';
+
+export const BACKUP_FILE = 'backup';
+/** This folder exists while a command writes to the directory. */
+export const IN_USE_DIRECTORY = 'in-use';
+
+export const UNSIGNED_MACHINE_WARNING: string = `Nobody signs the file '${MACHINE_NAME_FILE}', which says so: if the cluster has no machine of its own, remove that file, and do not trust its author`;
+
+/** Files that are read whole. A valid one is never larger than `SMALL_BYTES_MAX`. */
+const SMALL = [
+  GENESIS_FILE_NAME,
+  MACHINE_NAME_FILE,
+  WRITE_COUNTER_FILE,
+  REMOVAL_REASON_FILE,
+  BACKUP_FILE,
+  ...NODE_KEY_FILES,
+];
+const SMALL_BYTES_MAX = 1_048_576;
+const FOLDERS = ['log', 'state', SNAPSHOTS_DIRECTORY, IN_USE_DIRECTORY];
+
+/**
+ * Checks the type and size of every file that a command may open in `directory`.
+ *
+ * @throws BackupError `unreadable`; DiskError
+ */
+export async function refuseSpecialFiles(directory: string): Promise<void> {
+  for (const name of SMALL) await checkFile(join(directory, name), SMALL_BYTES_MAX);
+  await checkFile(join(directory, EPOCHS_FILE), Infinity);
+  for (const name of FOLDERS) await checkFolder(join(directory, name));
+}
+
+async function checkFile(path: string, bytesMax: number): Promise<void> {
+  const found = await statOf(path);
+  // A directory is harmless here, because reading it fails.
+  if (found === null || found.isDirectory()) return;
+  if (!found.isFile()) throw specialFileError(path, found);
+  if (found.size > bytesMax)
+    throw new BackupError(
+      'unreadable',
+      path,
+      `has ${found.size} bytes, and no such file has more than ${bytesMax}. Use another copy`,
+    );
+}
+
+async function checkFolder(path: string): Promise<void> {
+  const found = await statOf(path);
+  if (found === null) return;
+  if (!found.isDirectory()) throw specialFileError(path, found);
+  const entries = await readdir(path, { withFileTypes: true }).catch((error: unknown) => {
+    throw toDiskError(path, error);
+  });
+  const other = entries.find((each) => !each.isFile() && !each.isDirectory());
+  if (other !== undefined) throw specialFileError(join(path, other.name), other);
+}
+
+/** Returns null if the file does not exist. Does not follow symbolic links. */
+function statOf(path: string): Promise<Stats | null> {
+  return lstat(path).catch((error: unknown) => {
+    const failure = toDiskError(path, error);
+    if (failure.code === 'data-missing' || failure.code === 'data-not-a-directory') return null;
+    throw failure;
+  });
+}
+
+function specialFileError(path: string, found: Pick<Stats, 'isSymbolicLink'>): BackupError {
+  const reason = found.isSymbolicLink()
+    ? 'is a symbolic link, which is not followed because it may lead to any file of this machine. If you made it yourself, put its target in its place'
+    : 'is not the kind of file that Tangaroa writes there. Use another copy';
+  return new BackupError('unreadable', path, reason);
+}

@@ -1,0 +1,73 @@
+/**
+ * Prints the progress of a configuration change. New epochs go to standard output, and the progress of joining nodes to
+ * standard error.
+ */
+import type { ChangeStep } from '../../client/admin/changes.ts';
+import type { Joining } from '../../client/admin/joining.ts';
+import type { CliContext, CliFlags } from '../command.ts';
+import type { ConfigurationList } from '../cluster/members.ts';
+import { describeConfigChanges, prefixWarnings } from './configuration.ts';
+import { ProgressLine } from './progress.ts';
+import { joinLines, printResult } from './text.ts';
+
+export function describeJoiningNode({ node, caughtUp, lacks }: Joining): string {
+  if (lacks === null) return `${node} is ready`;
+  return caughtUp === null ? `${node}: ${lacks}` : `${node} caught up ${caughtUp} %: ${lacks}`;
+}
+
+/**
+ * A key that changes only when a node waits for something else, or has advanced by another tenth. Without a terminal,
+ * progress is printed only when this key changes.
+ */
+function milestone(nodes: readonly Joining[]): string {
+  const marks = nodes.map(({ node, caughtUp, lacks }) => {
+    if (lacks === null) return node;
+    const tenth = caughtUp === null ? '-' : Math.floor(caughtUp / 10);
+    return `${node} ${tenth} ${lacks.replaceAll(/\d+/gu, '#')}`;
+  });
+  return marks.join();
+}
+
+export class ChangeProgressPrinter extends ProgressLine {
+  readonly #cli: CliContext<Partial<CliFlags>>;
+  readonly #history: () => ConfigurationList;
+  #milestone = '';
+  /** The joint epoch of a change of voters that is in progress. */
+  #joint: number | null = null;
+
+  /** `history`: returns the configurations that are known when a step is printed. */
+  constructor(cli: CliContext<Partial<CliFlags>>, history: () => ConfigurationList) {
+    super(cli.err);
+    this.#cli = cli;
+    this.#history = history;
+  }
+
+  async printStep(step: ChangeStep): Promise<void> {
+    if (step.type === 'joining') return this.#progress(step.nodes);
+    await this.clear();
+    const { type, epoch } = step;
+    const history = this.#history();
+    const before = history[type === 'epoch' ? epoch - 1 : (this.#joint ?? epoch)];
+    const after = history[epoch];
+    const changes = before && after ? describeConfigChanges(before, after) : [];
+    // A change without a joint epoch was already reported in its `epoch` step.
+    const isNews = type === 'epoch' || this.#joint !== null;
+    if (type === 'epoch') this.#joint = step.target === null ? null : epoch;
+    const fields = { step: type, epoch, ...(isNews ? { changes } : {}) };
+    const text = isNews ? `epoch ${epoch}: ${changes.join('; ')}\n` : '';
+    await printResult(this.#cli, fields, text);
+    if (type === 'epoch' && before && after)
+      await this.#cli.err.write(joinLines(prefixWarnings(before, after)));
+  }
+
+  async #progress(nodes: readonly Joining[]): Promise<void> {
+    if (this.#cli.flags.json === true)
+      return printResult(this.#cli, { step: 'joining', nodes }, '');
+    const text = nodes.map(describeJoiningNode).join('; ');
+    await this.draw(() => text);
+    const reached = milestone(nodes);
+    if (this.#cli.err.isTerminal || text === '' || reached === this.#milestone) return;
+    this.#milestone = reached;
+    await this.#cli.err.write(`${text}\n`);
+  }
+}

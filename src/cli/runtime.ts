@@ -1,0 +1,46 @@
+/**
+ * The process facilities that a command may use. They are injected, so that tests can replace them. Only `main.ts`
+ * passes the real ones.
+ */
+import type { TextStyler } from './output/style.ts';
+
+/** Standard output or standard error. Writes wait for a slow reader. */
+export interface OutputSink {
+  write(data: string | Uint8Array): Promise<void>;
+  readonly isTerminal: boolean;
+  readonly style: TextStyler;
+  readonly columns: number;
+}
+
+export interface CliRuntime {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly cwd: string;
+  readonly stdin: AsyncIterable<Uint8Array>;
+  readonly stdinIsTerminal: boolean;
+  /** Standard output, for data. */
+  readonly out: OutputSink;
+  /** Standard error, for messages, progress and logs. */
+  readonly err: OutputSink;
+  /**
+   * Aborted by the first SIGINT or SIGTERM, and by the end of the terminal (SIGHUP). The name of the signal is the
+   * reason. A second SIGINT or SIGTERM exits at once.
+   */
+  readonly stop: AbortSignal;
+  /**
+   * Runs a server. A slow reader of its standard error does not delay the server, and a write error there does not end
+   * it. Under `npm start` and npx, `stop` is also aborted when the shell that npm used has ended.
+   */
+  serve(work: () => Promise<void>): Promise<void>;
+  /** Registers a callback that runs synchronously when the process exits, for whatever reason. */
+  onExit(callback: () => void): void;
+  /** Lowers the scheduling priority of this process. */
+  lowerPriority(): void;
+  readonly entry: string;
+  /** The command with which the user ran this program. Commands in messages begin with it. */
+  readonly program: string;
+}
+
+/** Adds fields to a runtime through its prototype chain. A copy would evaluate the getters, which must stay lazy. */
+export function extendRuntime<W extends CliRuntime, M extends object>(runtime: W, more: M): W & M {
+  return Object.assign(Object.create(runtime) as W, more);
+}

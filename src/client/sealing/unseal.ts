@@ -1,0 +1,88 @@
+/** Unseals (decrypts) the values in answers. */
+import type { KeyValueCommand, KeyValueOperation } from '../../key-value/command.ts';
+import type { Value } from '../../key-value/value.ts';
+import type { AnswerByCommand } from '../answers.ts';
+import type { Readable, ReadableOperation } from '../api.ts';
+import { TangaroaError } from '../errors.ts';
+import { clientError } from '../explain.ts';
+import { withToJson, withValueMethods, withFailingMethods } from '../readable.ts';
+import { SealError } from './seal-error.ts';
+import type { Sealer } from './sealer.ts';
+
+/** @throws TangaroaError `sealed` */
+export function unsealValue(sealer: Sealer, key: Uint8Array, value: Value): Value {
+  if (typeof value === 'bigint') return value;
+  try {
+    return sealer.open(key, value);
+  } catch (error) {
+    if (!(error instanceof SealError)) throw error;
+    throw clientError('sealed', error.message, { cause: error });
+  }
+}
+
+/** A value that cannot be unsealed must not hide the others. It stays sealed, and its methods throw the reason. */
+export function unsealItem<T extends { readonly value: Value }>(
+  sealer: Sealer,
+  key: Uint8Array,
+  item: T,
+): T & Readable {
+  try {
+    return withValueMethods({ ...item, value: unsealValue(sealer, key, item.value) });
+  } catch (error) {
+    return withFailingMethods({ ...item }, error as TangaroaError);
+  }
+}
+
+/** @throws TangaroaError `sealed` if the only value of an answer cannot be unsealed */
+export function unsealAnswer<C extends KeyValueCommand>(
+  sealer: Sealer,
+  command: C,
+  answer: AnswerByCommand[C['type']],
+): AnswerByCommand[C['type']] {
+  if (command.type === 'get' && 'value' in answer) {
+    const { value } = answer;
+    if (typeof value !== 'object' || value === null) return answer;
+    return withValueMethods({ ...answer, value: unsealValue(sealer, command.key, value) });
+  }
+  if ('items' in answer) {
+    const items = answer.items.map((item) => unsealItem(sealer, item.key, item));
+    return withToJson({ ...answer, items });
+  }
+  if (command.type !== 'transaction' || !('results' in answer)) return answer;
+  const operations = answer.succeeded ? command.then : command.else;
+  const results = answer.results.map((result, at): ReadableOperation => {
+    if (result.type !== 'get' || result.value === null) return result;
+    const { key } = operations[at] as KeyValueOperation;
+    return unsealItem(sealer, key, { ...result, value: result.value });
+  });
+  return withToJson({ ...answer, results });
+}
+
+/** Unseals the value of a put, or leaves it sealed if that fails. */
+function unsealPut<O extends KeyValueCommand>(sealer: Sealer, command: O): O {
+  if (command.type !== 'put') return command;
+  const { value } = unsealItem(sealer, command.key, command);
+  return { ...command, value };
+}
+
+/** Unseals the values in a receipt's command and answer. A value stays sealed if that fails. */
+export function unsealReceipt<C extends KeyValueCommand>(
+  sealer: Sealer,
+  command: C,
+  answer: AnswerByCommand[C['type']],
+): { readonly command: KeyValueCommand; readonly answer: AnswerByCommand[C['type']] } {
+  const isTransaction = command.type === 'transaction';
+  const opened = isTransaction
+    ? {
+        ...command,
+        then: command.then.map((each) => unsealPut(sealer, each)),
+        else: command.else.map((each) => unsealPut(sealer, each)),
+      }
+    : unsealPut(sealer, command);
+  try {
+    return { command: opened, answer: unsealAnswer(sealer, command, answer) };
+  } catch (error) {
+    if (!(error instanceof TangaroaError)) throw error;
+    return { command: opened, answer };
+  }
+}

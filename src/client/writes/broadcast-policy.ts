@@ -1,0 +1,82 @@
+/**
+ * C11: decides which requests a client broadcasts to all voters at once (the protocol says that it _shows_ them).
+ * Voters can monitor the latency only of requests that they have (S5), but each such request costs them work. So a
+ * client broadcasts only after slow answers, and clients that share log entries take turns.
+ */
+import type { Random } from '../../base/random.ts';
+import { tickMsOf } from '../../consensus/model/configuration.ts';
+import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
+import type { ReplyTally } from './tally.ts';
+
+/** An answer is slow if it takes longer than a tick plus this many round trips. A write needs two round trips. */
+const TOLERANCE = 3;
+/**
+ * After a slow answer, the client broadcasts for this many times its duration. So one slow answer costs few frames, and
+ * a leader that delays only the other requests can do so for a fifth of the time.
+ */
+const SHOWN_PER_SLOW = 4;
+/** Larger requests would fill the client's network link. */
+const SHOWN_BYTES_MAX = 32_768;
+/** The weight of the newest sample in a moving average. */
+const WEIGHT = 1 / 4;
+
+export interface BroadcastPolicyDeps {
+  readonly parameters: () => ProtocolParameters;
+  /** The time within which a quorum has answered a query; Infinity if it is unknown. */
+  readonly quorumRoundTripMs: () => number;
+  readonly random: Random;
+}
+
+export class BroadcastPolicy {
+  readonly #deps: BroadcastPolicyDeps;
+  #untilMs = -Infinity;
+  #quickestMs = Infinity;
+  /** The average latency of requests that only the leader got, and of those that all voters got. */
+  #hiddenMs: number | null = null;
+  #shownMs: number | null = null;
+  /** The number of requests that the last shared reply covered (C10). */
+  #sharedCount = 1;
+
+  constructor(deps: BroadcastPolicyDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether to send a new request to all voters. `isAnyShown`: whether such a request is still unanswered. */
+  shouldBroadcast(bytes: number, isAnyShown: boolean, nowMs: number): boolean {
+    if (nowMs >= this.#untilMs || bytes > SHOWN_BYTES_MAX) return false;
+    // The leader may delay just those requests that the voters cannot see.
+    if ((this.#hiddenMs ?? 0) > this.#limitMs(this.#shownMs ?? Infinity)) return true;
+    return (
+      !isAnyShown && (this.#sharedCount === 1 || this.#deps.random.below(this.#sharedCount) === 0)
+    );
+  }
+
+  answered(wasShown: boolean, tookMs: number, tally: ReplyTally, nowMs: number): void {
+    if (wasShown) this.#shownMs = averaged(this.#shownMs, tookMs);
+    else this.#hiddenMs = averaged(this.#hiddenMs, tookMs);
+    this.#quickestMs = Math.min(this.#quickestMs, tookMs);
+    // The status queries may have met busy nodes. The fastest write is another upper bound of the round-trip time.
+    const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#quickestMs);
+    if (tookMs > this.#limitMs(roundTripMs)) {
+      const slowMs = Math.min(tookMs, this.#deps.parameters().requestTimeoutMs);
+      this.#untilMs = Math.max(this.#untilMs, nowMs + SHOWN_PER_SLOW * slowMs);
+    }
+    if (nowMs < this.#untilMs) this.#sharedCount = sharedReplyCount(tally);
+  }
+
+  #limitMs(usualMs: number): number {
+    return tickMsOf(this.#deps.parameters()) + TOLERANCE * usualMs;
+  }
+}
+
+function averaged(averageMs: number | null, ms: number): number {
+  return averageMs === null ? ms : averageMs + WEIGHT * (ms - averageMs);
+}
+
+/** Takes the lowest count among the replies, because a faulty voter may claim any number. */
+function sharedReplyCount(tally: ReplyTally): number {
+  const counts = [...tally.values()].map(({ reply: { answer } }) =>
+    answer?.kind === 'shared-reply' ? answer.signed.statement.count : 1,
+  );
+  return Math.max(1, Math.min(...counts));
+}

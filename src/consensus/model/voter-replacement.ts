@@ -1,0 +1,90 @@
+/** A standby takes the place of a voter that is dead (G9) or convicted (G10). */
+import type { VoterReplacement } from './change.ts';
+import { whyNotReady } from './change.ts';
+import type { Configuration } from './configuration.ts';
+import type { Epoch, NodeId } from './ids.ts';
+import { faultsTolerated, isQuorum } from './quorum.ts';
+import type { Signed, SilentStatement } from './statement.ts';
+
+/** Undefined if the replacement of a dead voter contains no Silent statement. */
+export function replacedVoterOf(exchange: VoterReplacement): NodeId | undefined {
+  return exchange.type === 'dead' ? exchange.silent[0]?.statement.node : exchange.evidence.culprit;
+}
+
+/**
+ * Returns the configuration after a replacement. A dead voter becomes a standby, so that it is useful again when it
+ * returns. A convicted voter does not: otherwise it could vote again as soon as another voter is silent.
+ */
+export function applyReplacement(
+  present: Configuration,
+  exchange: VoterReplacement,
+  first: NodeId,
+): Configuration {
+  const gone = replacedVoterOf(exchange);
+  const fresh = exchange.ready.signer;
+  const left = gone === undefined ? [] : [gone];
+  const isDead = exchange.type === 'dead';
+  const without = (ids: readonly NodeId[], id: NodeId | undefined): readonly NodeId[] =>
+    ids.filter((each) => each !== id);
+  return {
+    ...present,
+    epoch: (present.epoch + 1) as Epoch,
+    voters: [...without(present.voters, gone), fresh].sort(),
+    standbys: [...without(present.standbys, fresh), ...(isDead ? left : [])].sort(),
+    suspended: [...present.suspended, ...(isDead ? [] : left)].sort(),
+    first,
+  };
+}
+
+/** Why a replacement is not justified at an entry, or null. Verifies neither the signatures nor the evidence. */
+export function replacementProblem(
+  present: Configuration,
+  exchange: VoterReplacement,
+  at: { readonly index: number; readonly timestamp: number },
+): string | null {
+  const { voters, target, standbys } = present;
+  const { ready } = exchange;
+  if (target !== null) return 'the voters are changing already';
+  const gone = replacedVoterOf(exchange);
+  if (gone === undefined || !voters.includes(gone)) return `no voter is ${exchange.type}`;
+  const fault =
+    exchange.type === 'dead'
+      ? whyNotDead(present, gone, exchange.silent, at.timestamp)
+      : whyCannotSuspend(present);
+  if (fault !== null) return fault;
+  if (!standbys.includes(ready.signer)) return `${ready.signer} is not a standby`;
+  const reason = whyNotReady(ready.statement, present, at);
+  return reason === null ? null : `${ready.signer} ${reason}`;
+}
+
+function whyNotDead(
+  { voters, deadAfterMs, epoch, parameters }: Configuration,
+  node: NodeId,
+  silent: readonly Signed<SilentStatement>[],
+  timestamp: number,
+): string | null {
+  if (deadAfterMs === null) return 'this cluster does not replace dead voters';
+  const isOf = ({ statement }: Signed<SilentStatement>): boolean =>
+    statement.node === node &&
+    statement.epoch === epoch &&
+    Math.abs(statement.timeMs - timestamp) <= parameters.clockDriftMs;
+  return isQuorum(voters, new Set(silent.filter(isOf).map(({ signer }) => signer)))
+    ? null
+    : `no quorum has recently reported ${node} as silent`;
+}
+
+/**
+ * G10: why no convicted voter may be suspended now, or null. Only administrators end a suspension. So at most f voters
+ * are replaced between two of their changes, even if an attacker steals one key after another, or a bug convicts honest
+ * nodes.
+ */
+export function whyCannotSuspend({
+  voters,
+  replacesConvicted,
+  suspended,
+}: Configuration): string | null {
+  if (!replacesConvicted) return 'this cluster does not replace convicted voters';
+  return suspended.length < faultsTolerated(voters.length)
+    ? null
+    : `${suspended.length} nodes are suspended already`;
+}

@@ -1,0 +1,156 @@
+/**
+ * M6: whether a message could change something. Only then does the node check its signatures. These functions are
+ * cheap, and change nothing.
+ */
+import { unreachable } from '../../base/assert.ts';
+import { certifiedPosition } from '../model/certificate.ts';
+import type { NodeId } from '../model/ids.ts';
+import type {
+  AppendEntries,
+  AppendEntriesResponse,
+  ForwardMessage,
+  PeerMessage,
+} from '../model/message.ts';
+import type { Position } from '../model/position.ts';
+import { isNewLeaderResponse, isBeyondIndexLimit } from './append.ts';
+import { isRelevantEntries } from './fetch.ts';
+import { hasEnoughEvidence, isUsefulEvidence, wouldConvict } from './evidence.ts';
+import { isForgottenOwnResponse, isUsefulForRollbackCheck } from './rollback.ts';
+import { isRelevantSilent } from './standby.ts';
+import type { TangaroaState } from './state.ts';
+import { isRelevantReady } from './change.ts';
+import { isActionDue } from './state.ts';
+import { termRequestedBy } from './suspicion.ts';
+import {
+  electionBaseKey,
+  candidateOf,
+  isFromEarlierTerm,
+  isWrongCandidate,
+  termProofsIn,
+  provenTerm,
+} from './term.ts';
+
+export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: NodeId): boolean {
+  const { signer, statement } = message.signed;
+  if (s.halted) return false;
+  if (signer === s.self) return isForgottenOwnResponse(s, message);
+  // M5: a message of another epoch does not count, but is a reason to prove this epoch, or to ask for a proof.
+  if ('epoch' in statement && statement.epoch !== s.epoch)
+    return isActionDue(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
+  if (isUsefulForRollbackCheck(s, message, from)) return true;
+  if ('term' in statement) {
+    if (isFromEarlierTerm(s, statement)) return mayAnswerStale(s, signer, from);
+    if (isWrongCandidate(s, signer, statement)) return false;
+    // M5: entries of a later term do not count before the term is proven, and that term's candidate could send them
+    // indefinitely. So without a vote bundle or certificate, they only trigger a rate-limited request for a proof.
+    if (statement.term > s.term)
+      return (
+        message.kind !== 'append-entries' || bringsProof(s, message) || isActionDue(s, 'ask', from)
+      );
+  }
+  switch (message.kind) {
+    case 'append-entries':
+      return isRelevantAppend(s, message);
+    case 'append-entries-response':
+      return isRelevantResponse(s, message);
+    case 'request-vote':
+    case 'fetch-entries':
+      return true;
+    case 'vote':
+      // E3: votes count only for a base with which this candidate asked.
+      return (
+        s.role.type === 'candidate' && s.role.votes.has(electionBaseKey(message.signed.statement))
+      );
+    case 'vote-refusal':
+      return s.role.type === 'candidate';
+    case 'transfer-leadership':
+      return termRequestedBy(s, s.self) <= s.term;
+    case 'suspect': {
+      const { wanted } = message.signed.statement;
+      if (bringsProof(s, message) || wanted > termRequestedBy(s, signer)) return true;
+      return wanted <= s.term && mayAnswerStale(s, signer, from);
+    }
+    case 'succession': {
+      const { index, epoch } = message.body.entry.header;
+      const { committed } = s.chain;
+      // G6: the log begins with the entry that ends this epoch, and the proof is missing.
+      return index > committed.index || (index === committed.index && epoch === s.epoch);
+    }
+    case 'ready':
+      return signer === from && isRelevantReady(s, signer);
+    case 'silent':
+      return isRelevantSilent(s, message, from);
+    case 'forward-change':
+      return candidateOf(s, s.term) === s.self && s.wanted === null;
+    case 'forward':
+      return isRelevantForward(s, message, from);
+    case 'entries':
+      return isRelevantEntries(s, message, from);
+    case 'proof':
+      return bringsProof(s, message);
+    case 'evidence':
+      return isUsefulEvidence(s, message.body);
+    default:
+      return unreachable(message);
+  }
+}
+
+/**
+ * M5: this node answers a stale message at a limited rate, and only if it came from its signer rather than from a node
+ * that replayed it.
+ */
+function mayAnswerStale(s: TangaroaState, signer: NodeId, from: NodeId): boolean {
+  return signer === from && isActionDue(s, 'prove', from);
+}
+
+/** M4, N6: whether a proof in the message shows a later term, this term's leader, or a higher commit index. */
+function bringsProof(s: TangaroaState, message: PeerMessage): boolean {
+  return termProofsIn(message).some((proof) => {
+    const term = provenTerm(s, proof);
+    if (proof.type === 'bundle' && term === s.term) return !s.leader.proven;
+    const isCommit = proof.type === 'commit';
+    const commits =
+      isCommit && certifiedPosition(proof.certificate).index > s.chain.committed.index;
+    return commits || term > s.term;
+  });
+}
+
+function isRelevantAppend(s: TangaroaState, message: AppendEntries): boolean {
+  const { sequence, head } = message.signed.statement;
+  const isNews = sequence > s.leader.sequence || !s.chain.holds(head);
+  return isNews || bringsProof(s, message) || wouldConvict(s, message);
+}
+
+/**
+ * A Response is worth verifying in three cases: it could raise a q-th highest value and exceeds all that is known of
+ * its signer; it is timed (S5); or it contradicts the log or an earlier statement of its signer (V1).
+ */
+function isRelevantResponse(s: TangaroaState, message: AppendEntriesResponse): boolean {
+  const { signer, statement } = message.signed;
+  const { accepted, prepared } = statement;
+  const preparedIndex = s.best.rank.term === s.term ? s.best.rank.index : 0;
+  const isAbove = accepted.index > preparedIndex || prepared.index > s.chain.committed.index;
+  const isTimely = !isBeyondIndexLimit(s, statement) || isActionDue(s, 'hint', signer);
+  return (
+    (isAbove && isTimely && !s.tally.covers(message.signed)) ||
+    isNewLeaderResponse(s, message.signed) ||
+    ((isOffChain(s, accepted) || isOffChain(s, prepared)) && !hasEnoughEvidence(s, signer)) ||
+    wouldConvict(s, message)
+  );
+}
+
+function isOffChain(s: TangaroaState, { index, hash }: Position): boolean {
+  const own = index === 0 ? null : s.chain.headerAt(index);
+  return own !== null && own.hash !== hash;
+}
+
+/**
+ * S4: whether at least half of the new requests fit the sender's share and their clients' parts of it. So this node
+ * keeps at least half of the requests that it verifies.
+ */
+function isRelevantForward(s: TangaroaState, { body }: ForwardMessage, from: NodeId): boolean {
+  if (candidateOf(s, s.term) !== s.self) return false;
+  const fresh = body.requests.filter((request) => s.pool.isNew(request));
+  const bytes = fresh.reduce((sum, request) => sum + request.bytes.length, 0);
+  return bytes > 0 && 2 * s.pool.acceptableBytes(from, fresh) >= bytes;
+}

@@ -1,0 +1,135 @@
+/**
+ * B6: detects that a node's data directory was rolled back to an old copy. Each node keeps the highest Response of
+ * every other voter, and sends it back if that voter later names a lower position. A voter that does not remember a
+ * Response with its own signature has forgotten promises.
+ */
+import type { Effect, CurrentTime } from '../core.ts';
+import { halt, send } from '../effects.ts';
+import type { CoreOptions } from '../effects.ts';
+import type { NodeId } from '../model/ids.ts';
+import type { AppendEntriesResponse, PeerMessage } from '../model/message.ts';
+import { NO_POSITION } from '../model/position.ts';
+import { isBlockingSet } from '../model/quorum.ts';
+import type { RecoveredState } from '../model/record.ts';
+import type { Verified } from '../model/verified.ts';
+import { ResponseHistory, isLaterResponse } from './response-history.ts';
+import type { TangaroaState } from './state.ts';
+import { isActionDue, recordAction } from './state.ts';
+import { signResponse } from './term.ts';
+
+/** Returns null if rollback detection is off. */
+export function createResponseHistory(
+  { noticesCopies = false, configuration, votes = true, self }: CoreOptions,
+  recovered: RecoveredState,
+  { wallMs }: CurrentTime,
+): ResponseHistory | null {
+  if (!noticesCopies) return null;
+  const { voters, parameters } = configuration;
+  // In an epoch that has just begun, no voter has signed anything that it could have forgotten.
+  const ageMs = Math.abs(wallMs - recovered.genesis.header.timestamp);
+  const isNew = recovered.term === null && ageMs < parameters.electionTimeoutMs;
+  const isSilent = votes && voters.includes(self) && voters.length > 1 && !isNew;
+  return new ResponseHistory(recovered, isSilent);
+}
+
+/** M6: whether a Response bears this node's signature, but the node does not remember it. */
+export function isForgottenOwnResponse(
+  { isVoter, memory, epoch }: TangaroaState,
+  message: PeerMessage,
+): boolean {
+  if (!isVoter || memory === null || message.kind !== 'append-entries-response') return false;
+  const { statement } = message.signed;
+  return statement.epoch === epoch && memory.lacks(statement);
+}
+
+/** M6: whether another voter's Response is worth keeping, or shows that the voter has forgotten a later one. */
+export function isUsefulForRollbackCheck(
+  s: TangaroaState,
+  message: PeerMessage,
+  from: NodeId,
+): boolean {
+  if (s.memory === null || message.kind !== 'append-entries-response') return false;
+  const { signer } = message.signed;
+  const known = s.memory.heard.get(signer);
+  if (known === undefined || isLaterResponse(message, known)) return isActionDue(s, 'keep', signer);
+  return signer === from && isLaterResponse(known, message) && isActionDue(s, 'remind', from);
+}
+
+/** Keeps a voter's Response, or sends the voter a higher Response that it signed before. */
+export function checkVoterForRollback(
+  s: TangaroaState,
+  from: NodeId,
+  message: Verified<AppendEntriesResponse>,
+): void {
+  if (s.memory === null) return;
+  const { signer } = message.signed;
+  const known = s.memory.heard.get(signer);
+  if (known === undefined || isLaterResponse(message, known)) {
+    s.memory.heard.set(signer, message);
+    recordAction(s, 'keep', signer);
+  } else if (signer === from && isLaterResponse(known, message) && isActionDue(s, 'remind', from)) {
+    recordAction(s, 'remind', from);
+    send(s, from, known);
+  }
+}
+
+/** Halts if a peer presents a Response that this node signed and has forgotten. Otherwise it would equivocate. */
+export function haltOnRollback(s: TangaroaState, message: Verified<PeerMessage>): void {
+  if (!isForgottenOwnResponse(s, message) || message.kind !== 'append-entries-response') return;
+  const { term, accepted } = message.signed.statement;
+  const text =
+    `Other nodes have its signature for entry ${accepted.index} in term ${term}, but its log does not contain that entry: its data directory ` +
+    'was restored from an old copy, or another process has its key. This node would contradict its own promises.';
+  halt(s, 'restored-copy', text, [message]);
+}
+
+/** Called when a link comes up. A node without a Response to send signs one that names no position. */
+export function startRollbackCheck(s: TangaroaState, peer: NodeId): void {
+  if (s.memory === null || !s.isVoter) return;
+  const { metMs } = s.memory;
+  if (s.configuration.voters.includes(peer) && metMs?.has(peer) === false)
+    metMs.set(peer, s.now.monotonicMs);
+  s.acceptance.response ??= signResponse(s, NO_POSITION, NO_POSITION);
+}
+
+/** Messages other than Responses (see `respondIfDue`) that bind their signer to a promise. */
+const BINDING: readonly PeerMessage['kind'][] = [
+  ...(['append-entries', 'suspect', 'transfer-leadership'] as const),
+  ...(['request-vote', 'vote', 'vote-refusal'] as const),
+];
+
+export function isAwaitingRollbackCheck({ memory }: TangaroaState): boolean {
+  return memory !== null && memory.metMs !== null;
+}
+
+/**
+ * During the rollback check after a start, drops the messages that would bind this node. Those that still matter
+ * afterwards are repeated (M3).
+ */
+export function withholdPromises(s: TangaroaState, effects: readonly Effect[]): readonly Effect[] {
+  if (!isAwaitingRollbackCheck(s)) return effects;
+  return effects.filter(
+    (effect) => effect.type !== 'send' || !BINDING.includes(effect.message.kind),
+  );
+}
+
+/**
+ * Ends the check once f+1 other voters, at least one of them honest, have had time to answer. The check also times out.
+ * Otherwise a cluster whose nodes all start together might never begin.
+ */
+export function finishRollbackCheck(s: TangaroaState): void {
+  if (s.memory === null || s.memory.metMs === null) return;
+  const { voters, parameters } = s.configuration;
+  const { monotonicMs } = s.now;
+  const met = [...s.memory.metMs].filter(
+    ([, sinceMs]) => monotonicMs - sinceMs >= parameters.heartbeatIntervalMs,
+  );
+  const isOver =
+    isBlockingSet(voters, new Set(met.map(([voter]) => voter))) ||
+    monotonicMs - s.startedAtMs >= parameters.electionTimeoutMs;
+  if (!isOver) return;
+  s.memory.metMs = null;
+  // S1: while this node withheld its votes, an election may have been impossible. So its timeouts start now.
+  s.enteredAtMs = monotonicMs;
+  s.resentAtMs = -Infinity;
+}

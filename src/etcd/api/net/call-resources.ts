@@ -1,0 +1,124 @@
+/** P5: finds the keys and leases that a call names. They alone determine whether a program may make the call. */
+import type { AccessMode, AccessedRange } from '../../../base/role.ts';
+import type { EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import { transactionAccesses, accessToKeys, accessToAllKeys } from '../../machine/permission.ts';
+import { NO_LEASE } from '../../machine/write.ts';
+import { flattenOperations, toTransaction } from '../kv/command.ts';
+import { toKeySelector } from '../kv/keys.ts';
+import type { Int64 } from '../messages/numbers.ts';
+import type { InboundProto } from '../messages/types.ts';
+import { lockQueueRange } from '../recipes/queue.ts';
+
+export interface CallResources {
+  readonly keys: readonly AccessedRange[];
+  /** The leases that the call reads, renews or ends, or to which it attaches keys. */
+  readonly leases?: { readonly access: AccessMode; readonly ids: readonly bigint[] };
+}
+
+const NOTHING: CallResources = { keys: [] };
+
+interface KeyRange {
+  readonly key: Uint8Array;
+  readonly range_end: Uint8Array;
+}
+
+function range(access: AccessMode, { key, range_end }: KeyRange): AccessedRange {
+  return accessToKeys(access, toKeySelector(key, range_end));
+}
+
+function leases(access: AccessMode, ...ids: readonly bigint[]): Required<CallResources>['leases'] {
+  return { access, ids: [...new Set(ids)].filter((id) => id !== NO_LEASE) };
+}
+
+function leasesIn({ then, else: otherwise }: Transaction): readonly bigint[] {
+  return [...then, ...otherwise].flatMap((operation: EtcdOperation) => {
+    if (operation.type === 'transaction') return leasesIn(operation);
+    return operation.type === 'put' ? [operation.lease ?? NO_LEASE] : [];
+  });
+}
+
+function transaction(request: InboundProto<'TxnRequest'>): CallResources {
+  const command = toTransaction(request);
+  const read = flattenOperations(request).flatMap(({ request_range }) =>
+    request_range === null ? [] : [range('read', request_range)],
+  );
+  return {
+    keys: [...transactionAccesses(command), ...read],
+    leases: leases('write', ...leasesIn(command)),
+  };
+}
+
+/** A client's position in a queue is a key below the queue's name. A waiting client reads all of these keys. */
+function queue({
+  name,
+  lease,
+}: {
+  readonly name: Uint8Array;
+  readonly lease: Int64;
+}): CallResources {
+  return {
+    keys: [accessToKeys('write', lockQueueRange(name))],
+    leases: leases('write', lease.toBigInt()),
+  };
+}
+
+function leader({
+  leader: place,
+}: {
+  readonly leader: InboundProto<'LeaderKey'> | null;
+}): CallResources {
+  if (place === null) return NOTHING;
+  const keys = [accessToKeys('write', { isRange: false, key: place.key })];
+  return { keys, leases: leases('write', place.lease.toBigInt()) };
+}
+
+function onLease(access: AccessMode): (request: { readonly ID: Int64 }) => CallResources {
+  return ({ ID }) => ({ keys: [], leases: leases(access, ID.toBigInt()) });
+}
+
+function queueReader({ name }: InboundProto<'LeaderRequest'>): CallResources {
+  return { keys: [accessToKeys('read', lockQueueRange(name))] };
+}
+
+const nothing = (): CallResources => NOTHING;
+
+/** The functions have parameters of type `never`, because each gets the request of its method. */
+const CALLS: Readonly<Record<string, (request: never) => CallResources>> = {
+  'etcdserverpb.KV.Range': (request: KeyRange) => ({ keys: [range('read', request)] }),
+  'etcdserverpb.KV.Put': ({ key, lease: id }: InboundProto<'PutRequest'>) => ({
+    keys: [accessToKeys('write', { isRange: false, key })],
+    leases: leases('write', id.toBigInt()),
+  }),
+  'etcdserverpb.KV.DeleteRange': (request: KeyRange) => ({ keys: [range('write', request)] }),
+  'etcdserverpb.KV.Txn': transaction,
+  // The service checks each watch separately, and refuses only those that are not allowed.
+  'etcdserverpb.Watch.Watch': nothing,
+  // The service chooses a prefix that the program may write.
+  'etcdserverpb.Lease.LeaseGrant': nothing,
+  'etcdserverpb.Lease.LeaseRevoke': onLease('write'),
+  'etcdserverpb.Lease.LeaseKeepAlive': onLease('write'),
+  'etcdserverpb.Lease.LeaseTimeToLive': onLease('read'),
+  'etcdserverpb.Lease.LeaseLeases': () => ({ keys: [accessToAllKeys('read')] }),
+  'v3lockpb.Lock.Lock': queue,
+  'v3lockpb.Lock.Unlock': ({ key }: InboundProto<'UnlockRequest'>) => ({
+    keys: [accessToKeys('write', { isRange: false, key })],
+  }),
+  'v3electionpb.Election.Campaign': queue,
+  'v3electionpb.Election.Proclaim': leader,
+  'v3electionpb.Election.Resign': leader,
+  'v3electionpb.Election.Leader': queueReader,
+  'v3electionpb.Election.Observe': queueReader,
+  'etcdserverpb.Cluster.MemberList': nothing,
+  'etcdserverpb.Maintenance.Status': nothing,
+  'etcdserverpb.Maintenance.Alarm': nothing,
+  'etcdserverpb.Auth.AuthStatus': nothing,
+  'etcdserverpb.Auth.Authenticate': nothing,
+  'grpc.health.v1.Health.Check': nothing,
+  'grpc.health.v1.Health.Watch': nothing,
+};
+
+/** Methods that are not listed above require the right to write all keys. */
+export function resourcesOfCall(method: string, request: object): CallResources {
+  const named = CALLS[method];
+  return named === undefined ? { keys: [accessToAllKeys('write')] } : named(request as never);
+}

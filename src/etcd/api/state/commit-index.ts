@@ -1,0 +1,75 @@
+/** Asks the cluster how far the log is committed (W11). */
+import { encodeQuery } from '../../machine/query.ts';
+import type { ClusterClient } from '../ports.ts';
+import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './times.ts';
+
+const NOTHING = encodeQuery({ type: 'nothing' });
+
+export class CommitIndexReader {
+  readonly #client: Pick<ClusterClient, 'read'>;
+  readonly #time: ServerClock;
+  /** The query in flight. `#next` is the one that follows it. */
+  #asked: Promise<number> | null = null;
+  #next: Promise<number> | null = null;
+  #answeredMs: number;
+  /** When the oldest unanswered query was sent; null if there is none. */
+  #unansweredMs: number | null = null;
+  #endedMs = -Infinity;
+
+  constructor(client: Pick<ClusterClient, 'read'>, time: ServerClock = REAL_SERVER_CLOCK) {
+    this.#client = client;
+    this.#time = time;
+    this.#answeredMs = time.now();
+  }
+
+  /** How long queries to the cluster have gone unanswered. */
+  get silentMs(): number {
+    return this.#unansweredMs === null ? 0 : this.#time.now() - this.#unansweredMs;
+  }
+
+  /** Checks whether the cluster answers, unless it has answered within the last `ageMs`. */
+  probe(ageMs: number): void {
+    const isAsking = this.#asked !== null || this.#next !== null;
+    if (isAsking || this.#time.now() - this.#answeredMs < ageMs) return;
+    this.#ask().catch(() => undefined);
+  }
+
+  /**
+   * Returns a log index that covers everything committed before this call. The answer to a query in flight may predate
+   * the call, so all calls that arrive meanwhile share the next query.
+   */
+  index(): Promise<number> {
+    return (this.#next ??= this.#askNext());
+  }
+
+  /**
+   * Each query costs every voter a signature. So the server first handles the calls that have arrived, and they share
+   * one query.
+   */
+  async #askNext(): Promise<number> {
+    if (this.#asked !== null) await this.#asked.catch(() => undefined);
+    await new Promise<void>((resolve) => this.#time.defer(resolve));
+    this.#next = null;
+    return this.#ask();
+  }
+
+  #ask(): Promise<number> {
+    const nowMs = this.#time.now();
+    // After a long time without queries, earlier failures say nothing about the cluster.
+    if (nowMs - this.#endedMs > CALL_TIMEOUT_MS) this.#unansweredMs = null;
+    this.#unansweredMs ??= nowMs;
+    const asked = this.#client
+      .read(NOTHING, { timeoutMs: CALL_TIMEOUT_MS })
+      .then(({ index }) => {
+        this.#answeredMs = this.#time.now();
+        this.#unansweredMs = null;
+        return Number(index);
+      })
+      .finally(() => {
+        this.#endedMs = this.#time.now();
+        this.#asked = null;
+      });
+    this.#asked = asked;
+    return asked;
+  }
+}

@@ -1,0 +1,163 @@
+/** Proposes the commands of etcd clients to the cluster (W10). */
+import { randomBytes } from 'node:crypto';
+import { limits } from '../../../base/limits.ts';
+import { TangaroaError } from '../../../client/errors.ts';
+import {
+  decodeCommandResult,
+  encodeCommand,
+  PIECE_BYTES_MAX,
+  type CommandResult,
+  type SingleRequestCommand,
+} from '../../machine/command.ts';
+import type { Transaction } from '../../machine/transaction-layout.ts';
+import { writesKeyTwice } from '../../machine/overlap.ts';
+import { writesUnsealedValue } from '../../machine/permission.ts';
+import type { EtcdCaller } from '../calls.ts';
+import { EtcdError, etcdError } from '../errors.ts';
+import type { ClusterClient } from '../ports.ts';
+import type { EtcdStateReader } from './state-reader.ts';
+import { guardTransaction } from './sealed-compares.ts';
+import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './times.ts';
+
+/** The base delay before a command is retried that was not executed. */
+const RETRY_MS = 20;
+const TRIES_MAX = 10;
+
+function wasNotApplied(error: unknown): error is TangaroaError {
+  return error instanceof TangaroaError && error.outcome === 'not-applied';
+}
+
+/** The client batches commands, so other commands may have used up the budget of the request or entry. */
+function exceededBudget(error: unknown): boolean {
+  return wasNotApplied(error) && (error.code === 'overloaded' || error.code === 'command-failed');
+}
+
+export class CommandProposer {
+  readonly #client: Pick<ClusterClient, 'propose' | 'known'>;
+  readonly #state: EtcdStateReader;
+  readonly #time: ServerClock;
+  readonly #pieces = new LargeTransactionSender();
+
+  constructor(
+    client: Pick<ClusterClient, 'propose' | 'known'>,
+    state: EtcdStateReader,
+    time: ServerClock = REAL_SERVER_CLOCK,
+  ) {
+    this.#client = client;
+    this.#state = state;
+    this.#time = time;
+  }
+
+  /**
+   * Executes a command through the log. Later reads wait until this node has applied it, so that clients read their own
+   * writes (W10). The server's background work passes no `caller`. @throws EtcdError or TangaroaError
+   */
+  execute(command: SingleRequestCommand, caller: Partial<EtcdCaller> = {}): Promise<CommandResult> {
+    const isHidden =
+      command.type === 'transaction' && this.#state.sealing.comparesSealedValues(command);
+    return isHidden ? this.#compareHere(command, caller) : this.#send(command, caller);
+  }
+
+  /** W21: executes a transaction that compares sealed values. */
+  async #compareHere(
+    transaction: Transaction,
+    caller: Partial<EtcdCaller>,
+  ): Promise<CommandResult> {
+    // The nodes receive only the chosen branches, so the server checks both for duplicate keys.
+    if (writesKeyTwice([transaction.then, transaction.else], 3)) throw etcdError('duplicate-key');
+    const until = this.#time.now() + CALL_TIMEOUT_MS;
+    for (let tries = 1; this.#time.now() < until; tries++) {
+      const view = this.#state.view(tries === 1 ? 'known' : 'newest');
+      const { transaction: chosen, stepsOf } = await guardTransaction(view, transaction);
+      const done = await this.#send(chosen, caller);
+      const steps = stepsOf(done.steps);
+      if (steps !== null) return { ...done, steps };
+      // W18: nothing was written.
+      caller.writes = (caller.writes ?? 1) - 1;
+      // Only one of several racing transactions succeeds, so the others back off with jitter.
+      if (tries > 1) await sleepOnClock(this.#time, RETRY_MS * tries * this.#time.random());
+    }
+    throw etcdError('busy');
+  }
+
+  async #send(plain: SingleRequestCommand, caller: Partial<EtcdCaller>): Promise<CommandResult> {
+    const { sealed = [] } = this.#client.known ?? {};
+    const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
+    const { writes = 0 } = caller;
+    // W18: the caller may already have received an error which means that nothing was executed, so no first write may
+    // begin now. Work that has already begun continues (W5).
+    if (writes === 0 && caller.isOver === true)
+      throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
+    // Q4: a plaintext value must not leave this process, because nodes would store its log entry even though they
+    // reject the command.
+    if (command.type === 'transaction' && writesUnsealedValue(command, sealed))
+      throw etcdError('not-sealed');
+    caller.writes = writes + 1;
+    const until = this.#time.now() + CALL_TIMEOUT_MS;
+    try {
+      const sent = this.#pieces.send(encodeCommand(command), (one) => this.#propose(one, until));
+      const { index, result } = await sent;
+      const done = decodeCommandResult(result);
+      if (!done.ok) throw new EtcdError('INTERNAL', `etcdserver: no result: ${done.reason}`);
+      this.#state.wrote(Number(index), done.value.revision);
+      return done.value;
+    } catch (error) {
+      if (wasNotApplied(error)) caller.writes = (caller.writes ?? 1) - 1;
+      throw error;
+    }
+  }
+
+  async #propose(command: Uint8Array, until: number): ReturnType<ClusterClient['propose']> {
+    for (let tries = 1; ; tries++) {
+      try {
+        const timeoutMs = Math.max(1, Math.ceil(until - this.#time.now()));
+        return await this.#client.propose(command, { timeoutMs });
+      } catch (error) {
+        if (!exceededBudget(error) || tries === TRIES_MAX || this.#time.now() > until) throw error;
+        await sleepOnClock(this.#time, RETRY_MS * tries * this.#time.random());
+      }
+    }
+  }
+}
+
+type Answer = ReturnType<ClusterClient['propose']>;
+type Propose = (command: Uint8Array) => Answer;
+
+/** The largest command that fits into a request together with the request's other fields. */
+const COMMAND_BYTES_MAX: number = limits.requestBytesMax - 4_096;
+/** etcd's limit for a request, 1.5 MiB. */
+const TRANSACTION_BYTES_MAX = 1_572_864;
+
+/** Sends transactions that are larger than a request of the cluster, in pieces (W5). */
+class LargeTransactionSender {
+  /**
+   * Settles when the current transaction has been sent. The machine stores the pieces of only one transaction per
+   * client.
+   */
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** Proposes a command, whatever its size. @throws EtcdError if etcd would refuse it, too */
+  send(command: Uint8Array, propose: Propose): Answer {
+    if (command.length <= COMMAND_BYTES_MAX) return propose(command);
+    if (command.length > TRANSACTION_BYTES_MAX) return Promise.reject(etcdError('too-large'));
+    const sent = this.#last.then(() => sendAll(command, propose));
+    this.#last = sent.catch(() => undefined);
+    return sent;
+  }
+}
+
+async function sendAll(command: Uint8Array, propose: Propose): Answer {
+  const of = randomBytes(8).readBigInt64BE();
+  let pieces = 0;
+  try {
+    for (let at = 0; at < command.length; at += PIECE_BYTES_MAX) {
+      const bytes = command.subarray(at, at + PIECE_BYTES_MAX);
+      await propose(encodeCommand({ type: 'piece', of, place: pieces++, bytes }));
+    }
+    return await propose(encodeCommand({ type: 'assemble', of, pieces }));
+  } catch (error) {
+    // A cluster that an earlier release created does not support pieces.
+    const isUnknown = error instanceof TangaroaError && error.code === 'incompatible';
+    throw isUnknown ? etcdError('too-large') : error;
+  }
+}

@@ -1,0 +1,236 @@
+/**
+ * Reads the state that this server serves: its node's state (W9), or in a gateway the state on which the nodes agree
+ * (W19). Calls read it through views.
+ */
+import { limits } from '../../../base/limits.ts';
+import type { Transaction } from '../../machine/transaction-layout.ts';
+import type { EtcdDataQuery } from '../../machine/query.ts';
+import { Rejected } from '../../../machine/api.ts';
+import { ReadBudgetExhausted } from '../../../machine/raw.ts';
+import type { EtcdCaller } from '../calls.ts';
+import { EtcdError, etcdError, rejectionToEtcdError } from '../errors.ts';
+import { MemoryPool } from '../pool.ts';
+import type { EtcdBackend, BackendProgress } from '../ports.ts';
+import type { CommitIndexReader } from './commit-index.ts';
+import { evaluateBranches } from './sealed-compares.ts';
+import { ValueSealing } from './sealing.ts';
+import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from './times.ts';
+import { RevisionView, type AnswerToQuery, type ReadFreshness } from './view.ts';
+
+interface ApplyWaiter {
+  readonly index: number;
+  readonly resolve: () => void;
+}
+
+function refusalOf(error: unknown): unknown {
+  if (error instanceof ReadBudgetExhausted) return rejectionToEtcdError('busy');
+  return error instanceof Rejected ? rejectionToEtcdError(error.code) : error;
+}
+
+/** The most single-key queries in flight. */
+const KEY_QUERIES_MAX = 32;
+/** The most other queries in flight. Each answer may be a megabyte long, and would delay single-key queries. */
+const LIST_QUERIES_MAX = 8;
+/** Queries with small answers, which are not limited. */
+const SMALL: ReadonlySet<EtcdDataQuery['type']> = new Set(['state', 'judge']);
+
+/** The caller for the server's background work, which is never cancelled. */
+const SERVER: Pick<EtcdCaller, 'isOver'> = { isOver: false };
+
+/** Limits the number of queries in flight. Further queries wait in order. */
+class QuerySemaphore {
+  readonly #most: number;
+  #asked = 0;
+  readonly #queue: (() => void)[] = [];
+
+  constructor(most: number) {
+    this.#most = most;
+  }
+
+  async enter(): Promise<void> {
+    if (this.#asked < this.#most) this.#asked++;
+    else await new Promise<void>((resolve) => this.#queue.push(resolve));
+  }
+
+  /** Hands the slot to the next waiting query, if there is one. */
+  leave(): void {
+    const next = this.#queue.shift();
+    if (next === undefined) this.#asked--;
+    else next();
+  }
+}
+
+export class EtcdStateReader {
+  readonly #node: EtcdBackend;
+  readonly #committed: Pick<CommitIndexReader, 'index'>;
+  /** Accounts for the bytes that were read until clients have received them. */
+  readonly pool: MemoryPool;
+  readonly #time: ServerClock;
+  /** Seals and opens values (W21). */
+  readonly sealing: ValueSealing;
+  readonly #stop: () => void;
+  /** Calls that wait until the node has applied an entry, in no particular order. */
+  #waiting: ApplyWaiter[] = [];
+  /**
+   * A query for the commit index, and a promise that the node has applied that index. Calls that share the query also
+   * share the promise.
+   */
+  #shared: { readonly query: Promise<number>; readonly reached: Promise<void> } | null = null;
+  #lowest = Infinity;
+  /** The newest entry that programs of this server know to be executed (W10). */
+  #written = 0;
+  #isFollowed = false;
+  readonly #keyQueries = new QuerySemaphore(KEY_QUERIES_MAX);
+  readonly #listQueries = new QuerySemaphore(LIST_QUERIES_MAX);
+
+  constructor(
+    node: EtcdBackend,
+    committed: Pick<CommitIndexReader, 'index'>,
+    pool: MemoryPool = new MemoryPool(limits.apiAnswersBytesMax),
+    time: ServerClock = REAL_SERVER_CLOCK,
+    sealing: ValueSealing = new ValueSealing(null),
+  ) {
+    this.#node = node;
+    this.#committed = committed;
+    this.pool = pool;
+    this.#time = time;
+    this.sealing = sealing;
+    this.#stop = node.watch(({ applied }) => this.#wake(applied));
+  }
+
+  get progress(): BackendProgress {
+    return this.#node.progress;
+  }
+
+  /** Calls `listener` after each change of `progress`, until the returned function is called. */
+  watch(listener: (progress: BackendProgress) => void): () => void {
+    return this.#node.watch(listener);
+  }
+
+  /** Called when a program's command was executed. Later answers come from a state that contains it. */
+  wrote(index: number, revision: number): void {
+    this.#written = Math.max(this.#written, index);
+    this.#node.wrote?.(index, revision);
+  }
+
+  /** Sets whether listeners are also called for each newly applied entry. */
+  follow(isFollowed: boolean): void {
+    this.#isFollowed = isFollowed;
+    this.#await();
+  }
+
+  #await(): void {
+    this.#node.await(this.#isFollowed || this.#waiting.length > 0);
+  }
+
+  /** Opens a consistent view for a call that needs several queries. */
+  view(freshness: ReadFreshness, caller?: Pick<EtcdCaller, 'isOver'>): RevisionView {
+    return new RevisionView(this, freshness, caller);
+  }
+
+  /**
+   * Answers a query. A queued query is dropped if its caller has disconnected. @throws EtcdError, also if there is no
+   * memory for the answer
+   */
+  async ask<Q extends EtcdDataQuery>(
+    query: Q,
+    freshness: ReadFreshness,
+    caller: Pick<EtcdCaller, 'isOver'> = SERVER,
+  ): Promise<AnswerToQuery<Q['type']>> {
+    const node = this.#node;
+    if (query.type === 'judge' && this.sealing.comparesSealedValues(query.transaction))
+      return (await this.#judge(query.transaction, freshness, caller)) as AnswerToQuery<Q['type']>;
+    if (freshness === 'newest' && node.newest === undefined) await this.catchUp();
+    if (node.applied < this.#written) await this.reach(this.#written);
+    const semaphore = this.#semaphoreFor(query);
+    if (semaphore !== null) await this.#enter(semaphore);
+    try {
+      if (semaphore !== null && caller.isOver)
+        throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
+      const newest = freshness === 'newest' ? node.newest?.(query) : undefined;
+      return this.sealing.open((await (newest ?? node.ask(query))) as AnswerToQuery<Q['type']>);
+    } catch (error) {
+      throw refusalOf(error);
+    } finally {
+      semaphore?.leave();
+    }
+  }
+
+  async #judge(
+    transaction: Transaction,
+    freshness: ReadFreshness,
+    caller: Pick<EtcdCaller, 'isOver'>,
+  ): Promise<AnswerToQuery<'judge'>> {
+    const view = this.view(freshness, caller);
+    const state = await view.ask({ type: 'state' });
+    return { ...state, type: 'judge', ...(await evaluateBranches(view, transaction)) };
+  }
+
+  /** Returns null if the query need not queue. A node answers the most common query, for a single key, at once. */
+  #semaphoreFor(query: EtcdDataQuery): QuerySemaphore | null {
+    if (SMALL.has(query.type)) return null;
+    if (query.type !== 'range' || query.keys.isRange) return this.#listQueries;
+    const isAtOnce = query.at === null && this.#node.newest === undefined && this.pool.hasCapacity;
+    return isAtOnce ? null : this.#keyQueries;
+  }
+
+  /**
+   * Resolves once this server knows everything that was committed before this call. Calls that share a query also share
+   * its timeout, which includes the wait for the previous query.
+   */
+  catchUp(): Promise<unknown> {
+    if (this.#node.newest !== undefined) return this.ask({ type: 'state' }, 'newest');
+    const query = this.#committed.index();
+    if (this.#shared?.query !== query) {
+      const applied = query.then((index) => this.reach(index));
+      const reached = raceWithTimeout(this.#time, CALL_TIMEOUT_MS, applied, () =>
+        etcdError('timed-out'),
+      );
+      this.#shared = { query, reached };
+    }
+    return this.#shared.reached;
+  }
+
+  /** Resolves when a slot is free and there is memory for an answer. @throws EtcdError */
+  async #enter(semaphore: QuerySemaphore): Promise<void> {
+    for (;;) {
+      if (!this.pool.hasCapacity) await this.pool.take(0);
+      await semaphore.enter();
+      if (this.pool.hasCapacity) return;
+      // Answers that arrived meanwhile have filled the memory. The call releases its slot, so that it does not block
+      // other queries.
+      semaphore.leave();
+    }
+  }
+
+  /** Resolves once the node has applied the entry `index`. @throws EtcdError if that takes too long */
+  async reach(index: number, timeoutMs: number = CALL_TIMEOUT_MS): Promise<void> {
+    if (this.#node.applied >= index) return;
+    let resolve = (): void => undefined;
+    const reached = new Promise<void>((done) => (resolve = done));
+    const own = { index, resolve };
+    this.#waiting.push(own);
+    this.#lowest = Math.min(this.#lowest, index);
+    this.#await();
+    // The node may have applied the entry before it knew that this call waits.
+    this.#wake(this.#node.applied);
+    await raceWithTimeout(this.#time, timeoutMs, reached, () => {
+      this.#waiting = this.#waiting.filter((one) => one !== own);
+      this.#await();
+      return etcdError('timed-out');
+    });
+  }
+
+  #wake(applied: number): void {
+    if (applied < this.#lowest) return;
+    const waiting = this.#waiting;
+    this.#waiting = waiting.filter(({ index }) => index > applied);
+    this.#lowest = this.#waiting.reduce((lowest, { index }) => Math.min(lowest, index), Infinity);
+    this.#await();
+    for (const { index, resolve } of waiting) if (index <= applied) resolve();
+  }
+
+  close(): void {
+    this.#stop();
+  }
+}

@@ -1,0 +1,66 @@
+/** Bounds the work and size of one page of an answer, so that other clients do not wait long. */
+import { limits } from '../../base/limits.ts';
+import type { RawQueryContext } from '../../machine/raw.ts';
+import { chargeLookup, RECORD_READS_MAX, valueReadCost } from './ranges.ts';
+import type { KeyWrite } from './write.ts';
+
+/**
+ * The overhead of each write besides its key and value. The next constant is the overhead of an answer, including its
+ * continuation key.
+ */
+export const WRITE_OVERHEAD_BYTES = 64;
+const ANSWER_BYTES = 64 + limits.keyBytesMax;
+/**
+ * Looking up a record delays the node's other work more than reading it in a scan, so a lookup counts as several reads.
+ */
+const LOOKUP_READS = 8;
+
+/** How much more an answer may read and contain. An answer contains at least one write, however large that is. */
+export class PageBudget {
+  #reads = RECORD_READS_MAX;
+  #bytes: number;
+  #isEmpty = true;
+  readonly #context: RawQueryContext;
+
+  constructor(context: RawQueryContext) {
+    this.#context = context;
+    this.#bytes = context.budget.room() - ANSWER_BYTES;
+  }
+
+  get isExhausted(): boolean {
+    return this.#reads <= 0;
+  }
+
+  /** Counts a row of a scan. */
+  read(): void {
+    this.#reads--;
+  }
+
+  /** Counts a record that was looked up, and not scanned. */
+  lookUp(valueBytes: number): void {
+    const reads = LOOKUP_READS + valueReadCost(valueBytes);
+    this.#reads -= reads;
+    chargeLookup(reads, this.#context);
+  }
+
+  /** Counts a search for a mark, which is a scan of one row. */
+  seek(): void {
+    const { scanReads } = this.#context;
+    this.#reads -= scanReads;
+    chargeLookup(scanReads, this.#context);
+  }
+
+  /** Returns false if the bytes do not fit into the page. */
+  take(bytes: number): boolean {
+    const fits = this.#isEmpty || bytes <= this.#bytes;
+    if (fits) {
+      this.#bytes -= bytes;
+      this.#isEmpty = false;
+    }
+    return fits;
+  }
+
+  takeWrite({ key, value }: KeyWrite): boolean {
+    return this.take(key.length + (value?.length ?? 0) + WRITE_OVERHEAD_BYTES);
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Prefetches the first rows of an entry's scans, because each scan waits for a thread and for the event loop, and all
+ * clients wait for the entry. The rows cannot change in the meantime, because an entry is written only after all its
+ * commands have run.
+ */
+import { compareBytes } from '../base/bytes.ts';
+import type { DatabaseIterator, DatabaseReader } from './database.ts';
+import { itemRange } from './layout.ts';
+import type { KeyRange } from './raw.ts';
+
+/**
+ * How many scans are prefetched. Each holds its first rows in memory. More would delay the log, whose writes use the
+ * same threads.
+ */
+const AHEAD = 16;
+/** Most scans end within this many rows. */
+export const PREFETCH_ROWS = 64;
+
+export interface PrefetchedScan {
+  readonly iterator: DatabaseIterator;
+  readonly first: ReturnType<DatabaseIterator['nextv']>;
+}
+
+/** The range that a command will scan, and the command's position in its entry. */
+export interface PlannedScan extends KeyRange {
+  readonly place: number;
+}
+
+export class ScanPrefetcher {
+  readonly #database: Pick<DatabaseReader, 'iterator'>;
+  readonly #announced: readonly PlannedScan[];
+  /** The index of the first planned scan that may still be used, and the scans that were started from there on. */
+  #at = 0;
+  readonly #begun: PrefetchedScan[] = [];
+  readonly #closing: Promise<void>[] = [];
+
+  /** `announced` is in the order in which the commands run. */
+  constructor(database: Pick<DatabaseReader, 'iterator'>, announced: readonly PlannedScan[] = []) {
+    this.#database = database;
+    this.#announced = announced;
+  }
+
+  /**
+   * Returns the scan for the command at position `place`, which must close it. Drops unused scans of earlier commands.
+   */
+  take(range: KeyRange, place: number): PrefetchedScan {
+    const ahead = this.#announced;
+    let at = this.#at;
+    while ((ahead[at]?.place ?? Infinity) < place) at++;
+    this.#drop(at - this.#at);
+    this.#at = at;
+    const next = ahead[at];
+    if (next?.place !== place || !isSame(next, range)) return this.#begin(range);
+    for (const each of ahead.slice(at + this.#begun.length, at + AHEAD))
+      this.#begun.push(this.#begin(each));
+    this.#at++;
+    return this.#begun.shift() as PrefetchedScan;
+  }
+
+  #begin({ start, end }: KeyRange): PrefetchedScan {
+    const iterator = this.#database.iterator(itemRange(start, end));
+    const first = iterator.nextv(PREFETCH_ROWS);
+    // The command that uses the scan gets the error.
+    first.catch(() => undefined);
+    return { iterator, first };
+  }
+
+  /** Closes the scans that were not used. */
+  async close(): Promise<void> {
+    this.#drop(this.#begun.length);
+    await Promise.all(this.#closing);
+  }
+
+  #drop(count: number): void {
+    this.#closing.push(...this.#begun.splice(0, count).map(({ iterator }) => iterator.close()));
+  }
+}
+
+function isSame(a: KeyRange, b: KeyRange): boolean {
+  if (a.end === null || b.end === null) return a.end === b.end && isSameKey(a.start, b.start);
+  return isSameKey(a.start, b.start) && isSameKey(a.end, b.end);
+}
+
+function isSameKey(a: Uint8Array, b: Uint8Array): boolean {
+  return compareBytes(a, b) === 0;
+}

@@ -1,0 +1,29 @@
+/** The causes that `tangaroa why` reports, by code. `why refused` can also report the code of a refusal. */
+export const DIAGNOSIS_CODES = {
+  'no-answer': 'no node answers this command',
+  'no-quorum': 'fewer voters are up than a decision needs',
+  'no-leader': 'enough voters are up, and have not elected a leader yet',
+  'not-signed':
+    'an entry or a request waits, though enough voters are up; the text names each missing signature and the reason',
+  diverged:
+    'nodes executed the same log and have different states, so that no f+1 of them give the same answer',
+  'log-ahead':
+    "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
+  elections: 'the leader changed while the command ran',
+  'slow-leader':
+    'the voters replaced a slow leader while the command ran; the text says what was slow',
+  busy: 'the main thread of the leader, or of other nodes, is saturated',
+  load: "other programs take the processors of a node's machine",
+  disk: 'writes to the log take most of the time',
+  network: 'neither disks nor processors explain the time',
+  forbidden: 'the key is that of a reader',
+} as const;
+
+/** An answer of `tangaroa why`. */
+export interface Diagnosis {
+  /** A stable code for programs: a key of `DIAGNOSIS_CODES`, or the code of a refusal. */
+  readonly code: string;
+  /** A sentence without the final full stop. */
+  readonly text: string;
+  readonly detail?: Readonly<Record<string, unknown>>;
+}

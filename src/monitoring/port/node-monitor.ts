@@ -1,0 +1,88 @@
+/**
+ * Polls a node's report twice a second, and caches the result. So requests to the admin port cause no work for the node
+ * itself.
+ */
+import { PerformanceHistory } from '../health/history.ts';
+import { eventsBetween } from '../health/events.ts';
+import { buildOverview } from '../health/overview.ts';
+import type { ClusterOverview } from '../health/overview.ts';
+import { singleNodeView } from '../health/cluster-view.ts';
+import type { ClusterView, Membership } from '../health/cluster-view.ts';
+import type { StatusReport } from '../../wire/report.ts';
+import { EventStreams } from './event-streams.ts';
+import type { MetricsInput } from './metrics.ts';
+
+export interface MonitoredNode {
+  readonly report: () => StatusReport;
+  /** The present members, which may change while the node runs. */
+  readonly membership: () => Membership;
+  readonly connections: () => MetricsInput['connections'];
+  /** Reasons not to send clients to this node, besides those in the report. */
+  readonly missing: () => readonly string[];
+  /** W21: the sealed prefixes for which this node lacks the key. */
+  readonly lacksKeysFor?: () => readonly string[];
+  readonly dashboards?: () => ClusterOverview['dashboards'];
+}
+
+const POLL_MS = 500;
+/** A cluster counts as stalled after this many polls without progress. Commits take less time even under load. */
+const STALLED_POLLS = 3;
+
+export type NodeMonitorOptions = Pick<ClusterOverview, 'cluster' | 'protocol'>;
+
+export class NodeMonitor {
+  readonly events: EventStreams = new EventStreams(Date.now());
+  readonly history: PerformanceHistory = new PerformanceHistory();
+  readonly #options: NodeMonitorOptions;
+  /** The last data from the node. Null until the node is open, which may take long (D6). */
+  seen: MetricsInput | null = null;
+  /** The last views, the oldest first. */
+  #views: readonly ClusterView[] = [];
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: NodeMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** Errors go to `onError`, because a monitoring error must not stop the node. */
+  begin(watched: MonitoredNode, onError: (error: unknown) => void): void {
+    const poll = (): void => {
+      try {
+        this.#poll(watched);
+      } catch (error) {
+        onError(error);
+      }
+    };
+    poll();
+    this.#timer = setInterval(poll, POLL_MS).unref();
+  }
+
+  end(): void {
+    clearInterval(this.#timer);
+    this.events.close();
+  }
+
+  #poll({
+    report: read,
+    membership,
+    connections,
+    missing,
+    lacksKeysFor,
+    dashboards,
+  }: MonitoredNode): void {
+    const report = read();
+    const view = singleNodeView(report, membership());
+    this.#views = [...this.#views, view].slice(-STALLED_POLLS);
+    const own = buildOverview(report, view, this.#views[0] ?? view, this.#options);
+    const overview = {
+      ...own,
+      lacksKeysFor: lacksKeysFor?.() ?? [],
+      dashboards: dashboards?.() ?? [],
+      notReady: [...own.notReady, ...missing()],
+    };
+    const before = this.seen?.overview ?? null;
+    for (const news of eventsBetween(overview, before)) this.events.publish(news, overview.timeMs);
+    this.seen = { report, overview, connections: connections() };
+    this.history.record(report);
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Tests a node's certificates against its peers before the node starts (L1). A node whose peers trust another authority
+ * gets no links. If the next node is restarted in the same way, the cluster loses its quorum.
+ */
+import { formatList, describeNetworkError } from '../base/text.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
+import { isQuorum } from '../consensus/model/quorum.ts';
+import { parseAddress } from './address.ts';
+import type { HandshakeFactory, HandshakesOptions } from './handshakes.ts';
+import { probeNode } from './probe.ts';
+import type { NodeProbeResult } from './probe.ts';
+import { CLOSED_BEFORE_TLS_MESSAGE, isValidityPeriodError, NO_TLS_MESSAGE } from './tls/channel.ts';
+import type { NodeTls } from './tls/demultiplexer.ts';
+import { isCertificateValidAt } from './tls/expiry.ts';
+
+const ADVICE =
+  'If its authority is new, let all other nodes trust that authority first; if it is an old one, make a new certificate for this node (docs/tls.md)';
+const PLAIN = 'Restart all nodes with --plain first (docs/tls.md, "Move a running cluster to TLS")';
+
+const RESETS: readonly (string | null)[] = [
+  describeNetworkError('ECONNRESET'),
+  CLOSED_BEFORE_TLS_MESSAGE,
+];
+
+/**
+ * Whether an answer shows that the nodes do not trust each other. Expired certificates do not count, because new ones
+ * can come while the node runs.
+ */
+export function isTrustFailure({
+  answer,
+  reason,
+}: Pick<NodeProbeResult, 'answer' | 'reason'>): boolean {
+  const isRefused = answer === 'certificate';
+  const isUnknown =
+    answer === null && (reason.startsWith('its certificate') || reason === NO_TLS_MESSAGE);
+  return (isRefused || isUnknown) && !isValidityPeriodError(reason);
+}
+
+/**
+ * Explains why the node would have no links to a quorum although its peers run. Null if it would have them, or if too
+ * few peers answer to decide.
+ */
+export async function diagnoseTlsIsolation(
+  { credentials, plain }: NodeTls,
+  { self, epochs }: Pick<HandshakesOptions, 'self' | 'epochs'>,
+  handshakes: Pick<HandshakeFactory, 'initiate'>,
+): Promise<string | null> {
+  // With `plain`, a node dials links without TLS and accepts both kinds.
+  if (plain || !isCertificateValidAt(Date.now(), credentials.current)) return null;
+  const { members, voters } = epochs.configuration;
+  const peers = members.filter(({ id }) => voters.includes(id) && id !== self);
+  const accepting = new Set<NodeId>([self]);
+  const refusing = new Map<NodeId, string>();
+  const ask = async ({ id, address }: (typeof peers)[number]): Promise<void> => {
+    const target = parseAddress(address);
+    if (target === null) return;
+    const node = { kind: 'node', name: id, host: target.host } as const;
+    const over = { node, credentials: credentials.current };
+    let found = await probeNode(id, target, handshakes, over);
+    // A node without certificates closes a TLS connection, but other causes have the same symptom. An answer without
+    // TLS confirms this cause.
+    if (RESETS.includes(found.reason)) {
+      const { answer } = await probeNode(id, target, handshakes, null);
+      if (answer === 'challenge') found = { ...found, reason: NO_TLS_MESSAGE };
+    }
+    if (isTrustFailure(found)) refusing.set(id, found.reason);
+    else if (found.answer !== null) accepting.add(id);
+  };
+  await new Promise<void>((resolve) => {
+    const asked = peers.map(async (peer) => {
+      await ask(peer);
+      // If enough peers accept the node, it does not wait for machines that are switched off.
+      if (isQuorum(voters, accepting)) resolve();
+    });
+    void Promise.all(asked).then(() => resolve());
+  });
+  const others = new Set(voters.filter((id) => !refusing.has(id)));
+  if (refusing.size === 0 || isQuorum(voters, others)) return null;
+  const [[first, reason] = ['', '']] = refusing;
+  const advice = reason === NO_TLS_MESSAGE ? PLAIN : ADVICE;
+  return `${self} would have no links to ${formatList([...refusing.keys()])} (${first}: ${reason}), so it does not start. ${advice}`;
+}

@@ -1,0 +1,150 @@
+/** Accepts TLS and plain links on a node's port. The first byte shows which of them a connection is (L1). */
+import type { Socket } from 'node:net';
+import { Server as TlsServer, TLSSocket } from 'node:tls';
+import type { TlsOptions } from 'node:tls';
+import { limits } from '../../base/limits.ts';
+import type { HelloFrame, RejectFrame } from '../../consensus/model/handshake.ts';
+import { createRejectFrame } from '../../crypto/handshake.ts';
+import {
+  ALPN_WITH_CERTIFICATES,
+  describeCertificateError,
+  channelBindingOf,
+  usesListedKeys,
+  isValidityPeriodError,
+  listedKeyDialOptions,
+  ALPN_WITH_LISTED_KEYS,
+  setSecureContext,
+} from './channel.ts';
+import type { TlsDialOptions } from './channel.ts';
+import type { ReloadingCredentials } from './reloading-credentials.ts';
+import { describeOwnerMismatch } from './owner.ts';
+import type { CertificateOwner } from './owner.ts';
+
+/** A node's TLS settings. */
+export interface NodeTls {
+  readonly credentials: ReloadingCredentials;
+  /** For a cluster's migration to TLS: the node dials without TLS, and accepts links with and without it. */
+  readonly plain: boolean;
+  /** Refuses clients without a certificate, which excludes browsers. */
+  readonly wantsCertificates: boolean;
+}
+
+export interface TlsDemultiplexerDeps {
+  /** The listed node or client with the name that the other end claims. */
+  readonly ownerOf: (claim: Pick<HelloFrame, 'role' | 'id'>) => CertificateOwner | null;
+  /** Called when a TLS handshake is complete. */
+  readonly secured: (socket: TLSSocket) => void;
+}
+
+/** RFC 8446, 5.1: the type of the first TLS record. HTTP begins with a letter. */
+const HANDSHAKE_RECORD = 22;
+const RECORD_HEADER_BYTES = 5;
+
+export function isTlsHandshake([first]: Uint8Array): boolean {
+  return first === HANDSHAKE_RECORD;
+}
+
+/** Reads the first record of a paused socket, and puts it back. `start` contains the bytes that were already read. */
+export function peekTlsRecord(socket: Socket, start: Buffer, use: (record: Buffer) => void): void {
+  const isWhole =
+    start.length >= RECORD_HEADER_BYTES &&
+    start.length >= RECORD_HEADER_BYTES + start.readUInt16BE(RECORD_HEADER_BYTES - 2);
+  if (isWhole) {
+    socket.unshift(start);
+    use(start);
+  } else if (start.length > limits.handshakeBytesMax) socket.destroy();
+  else
+    socket
+      .once('data', (more: Buffer) =>
+        peekTlsRecord(socket.pause(), Buffer.concat([start, more]), use),
+      )
+      .resume();
+}
+
+/** L1: how a node dials a peer; null without TLS. */
+export function peerDialOptions(
+  node: CertificateOwner,
+  tls: NodeTls | null,
+  isEncrypted: boolean,
+): TlsDialOptions | null {
+  if (isEncrypted) return listedKeyDialOptions();
+  return tls === null || tls.plain ? null : { node, credentials: tls.credentials.current };
+}
+
+/** Sets a server's credentials, and updates them after each reload. */
+export function trackCredentials(server: TlsServer, credentials: ReloadingCredentials): void {
+  setSecureContext(server, credentials.current.context);
+  credentials.onChange(({ context }) => setSecureContext(server, context));
+}
+
+export class TlsDemultiplexer {
+  readonly #options: NodeTls;
+  readonly #deps: TlsDemultiplexerDeps;
+  readonly #mutual: TlsServer;
+  /** A server that asks for no certificate, because browsers fail if they are asked and have none. */
+  readonly #forBrowsers: TlsServer;
+
+  constructor(options: NodeTls, deps: TlsDemultiplexerDeps) {
+    this.#options = options;
+    this.#deps = deps;
+    this.#mutual = this.#makeServer({
+      ALPNProtocols: [ALPN_WITH_CERTIFICATES, ALPN_WITH_LISTED_KEYS],
+      requestCert: true,
+      // The certificate is checked after the other end has sent its name, so that this node can report the reason for a
+      // refusal.
+      rejectUnauthorized: false,
+    });
+    this.#forBrowsers = this.#makeServer({ ALPNProtocols: ['http/1.1'] });
+  }
+
+  #makeServer(options: TlsOptions): TlsServer {
+    const server = new TlsServer(options);
+    trackCredentials(server, this.#options.credentials);
+    server.on('tlsClientError', (_, socket) => socket.destroy());
+    server.on('secureConnection', this.#deps.secured);
+    return server;
+  }
+
+  /** Continues with TLS on a paused socket, after its first record was peeked. */
+  accept(socket: Socket, record: Buffer): void {
+    const isBound =
+      record.includes(ALPN_WITH_CERTIFICATES) || record.includes(ALPN_WITH_LISTED_KEYS);
+    (isBound ? this.#mutual : this.#forBrowsers).emit('connection', socket);
+  }
+
+  /**
+   * L1: returns the refusal if this socket may not be used for the claimed name; otherwise null. Only clients may sign
+   * without the channel binding, because browsers have no access to it.
+   */
+  refusal(socket: Socket, hello: HelloFrame): RejectFrame | null {
+    if (!(socket instanceof TLSSocket))
+      return this.#options.plain
+        ? null
+        : // A remote end without TLS may run an earlier release, which knows no newer reject code.
+          createRejectFrame(
+            'version',
+            'this node speaks TLS only: dial it with the certificates of its cluster, which come as NAME.answer or ca.pem',
+          );
+    const owner = this.#deps.ownerOf(hello);
+    if (owner === null) return null;
+    // In an encrypted cluster, certificates are checked only if the operator requires them of clients.
+    if (usesListedKeys(socket) && (owner.kind === 'node' || !this.#options.wantsCertificates))
+      return null;
+    const who = `${owner.kind} ${owner.name}`;
+    if (owner.kind === 'node' && channelBindingOf(socket) === null)
+      return createRejectFrame('certificate', `${who} does not sign the TLS channel binding`);
+    const certificate = socket.getPeerX509Certificate();
+    const { credentials, wantsCertificates } = this.#options;
+    if (certificate === undefined)
+      return owner.kind === 'node' || wantsCertificates
+        ? createRejectFrame('certificate', `${who} shows no certificate`)
+        : null;
+    const fault = socket.authorized
+      ? describeOwnerMismatch(certificate, owner, credentials.current.family)
+      : describeCertificateError(String(socket.authorizationError));
+    if (fault === null) return null;
+    // If client certificates are optional, an expired one is accepted, too.
+    if (owner.kind === 'client' && !wantsCertificates && isValidityPeriodError(fault)) return null;
+    return createRejectFrame('certificate', `the certificate that ${who} shows ${fault}`);
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * Limits the rate of log lines, so that peers and clients cannot fill the log (L2). Each code has a token bucket, and
+ * another one for each peer or client. The next line reports how many were omitted. So an operator sees each kind of
+ * event, and one client cannot hide what happens to others.
+ */
+import { TokenBucket } from '../base/token-bucket.ts';
+import type { Log } from '../replica/ports.ts';
+
+/** The rate limits of one log code: for each peer or client, and in total. */
+export const LOG_RATE_LIMITS = {
+  ofOne: { max: 64, perSecond: 4 },
+  ofAll: { max: 1_024, perSecond: 64 },
+} as const;
+
+/** The maps are bounded, because codes are constants of this program, and ids belong to authenticated members. */
+export function rateLimitedLog(log: Log, deps: { readonly nowMs: () => number }): Log {
+  const ofAll = new Map<string, TokenBucket>();
+  /** By code, and the id of the peer or client. */
+  const ofOne = new Map<string, TokenBucket>();
+  const leftOut = new Map<string, number>();
+  return (level, code, text, detail) => {
+    const id = detail?.['peer'] ?? detail?.['client'];
+    const about = typeof id === 'string' ? `${code} ${id}` : `${code} `;
+    const buckets = [
+      ofAll.get(code) ?? new TokenBucket(LOG_RATE_LIMITS.ofAll),
+      ofOne.get(about) ?? new TokenBucket(LOG_RATE_LIMITS.ofOne),
+    ] as const;
+    ofAll.set(code, buckets[0]);
+    ofOne.set(about, buckets[1]);
+    const now = deps.nowMs();
+    const omitted = leftOut.get(about) ?? 0;
+    if (!buckets.every((each) => each.has(now))) return void leftOut.set(about, omitted + 1);
+    for (const each of buckets) each.take(1, now);
+    leftOut.delete(about);
+    log(level, code, text, omitted === 0 ? detail : { ...detail, leftOut: omitted });
+  };
+}

@@ -1,0 +1,138 @@
+/** A node's metrics, which outlive its replicas. They are summarised only on request. */
+import { equalBytes } from '../base/bytes.ts';
+import { DurationHistogram } from '../base/durations.ts';
+import { EPOCH_PROBE } from '../client/admin/epoch-probe.ts';
+import type { EntryHeader } from '../consensus/model/header.ts';
+import type { ClientId } from '../consensus/model/ids.ts';
+import type { RefusalBody, RefusalCode } from '../consensus/model/message.ts';
+import type { ClientRequest } from '../consensus/model/request.ts';
+import { describeSlowLeader } from '../consensus/model/slowness.ts';
+import type { SlowLeaderCause, SlowLeaderReport } from '../consensus/model/slowness.ts';
+import { encodeCommand } from '../key-value/command.ts';
+import { readErrorCode, RESULT_ERRORS, type ResultCode } from '../machine/error-result.ts';
+import { isSnapshotCommand } from '../machine/host-query.ts';
+import { parseStatusReport } from '../wire/report.ts';
+import type { ReportCounters, RefusalSummary, StatusReport } from '../wire/report.ts';
+import type { Log } from './ports.ts';
+
+export function zeroCounters(): ReportCounters {
+  return parseStatusReport({}).counters;
+}
+
+export class NodeMetrics {
+  readonly counters: ReportCounters = zeroCounters();
+  /** The duration of each synced write to the log. */
+  readonly syncs: DurationHistogram = new DurationHistogram();
+  /**
+   * The time from an entry's timestamp until its requests were executed. It compares the clocks of the leader and of
+   * this node.
+   */
+  readonly commits: DurationHistogram = new DurationHistogram();
+  /** The last refusal to a client by code, so that operators can find the reason. */
+  readonly refusals: Map<
+    RefusalCode | ResultCode,
+    Omit<RefusalSummary, 'agoMs'> & { readonly atMs: number }
+  > = new Map();
+  /**
+   * S5: for each cause, the last leader that was replaced after this voter found it slow, and the number of such
+   * leaders.
+   */
+  readonly slowLeaders: Map<
+    SlowLeaderCause,
+    SlowLeaderReport & { readonly count: number; readonly atMs: number }
+  > = new Map();
+}
+
+export type NodeMetricsReport = Pick<
+  StatusReport,
+  'counters' | 'timings' | 'refused' | 'slowLeaders'
+>;
+
+export function recordRefusal(
+  { counters, refusals }: Pick<NodeMetrics, 'counters' | 'refusals'>,
+  client: ClientId,
+  body: RefusalBody,
+  atMs: number,
+): void {
+  counters.refusals++;
+  remember(refusals, client, body, atMs);
+}
+
+/**
+ * Counts commands and reads that the machine refused, for example for lack of a permission or of space. The results of
+ * the client library's epoch query and of the snapshot command (B1) look like refusals, but are not counted.
+ */
+export function recordRefusedResults(
+  { refusals }: Pick<NodeMetrics, 'refusals'>,
+  client: ClientId,
+  commands: readonly Uint8Array[],
+  results: readonly Uint8Array[],
+  atMs: number,
+): void {
+  results.forEach((result, at) => {
+    const code = readErrorCode(result);
+    const command = commands[at];
+    if (code === null || (command !== undefined && isOwn(command))) return;
+    remember(refusals, client, { code, detail: RESULT_ERRORS[code] }, atMs);
+  });
+}
+
+const EPOCH_QUERY_COMMAND = encodeCommand(EPOCH_PROBE);
+
+function isOwn(command: Uint8Array): boolean {
+  return isSnapshotCommand(command) || equalBytes(command, EPOCH_QUERY_COMMAND);
+}
+
+function remember(
+  refusals: NodeMetrics['refusals'],
+  client: ClientId,
+  { code, detail }: { readonly code: RefusalCode | ResultCode; readonly detail: string },
+  atMs: number,
+): void {
+  const count = (refusals.get(code)?.count ?? 0) + 1;
+  refusals.set(code, { code, count, client, detail, atMs });
+}
+
+/** S5: logs and counts that a slow leader was replaced. */
+export function recordSlowLeader(
+  { slowLeaders }: NodeMetrics,
+  slowness: SlowLeaderReport,
+  atMs: number,
+  log: Log,
+): void {
+  const count = (slowLeaders.get(slowness.cause)?.count ?? 0) + 1;
+  slowLeaders.set(slowness.cause, { ...slowness, count, atMs });
+  const text = `leader ${slowness.leader} was replaced for being slow: ${describeSlowLeader(slowness)}`;
+  log('warn', 'slow-leader-replaced', text, { ...slowness });
+}
+
+/** Counts the outcomes of one entry. */
+export function recordExecution(
+  { counters, commits }: NodeMetrics,
+  { timestamp }: EntryHeader,
+  requests: readonly ClientRequest[],
+  wallMs: number,
+): void {
+  if (requests.length === 0) return;
+  commits.add(wallMs - timestamp, requests.length);
+  for (const { statement } of requests) counters.commands += statement.count;
+}
+
+export function summarizeMetrics(
+  { counters, syncs, commits, refusals, slowLeaders }: NodeMetrics,
+  nowMs: number,
+): NodeMetricsReport {
+  const slow = [...slowLeaders.values()].map(({ atMs, ...last }) => ({
+    ...last,
+    agoMs: Math.round(nowMs - atMs),
+  }));
+  return {
+    ...(slow.length > 0 && { slowLeaders: slow }),
+    counters: { ...counters },
+    timings: { syncs: syncs.read(), commits: commits.read() },
+    // Readers of the report take only the first ones, so the newest come first.
+    refused: [...refusals.values()]
+      .sort((a, b) => b.atMs - a.atMs)
+      .map(({ atMs, ...refusal }) => ({ ...refusal, agoMs: Math.round(nowMs - atMs) })),
+  };
+}

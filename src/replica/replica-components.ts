@@ -1,0 +1,235 @@
+/** The components of a replica, and how they are connected. */
+import { unreachable } from '../base/assert.ts';
+import { limits } from '../base/limits.ts';
+import type { CoreEvent, Effect, WriteTicket } from '../consensus/core.ts';
+import { newGatedFeatures } from '../consensus/model/configuration.ts';
+import type { Entry } from '../consensus/model/entry.ts';
+import type { LogIndex, NodeId } from '../consensus/model/ids.ts';
+import type { RequestOutcome } from '../machine/machine.ts';
+import { ClientResponder } from './client-responder.ts';
+import { EntryApplier } from './applier.ts';
+import { ClientFairScheduler } from './client-accounts.ts';
+import { ClientHandler } from './client-handler.ts';
+import { EarlyReplies } from './early-replies.ts';
+import type { HostFailureCode } from './failure.ts';
+import { isSupportedByAll, acceptsProcessSessions } from './features.ts';
+import { FetchServer } from './fetch-server.ts';
+import { GroupCommitWriter } from './group-writer.ts';
+import { createRoleLookup } from './machine-entry.ts';
+import type { NodeMetrics } from './node-metrics.ts';
+import { Outbox } from './outbox.ts';
+import { PeerRateLimiter } from './peer-accounts.ts';
+import { PeerHandler } from './peer-handler.ts';
+import type { AnyPeerMessage } from './protocol.ts';
+import { ReceiptHandler } from './receipt-handler.ts';
+import type { ReplicaDeps, ReplicaOptions } from './replica-deps.ts';
+import { ReplyModeRegistry } from './reply-kinds.ts';
+import { SharedReplies } from './shared-replies.ts';
+import type { HostStatus } from './status.ts';
+import { WORK_COST_US } from './work.ts';
+
+/** The events that the components report to their replica. */
+interface ComponentCallbacks<M> {
+  readonly onDurable: (ticket: WriteTicket) => void;
+  readonly onApplied: (entry: Entry, outcomes: readonly RequestOutcome[]) => void;
+  /** Called when reads see the state after this entry. */
+  readonly onWritten: (index: LogIndex) => void;
+  readonly onLoaded: (peer: NodeId, entries: readonly Entry[]) => void;
+  readonly onIdle: () => void;
+  readonly onFailure: (code: HostFailureCode, error: unknown) => void;
+  readonly happened: (event: CoreEvent<M>) => void;
+  readonly wake: () => void;
+  readonly status: () => HostStatus;
+}
+
+export interface ReplicaComponents<M extends AnyPeerMessage> {
+  readonly writer: GroupCommitWriter;
+  readonly outbox: Outbox<M>;
+  readonly applier: EntryApplier;
+  readonly fetches: FetchServer;
+  /** Reads entries for a follower in plain Raft. The core asks for one load per peer at a time, so they are bounded. */
+  readonly load: (effect: Extract<Effect, { type: 'load' }>) => void;
+  readonly answers: ClientResponder;
+  readonly early: EarlyReplies;
+  readonly shared: SharedReplies;
+  readonly receipts: ReceiptHandler;
+  readonly peers: PeerHandler<M>;
+  readonly clients: ClientHandler;
+  readonly clientAccounts: ClientFairScheduler;
+}
+
+export function createReplicaComponents<M extends AnyPeerMessage>(
+  { self, configuration }: ReplicaOptions,
+  deps: ReplicaDeps<M>,
+  measures: NodeMetrics,
+  replica: ComponentCallbacks<M>,
+): ReplicaComponents<M> {
+  const { core, wire, signer, verifier, replyPolicy, machine, store, links, context, epochs } =
+    deps;
+  const { clock, log, replyKinds = new ReplyModeRegistry() } = deps;
+  const { counters, refusals, syncs } = measures;
+  const { epoch, members, parameters } = configuration;
+  const { onIdle, happened } = replica;
+  const onMachineFailure = (error: unknown): void => replica.onFailure('machine-failed', error);
+  const onStoreFailure = (error: unknown): void => replica.onFailure('store-failed', error);
+  const nowMs = (): number => clock.now().monotonicMs;
+  const roleOf = createRoleLookup(configuration);
+
+  const clientAccounts = new ClientFairScheduler();
+  const peerAccounts = new PeerRateLimiter();
+  const others = members.map(({ id }) => id).filter((id) => id !== self);
+  const outbox = new Outbox<M>({ others }, { links, counters, wire });
+  const answers = new ClientResponder({
+    core,
+    context,
+    signer,
+    replyPolicy,
+    links,
+    counters,
+    refusals,
+    nowMs,
+    epoch,
+    onSent: (client, bytes) =>
+      clientAccounts.charge(
+        client,
+        WORK_COST_US.answer + bytes * WORK_COST_US.byteAnswered,
+        nowMs(),
+      ),
+  });
+  const early = new EarlyReplies({ context, machine, replyKinds, answers });
+  const shared = new SharedReplies({ replyKinds, replyPolicy, answers });
+  const writer = new GroupCommitWriter({
+    store,
+    syncs,
+    nowMs,
+    onDurable: replica.onDurable,
+    onFailure: onStoreFailure,
+  });
+  const applier = new EntryApplier({
+    machine,
+    store,
+    configuration,
+    roleOf,
+    onState: deps.onState,
+    onApplied: (entry, outcomes) => {
+      receipts.cacheHeader(entry);
+      replica.onApplied(entry, outcomes);
+    },
+    onWritten: replica.onWritten,
+    onExecuted: (entry, outcomes, term) => early.executed(entry, outcomes, term),
+    onIdle,
+    onFailure: onMachineFailure,
+  });
+  const receipts = new ReceiptHandler({
+    context,
+    machine,
+    store,
+    replyKinds,
+    answers,
+    committed: () => applier.target,
+    charge: (client, us) => clientAccounts.charge(client, us, nowMs()),
+  });
+  return {
+    writer,
+    outbox,
+    answers,
+    early,
+    shared,
+    receipts,
+    clientAccounts,
+    applier,
+    fetches: new FetchServer({
+      core,
+      store,
+      epochs,
+      nowMs,
+      mayRead: deps.mayRead ?? (() => true),
+      accounts: peerAccounts,
+      send: (to, body, after) =>
+        outbox.send({ type: 'send', to, message: wire.entries(body), after }, writer.durable),
+      onIdle,
+      onFailure: onStoreFailure,
+    }),
+    load: ({ peer, from, upTo }) => {
+      const { fetchEntriesMax, fetchBytesMax } = limits;
+      store
+        .readCommitted(from, upTo, fetchEntriesMax, fetchBytesMax)
+        .then((entries) => replica.onLoaded(peer, entries), onStoreFailure);
+    },
+    peers: new PeerHandler<M>(
+      { shareBytes: parameters.capacityBytes / members.length },
+      { core, wire, links, counters, nowMs, accounts: peerAccounts, happened },
+    ),
+    clients: new ClientHandler({
+      context,
+      verifier,
+      machine,
+      links,
+      log,
+      counters,
+      refusals,
+      replyKinds,
+      epoch,
+      roleOf,
+      nowMs,
+      answerSnapshot: deps.answerSnapshot,
+      answerNextKey: deps.answerNextKey,
+      answers,
+      accounts: clientAccounts,
+      receipts,
+      status: replica.status,
+      takesSessions: () => acceptsProcessSessions({ self, ...configuration }, deps),
+      unreadIn: (next) =>
+        newGatedFeatures(configuration, next).find(
+          (novelty) => !isSupportedByAll(novelty, { self, ...configuration }, deps),
+        ),
+      isOfLaterEpoch: (client) => (deps.linkKeys?.('client', client) ?? []).length > 0,
+      onRequest: (request) => {
+        replyPolicy?.asked(request);
+        early.asked(request);
+        shared.asked(request);
+        happened({ type: 'requested', request });
+      },
+      isPastEpoch: () => core.basicStatus().isPastEpoch === true,
+      // N3: a client is reading, so it needs the prepared entries to be committed soon.
+      onRead: () => {
+        if (core.basicStatus().isHolding === true) happened({ type: 'read' });
+      },
+      onChange: (change) => happened({ type: 'change', change }),
+      wake: replica.wake,
+      onFailure: onMachineFailure,
+    }),
+  };
+}
+
+export function runEffect<M extends AnyPeerMessage>(
+  effect: Exclude<Effect<M>, { type: 'succeed' | 'halt' | 'slow-leader-replaced' }>,
+  parts: ReplicaComponents<M>,
+  deps: Pick<ReplicaDeps<M>, 'log' | 'onSettled'>,
+): void {
+  switch (effect.type) {
+    case 'store':
+      return parts.writer.add(effect.ticket, effect.records);
+    case 'send':
+      return parts.outbox.send(effect, parts.writer.durable);
+    case 'prepared':
+      return parts.early.isWanted ? parts.applier.prepare(effect.term, effect.entries) : undefined;
+    case 'apply':
+      return parts.applier.push(effect.entries);
+    case 'answer':
+    case 'serve':
+      return parts.fetches.ask(effect.to, effect);
+    case 'load':
+      return parts.load(effect);
+    case 'settled':
+      return deps.onSettled?.();
+    case 'repeated':
+      return parts.clients.repeated(effect.request);
+    case 'overloaded':
+      return parts.answers.overloaded(effect.request);
+    case 'report':
+      return deps.log(effect.level, effect.code, effect.text, effect.detail);
+    default:
+      return unreachable(effect);
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * K4: the snapshots that a node retains: the one that the log's base record names, its predecessor, and the newest
+ * later ones.
+ */
+import { limits } from '../../base/limits.ts';
+import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
+import type { LocalSnapshot } from './snapshot-builder.ts';
+
+export class RetainedSnapshots {
+  #named: LocalSnapshot | null = null;
+  /** Peers may still download this one. */
+  #previous: LocalSnapshot | null = null;
+  #newest: readonly LocalSnapshot[] = [];
+
+  /** The snapshot that the durable log names as the replacement of its deleted entries, if all parts are stored. */
+  get named(): LocalSnapshot | null {
+    return this.#named;
+  }
+
+  /** The snapshots that the node signs (K2). */
+  get all(): readonly LocalSnapshot[] {
+    return this.#named === null ? this.#newest : [this.#named, ...this.#newest];
+  }
+
+  at(index: LogIndex): LocalSnapshot | undefined {
+    return this.all.findLast(({ position }) => position.index === index);
+  }
+
+  /** The parts that must not be deleted. */
+  get parts(): readonly Hash[] {
+    return [this.#previous, ...this.all].flatMap(snapshotFileDigests);
+  }
+
+  add(own: LocalSnapshot): void {
+    this.#newest = [...this.#newest, own].slice(-limits.checkpointsPerVoterMax);
+  }
+
+  /** Records that the log's base record now names this snapshot. */
+  name(own: LocalSnapshot): void {
+    if (own.snapshot !== this.#named?.snapshot) this.#previous = this.#named;
+    this.#named = own;
+    this.#newest = this.#newest.filter(({ position }) => position.index > own.position.index);
+  }
+
+  /** Records that the node's state was replaced by this snapshot. */
+  replace(own: LocalSnapshot): void {
+    this.#newest = [own];
+  }
+}
+
+/** The digests of a snapshot's files. */
+export function snapshotFileDigests(own: LocalSnapshot | null): readonly Hash[] {
+  return own === null ? [] : [own.snapshot, ...own.manifest.parts];
+}

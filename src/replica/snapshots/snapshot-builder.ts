@@ -1,0 +1,203 @@
+/** K1: builds a snapshot of the state when one is due, while further entries are applied. */
+import { errorText } from '../../base/text.ts';
+import { positionOf } from '../../consensus/model/entry.ts';
+import type { Entry } from '../../consensus/model/entry.ts';
+import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
+import type { Position } from '../../consensus/model/position.ts';
+import type { DatabaseIterator } from '../../machine/database.ts';
+import type { SnapshotManifest } from '../../wire/snapshot.ts';
+import type { SnapshotRange } from './snapshot-layout.ts';
+import { SnapshotPartWriter } from './parts.ts';
+import { SNAPSHOT_SIZES } from './ports.ts';
+import type { FrozenState, SnapshotManagerDeps, SnapshotSizes } from './ports.ts';
+
+/** How many rows, or bytes, are read at once. This takes a millisecond or two. */
+const SCAN_BATCH_ROWS = 1_024;
+export const SNAPSHOT_SCAN_BATCH_BYTES = 262_144;
+/**
+ * The pause after each batch of rows. While entries are applied, the pause is nine times as long as reading the batch,
+ * within these bounds. All nodes take snapshots at the same time, and writes need a quorum, so snapshots must not slow
+ * the nodes down.
+ */
+const PAUSE_MS = 5;
+const PAUSE_MS_MAX = 1_000;
+const BUSY_PAUSE_FACTOR = 9;
+
+/** A snapshot that this node made, or installed. */
+export interface LocalSnapshot {
+  readonly position: Position;
+  readonly snapshot: Hash;
+  readonly manifest: SnapshotManifest;
+}
+
+interface SnapshotBuilderDeps extends Pick<
+  SnapshotManagerDeps,
+  'parts' | 'openState' | 'lastCut' | 'digest' | 'clock' | 'log' | 'sizes' | 'onUnreadable'
+> {
+  /** Called with the finished snapshot, or with null after a failure, which is logged. */
+  readonly onBuilt: (own: LocalSnapshot | null) => void;
+}
+
+export class SnapshotBuilder {
+  readonly #deps: SnapshotBuilderDeps;
+  readonly #sizes: SnapshotSizes;
+  /**
+   * The growth of the log since the last snapshot began. `seen`: how many of the entries were applied before the last
+   * pause.
+   */
+  #grown = { entries: 0, bytes: 0, seen: 0 };
+  #stateBytes = 0;
+  /** The snapshot in progress, or null. */
+  #present: {
+    readonly index: LogIndex;
+    readonly writer: SnapshotPartWriter;
+    /** Whether the snapshot reads the whole state. */
+    readonly isWhole: boolean;
+  } | null = null;
+
+  constructor(deps: SnapshotBuilderDeps) {
+    this.#deps = deps;
+    this.#sizes = deps.sizes ?? SNAPSHOT_SIZES;
+  }
+
+  /** The parts that are stored so far. */
+  get parts(): readonly Hash[] {
+    return this.#present?.writer.parts ?? [];
+  }
+
+  /** How many bytes of the state the snapshot in progress has read. */
+  get bytes(): number {
+    return this.#present?.writer.bytes ?? 0;
+  }
+
+  /** The index of the snapshot in progress. */
+  get index(): LogIndex | null {
+    return this.#present?.index ?? null;
+  }
+
+  /** The node's state was replaced, so a snapshot in progress is abandoned. */
+  reset(stateBytes: number): void {
+    this.#present = null;
+    this.#stateBytes = stateBytes;
+    this.#grown = { entries: 0, bytes: 0, seen: 0 };
+  }
+
+  /** Called after this entry is applied. */
+  applied(entry: Entry, stateDigest: Hash, isOrdered = false): void {
+    this.#grown.entries++;
+    this.#grown.bytes += entry.payload.length;
+    const growth = { ...this.#grown, stateBytes: this.#stateBytes };
+    // B1: a snapshot for a backup replaces the one in progress.
+    if (
+      !isOrdered &&
+      (this.#present !== null || !isSnapshotDue(entry.header.index, growth, this.#sizes))
+    )
+      return;
+    // K7: only a snapshot that reads the whole state detects disk corruption. If a backup's snapshot replaces such a
+    // snapshot, it reads the whole state, too.
+    this.#begin(entry, stateDigest, !isOrdered || this.#present?.isWhole === true);
+  }
+
+  /** Begins a snapshot of the state after this entry. `isWhole`: it reuses no parts. */
+  #begin(entry: Entry, stateDigest: Hash, isWhole: boolean): void {
+    const position = positionOf(entry);
+    this.#grown = { entries: 0, bytes: 0, seen: 0 };
+    const writer = new SnapshotPartWriter(this.#deps.parts, this.#deps.digest, this.#sizes);
+    this.#present = { index: position.index, writer, isWhole };
+    const begun = this.#deps.lastCut.begin(isWhole);
+    // The state is opened at once, because the snapshot must not contain later entries.
+    const state = this.#deps.openState();
+    void this.#build(state, begun.ranges, writer)
+      .then(async (isDone) => (isDone ? writer.end({ header: entry.header, stateDigest }) : null))
+      .catch((error: unknown) => {
+        if (this.#present?.writer === writer) this.#warn(position, errorText(error));
+        return null;
+      })
+      .then((written) => {
+        if (this.#present?.writer !== writer) return;
+        this.#present = null;
+        if (written !== null) {
+          this.#stateBytes = writer.bytes;
+          begun.end(writer.ranges);
+        }
+        this.#deps.onBuilt(written && { position, ...written });
+      });
+  }
+
+  /** Writes the snapshot's parts. Returns false if the snapshot was abandoned. */
+  async #build(
+    state: FrozenState,
+    ranges: readonly SnapshotRange[],
+    writer: SnapshotPartWriter,
+  ): Promise<boolean> {
+    try {
+      for (const range of ranges) {
+        if (writer.reuse(range)) continue;
+        if (!(await this.#read(state.iterator(range), writer))) return false;
+      }
+      return true;
+    } finally {
+      await state.close();
+    }
+  }
+
+  async #read(records: DatabaseIterator, writer: SnapshotPartWriter): Promise<boolean> {
+    const { clock } = this.#deps;
+    try {
+      for (;;) {
+        const sinceMs = clock.now().monotonicMs;
+        const rows = await records.nextv(SCAN_BATCH_ROWS).catch((error: unknown) => {
+          if (this.#present?.writer === writer) this.#deps.onUnreadable(error);
+          throw error;
+        });
+        if (rows.length === 0) return true;
+        await writer.add(rows);
+        await this.#pause(clock.now().monotonicMs - sinceMs);
+        if (this.#present?.writer !== writer) return false;
+      }
+    } finally {
+      await records.close();
+    }
+  }
+
+  #pause(roundMs: number): Promise<void> {
+    const grown = this.#grown;
+    const wantedMs = grown.entries > grown.seen ? BUSY_PAUSE_FACTOR * roundMs : 0;
+    grown.seen = grown.entries;
+    return new Promise((resolve) => {
+      const restMs = Math.min(Math.max(PAUSE_MS, wantedMs), PAUSE_MS_MAX);
+      const end = this.#deps.clock.every(restMs, () => {
+        end();
+        resolve();
+      });
+    });
+  }
+
+  #warn({ index }: Position, reason: string): void {
+    const text = `there is no snapshot of the state after entry ${index}, and the log keeps its entries until there is a later one: ${reason}`;
+    this.#deps.log('error', 'snapshot-failed', text, { index });
+  }
+}
+
+interface Growth {
+  /** The number of entries since the last snapshot. */
+  readonly entries: number;
+  readonly bytes: number;
+  /** The size of the state at the last snapshot. */
+  readonly stateBytes: number;
+}
+
+/**
+ * Whether to take a snapshot after this entry. A snapshot should cost less than the log that it replaces, so the log
+ * grows by twice the state's size in between. Snapshots are taken at indexes that are multiples of a power of two.
+ * Nodes that choose different powers still share the multiples of the larger one.
+ */
+export function isSnapshotDue(
+  index: number,
+  { entries, bytes, stateBytes }: Growth,
+  { spacingBytesMin, spacingOfState }: SnapshotSizes = SNAPSHOT_SIZES,
+): boolean {
+  let apart = 1;
+  while (index % (2 * apart) === 0) apart *= 2;
+  return apart * bytes >= Math.max(spacingOfState * stateBytes, spacingBytesMin) * entries;
+}

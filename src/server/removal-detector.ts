@@ -1,0 +1,90 @@
+/**
+ * G8: detects that the node was removed when its own log cannot show this. That happens while it waits for lost entries
+ * (D6) or a snapshot (K6), because peers send a removed node neither. The node asks its peers whether the newest known
+ * epoch has committed an entry.
+ */
+import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
+import { Keyring } from '../crypto/keyring.ts';
+import type { NodeSigner } from '../crypto/sign.ts';
+import { MessageVerifier } from '../crypto/verify.ts';
+import type { HostDeps } from '../replica/host.ts';
+import type { Links } from '../replica/ports.ts';
+import type { SnapshotManager } from '../replica/snapshots/snapshots.ts';
+import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
+import type { HostComponentDeps } from './host-parts.ts';
+
+/** Thrown when a node that was removed from the cluster tries to start. */
+export class RemovedError extends Error {
+  override readonly name = 'RemovedError';
+}
+
+export interface RemovalDetectorDeps extends Pick<
+  HostComponentDeps,
+  'newest' | 'clock' | 'context' | 'ed25519'
+> {
+  readonly links: Pick<Links, 'peers' | 'sendToPeer' | 'enter'>;
+  readonly snapshots: Pick<SnapshotManager, 'settled'>;
+  readonly signer: Pick<NodeSigner, 'sign'>;
+  readonly whyRemoved: HostDeps['whyRemoved'];
+}
+
+const INTERVAL_MS = 1_000;
+
+export class RemovalDetector {
+  readonly #deps: RemovalDetectorDeps;
+  /** Peers that have not answered yet. Only their answers are verified. */
+  readonly #asked = new Set<NodeId>();
+  /** The newest epoch for which a commit certificate has arrived. */
+  #committed: Epoch | null = null;
+  #stopClock: () => void = () => undefined;
+
+  constructor(deps: RemovalDetectorDeps) {
+    this.#deps = deps;
+  }
+
+  start(onRemoved: (reason: string) => void): void {
+    this.#stopClock = this.#deps.clock.every(INTERVAL_MS, () => this.#check(onRemoved));
+  }
+
+  stop(): void {
+    this.#stopClock();
+  }
+
+  #check(onRemoved: (reason: string) => void): void {
+    const { whyRemoved, snapshots, newest } = this.#deps;
+    const { epoch } = newest.configuration;
+    const reason = whyRemoved(() => (this.#committed === epoch ? epoch : snapshots.settled));
+    if (reason !== null) onRemoved(reason);
+    else if (whyRemoved(() => epoch) !== null) this.#ask(epoch);
+  }
+
+  /** M5: when an unlisted node sends a Ready, peers answer with the proof of their epoch, or of the next one. */
+  #ask(epoch: Epoch): void {
+    const { clock, signer, links } = this.#deps;
+    const timeMs = Math.round(clock.now().wallMs);
+    const statement = { epoch, committed: 0 as LogIndex, linked: false, timeMs };
+    const signed = signer.sign({ kind: 'ready', ...statement });
+    const frame = encodePeerMessage({ kind: 'ready', signed });
+    for (const [peer, { connected }] of links.peers()) {
+      if (!connected) continue;
+      this.#asked.add(peer);
+      links.sendToPeer(peer, frame);
+    }
+  }
+
+  hear(from: NodeId, frame: Uint8Array): void {
+    if (!this.#asked.has(from)) return;
+    const { context, ed25519, newest, links } = this.#deps;
+    const decoded = decodePeerMessage(frame, context);
+    if (!decoded.ok) return;
+    const message = decoded.value;
+    if (message.kind !== 'proof' && message.kind !== 'succession') return;
+    this.#asked.delete(from);
+    const { configuration, current } = newest;
+    const keyring = new Keyring({ configuration, genesis: current });
+    const verifier = new MessageVerifier({ keyring, ...context }, { ed25519 });
+    if (verifier.peerMessage(message).type !== 'verified') return;
+    if (message.kind === 'succession') links.enter(message.body);
+    else if (message.body.commit !== null) this.#committed = configuration.epoch;
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * The number of durable writes to the log, stored outside the log (D1). It lets a starting node detect that the end of
+ * the log, or all of it, is missing. LevelDB would mistake that for an interrupted write.
+ *
+ * The file is written after each write to the log, and is not synced itself. So after a power loss it may contain a
+ * lower number, but never a higher one. Its bytes are overwritten in place, within one sector.
+ */
+import {
+  closeSync,
+  constants,
+  fsync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  writeSync,
+} from 'node:fs';
+import { promisify } from 'node:util';
+import { utf8 } from '../base/bytes.ts';
+import { crc32c } from './journal.ts';
+
+export interface LogWriteCounter {
+  /** The number of writes known to be durable; 0 if unknown. */
+  readonly writes: number;
+  /** Records that LevelDB has synced this many writes. They count as durable once this call has finished. */
+  advance(writes: number): Promise<void> | void;
+}
+
+const LINE = /^(?<digits>\d{16}) (?<check>[0-9a-f]{8})\n$/u;
+
+function checksumOf(digits: string): string {
+  return crc32c(utf8(digits)).toString(16).padStart(8, '0');
+}
+
+export class FileWriteCounter implements LogWriteCounter {
+  readonly #file: number;
+  writes: number;
+  #closed = false;
+
+  /** @throws errors of the file system */
+  constructor(path: string) {
+    this.#file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644);
+    const bytes = Buffer.alloc(64);
+    const text = bytes.toString('latin1', 0, readSync(this.#file, bytes));
+    const { digits = '', check } = LINE.exec(text)?.groups ?? {};
+    // A damaged file counts as zero writes, so the node relies on the log alone.
+    this.writes = check === checksumOf(digits) ? Number(digits) : 0;
+    if (this.writes > 0) return;
+    // Gives the file its final size. From now on it is only overwritten.
+    ftruncateSync(this.#file, 0);
+    this.#write(0);
+    fsyncSync(this.#file);
+  }
+
+  /** @throws errors of the file system */
+  async advance(writes: number): Promise<void> {
+    // LevelDB 1.20 calls `fsync` (util/env_posix.cc), which on macOS leaves the data in the drive's cache. There,
+    // Node's own sync uses F_FULLFSYNC, which writes the drive's whole cache, whichever file it is called for.
+    if (process.platform === 'darwin') await promisify(fsync)(this.#file);
+    // A stopping node does not wait for a slow disk, and the descriptor may belong to another file by now.
+    if (!this.#closed) this.#write(writes);
+  }
+
+  #write(writes: number): void {
+    const digits = String(writes).padStart(16, '0');
+    writeSync(this.#file, `${digits} ${checksumOf(digits)}\n`, 0);
+    this.writes = writes;
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    closeSync(this.#file);
+  }
+}

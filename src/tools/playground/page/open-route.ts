@@ -1,0 +1,72 @@
+/** Resolves the route in a URL fragment, and starts its run. */
+import type { SimRuntime } from '../../simulator/runtime.ts';
+import { LESSON_SETUP } from '../lessons/common.ts';
+import { lessonActions, LessonProgress } from '../lessons/lesson.ts';
+import { LESSONS } from '../lessons/lessons.ts';
+import type { PageRoute } from '../run/link.ts';
+import { PlaygroundLinkError, parseRoute } from '../run/link.ts';
+import { PlaygroundRun } from '../run/run.ts';
+import { RecordedSeedRun } from '../run/seed-run.ts';
+import type { PlaybackRun } from './playback-run.ts';
+import { lessonPlayback, freePlayPlayback, seedPlayback } from './playback-run.ts';
+
+const PROTOCOLS = ['raft', 'tangaroa'] as const;
+
+export const NEW_RUN_ROUTE: PageRoute = { type: 'run', setup: LESSON_SETUP, actions: [], atMs: 0 };
+
+export function createEmptyPlayback(runtime: SimRuntime): PlaybackRun {
+  return freePlayPlayback(
+    new PlaygroundRun({ setup: LESSON_SETUP, protocols: PROTOCOLS, runtime }),
+  );
+}
+
+export interface ResolvedRoute {
+  readonly place: PageRoute;
+  /** Why the requested route was replaced by a fallback; null if it was not. */
+  readonly fault: string | null;
+}
+
+/** Parses a URL fragment. An empty fragment means the first lesson. */
+export function resolveRoute(hash: string): ResolvedRoute {
+  try {
+    const place = parseRoute(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
+    const isKnown = place.type !== 'lesson' || LESSONS.some(({ name }) => name === place.name);
+    if (isKnown) return { place, fault: null };
+    return { place: NEW_RUN_ROUTE, fault: 'There is no such lesson. Choose one above.' };
+  } catch (error) {
+    if (!(error instanceof PlaygroundLinkError)) throw error;
+    const fault = `This link cannot be read: ${error.message}. Here is a new run.`;
+    return { place: NEW_RUN_ROUTE, fault };
+  }
+}
+
+/** Starts the run of a route, and first replays the route's actions. */
+export async function openRoute(place: PageRoute, runtime: SimRuntime): Promise<PlaybackRun> {
+  switch (place.type) {
+    case 'lesson':
+      return openLesson(place.name, runtime);
+    case 'seed':
+      return seedPlayback(new RecordedSeedRun(place.seed, place.fixed, runtime));
+    case 'run': {
+      const { setup, actions, atMs } = place;
+      const planned = actions.map(({ action }) => action);
+      const run = new PlaygroundRun({ setup, protocols: PROTOCOLS, runtime, planned });
+      for (const timed of actions) {
+        await run.advance(timed.atMs);
+        await run.act(timed.action, timed.atMs);
+      }
+      await run.advance(atMs);
+      return freePlayPlayback(run);
+    }
+  }
+}
+
+async function openLesson(name: string, runtime: SimRuntime): Promise<PlaybackRun> {
+  const lesson = LESSONS.find((each) => each.name === name);
+  if (lesson === undefined) return createEmptyPlayback(runtime);
+  const { setup, protocols } = lesson;
+  const run = new PlaygroundRun({ setup, protocols, runtime, planned: lessonActions(lesson) });
+  const tour = new LessonProgress(lesson, run);
+  await tour.begin();
+  return lessonPlayback(tour, run);
+}

@@ -1,0 +1,60 @@
+/**
+ * The run that the page plays: a lesson, free play, or a simulator seed. All three have the same playback interface.
+ */
+import type { ProtocolName } from '../../../wire/protocol.ts';
+import type { LessonProgress } from '../lessons/lesson.ts';
+import type { PlaygroundRun } from '../run/run.ts';
+import type { RecordedSeedRun } from '../run/seed-run.ts';
+import type { ClusterRecorder } from '../run/recorder.ts';
+
+export interface RecordedCluster {
+  readonly protocol: ProtocolName;
+  readonly watcher: ClusterRecorder;
+}
+
+interface PlaybackSource {
+  readonly parts: () => readonly RecordedCluster[];
+  /** The time up to which the cluster was simulated. */
+  readonly nowMs: () => number;
+  /** Simulates up to this time, or as far as possible. */
+  readonly advance: (toMs: number) => Promise<void>;
+}
+
+export type PlaybackRun = PlaybackSource &
+  (
+    | { readonly type: 'lesson'; readonly tour: LessonProgress; readonly run: PlaygroundRun }
+    | { readonly type: 'run'; readonly run: PlaygroundRun }
+    | { readonly type: 'seed'; readonly seed: RecordedSeedRun }
+  );
+
+export function lessonPlayback(tour: LessonProgress, run: PlaygroundRun): PlaybackRun {
+  return {
+    type: 'lesson',
+    tour,
+    run,
+    parts: () => run.clusters,
+    nowMs: () => run.nowMs,
+    advance: (toMs) => tour.advance(toMs),
+  };
+}
+
+export function freePlayPlayback(run: PlaygroundRun): PlaybackRun {
+  return {
+    type: 'run',
+    run,
+    parts: () => run.clusters,
+    nowMs: () => run.nowMs,
+    advance: async (toMs) => void (await run.advance(toMs)),
+  };
+}
+
+/** A seed is simulated in the background, and the page shows the part that is finished. */
+export function seedPlayback(seed: RecordedSeedRun): PlaybackRun {
+  return {
+    type: 'seed',
+    seed,
+    parts: () => [seed],
+    nowMs: () => seed.nowMs,
+    advance: () => Promise.resolve(),
+  };
+}

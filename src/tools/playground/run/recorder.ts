@@ -1,0 +1,121 @@
+/** Watches a simulated cluster, and records what a picture needs. */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import type { SimNode } from '../../simulator/node/node.ts';
+import type { CoreOfEitherProtocol } from '../../simulator/protocol.ts';
+import type { SimCluster } from '../../simulator/world.ts';
+import { explainFrame } from './message.ts';
+import { buildCoreView, LogView } from './node-view.ts';
+import type { CoreView } from './node-view.ts';
+import { ClusterRecording } from './record.ts';
+import { RuleViolationDetector } from './violation-detector.ts';
+import type { ClientView, NodeView, ClusterScene } from './scene.ts';
+
+/** The facts about a cluster that its nodes do not know. */
+export interface ClusterRecorderDeps {
+  readonly nameOf: (clientOrNode: string) => string;
+  readonly clients: () => readonly ClientView[];
+  readonly isLying: (node: NodeId) => boolean;
+  readonly links: () => Pick<ClusterScene, 'cut' | 'slow'>;
+}
+
+const UNKNOWN: CoreView = {
+  role: 'follower',
+  term: 0,
+  leader: null,
+  log: [],
+  tally: null,
+  timer: null,
+  convicted: [],
+};
+/** A node as it was last seen. */
+interface CachedNodeView {
+  readonly steps: number;
+  readonly core: CoreOfEitherProtocol | null;
+  readonly log: LogView;
+  readonly view: NodeView;
+}
+
+const STOPPED = { role: 'follower', tally: null, timer: null } as const;
+
+export class ClusterRecorder {
+  readonly record: ClusterRecording = new ClusterRecording();
+  readonly #world: SimCluster;
+  readonly #surroundings: ClusterRecorderDeps;
+  /** The texts of entries by their names. */
+  readonly #texts = new Map<string, string>();
+  readonly #seen = new Map<NodeId, CachedNodeView>();
+  #scene: ClusterScene | null = null;
+
+  constructor(world: SimCluster, surroundings: ClusterRecorderDeps) {
+    this.#world = world;
+    this.#surroundings = surroundings;
+    const { nameOf } = surroundings;
+    const { protocol } = world.plan;
+    const referee =
+      protocol === 'tangaroa' ? new RuleViolationDetector(world, surroundings.isLying) : null;
+    world.network.watch = ({ from, to, ...flight }) => {
+      const named = { ...flight, from: nameOf(from), to: nameOf(to) };
+      const broken = referee?.check(flight) ?? null;
+      this.record.addFlight(named, explainFrame(named, protocol, world.context), broken);
+    };
+    world.watch = () => this.capture();
+    this.capture();
+  }
+
+  /** Records the present moment if anything visible has changed. */
+  capture(): void {
+    const before = this.#scene;
+    const scene = this.scene();
+    if (before !== null && isEqual(before, scene)) return;
+    this.#scene = scene;
+    this.record.addMoment(this.#world.scheduler.nowMs, scene);
+  }
+
+  scene(): ClusterScene {
+    const { voters } = this.#world.history.configuration;
+    const nodes = this.#world.candidates.filter(({ id, up }) => up || voters.includes(id));
+    return {
+      nodes: nodes.map((node) => this.#view(node, voters.includes(node.id))),
+      clients: this.#surroundings.clients(),
+      ...this.#surroundings.links(),
+    };
+  }
+
+  /** Returns the cached view of a node, unless the node took a step or an action affected it. */
+  #view(node: SimNode, votes: boolean): NodeView {
+    const { id, up: isUp, steps, core } = node;
+    const isLying = this.#surroundings.isLying(id);
+    const seen = this.#seen.get(id);
+    const now = { isUp, votes, isLying };
+    if (seen?.steps === steps && seen.core === core && areEqual(seen.view, now)) return seen.view;
+    const log = seen?.log ?? new LogView();
+    const viewed = core === null ? null : buildCoreView(core, log.update(core, this.#texts));
+    const known = viewed ?? seen?.view ?? UNKNOWN;
+    const made: NodeView = { ...known, ...(isUp ? {} : STOPPED), ...now, id };
+    // Most steps change nothing that is visible.
+    const view = seen !== undefined && areEqual(seen.view, made) ? seen.view : made;
+    this.#seen.set(id, { steps, core, log, view });
+    return view;
+  }
+}
+
+/** Whether a view already has these field values. Logs are compared by identity, which they keep until they change. */
+function areEqual(view: NodeView, part: Partial<NodeView>): boolean {
+  for (const name of Object.keys(part) as (keyof NodeView)[]) {
+    const [a, b] = [view[name], part[name]];
+    if (a === b) continue;
+    if (name === 'log' || typeof a !== 'object' || typeof b !== 'object') return false;
+    if (JSON.stringify(a) !== JSON.stringify(b)) return false;
+  }
+  return true;
+}
+
+function isEqual(a: ClusterScene, b: ClusterScene): boolean {
+  return (
+    a.nodes.length === b.nodes.length &&
+    a.nodes.every((node, i) => node === b.nodes[i]) &&
+    a.clients.every(({ requests }, i) => requests === b.clients[i]?.requests) &&
+    a.cut.join() === b.cut.join() &&
+    a.slow.join() === b.slow.join()
+  );
+}

@@ -1,0 +1,141 @@
+/** The traitors of a run: their coordinator, a traitor for each of their nodes, and their access to the network. */
+import type { CoreDeps } from '../../../consensus/core.ts';
+import { keyAfterChange } from '../../../consensus/model/change.ts';
+import { memberOf } from '../../../consensus/model/configuration.ts';
+import type { Configuration } from '../../../consensus/model/configuration.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
+import type { Epoch, NodeId, PublicKey } from '../../../consensus/model/ids.ts';
+import type { PeerMessage } from '../../../consensus/model/message.ts';
+import type { NodeSigner } from '../../../crypto/sign.ts';
+import { isSnapshotFrame } from '../../../wire/snapshot.ts';
+import { nodeIdOfAddress } from '../network.ts';
+import type { SimNetwork, ProcessAddress } from '../network.ts';
+import type { SimAdversary, SimContext } from '../protocol.ts';
+import { getAttackByName } from './catalogue.ts';
+import { TraitorCoordinator } from './coordination.ts';
+import type { ByzantineWrapper } from './byzantine-host.ts';
+import { Traitor } from './traitor.ts';
+import { TwinRouter } from './twins.ts';
+
+export class TangaroaAdversary implements SimAdversary {
+  readonly ids: ReadonlySet<NodeId>;
+  readonly #coordinator: TraitorCoordinator;
+  readonly #traitors: ReadonlyMap<NodeId, Traitor>;
+  readonly #twins: TwinRouter;
+  /** Whether traitors overhear replies to clients. Only attacks on etcd servers and watches need them. */
+  readonly #overhearsReplies: boolean;
+
+  /** `signerBy`: returns a signer with a key that the node has or had; null stands for the present key. */
+  constructor(grounds: SimContext, signerBy: (node: NodeId, key: PublicKey | null) => NodeSigner) {
+    const { plan, genesis, context, scheduler, traitorRandom: random, trace } = grounds;
+    const { traitors: newcomers = [], attacks: onEpochs = [] } = plan.changes ?? {};
+    const { attacks: onSnapshots = [] } = plan.snapshots ?? {};
+    const { attacks: onAnswers = [] } = plan.etcd ?? {};
+    const onWatches = plan.watches ?? [];
+    const plans = [...plan.traitors, ...newcomers].map(
+      (each) => [grounds.nodeIds[each.node] as NodeId, each] as const,
+    );
+    const ids = plans.map(([id]) => id);
+    this.#overhearsReplies = (plan.etcd !== null || plan.watches !== null) && ids.length > 0;
+    this.ids = new Set(ids);
+    const configurationOf = (epoch?: Epoch): Configuration =>
+      this.#coordinator.configurationOf(epoch);
+    const signerOf = (self: NodeId): NodeSigner =>
+      makeTraitorSigner({ self, configurationOf, signerBy: (key) => signerBy(self, key) });
+    const signers = new Map(ids.map((id) => [id, signerOf(id)]));
+    this.#coordinator = new TraitorCoordinator({
+      genesis,
+      context,
+      random: random.fork(),
+      signers,
+      signerBy,
+    });
+    const twinned = new Set(plans.filter(([, { twin }]) => twin).map(([id]) => id));
+    this.#twins = new TwinRouter({
+      scheduler,
+      random: random.fork(),
+      coordinator: this.#coordinator,
+      twinned,
+    });
+    this.#traitors = new Map(
+      plans.map(([id, { attacks }]) => {
+        const all = [...attacks, ...onEpochs, ...onSnapshots, ...onAnswers, ...onWatches];
+        const armed = all.map(({ name, trigger }) => ({
+          kind: grounds.scripts?.get(name)?.tangaroa ?? getAttackByName(name),
+          trigger,
+        }));
+        const say = (what: string): void => trace.add(scheduler.nowMs, id, what);
+        const deps = {
+          coordinator: this.#coordinator,
+          scheduler,
+          random: random.fork(),
+          trace: say,
+        };
+        return [id, new Traitor(id, armed, deps)];
+      }),
+    );
+  }
+
+  /** Lets the traitors overhear all frames, and splits the traffic between twins. */
+  join(network: SimNetwork): void {
+    if (this.ids.size === 0) return;
+    network.tap = (from, to, frame) => {
+      if (!isSnapshotFrame(frame)) this.#coordinator.overhear(from, to, frame);
+    };
+    network.splits = (from, to, frame) => this.#twins.splits(from, to, frame);
+  }
+
+  overhearAnswer(from: NodeId, frame: Uint8Array): void {
+    if (this.#overhearsReplies) this.#coordinator.overhearAnswer(from, frame);
+  }
+
+  /** Whether a traitor has signed with the stolen key that an honest node had in this epoch. */
+  isKeyStolen(id: NodeId, epoch: Epoch): boolean {
+    return this.#coordinator.isKeyStolen(id, epoch);
+  }
+
+  /** G6: called when a node starts the epoch that this entry begins. */
+  enter(id: NodeId, genesis: Entry): void {
+    if (this.ids.has(id)) this.#coordinator.enter(genesis);
+  }
+
+  /** The wrapper that applies a traitor's attacks. Null for honest nodes, and for the second process of a twin. */
+  wrapperFor(place: ProcessAddress): ByzantineWrapper<PeerMessage> | null {
+    return place === nodeIdOfAddress(place)
+      ? (this.#traitors.get(nodeIdOfAddress(place)) ?? null)
+      : null;
+  }
+
+  /** How often each attack acted. */
+  get exercised(): ReadonlyMap<string, number> {
+    const sums = new Map<string, number>();
+    for (const traitor of this.#traitors.values())
+      for (const [name, count] of traitor.exercised) sums.set(name, (sums.get(name) ?? 0) + count);
+    if (this.#twins.kept > 0) sums.set('twins', this.#twins.kept);
+    return sums;
+  }
+}
+
+interface TraitorSignerDeps {
+  readonly self: NodeId;
+  /** The configuration of an epoch that a traitor's node has entered; by default the newest. */
+  readonly configurationOf: (epoch?: Epoch) => Configuration;
+  /** Returns a signer with the given key of the node, or with its current key if it never had that one. */
+  readonly signerBy: (key: PublicKey | null) => NodeSigner;
+}
+
+/** A traitor has every key that its node ever had, and signs with the key for the statement's epoch. */
+function makeTraitorSigner({ self, configurationOf, signerBy }: TraitorSignerDeps): NodeSigner {
+  const by = (statement: { readonly kind: string; readonly epoch?: Epoch }): NodeSigner => {
+    const member = memberOf(configurationOf(statement.epoch), self);
+    if (member === null) return signerBy(null);
+    return signerBy(statement.kind === 'ready' ? keyAfterChange(member) : member.publicKey);
+  };
+  const sign: CoreDeps['sign'] = (statement) => by(statement).sign(statement);
+  return {
+    sign,
+    signBody: (body) => by(body).signBody(body),
+    signRefusal: (body) => by({ kind: 'refusal' }).signRefusal(body),
+    signSuccession: (body) => by({ kind: 'succession' }).signSuccession(body),
+  };
+}

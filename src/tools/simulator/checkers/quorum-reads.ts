@@ -1,0 +1,74 @@
+/**
+ * C5, C8: checks each quorum read of the client library, and the honest voters' replies to it, against
+ * `specification/rules.ts`. Also checks that a false reply cannot make a read wait.
+ */
+import type { CountedAnswers } from '../../../client/ports.ts';
+import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { ReadRequest, ReadReply } from '../../../consensus/model/message.ts';
+import type { StoreRecord } from '../../../consensus/model/record.ts';
+import { decodeAwaitedQuery } from '../../../wire/awaited-query.ts';
+import type { ConfigurationHistory } from '../changes/configuration-history.ts';
+import type { SpecReadReply } from '../specification/rules.ts';
+import { QUORUM_READ_RULES, READ_REPLY_RULE } from '../specification/rules.ts';
+import type { InvariantChecker } from './checker.ts';
+import { InvariantViolation } from './checker.ts';
+
+export interface VoterHistory {
+  readonly history: Pick<ConfigurationHistory, 'configurationOf' | 'proofsAfter'>;
+  readonly isHonest: (node: NodeId) => boolean;
+}
+
+export class QuorumReadChecker implements InvariantChecker {
+  readonly name = 'specification';
+  #reads = 0;
+  /** The highest index that any honest node has stored. The genesis has index 1. */
+  #highest = 1;
+
+  get tallies(): Readonly<Record<string, number>> {
+    return { 'reads without the log': this.#reads };
+  }
+
+  storing(_node: NodeId, records: readonly StoreRecord[]): void {
+    for (const record of records)
+      if (record.type === 'entry')
+        this.#highest = Math.max(this.#highest, record.entry.header.index);
+  }
+
+  /**
+   * A reader may ask voters to wait for an existing entry, or for the next one. A later entry might never be written.
+   */
+  asked({ query }: Pick<ReadRequest, 'query'>): void {
+    const awaited = decodeAwaitedQuery(query);
+    if (awaited.ok && awaited.value.since > this.#highest + 1)
+      throw new InvariantViolation(
+        this.name,
+        `C5: Voters that claim too much delay no read. But a client waits for entry ${awaited.value.since}, and no honest node has held one above ${this.#highest}`,
+      );
+  }
+
+  served({ since, ...answers }: CountedAnswers, cluster: VoterHistory): void {
+    this.#reads++;
+    const [heard, counted] = [answers.lowest.map(answerOf), answers.counted.map(answerOf)];
+    const epoch = Math.max(...counted.map((answer) => answer.epoch)) as Epoch;
+    const { voters } = cluster.history.configurationOf(epoch);
+    const read = { since, heard, counted, voters: voters.length };
+    const told = (): string => JSON.stringify(read);
+    for (const { rule, says, allows } of QUORUM_READ_RULES)
+      if (!allows(read))
+        throw new InvariantViolation(this.name, `${rule}: ${says} But a client got ${told()}`);
+    for (const answer of counted) {
+      const [next] = cluster.history.proofsAfter(answer.epoch as Epoch);
+      const end = next?.entry.header.index ?? Infinity;
+      if (cluster.isHonest(answer.voter as NodeId) && !READ_REPLY_RULE.allows(answer, end))
+        throw new InvariantViolation(
+          this.name,
+          `${READ_REPLY_RULE.rule}: ${READ_REPLY_RULE.says} But epoch ${answer.epoch} ended with ${end}, and a client got ${told()}`,
+        );
+    }
+  }
+}
+
+function answerOf({ signed: { signer, statement } }: Pick<ReadReply, 'signed'>): SpecReadReply {
+  const { epoch, applied, prepared } = statement;
+  return { voter: signer, epoch, applied, prepared };
+}

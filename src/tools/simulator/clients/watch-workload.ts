@@ -1,0 +1,73 @@
+/** The part of a program that puts, reads and watches values, some of which expire (C9, X1). */
+import type { GetAnswer } from '../../../client/api.ts';
+import type { TangaroaClient } from '../../../client/client.ts';
+import { TangaroaError } from '../../../client/errors.ts';
+import { WATCHED_KEYS } from '../checkers/read-values.ts';
+import type { ReadValueChecker } from '../checkers/read-values.ts';
+import type { SimCluster } from '../world.ts';
+
+/** The short lifetimes let some values expire while the cluster has no leader. */
+const TTLS_MS = [50, 400, 3_000];
+
+export class WatchWorkload {
+  readonly #world: SimCluster;
+  readonly #shown: ReadValueChecker;
+  /** The last answer of each watch. */
+  readonly #last = new Map<string, GetAnswer>();
+  #values = 0;
+
+  constructor(world: SimCluster) {
+    this.#world = world;
+    this.#shown = world.checkers.requests.shown;
+  }
+
+  /** Whether each watch has received the newest change. */
+  get isUpToDate(): boolean {
+    return WATCHED_KEYS.every((key) => {
+      const answer = this.#last.get(key);
+      return answer !== undefined && this.#shown.isNewest(key, answer, this.#world.wallMs());
+    });
+  }
+
+  watchAll(library: TangaroaClient): void {
+    for (const key of WATCHED_KEYS) void this.#watch(library, key);
+  }
+
+  async #watch(library: TangaroaClient, key: string): Promise<void> {
+    const { scheduler } = this.#world;
+    try {
+      let check = this.#shown.reads(key);
+      for await (const answer of library.watch(key)) {
+        check(answer);
+        this.#last.set(key, answer);
+        check = this.#shown.reads(key);
+      }
+    } catch (error) {
+      // Only the first read of a watch may fail, in a long outage.
+      const isOutage = error instanceof TangaroaError && error.retryable && !this.#last.has(key);
+      scheduler.after(0, () => {
+        if (!isOutage) throw error;
+        void this.#watch(library, key);
+      });
+    }
+  }
+
+  /** Makes a random delete, get or put. */
+  async call(library: TangaroaClient, timeoutMs: number): Promise<void> {
+    const { random, plan } = this.#world;
+    const key = random.pick(WATCHED_KEYS);
+    switch (random.below(4)) {
+      case 0:
+        await library.delete(key, { timeoutMs });
+        return;
+      case 1: {
+        const check = this.#shown.reads(key);
+        return check(await library.get(key, { timeoutMs }));
+      }
+      default: {
+        const lasting = plan.expiry ? { ttlMs: random.pick(TTLS_MS) } : {};
+        await library.put(key, `value ${++this.#values}`, { timeoutMs, ...lasting });
+      }
+    }
+  }
+}

@@ -1,0 +1,37 @@
+/** The parts of the simulation that a simulated node can use. */
+import type { EpochProof } from '../../../consensus/model/certificate.ts';
+import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
+import type { RawMachine } from '../../../machine/raw.ts';
+import type { SimNetwork, ProcessAddress } from '../network.ts';
+import type { SimContext, SimProtocol } from '../protocol.ts';
+
+export interface SimPeer {
+  readonly id: NodeId;
+  readonly place: ProcessAddress;
+  readonly up: boolean;
+  /** Called when the link to a peer works again. */
+  connected(peer: NodeId): void;
+  /** L1: the proofs of epochs that a node sends when another node connects to it. */
+  proofsAfter(epoch: Epoch): readonly EpochProof[];
+}
+
+export interface SimNodeEnvironment extends SimContext {
+  /** Makes the machine that every node runs. */
+  makeMachine(): RawMachine;
+  readonly protocol: SimProtocol;
+  readonly network: SimNetwork;
+  readonly nodes: readonly SimPeer[];
+  /** Terms in which a leader was elected. */
+  readonly elections: Set<number>;
+  /** The true time. No node's clock shows it exactly. */
+  wallMs(): number;
+  /** Whether checkers observe the honest nodes. */
+  readonly isChecked: boolean;
+  /** Whether more nodes are faulty than the protocol tolerates. Then it guarantees nothing. */
+  readonly isBetrayed: boolean;
+  isHonest(node: NodeId): boolean;
+  isHonestClient(client: ClientId): boolean;
+  sendToClient(from: NodeId, client: ClientId, frame: Uint8Array): void;
+  /** A node closes its connection to a client (L2). */
+  closeClient(from: NodeId, client: ClientId): void;
+}

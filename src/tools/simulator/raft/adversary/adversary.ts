@@ -1,0 +1,67 @@
+/** The traitors of a run of plain Raft. */
+import type { NodeId } from '../../../../consensus/model/ids.ts';
+import type { RaftMessage } from '../../../../consensus/raft/message.ts';
+import type { ByzantineWrapper } from '../../adversary/byzantine-host.ts';
+import type { SimNetwork, ProcessAddress } from '../../network.ts';
+import { nodeIdOfAddress } from '../../network.ts';
+import type { SimAdversary, SimContext } from '../../protocol.ts';
+import { getRaftAttackByName } from './catalogue.ts';
+import { OverheardRaftTraffic } from './overheard.ts';
+import { RaftTraitor, tryDecodeRaftMessage } from './traitor.ts';
+
+export class RaftAdversary implements SimAdversary {
+  readonly ids: ReadonlySet<NodeId>;
+  readonly #sim: SimContext;
+  readonly #overheard: OverheardRaftTraffic;
+  readonly #traitors: ReadonlyMap<NodeId, RaftTraitor>;
+
+  constructor(sim: SimContext) {
+    const { plan, nodeIds, genesis, context, scheduler, traitorRandom: random, trace } = sim;
+    this.#sim = sim;
+    this.#overheard = new OverheardRaftTraffic(genesis.entry);
+    this.#traitors = new Map(
+      plan.traitors.map(({ node, attacks }) => {
+        const id = nodeIds[node] as NodeId;
+        const armed = attacks.map(({ name, trigger }) => ({
+          kind: sim.scripts?.get(name)?.raft ?? getRaftAttackByName(name),
+          trigger,
+        }));
+        const traitor = new RaftTraitor(id, armed, {
+          genesis,
+          context,
+          scheduler,
+          overheard: this.#overheard,
+          random: random.fork(),
+          trace: (what) => trace.add(scheduler.nowMs, id, what),
+        });
+        return [id, traitor];
+      }),
+    );
+    this.ids = new Set(this.#traitors.keys());
+  }
+
+  join(network: SimNetwork): void {
+    if (this.ids.size > 0) network.tap = (from, to, frame) => this.#overhear(from, to, frame);
+  }
+
+  #overhear(from: ProcessAddress, to: ProcessAddress, frame: Uint8Array): void {
+    const message = tryDecodeRaftMessage(frame, this.#sim.context);
+    if (message === null) return;
+    // Learn only from honest nodes, because a traitor's messages may be false.
+    if (!this.ids.has(nodeIdOfAddress(from)))
+      this.#overheard.learn(nodeIdOfAddress(from), nodeIdOfAddress(to), message);
+    for (const traitor of this.#traitors.values())
+      traitor.overhear(nodeIdOfAddress(from), to, message);
+  }
+
+  wrapperFor(place: ProcessAddress): ByzantineWrapper<RaftMessage> | null {
+    return this.#traitors.get(nodeIdOfAddress(place)) ?? null;
+  }
+
+  get exercised(): ReadonlyMap<string, number> {
+    const sums = new Map<string, number>();
+    for (const { exercised } of this.#traitors.values())
+      for (const [name, count] of exercised) sums.set(name, (sums.get(name) ?? 0) + count);
+    return sums;
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Makes a traitor's honest core the leader. The core gets a forged leadership transfer (Raft dissertation, 3.10), so it
+ * campaigns at once, although a leader is active. An attack then changes its messages.
+ */
+import type { CoreInput } from '../../../../../consensus/core.ts';
+import type { NodeId } from '../../../../../consensus/model/ids.ts';
+import type { RaftMessage } from '../../../../../consensus/raft/message.ts';
+import type { Verified } from '../../../../../consensus/model/verified.ts';
+import type { Attack } from '../../../adversary/attack.ts';
+import type { RaftTraitor } from '../traitor.ts';
+
+export type RaftAttack = Attack<RaftMessage, RaftTraitor>;
+
+/**
+ * The traitor campaigns twice in quick succession, because the first campaign may fail for lack of the newest entries.
+ * Then it pauses, so that it does not interrupt a slow election on a busy machine.
+ */
+const AGAIN_MS = 400;
+const PAUSE_MS = 1_500;
+
+export function isTraitorLeading(me: RaftTraitor): boolean {
+  return me.status.role === 'leader';
+}
+
+/** Builds a `received` input that replaces a tick. */
+export function asReceivedInput(
+  { now }: CoreInput<RaftMessage>,
+  from: NodeId,
+  message: RaftMessage,
+): CoreInput<RaftMessage> {
+  return { type: 'received', now, from, message: message as Verified<RaftMessage> };
+}
+
+/** Wraps an attack so that the traitor seizes the leadership whenever it does not lead. */
+export function runAsLeader(
+  make: (me: RaftTraitor) => RaftAttack,
+): (me: RaftTraitor) => RaftAttack {
+  return (me) => {
+    let nextMs = -Infinity;
+    let campaigns = 0;
+    const attack = make(me);
+    const campaign = (input: CoreInput<RaftMessage>): CoreInput<RaftMessage> => {
+      const { leader } = me.overheard;
+      if (isTraitorLeading(me) || leader === null || me.nowMs < nextMs) return input;
+      nextMs = me.nowMs + (campaigns++ % 2 === 0 ? AGAIN_MS : PAUSE_MS);
+      const { term } = me.status;
+      return asReceivedInput(input, leader.node, { kind: 'transfer-leadership', term });
+    };
+    return {
+      ...attack,
+      onInput: (input) => {
+        const heard = input.type === 'tick' ? campaign(input) : input;
+        return attack.onInput === undefined ? heard : attack.onInput(heard, me);
+      },
+    };
+  };
+}
+
+/** Wraps an attack that needs another leader: if the traitor leads, it first transfers the leadership. */
+export function runAsFollower(
+  make: (me: RaftTraitor) => RaftAttack,
+): (me: RaftTraitor) => RaftAttack {
+  return (me) => {
+    let handedOver = -1;
+    const attack = make(me);
+    return {
+      ...attack,
+      onTick: () => {
+        const { term } = me.status;
+        if (isTraitorLeading(me) && term !== handedOver) {
+          handedOver = term;
+          me.send(me.random.pick(me.peers), { kind: 'transfer-leadership', term });
+        }
+        attack.onTick?.(me);
+      },
+    };
+  };
+}

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { SnapshotPartFetcher } from '../../src/backup/part-fetcher.ts';
+import { limits } from '../../src/base/limits.ts';
+import type { TangaroaClient } from '../../src/client/client.ts';
+import type { Hash, NodeId } from '../../src/consensus/model/ids.ts';
+import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
+
+const part = new Uint8Array(300).fill(1);
+const list = new Uint8Array(2 * limits.snapshotPartBytesMax + 32).fill(2);
+
+/** A cluster in which each node answers every query with its bytes in `held`. */
+function sourceOf(held: Readonly<Record<string, Uint8Array>>) {
+  const asked: string[] = [];
+  const piece = (node: NodeId, _: Hash, from: number) => {
+    asked.push(node);
+    const result = (held[node] as Uint8Array).slice(from, from + limits.snapshotPartBytesMax);
+    return Promise.resolve({ node, index: 9, result, digest: digest(result) });
+  };
+  const client = { nodes: Object.keys(held), leader: null, missing: [], snapshots: { piece } };
+  const source = new SnapshotPartFetcher(
+    client as unknown as TangaroaClient,
+    new AbortController().signal,
+  );
+  return { source, asked };
+}
+
+test.each([
+  ['a part', part, 1],
+  ['a list of very many parts', list, 3],
+])('B2: %s comes from one node', async (_, bytes, questions) => {
+  const { source, asked } = sourceOf({ n1: bytes, n2: bytes });
+  const got = await source.read(digest(bytes));
+  // Vitest is very slow at comparing arrays of this size.
+  expect(digest(got ?? new Uint8Array())).toBe(digest(bytes));
+  expect(asked).toEqual(Array.from({ length: questions }, () => 'n1'));
+});
+
+test('B2: bytes with another digest are refused', async () => {
+  const { source, asked } = sourceOf({ n1: list, n2: new Uint8Array(), n3: part });
+  expect(await source.read(digest(part))).toEqual(part);
+  expect(asked).toEqual(['n1', 'n1', 'n1', 'n2', 'n3']);
+  await expect(sourceOf({ n1: list }).source.read(digest(part))).rejects.toThrow(
+    'n1 sent other bytes than those that it signed',
+  );
+});
+
+test('a node that sends endless chunks is asked for only a few', async () => {
+  const { source, asked } = sourceOf({ n1: new Uint8Array(9 * limits.snapshotPartBytesMax) });
+  await expect(source.read(digest(part))).rejects.toThrow('n1 sent other bytes');
+  expect(asked).toHaveLength(4);
+});
+
+test('a part that all nodes have deleted is reported as missing', async () => {
+  const { source } = sourceOf({ n1: new Uint8Array(), n2: new Uint8Array() });
+  expect(await source.read(digest(part))).toBeNull();
+});

@@ -1,0 +1,27 @@
+/** C8: holds the queries to a fake node until an entry is applied. */
+import type { ReadRequest } from '../../src/consensus/model/message.ts';
+import { decodeReadQuery } from '../../src/wire/read-query.ts';
+
+export class FakeWaitingReads {
+  readonly #answer: (read: ReadRequest) => void;
+  #reads: ReadRequest[] = [];
+  /** False for nodes of earlier releases, which do not support such queries. */
+  isKnown = true;
+
+  constructor(answer: (read: ReadRequest) => void) {
+    this.#answer = answer;
+  }
+
+  /** Answers a query now, or once the cluster has applied its entry. */
+  ask(read: ReadRequest, applied: number): void {
+    const decoded = decodeReadQuery(read.query);
+    if (!this.isKnown || decoded.type !== 'awaited') return this.#answer(read);
+    const { since, query } = decoded.awaited;
+    if (since > applied) this.#reads.push(read);
+    else this.#answer({ ...read, query });
+  }
+
+  applied(index: number): void {
+    for (const read of this.#reads.splice(0)) this.ask(read, index);
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * A fake cluster that applies every change of an administrator after a short delay. The next voters are always ready.
+ */
+import { configurationAfterJoint } from '../../src/consensus/model/change.ts';
+import type { ConfigurationChange } from '../../src/consensus/model/change.ts';
+import type { Configuration } from '../../src/consensus/model/configuration.ts';
+import { FakeCluster } from './fake-cluster.ts';
+import type { FakeClusterOptions } from './fake-cluster.ts';
+
+const SOON_MS = 50;
+
+export class ReconfigurableFakeCluster extends FakeCluster {
+  ignores: (change: ConfigurationChange) => boolean = () => false;
+  /** G7: whether the leader completes a change by promoting the next voters. */
+  steps = true;
+
+  constructor(options: FakeClusterOptions = {}) {
+    super(4, 'tangaroa', options);
+    this.clock.every(SOON_MS, () => this.#obey());
+  }
+
+  get present(): Configuration {
+    return this.node(1).epochs.configuration;
+  }
+
+  #obey(): void {
+    const { epoch, target } = this.present;
+    const wanted = this.leader.changes.find(
+      ({ configuration }) => configuration.epoch === epoch + 1,
+    );
+    if (wanted !== undefined && !this.ignores(wanted)) return this.enter(wanted.configuration);
+    const isThere = target?.every((id) => this.nodes.some((node) => node.id === id && node.up));
+    if (this.steps && isThere === true) this.step();
+  }
+
+  step(): void {
+    this.enter(configurationAfterJoint(this.present, this.leader.id));
+  }
+}

@@ -1,0 +1,52 @@
+/** C11: tests which requests a client broadcasts to all voters. */
+import { expect, test } from 'vitest';
+import { Random } from '../../../src/base/random.ts';
+import type { ReplyTally } from '../../../src/client/writes/tally.ts';
+import { BroadcastPolicy } from '../../../src/client/writes/broadcast-policy.ts';
+import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
+
+/** A client whose one request took `tookMs`, and was answered at time 0 by shared replies with these counts. */
+function after(tookMs: number, roundTripMs = 2, counts = [1]): BroadcastPolicy {
+  const witnesses = new BroadcastPolicy({
+    parameters: () => DEFAULT_PARAMETERS,
+    quorumRoundTripMs: () => roundTripMs,
+    random: new Random(1),
+  });
+  const replies = counts.map(
+    (count, at) =>
+      [
+        `n${at}`,
+        { reply: { answer: { kind: 'shared-reply', signed: { statement: { count } } } } },
+      ] as const,
+  );
+  witnesses.answered(false, tookMs, new Map(replies) as unknown as ReplyTally, 0);
+  return witnesses;
+}
+
+test('C11: an answer counts as slow only if the round-trip time does not explain it', () => {
+  expect(after(31).shouldBroadcast(100, false, 0)).toBe(false);
+  expect(after(32).shouldBroadcast(100, false, 0)).toBe(true);
+  expect(after(180, 80).shouldBroadcast(100, false, 0)).toBe(false);
+});
+
+test('C11: a client broadcasts small requests, one at a time, for four times as long as the answer took', () => {
+  const witnesses = after(100);
+  expect(witnesses.shouldBroadcast(32_768, false, 399)).toBe(true);
+  expect(witnesses.shouldBroadcast(32_769, false, 0)).toBe(false);
+  expect(witnesses.shouldBroadcast(100, true, 0)).toBe(false);
+  expect(witnesses.shouldBroadcast(100, false, 400)).toBe(false);
+});
+
+test('C11: clients that share an entry take turns, whatever count a faulty voter claims', () => {
+  const witnesses = after(100, 2, [10, 10_000]);
+  const shown = Array.from({ length: 1_000 }).filter(() =>
+    witnesses.shouldBroadcast(100, false, 0),
+  );
+  expect(shown.length / 1_000).toBeCloseTo(0.1, 1);
+});
+
+test('C11: if broadcast requests are much quicker, the client broadcasts all requests', () => {
+  const witnesses = after(100, 2, [10]);
+  witnesses.answered(true, 7, new Map(), 0);
+  expect(witnesses.shouldBroadcast(100, true, 0)).toBe(true);
+});

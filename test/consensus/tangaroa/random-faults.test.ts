@@ -1,0 +1,50 @@
+/**
+ * Tests agreement, durability and progress under random faults. The simulator does the same with whole nodes and with
+ * traitors.
+ */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { Random } from '../../../src/base/random.ts';
+import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
+import { positionOf } from '../../../src/consensus/model/entry.ts';
+import { selectChain } from '../../../src/storage/log-entries.ts';
+import { TangaroaTestCluster } from './cluster.ts';
+import { runRandomFaults } from './random-faults.ts';
+
+/**
+ * D1: whichever prefix of its writes a crash leaves, the strict recovery finds everything that the node promised to
+ * keep.
+ */
+function checkDisks({ nodes, genesis }: TangaroaTestCluster): void {
+  for (const { disk } of nodes) {
+    const { accepted, prepared, term, commit, entries } = disk;
+    const low = commit === null ? positionOf(genesis) : certifiedPosition(commit);
+    if (accepted !== null && accepted.term === term?.term)
+      selectChain(entries, accepted.position, low.index + 1);
+    if (prepared !== null) selectChain(entries, certifiedPosition(prepared), low.index + 1);
+  }
+}
+
+function run(seed: number, size: number): void {
+  // B6: no honest voter considers itself an old copy.
+  const cluster = new TangaroaTestCluster(size, { noticesCopies: true });
+  runRandomFaults(cluster, new Random(seed), () => checkDisks(cluster));
+  for (const { reports, core } of cluster.nodes) {
+    expect(core.status().evidence).toEqual([]);
+    expect(reports).not.toContain('rogue');
+  }
+}
+
+const seeds = fc.integer({ min: 0, max: 2 ** 31 });
+
+test('D1, N2, N4, S3: all nodes execute the same requests, and all of them', () => {
+  fc.assert(fc.property(seeds, fc.constantFrom(1, 3, 4, 4, 5, 7), run), { numRuns: 10 });
+});
+
+test(
+  'D1, N2, N4, S3: all nodes execute all requests in the same order, for many seeds',
+  { tags: 'long', timeout: 600_000 },
+  () => {
+    fc.assert(fc.property(seeds, fc.integer({ min: 1, max: 7 }), run), { numRuns: 100 });
+  },
+);

@@ -1,0 +1,50 @@
+/** The answers that a gateway gets: true ones from real nodes, and nearly true ones from a faulty node. */
+import { ByteWriter } from '../../../src/base/writer.ts';
+import type { VoterResult } from '../../../src/client/reads/polls.ts';
+import {
+  decodeAnswer,
+  etcdAnswerWriter,
+  type EtcdAnswer,
+  type EtcdDataQuery,
+} from '../../../src/etcd/machine/query.ts';
+import type { EtcdMachineFixture } from '../machine/support.ts';
+
+export function voterResultOf(applied: number, answer: EtcdAnswer): VoterResult {
+  return {
+    applied,
+    result: { type: 'answer', bytes: ByteWriter.toBytes(etcdAnswerWriter(answer)) },
+  };
+}
+
+export async function queryVoter(
+  node: EtcdMachineFixture,
+  query: EtcdDataQuery,
+): Promise<VoterResult> {
+  const found = await node.askRaw(query);
+  const applied = node.index;
+  return typeof found === 'string'
+    ? { applied, result: { type: 'rejected', code: found.split(' ')[0] ?? '', text: '' } }
+    : { applied, result: { type: 'answer', bytes: found } };
+}
+
+/** How a faulty node answers: nearly the truth, or what another node answers. */
+export interface AnswerDistortion {
+  /** The node whose answer is changed. */
+  readonly of: number;
+  readonly applied: number;
+  readonly revision: number;
+  readonly hidden: number;
+}
+
+export function distortAnswer(
+  truth: readonly VoterResult[],
+  { of, hidden, ...more }: AnswerDistortion,
+): VoterResult {
+  const { applied, result } = truth[of]!;
+  const answer = result.type === 'answer' ? decodeAnswer(result.bytes) : null;
+  if (answer?.ok !== true) return { applied: applied + more.applied, result };
+  const { value } = answer;
+  const revision = Math.max(1, value.revision + more.revision);
+  const writes = 'writes' in value ? { writes: value.writes.slice(hidden) } : {};
+  return voterResultOf(applied + more.applied, { ...value, revision, ...writes } as EtcdAnswer);
+}

@@ -1,0 +1,98 @@
+/** A node's state in memory, and its snapshots. */
+import { expect } from 'vitest';
+import { compareBytes, utf8 } from '../../../src/base/bytes.ts';
+import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
+import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
+import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
+import { SnapshotLayout } from '../../../src/replica/snapshots/snapshot-layout.ts';
+import type { SnapshotSizes } from '../../../src/replica/snapshots/ports.ts';
+import { SnapshotBuilder } from '../../../src/replica/snapshots/snapshot-builder.ts';
+import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { MemoryPartStore } from './memory-parts.ts';
+
+const { genesis } = makeTestCluster();
+/** With these sizes, parts are small, and a snapshot is due after each entry. */
+export const sizes: SnapshotSizes = {
+  spacingBytesMin: 0,
+  spacingOfState: 0,
+  partBytesMin: 60,
+  partBytesMax: 240,
+};
+
+/** A state, and a node that takes snapshots of it. */
+export class SnapshotBuilderFixture {
+  readonly state = new Map<string, string>();
+  readonly lastCut = new SnapshotLayout();
+  readonly parts = new MemoryPartStore();
+  /** The keys that were read for snapshots. */
+  read: string[] = [];
+  roundMs = 2;
+  /** Called with the length of each pause. */
+  onRest: (ms: number) => void = () => undefined;
+  #nowMs = 0;
+  #index = 1;
+  #onCut: (snapshot: Hash | undefined) => void = () => undefined;
+  readonly #cutter = new SnapshotBuilder({
+    digest,
+    sizes,
+    parts: this.parts,
+    lastCut: this.lastCut,
+    clock: {
+      now: () => ({ monotonicMs: this.#nowMs, wallMs: 0 }),
+      defer: queueMicrotask,
+      every: (ms, callback) => {
+        this.onRest(ms);
+        return clearImmediate.bind(null, setImmediate(callback));
+      },
+    },
+    log: (_, code, text) => expect.unreachable(`${code}: ${text}`),
+    onUnreadable: (error) => expect.unreachable(String(error)),
+    onBuilt: (own) => this.#onCut(own?.snapshot),
+    openState: () => {
+      const then = [...this.state].map(([key, value]) => [utf8(key), utf8(value)] as const);
+      then.sort(([a], [b]) => compareBytes(a, b));
+      const close = (): Promise<void> => Promise.resolve();
+      return {
+        iterator: ({ gte, lt }) => {
+          const left = then.filter(
+            ([key]) => compareBytes(gte, key) <= 0 && compareBytes(key, lt) < 0,
+          );
+          this.read.push(...left.map(([key]) => Buffer.from(key).toString()));
+          const nextv = () => {
+            this.#nowMs += this.roundMs;
+            return Promise.resolve(left.splice(0, 3));
+          };
+          return { nextv, close };
+        },
+        close,
+      };
+    },
+  });
+
+  write(key: string, value: string | null): void {
+    this.lastCut.written(utf8(key));
+    if (value === null) this.state.delete(key);
+    else this.state.set(key, value);
+  }
+
+  /** Takes a snapshot for a backup, or one that is due. */
+  async takeSnapshot(isOrdered = true): Promise<Hash | undefined> {
+    const cut = new Promise<Hash | undefined>((resolve) => (this.#onCut = resolve));
+    this.apply(isOrdered);
+    return cut;
+  }
+
+  /** Applies the next entry. */
+  apply(isOrdered = false): void {
+    const header = { ...genesis.header, index: this.#index++ as LogIndex };
+    this.#cutter.applied({ ...genesis, header }, ZERO_HASH, isOrdered);
+  }
+
+  /** The snapshot that a node would take if it had just started. */
+  async takeFreshSnapshot(): Promise<Hash | undefined> {
+    const other = new SnapshotBuilderFixture();
+    for (const [key, value] of this.state) other.state.set(key, value);
+    other.#index = this.#index;
+    return other.takeSnapshot();
+  }
+}
