@@ -56,11 +56,12 @@ const CODE = [
 ];
 
 const SEEDS = [
-  script('simulator', 'sim', '--seeds', '18'),
-  script('simulator, plain Raft', 'sim', '--protocol', 'raft', '--seeds', '8'),
+  script('simulator', 'sim', '--seeds', '8'),
+  script('simulator, plain Raft', 'sim', '--protocol', 'raft', '--seeds', '4'),
 ];
 
 const LONG = [
+  script('further seeds', 'sim', '--from', '9', '--seeds', '40'),
   script('many seeds', 'sim', '--from', '1001', '--minutes', '3'),
   script('many seeds of plain Raft', 'sim', '--protocol=raft', '--from', '1001', '--minutes', '1'),
   script('mutants', 'mutants'),

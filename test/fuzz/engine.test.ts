@@ -1,4 +1,8 @@
-/** Tests that the fuzzer finds errors. In each test, a short target violates one invariant on purpose. */
+/**
+ * Tests that the fuzzer finds errors. In each test, a short target violates one invariant on purpose.
+ *
+ * @module-tag long
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
