@@ -39,7 +39,7 @@ test('one bit of one file changes, but not in files without data or in the secon
   expect([...hit].sort()).toEqual(['000003.log', '000005.ldb', 'CURRENT', 'MANIFEST-000002']);
 });
 
-test('cutJournal truncates the newest journal, and no other file', () => {
+test('truncateJournal truncates the newest journal, and no other file', () => {
   writeFileSync(path.join(directory, '000007.log'), new Uint8Array(BYTES));
   truncateJournal(directory, 0.75);
   expect(read('000007.log')).toHaveLength((3 * BYTES) / 4);

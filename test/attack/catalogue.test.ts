@@ -53,7 +53,7 @@ describe.each(LAB_ATTACKS)('$name', (attack) => {
   });
 });
 
-test('attacksFor finds all attacks, and refuses unknown names', () => {
+test('selectAttacks finds all attacks, and refuses unknown names', () => {
   expect(selectAttacks('all')).toEqual(LAB_ATTACKS);
   const named = selectAttacks('equivocate nobody equivocate').map(({ name }) => name);
   expect(named).toEqual(['nobody', 'equivocate']);

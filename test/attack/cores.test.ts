@@ -11,7 +11,7 @@ const reading = (
 ): CpuSample => ({ atMs, busyUs, attackerUs, honestUs });
 
 describe('cores', () => {
-  test("coresOf computes idle and honest cores before and during the attack, and the attacker's increase", () => {
+  test("cpuUsageOf computes idle and honest cores before and during the attack, and the attacker's increase", () => {
     const begin = reading(1_000, 5_000_000, 100_000, 4_000_000);
     const attack = reading(3_000, 8_000_000, 300_000, 6_000_000);
     const end = reading(7_000, 15_000_000, 2_300_000, 11_000_000);
@@ -39,7 +39,7 @@ describe('cores', () => {
     });
   });
 
-  test('coresOf returns null without figures from the system', () => {
+  test('cpuUsageOf returns null without figures from the system', () => {
     const none = reading(0, null, null);
     const cores = { idle: null, idleDuring: null, rogue: null, honest: null, honestDuring: null };
     const nowhere = { all: 2, ...cores };

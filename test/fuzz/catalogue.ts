@@ -25,7 +25,7 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
 /** Released names of former targets, whose inputs the tests of `npm test` now feed. */
 export const TESTS_OF_FORMER_TARGETS: Readonly<Record<string, string>> = {
   arguments: 'test/wire/address',
-  client: 'test/client/tally',
+  client: 'test/client/writes/tally',
   'dialed-links': 'test/network/peer-links',
   'evidence-files': 'test/fuzz/text',
   genesis: 'test/fuzz/text',
@@ -33,7 +33,7 @@ export const TESTS_OF_FORMER_TARGETS: Readonly<Record<string, string>> = {
   'import-lines': 'test/fuzz/text',
   'key-files': 'test/storage/key-files',
   layouts: 'test/wire/codec',
-  'write-counter': 'test/storage/write-counter',
+  'log-mark': 'test/storage/write-counter',
   'log-raft': 'test/storage/damage',
   'log-tangaroa': 'test/storage/damage',
   'machine-values': 'test/machine/codec',

@@ -178,7 +178,9 @@ describe('L2: an end with a key', () => {
     await joinPeers(node);
     node.holdsMs = 1;
     for (let i = 0; i < FLOOD; i++)
-      await expect(stage.join(node)).rejects.toThrow('too-many-connections: this key takes too');
+      await expect(stage.join(node)).rejects.toThrow(
+        'too-many-connections: this key has exceeded its rate limit',
+      );
     await expect(stage.open(node)).rejects.toThrow(/socket hang up|ECONNRESET/u);
   });
 });

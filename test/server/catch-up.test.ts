@@ -30,7 +30,7 @@ async function writtenWith(known: DownloadedSnapshot, other: DownloadedSnapshot)
     recent: [],
     tail: [],
   } as unknown as RecoveredState;
-  const kept = { known: () => Promise.resolve(known), restore: write, install: write };
+  const kept = { newestStored: () => Promise.resolve(known), restore: write, install: write };
   const recover = vi.fn<LoadedLog['recover']>(() => Promise.resolve(committed));
   const deps = {
     data: { damage: { log: null }, forgetDamage: () => Promise.resolve() },

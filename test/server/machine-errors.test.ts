@@ -8,9 +8,9 @@ const MODULE = new URL('../../dist/server/machine-errors.js', import.meta.url).h
 function run(work: string, outside = ''): { readonly out: string; readonly code: number | null } {
   const script = `
     import { setTimeout as delay } from 'node:timers/promises';
-    import { containErrors } from ${JSON.stringify(MODULE)};
+    import { catchUnawaitedErrors } from ${JSON.stringify(MODULE)};
     const fail = () => { throw new Error('a bug'); };
-    const machine = containErrors(
+    const machine = catchUnawaitedErrors(
       { raw: true, name: 'test', apply() { ${work}; return 'ok'; } },
       (error) => console.log('machine:', error?.message ?? error),
     );

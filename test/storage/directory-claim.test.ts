@@ -19,7 +19,7 @@ useTempDirectory((parent) => (path = join(parent, 'node')));
 beforeEach(() => createDataDirectory(path, DIRECTORY_CONTENT));
 
 function codeInAnotherProcess(): string {
-  const program = `import('${BUILT}databases.js').then(({ refuseLocked }) => refuseLocked(process.argv[1]))
+  const program = `import('${BUILT}databases.js').then(({ checkDirectoryUnlocked }) => checkDirectoryUnlocked(process.argv[1]))
     .then(() => 'free', ({ code }) => code).then((code) => process.stdout.write(code))`;
   return execFileSync(process.execPath, ['-e', program, path], { encoding: 'utf8' });
 }

@@ -51,8 +51,8 @@ test('D6: after two aborts, a start reports the damaged table, and the repair lo
   // The length of the first key, after the headers of Snappy. LevelDB asserts that a key has 8 bytes.
   change(table, readFileSync(table).indexOf('a key') - 3, 1);
   const script = `
-    const { openPart } = await import(${JSON.stringify(DATABASES)});
-    const { database } = await openPart(process.argv[1], 'log');
+    const { openNodeDatabase } = await import(${JSON.stringify(DATABASES)});
+    const { database } = await openNodeDatabase(process.argv[1], 'log');
     await database.iterator({ gte: Uint8Array.of(0) }).next();`;
   const start = () => spawnSync(process.execPath, ['--input-type=module', '-e', script, directory]);
   expect([start().signal, start().signal]).toEqual(['SIGABRT', 'SIGABRT']);

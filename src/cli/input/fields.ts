@@ -22,7 +22,7 @@ const NOTATIONS: readonly (readonly [string, ByteEncoding])[] = [
 export class JsonFieldReader {
   readonly #fields: Map<string, unknown>;
 
-  /** @throws FieldError if `value` is not an object */
+  /** @throws JsonFieldError if `value` is not an object */
   constructor(value: unknown) {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
       throw new JsonFieldError('is not a JSON object');
@@ -139,7 +139,7 @@ export class JsonFieldReader {
   }
 }
 
-/** Reads the fields of an object. @throws FieldError also if `read` has not read all of them */
+/** Reads the fields of an object. @throws JsonFieldError also if `read` has not read all of them */
 export function readJsonFields<T>(value: unknown, read: (fields: JsonFieldReader) => T): T {
   const fields = new JsonFieldReader(value);
   const result = read(fields);

@@ -161,7 +161,7 @@ export class QuorumPoller {
   }
 
   /** C5: restarts all rounds, because neither the answers nor the bound of the last epoch count in the new one. */
-  enter(): void {
+  onNewEpoch(): void {
     const pollRounds = [...this.#rounds.values()];
     this.#rounds.clear();
     for (const { open, options } of pollRounds)

@@ -106,8 +106,8 @@ describe('C3', () => {
     const check = ({ signed }: ClientReply | ReadReply | SharedReply): Check =>
       signed.signer === 'n1' ? { invalid: 'forged' } : 'valid';
     const [first, second, third] = feed(FOUR, [reply('n1'), reply('n2'), reply('n3')], check);
-    expect(first).toEqual({ believed: null, invalid: [] });
-    expect(second).toEqual({ believed: null, invalid: [{ node: 'n1', reason: 'forged' }] });
+    expect(first).toEqual({ agreed: null, invalid: [] });
+    expect(second).toEqual({ agreed: null, invalid: [{ node: 'n1', reason: 'forged' }] });
     expect(third?.agreed?.signed.signer).toBe('n2');
   });
 

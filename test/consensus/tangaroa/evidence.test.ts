@@ -20,7 +20,7 @@ import { ScriptedPeers } from './scripted-peers.ts';
 const SIGNED = {
   keyring: { epoch: 0 },
   digest,
-  testimony: () => null,
+  evidenceStatement: () => null,
 } as unknown as SignatureChecker;
 
 /** The nodes that the node convicts, with evidence that anybody can check. */

@@ -86,7 +86,7 @@ async function openAndRead(directory: string): Promise<FuzzVerdict> {
 /** Each step is a file. `who` selects it, and the bytes are its content. */
 export const databasesTarget: FuzzTarget = {
   name: 'databases',
-  takes: 'whole databases: `openPart` after two crashes, and so LevelDB itself (native)',
+  takes: 'whole databases: `openNodeDatabase` after two crashes, and so LevelDB itself (native)',
   holds: 'a database that opens, repaired perhaps, and reads to its end or refuses in words',
   shape: 'steps',
   seeds: async () => {

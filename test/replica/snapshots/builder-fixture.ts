@@ -31,7 +31,7 @@ export class SnapshotBuilderFixture {
   onRest: (ms: number) => void = () => undefined;
   #nowMs = 0;
   #index = 1;
-  #onCut: (snapshot: Hash | undefined) => void = () => undefined;
+  #onBuilt: (snapshot: Hash | undefined) => void = () => undefined;
   readonly #cutter = new SnapshotBuilder({
     digest,
     sizes,
@@ -47,7 +47,7 @@ export class SnapshotBuilderFixture {
     },
     log: (_, code, text) => expect.unreachable(`${code}: ${text}`),
     onUnreadable: (error) => expect.unreachable(String(error)),
-    onBuilt: (own) => this.#onCut(own?.snapshot),
+    onBuilt: (own) => this.#onBuilt(own?.snapshot),
     openState: () => {
       const then = [...this.state].map(([key, value]) => [utf8(key), utf8(value)] as const);
       then.sort(([a], [b]) => compareBytes(a, b));
@@ -77,7 +77,7 @@ export class SnapshotBuilderFixture {
 
   /** Takes a snapshot for a backup, or one that is due. */
   async takeSnapshot(isOrdered = true): Promise<Hash | undefined> {
-    const cut = new Promise<Hash | undefined>((resolve) => (this.#onCut = resolve));
+    const cut = new Promise<Hash | undefined>((resolve) => (this.#onBuilt = resolve));
     this.apply(isOrdered);
     return cut;
   }

@@ -148,9 +148,9 @@ test('the queues of the host have limits', () => {
 /** Private containers, which the checker cannot see. A new one in these files must also be in their `sizes`. */
 test.for([
   ['tangaroa/chain', ['recent', 'held', 'path']],
-  ['tangaroa/tally', ['voters', 'said']],
-  ['pool', ['byDigest', 'byClient', 'own', 'forwards', 'unordered', 'sums', 'spent']],
-  ['tangaroa/witness', ['memories']],
+  ['tangaroa/tally', ['voters', 'responses']],
+  ['pool', ['byDigest', 'byClient', 'own', 'forwards', 'unordered', 'sums', 'executedNumbers']],
+  ['tangaroa/equivocation', ['memories']],
   ['raft/log', ['slots']],
   ['raft/progress', ['inFlight']],
 ] as const)('this test knows all private containers of %s', ([file, known]) => {
