@@ -5,6 +5,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { expandCommands, withProgramName } from '../../src/cli/printed-commands.ts';
 import { startInstructions } from '../../src/cli/cluster/make.ts';
+import { exampleCommands } from '../../src/cli/commands/dev.ts';
 import { run } from './fake-world.ts';
 
 let cwd = '';
@@ -119,4 +120,12 @@ test('W1: a restored node without a client of its own is started without a port 
   const steps = startInstructions('/x/new', '/x', document);
   expect(steps).toContain('  tangaroa start new/n1 --etcd 2379    # n1:7101');
   expect(steps).toContain('  tangaroa start new/n2    # n2:7101');
+});
+
+test('dev suggests only keys below the prefix of a limited writer', () => {
+  expect(exampleCommands('acme/greeting')).toEqual([
+    "put acme/greeting 'kia ora'",
+    'get acme/greeting',
+  ]);
+  expect(exampleCommands()).toContain('increment visits');
 });

@@ -101,6 +101,12 @@ async function printStarted({ err, cluster, nodes, isNew, shown }: DevContext, l
   await err.write(joinLines([text, ...faultToleranceWarnings(protocol, nodes.length)]));
 }
 
+/** Commands that a client may run. One that is limited to a prefix gets only those for its example key. */
+export function exampleCommands(key = 'greeting'): readonly string[] {
+  const common = [`put ${shellQuote(key)} 'kia ora'`, `get ${shellQuote(key)}`];
+  return key === 'greeting' ? [...common, 'increment visits', 'scan --limit 10'] : common;
+}
+
 async function printSuggestions({
   err,
   program,
@@ -119,11 +125,10 @@ async function printSuggestions({
   const own = (command: string): string => `${program} ${command}${at}`;
   const ofEtcd = (command: string): string =>
     `etcdctl --endpoints=${ports.etcd.map((port) => `127.0.0.1:${port}`).join()} ${command}`;
-  const common = ["put greeting 'kia ora'", 'get greeting'];
   const commands =
     ports.etcd.length === 0
-      ? [...common, 'increment visits', 'scan --limit 10'].map(own)
-      : [...common, 'watch greeting'].map(ofEtcd);
+      ? exampleCommands(writer?.key).map(own)
+      : ["put greeting 'kia ora'", 'get greeting', 'watch greeting'].map(ofEtcd);
   const [first, ...others] = ports.admin;
   // Lists the other dashboards, too, in case the user kills the first node.
   const more = others.length === 0 ? '' : ` (other nodes: ${others.join(', ')})`;
