@@ -46,9 +46,9 @@ export interface ChosenChain extends LogChain {
 }
 
 /**
- * `nowMs` is the local time, against which timestamps are checked as a voter would check them (N2).
+ * Timestamps are checked against the local time `nowMs`, as a voter would check them (N2).
  *
- * @throws BackupError `not-proven` if a log proves nothing, `forkError` if more than f nodes were faulty
+ * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes were faulty
  */
 export async function chooseChain(
   logs: readonly OfflineLog[],

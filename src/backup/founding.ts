@@ -161,7 +161,9 @@ export function verifyFoundingSignatures(
   );
 }
 
-/** Builds the proof of epoch 1, and the base of the new logs. `consents` must come from a quorum of distinct voters. */
+/**
+ * Builds the proof of epoch 1, and the base of the new logs. `signatures` must come from a quorum of distinct voters.
+ */
 export function certifyFoundingEntry(
   founding: FoundingProposal,
   consents: readonly FoundingSignatures[],

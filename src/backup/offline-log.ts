@@ -61,7 +61,6 @@ export interface LogCopy {
   /** The node's directory, for messages. */
   readonly path: string;
   readonly database: LogDatabase;
-  /** The damage that was found in the log's files, or null. */
   readonly damage: string | null;
   /** The proofs in the `epochs.json` beside the log. */
   readonly proofs: readonly EpochProof[];
@@ -84,7 +83,6 @@ export interface OfflineLog extends LogCopy {
   readonly snapshot: CertifiedSnapshot | null;
   /** The hashes that the log's commit certificates prove, by index. */
   readonly certified: ReadonlyMap<LogIndex, Hash>;
-  /** Warnings for the operator. */
   readonly notes: readonly string[];
 }
 
@@ -105,7 +103,7 @@ export async function readOfflineLog(
   const { genesis, context } = judge;
   const notes: string[] =
     damage === null ? [] : [`its log was damaged: ${sanitizeRemoteText(damage)}`];
-  /** Reads a record. Returns null if it is missing or cannot be read. */
+  /** Returns null if the record is missing or cannot be read. */
   const single = async <T>(
     { key, name }: SingletonRecord,
     decode: Decode<T>,

@@ -13,7 +13,7 @@ const PIECE_TIMEOUT = { minMs: 10_000, maxMs: 160_000 } as const;
 /** Most parts fit into one chunk. A manifest, which lists the digests of all parts, may need several. */
 const CHUNKS_MAX = 1 + Math.ceil((32 * limits.snapshotPartsMax) / limits.snapshotPartBytesMax);
 
-/** A node's answer. `gone`: the node does not have the part, or has deleted it. */
+/** `gone`: the node does not have the part, or has deleted it. */
 type PartResponse = Uint8Array | 'gone' | 'failed';
 
 export class SnapshotPartFetcher {

@@ -26,7 +26,6 @@ export interface VerificationContext {
   readonly ed25519: Ed25519;
 }
 
-/** A directory with the state of a cluster. */
 interface StateDirectory {
   readonly path: string;
   readonly genesis: Genesis;
@@ -93,7 +92,6 @@ export function verifyStoredEpochs(
   return new EpochHistory(genesis, verified);
 }
 
-/** Returns a function that gives the signature verifier for an epoch. */
 export function verifiersByEpoch(
   epochs: EpochHistory,
   { context, ed25519 }: VerificationContext,

@@ -21,7 +21,6 @@ import { SnapshotPartFetcher } from './part-fetcher.ts';
 /** How many snapshots the command tries to download. Each later attempt reuses the parts that it already has. */
 const ATTEMPTS = 3;
 const POLL_MS = 200;
-/** The timeout for a node's answer to a query about a snapshot. */
 const ANSWER_MS = 2_000;
 /** How many parts are requested at once. The number is small, because the nodes have other work as well. */
 const PARTS_AT_ONCE = 4;
@@ -193,7 +192,7 @@ async function askAll(
   throw new TangaroaError('incompatible', message, { outcome: 'not-applied', retryable: false });
 }
 
-/** Copies all parts of a snapshot with `get`. Null if the nodes have deleted it. */
+/** Returns null if the nodes have deleted the snapshot. */
 async function copyAll(
   { snapshot }: CertifiedSnapshot,
   get: (part: Hash) => Promise<Uint8Array | null>,

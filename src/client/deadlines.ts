@@ -78,7 +78,6 @@ export class Deadlines {
     this.#clock = clock;
   }
 
-  /** The deadline of an operation that begins now. */
   deadlineMs({ timeoutMs = this.#defaultMs }: CallOptions): number {
     return this.#clock.monotonicMs() + timeoutMs;
   }

@@ -6,7 +6,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import type { Configuration, Member } from '../../consensus/model/configuration.ts';
 import type { PublicKey } from '../../consensus/model/ids.ts';
 
-/** Finds the member with this key. `withNext`: also compare the keys that members are about to change to. */
+/** `withNext`: also compare the keys that members are about to change to. */
 function ownerIn(
   { members }: Configuration,
   key: PublicKey,

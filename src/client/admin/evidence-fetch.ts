@@ -24,10 +24,9 @@ export interface UnprovenEvidence {
   readonly reason: string;
 }
 
-/** A node that lists evidence, and how well it has answered during this call. */
 export interface EvidenceHolder {
   readonly node: NodeId;
-  /** Valid pieces that it has served. */
+  /** The number of valid pieces that the node has served. */
   served: number;
   late: number;
   /** Why the client no longer asks this node in this call; null if it still does. Each request may take seconds. */

@@ -37,7 +37,6 @@ export class EvidenceReader {
     this.#deps = deps;
   }
 
-  /** Fetches and verifies evidence that `nodes` name and that was not verified before. */
   async gather(nodes: readonly NodeReport[], options: CallOptions): Promise<EvidenceReport> {
     const { checker, reads } = this.#deps;
     const { signs } = checker;

@@ -36,12 +36,9 @@ type SessionSupport = 'yes' | 'no' | 'not-yet';
 export class LeaderTracker {
   readonly #deps: ClientComponentDeps;
   readonly #reads: LocalReads;
-  /** The newest report of each node. */
   readonly #reports = new Map<NodeId, StatusReport>();
   readonly #polled = new Set<NodeId>();
-  /** The time of each node's quickest answer. */
   readonly #roundTripsMs = new Map<NodeId, number>();
-  /** C2: whether each node supports per-process sessions, according to its last report. */
   readonly #takesSessions = new Map<NodeId, SessionSupport>();
   #distrusted: { readonly led: Leadership; readonly untilMs: number } | null = null;
   #askedMs = -Infinity;
@@ -79,11 +76,10 @@ export class LeaderTracker {
   }
 
   #isReported(answer: SessionSupport): boolean {
-    const saying = [...this.#takesSessions].filter(([, said]) => said === answer);
-    return this.#deps.identity.isBlockingSet(saying.map(([id]) => id));
+    const agreeing = [...this.#takesSessions].filter(([, each]) => each === answer);
+    return this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id));
   }
 
-  /** Whether the node has reported on its support for per-process sessions. */
   hasReported(node: NodeId): boolean {
     return this.#takesSessions.has(node);
   }
@@ -127,7 +123,7 @@ export class LeaderTracker {
     this.#askAll(this.#deps.clock.monotonicMs());
   }
 
-  /** Called when an epoch begins. It may have nodes of an earlier release. */
+  /** The new epoch may have nodes of an earlier release. */
   onNewEpoch(): void {
     this.#takesSessions.clear();
   }
@@ -149,7 +145,7 @@ export class LeaderTracker {
     for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id);
   }
 
-  /** Asks a node which leader it knows. Errors are ignored, because the link detects a silent node. */
+  /** Errors are ignored, because the link detects a silent node. */
   async poll(node: NodeId): Promise<void> {
     if (this.#polled.has(node)) return;
     this.#polled.add(node);

@@ -74,7 +74,6 @@ export class Link {
   /** Why the last connection ended, with the code if the handshake failed; null while the link is up. */
   #fault: { readonly reason: string; readonly code: RejectCode | null } | null = null;
   #pending: PendingAnswer | null = null;
-  /** Whether the cluster was encrypted when the connection was dialed. */
   #wasEncrypted = false;
 
   constructor(member: Member, deps: LinkDeps) {
@@ -125,7 +124,7 @@ export class Link {
     this.#pending ??= { sinceMs: nowMs, stillSinceMs: nowMs, receivedBytes: null, isBehind: false };
   }
 
-  /** Called when an epoch begins. A node that rejected this client may accept it now. */
+  /** A node that rejected this client may accept it in the new epoch. */
   onNewEpoch(): void {
     if (this.#fault !== null) this.#fault = { ...this.#fault, code: null };
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
@@ -138,7 +137,6 @@ export class Link {
     return this.#deps.identity.configuration.encrypted && !this.#wasEncrypted;
   }
 
-  /** Dials when it is time, and ends attempts that take too long. */
   tick(nowMs: number): void {
     const state = this.#state;
     if (state.type === 'idle' && nowMs >= state.retryAtMs) this.#dial(nowMs);

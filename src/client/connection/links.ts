@@ -86,7 +86,6 @@ export class Links {
     return this.all.filter(({ whyMissing }) => whyMissing === null);
   }
 
-  /** Whether the available nodes form a quorum (section 1). */
   #hasQuorum(): boolean {
     return this.#deps.identity.isQuorum(this.serving().map(({ id }) => id));
   }
