@@ -16,7 +16,6 @@ const EFFECT: Readonly<Record<ErrorOutcome, string>> = {
   unknown: 'It was sent, so it may have been applied: read before you try again.',
 };
 
-/** Makes an error whose text ends with the known effect of the operation. */
 export function clientError(
   code: TangaroaErrorCode,
   message: string,
@@ -42,7 +41,6 @@ export function sessionEvictedError(): TangaroaError {
   return clientError('too-old', message, { outcome: 'unknown' });
 }
 
-/** The error code and text for each refusal by the nodes, and for each error result of the state machine. */
 const REASONS = {
   forbidden: ['forbidden', "this client's role does not allow it"],
   'not-sealed': [

@@ -73,7 +73,6 @@ function parsed(value: Value, holder: ValueHolder): unknown {
   }
 }
 
-/** An item, or the answer to a `get` or to a command of a custom state machine. */
 interface ValueHolder {
   readonly key?: Uint8Array;
   readonly value?: Value | null;

@@ -41,7 +41,7 @@ export async function fetchStatus(
   return withToJson({ node, appliedIndex: BigInt(index), report });
 }
 
-/** Asks each node, and returns the results in their order. */
+/** Returns the results in the order of `nodes`. */
 export function fetchAllStatuses(
   reads: LocalReads,
   nodes: readonly NodeId[],

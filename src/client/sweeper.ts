@@ -22,7 +22,7 @@ const ENTRIES_MAX = 64;
 
 export class ExpirySweeper {
   readonly #engine: ClientEngine;
-  /** The last entry of which f+1 voters have reported that it left expired records. */
+  /** The last entry that left expired records, according to f+1 voters. */
   #leftAt = 0;
   /** The status query in flight, and the next one, which all later callers share. */
   #asking: Promise<boolean> = Promise.resolve(true);

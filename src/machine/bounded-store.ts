@@ -36,7 +36,6 @@ export class BoundedStore implements Store {
   readonly #writable: Writable;
   readonly #onLate: () => void;
   readonly #scans: AsyncGenerator<Row, void, undefined>[] = [];
-  /** How many scans wait for the database. */
   #reading = 0;
   #steps = 0;
   #isOver = false;

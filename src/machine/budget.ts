@@ -71,7 +71,6 @@ export class RequestBudget implements Budget {
     return this.#resultBytes - SMALL_RESULT_BYTES * (this.#unanswered - 1);
   }
 
-  /** How many bytes the command's result may have. */
   room(): number {
     return Math.min(this.#bytesLeftInRequest(), this.#entry.resultBytes);
   }

@@ -47,7 +47,6 @@ export class ClientSessions {
   readonly #own: ClientSession;
   readonly #processes: Map<string, ClientSession>;
   #head: ProcessSessionsHead;
-  /** How many requests the sessions of all processes remember. */
   #remembered: number;
 
   constructor(
@@ -99,7 +98,6 @@ export class ClientSessions {
     return first <= this.#head.newest ? { type: 'void', code: 'superseded' } : { type: 'new' };
   }
 
-  /** Records a new request and its results. */
   record({ session, acknowledged }: Numbered, slot: SessionSlot, execution: EntryExecution): void {
     const { state, sessions } = execution;
     const { request } = slot;

@@ -37,7 +37,6 @@ export class CommandContext implements RawContext {
   readonly budget: RequestBudget;
   readonly findMark: RawContext['findMark'];
   readonly #execution: EntryExecution;
-  /** The number of writes to the state before this command. */
   #begin = 0;
 
   /** `marks` is the database with the marks. Pass it only for a query that this node answers alone. */

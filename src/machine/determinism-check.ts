@@ -4,7 +4,6 @@ import { ByteWriter } from '../base/writer.ts';
 import { encodeFramedResult } from './frame.ts';
 import type { RawContext, RawMachine, RawStore } from './raw.ts';
 
-/** The result and the writes of one execution of a command. */
 interface Trial {
   readonly result: Uint8Array;
   readonly writes: Uint8Array;

@@ -39,7 +39,7 @@ export class EntryExecution {
   usage: SpaceAccounting | null = null;
   /** The sessions that this entry has changed. */
   readonly sessions: Set<ClientSession> = new Set();
-  /** The position of the running command among all commands of the entry. */
+  /** The index of the running command among all commands of the entry. */
   place = 0;
   /** How many writes the machine has made so far. */
   written = 0;

@@ -34,13 +34,11 @@ export interface ExpiryOptions {
   readonly nextMs: number;
 }
 
-/** Deletes expired records and updates the expiry index during one entry. */
 export class RecordExpirer {
   readonly #state: WriteOverlay;
   readonly #expiryOf: ExpiryFunction;
   readonly #nowMs: number;
   #nextMs: number;
-  /** The number of writes before the entry's first command. */
   #first = 0;
   #hasDeleted = false;
 
@@ -69,7 +67,6 @@ export class RecordExpirer {
     return this.#nextMs;
   }
 
-  /** Whether expired records are left. */
   get hasLeft(): boolean {
     return this.#nextMs <= this.#nowMs;
   }

@@ -27,7 +27,6 @@ export interface FramedCommand {
 
 const body = restBytes(limits.requestBytesMax, 'body');
 
-/** The bytes that the encoding adds to an answer. */
 export const FRAME_OVERHEAD_BYTES = 1;
 
 const FRAME_CODE = { command: 7, query: 8 } as const;
@@ -61,7 +60,7 @@ export type FramedResult =
   | { readonly type: 'rejected'; readonly code: string; readonly text: string }
   | ErrorResult;
 
-/** A text without a limit of its own, because the budget of the request limits it. */
+/** The budget of the request limits the size. */
 const words: Codec<string> = mapCodec(bytes(limits.resultBytesMax), utf8, (read) => {
   const text = fromUtf8(read);
   if (text === null) throw new DecodeError('text is not UTF-8');

@@ -14,7 +14,6 @@ import type { PendingWrite } from './merge.ts';
 interface Mark {
   readonly key: Uint8Array;
   readonly isSet: boolean;
-  /** How many writes were made before this change. */
   readonly place: number;
 }
 

@@ -18,7 +18,6 @@ export function voidRequestResults(code: ResultCode): readonly Uint8Array[] {
   return [encodeError(code)];
 }
 
-/** Runs all commands, and returns one encoded result for each. */
 async function runAll(
   { commands, client, role }: MachineRequest,
   machine: RawMachine,

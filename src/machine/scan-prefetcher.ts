@@ -21,7 +21,6 @@ export interface PrefetchedScan {
   readonly first: ReturnType<DatabaseIterator['nextv']>;
 }
 
-/** The range that a command will scan, and the command's position in its entry. */
 export interface PlannedScan extends KeyRange {
   readonly place: number;
 }
@@ -34,15 +33,13 @@ export class ScanPrefetcher {
   readonly #begun: PrefetchedScan[] = [];
   readonly #closing: Promise<void>[] = [];
 
-  /** `announced` is in the order in which the commands run. */
+  /** `planned` is in the order in which the commands run. */
   constructor(database: Pick<DatabaseReader, 'iterator'>, announced: readonly PlannedScan[] = []) {
     this.#database = database;
     this.#announced = announced;
   }
 
-  /**
-   * Returns the scan for the command at position `place`, which must close it. Drops unused scans of earlier commands.
-   */
+  /** The command must close the returned scan. Drops the unused scans of earlier commands. */
   take(range: KeyRange, place: number): PrefetchedScan {
     const ahead = this.#announced;
     let at = this.#at;

@@ -109,7 +109,6 @@ export class SessionCache {
     return keys;
   }
 
-  /** Evicts the least recently used clients until the cache is within its limit. */
   trim(): void {
     for (const client of this.#clients.keys()) {
       if (this.#clients.size <= limits.sessionsInMemoryMax) return;

@@ -12,8 +12,8 @@ import type { QueryTimeLimit } from './query-limit.ts';
 import type { RequestingClient, RawQueryContext } from './raw.ts';
 import { QuerySnapshot } from './snapshot.ts';
 
-/** `moment` is the same object for all queries of the same state. */
-export type StateQuery<T> = (context: RawQueryContext, moment: object) => T | Promise<T>;
+/** `stateId` is the same object for all queries of the same state. */
+export type StateQuery<T> = (context: RawQueryContext, stateId: object) => T | Promise<T>;
 
 /** The state does not contain the requested entry. While the node installs a snapshot, it contains none (K6). */
 export class StateMissing extends Error {

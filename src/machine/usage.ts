@@ -33,13 +33,11 @@ const layout: Codec<Sums> = struct<Sums>({
 });
 const SUMS = recordLayout(layout, () => 'sums of the space under prefixes');
 
-/** The stored sums, for reports. */
 export function readUsedSpace(database: DatabaseReader): readonly UsedSpace[] {
   const record = database.getSync(USAGE_KEY);
   return record === undefined ? [] : SUMS.decode(USAGE_KEY, record).prefixes;
 }
 
-/** The budget for the executor's own writes. */
 const UNBOUNDED: Pick<RequestBudget, 'begin'> = { begin: () => null };
 
 /** The key under which a record counts, and its size. Null for a record that does not count. */

@@ -14,7 +14,6 @@ import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { WaitingCaller, CancelReason } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
 
-/** The most queries that may wait in this client. */
 const QUEUE_MAX = 4_096;
 /** The most queries in flight to a node: half of what the node accepts from a client (L2). */
 const READS_PER_NODE_MAX: number = limits.readsPerClientMax / 2;
@@ -30,7 +29,7 @@ export interface ReadGroup {
 }
 
 export interface LocalReadOptions {
-  /** See `LocalReadChecker.ask`. */
+  /** See `LocalReads.ask`. */
   readonly isOwn?: boolean;
   readonly round?: ReadGroup | null;
 }
@@ -65,7 +64,6 @@ export class LocalReads {
   readonly #deps: ClientComponentDeps;
   /** The unanswered queries, oldest first. */
   readonly #pending = new Map<string, PendingRead>();
-  /** How many queries are in flight to each node. */
   readonly #asked = new Map<Link, number>();
   #turn: number;
   isClosed = false;

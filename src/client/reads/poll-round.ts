@@ -61,7 +61,6 @@ export class PollRound {
   /** The signed request in two forms: for voters that can wait for an entry, and for those that cannot. */
   readonly #frames = new Map<boolean, Uint8Array>();
   readonly asked: Set<NodeId> = new Set();
-  /** When the client asks the voters again. */
   againMs: number = Infinity;
 
   constructor(options: PollRoundOptions) {

@@ -31,7 +31,6 @@ const ROUNDS_MAX = 8;
 /** How long the client waits for a future entry. This is longer than a node keeps the request. */
 const LONG_POLL_TIMEOUT_MS = 15_000;
 
-/** A signed answer of a voter. */
 export interface VoterResult {
   /** The index of the last entry in the state that the answer describes. */
   readonly applied: number;
@@ -168,7 +167,6 @@ export class QuorumPoller {
       this.#begin([...open], options.isPatient, options.endMs);
   }
 
-  /** Asks all voters. */
   #send(options: Omit<PollRoundOptions, 'nonce'>): void {
     const { identity, links, randomBytes } = this.#deps;
     const { voters } = identity.configuration;

@@ -87,7 +87,6 @@ export class VoterAnswers {
     );
   }
 
-  /** Starts the next round. */
   clear(): void {
     this.#answers.clear();
   }

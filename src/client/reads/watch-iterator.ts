@@ -46,7 +46,6 @@ export interface WatchIteratorDeps {
   readonly sealer: Sealer | undefined;
 }
 
-/** What a watch waits for, and whether its caller has left. */
 interface WatchState {
   watched: WatchedRead | null;
   isOver: boolean;
@@ -101,7 +100,6 @@ async function* answersTo<A extends GetAnswer | ScanPage>(
   }
 }
 
-/** How many values of an answer are still sealed. */
 function countSealed(answer: GetAnswer | ScanPage): number {
   const items = 'items' in answer ? answer.items : [answer];
   return items.filter(({ value }) => typeof value === 'object' && value !== null && isSealed(value))

@@ -50,7 +50,6 @@ export interface WatchSubscriberDeps extends Omit<ClientComponentDeps, 'random' 
 export class WatchSubscriber {
   readonly #deps: WatchSubscriberDeps;
   readonly #open = new Set<Watch>();
-  /** The watches that no subscription contains yet. */
   readonly #fresh = new Set<Watch>();
   /** By nonce. */
   readonly #subscriptions = new Map<string, Subscription>();
@@ -69,9 +68,9 @@ export class WatchSubscriber {
   }
 
   /**
-   * Waits until f+1 voters report a change or `isFromEarlierTerm` holds, but at least for `PAUSE_MS`.
+   * Waits until f+1 voters report a change or `isStale` holds, but at least for `PAUSE_MS`.
    *
-   * @throws TangaroaError `aborted`, `closedError`
+   * @throws TangaroaError `aborted`, `closed`
    */
   changed(
     watched: WatchedRead,

@@ -87,7 +87,7 @@ export class SealingLayer {
     }
   }
 
-  /** Opens the values in the answer to a read. @throws TangaroaError `sealValue` if its only value cannot be opened */
+  /** @throws TangaroaError `sealed` if the only value in the answer cannot be unsealed */
   async read<C extends Machine.GetCommand | Machine.ScanCommand>(
     query: C,
     answer: Promise<AnswerByCommand[C['type']]>,

@@ -36,7 +36,7 @@ interface PrefixKeys {
   readonly fault: string | undefined;
 }
 
-/** Groups the sealing keys by prefix. The longest prefix comes first, because it takes precedence. */
+/** The longest prefix comes first, because it takes precedence. */
 function ringsOf(files: readonly SealingKeyFileState[]): readonly PrefixKeys[] {
   const prefixes = [...new Set(files.map(({ prefix }) => prefix))];
   return prefixes

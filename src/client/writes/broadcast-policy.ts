@@ -41,7 +41,6 @@ export class BroadcastPolicy {
     this.#deps = deps;
   }
 
-  /** Whether to send a new request to all voters. `isAnyShown`: whether such a request is still unanswered. */
   shouldBroadcast(bytes: number, isAnyShown: boolean, nowMs: number): boolean {
     if (nowMs >= this.#untilMs || bytes > SHOWN_BYTES_MAX) return false;
     // The leader may delay just those requests that the voters cannot see.

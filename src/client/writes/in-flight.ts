@@ -28,11 +28,9 @@ export interface InFlightRequest extends SignedRequest {
   isRepeated: boolean;
   timeoutMs: number;
   resendAtMs: number;
-  /** When the last reply of a voter came. */
   repliedAtMs: number;
   /** The leader, while only the leader has the request. Null if all nodes have it, or get it when they connect. */
   sentTo: Link | null;
-  /** The latest refusal from each node. */
   readonly refusals: Map<NodeId, RefusalCode>;
 }
 
@@ -95,7 +93,7 @@ export class InFlightRequests {
     return [...this.requests].find(fits) ?? null;
   }
 
-  /** Signs and sends a request. `isProvable`: nodes may answer it with signatures that make a receipt. */
+  /** `isProvable`: nodes may answer the request with signatures that make a receipt. */
   launch(commands: readonly QueuedCommand[], numbers: RequestNumbers, isProvable: boolean): void {
     const { clock, digest, identity, links, random } = this.#deps;
     const bytes = commands.map((command) => command.bytes);
@@ -234,7 +232,7 @@ export class InFlightRequests {
   }
 }
 
-/** Whether a voter says that the request is committed and executed. */
+/** Whether a voter reports that the request is committed and executed. */
 function isExecuted({ tally }: InFlightRequest): boolean {
   return [...tally.values()].some(({ reply }) => isFinal(reply));
 }

@@ -23,7 +23,7 @@ import type {
 } from '../../consensus/model/message.ts';
 import { lastSequenceNumber } from '../../consensus/model/request.ts';
 import { encodeCommand } from '../../key-value/command.ts';
-import type { KeyValueCommand as Ordered } from '../../key-value/command.ts';
+import type { KeyValueCommand } from '../../key-value/command.ts';
 import {
   answerOrReject,
   isProvableResult,
@@ -135,10 +135,10 @@ export class RequestPipeline {
   }
 
   /** Checks and encodes a command of the key-value service. While it waits, only its bytes are kept. */
-  encode(ordered: Ordered): Uint8Array {
-    checkCommand(ordered, this.#deps.identity.edition);
-    checkSealed(ordered, this.#deps.identity.configuration.sealed, this.#sealer);
-    return encodeCommand(ordered);
+  encode(command: KeyValueCommand): Uint8Array {
+    checkCommand(command, this.#deps.identity.edition);
+    checkSealed(command, this.#deps.identity.configuration.sealed, this.#sealer);
+    return encodeCommand(command);
   }
 
   /** Orders a command. Resolves with the result that f+1 voters agree on (C3). */
@@ -259,7 +259,7 @@ export class RequestPipeline {
     if (this.#waiting.size > 0) this.#flushSoon();
   }
 
-  /** Called when an epoch begins: resends all requests to all nodes, and counts their replies from zero. */
+  /** Resends all requests to all nodes, and counts their replies from zero. */
   onNewEpoch(): void {
     this.#inFlight.sendAgain();
     this.receipts.onNewEpoch();

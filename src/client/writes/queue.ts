@@ -20,7 +20,6 @@ export interface QueuedCommand {
 const COMMANDS_MAX = 65_536;
 const BYTES_MAX = 67_108_864;
 
-/** The overhead in bytes of a command in a request, and of the request itself. */
 const COMMAND_OVERHEAD_BYTES = 8;
 const REQUEST_OVERHEAD_BYTES = 1_024;
 const BUNDLE_BYTES_MAX: number = limits.requestBytesMax - REQUEST_OVERHEAD_BYTES;
@@ -54,7 +53,6 @@ export class CommandQueue<
     return this.#commands.size + this.#alone.size;
   }
 
-  /** Whether the waiting commands fill a request. */
   get isFull(): boolean {
     return this.size >= limits.commandsPerRequestMax || this.#bytes >= BUNDLE_BYTES_MAX;
   }

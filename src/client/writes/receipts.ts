@@ -143,7 +143,7 @@ export class ReceiptCollector {
     this.#count(pending, link.id, reply);
   }
 
-  /** Counts an answer that this voter has signed. */
+  /** The caller has verified the signature of `answer`. */
   #count(pending: PendingReceipt, node: NodeId, answer: ReadReply): void {
     const execution = decodeExecution(answer.result);
     if (!execution.ok) return this.#refused(pending, node, answer.result);
@@ -200,7 +200,7 @@ export class ReceiptCollector {
     command.caller.resolve({ ...reply, provenance: { ...reply.provenance, receipt } });
   }
 
-  /** The caller of a command gives up. Returns null if no receipt is being gathered for it. */
+  /** Called when a caller gives up. Returns null if no receipt is pending for its command. */
   leave(command: QueuedCommand, why: CancelReason): TangaroaError | null {
     const pending = [...this.#pending].find((each) => each.command === command);
     if (pending === undefined) return null;
@@ -275,7 +275,7 @@ export function answersReceiptQuery(
   return queryDigest === question && nonce.startsWith(statement.session ?? '');
 }
 
-/** Decodes the answer to a receipt query (R1); null if it is malformed or has no result. */
+/** R1: null if the answer is malformed or has no result. */
 export function decodeReceiptAnswer({ result }: ReadReply): ReportedResult | null {
   const execution = decodeExecution(result);
   if (!execution.ok || execution.value === null) return null;

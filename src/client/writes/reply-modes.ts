@@ -49,7 +49,6 @@ export class ReplyModes {
   #helpers: readonly Link[] = [];
   /** How many requests in a row needed more replies than those of the helpers and the leader. */
   #failures = 0;
-  /** Links to nodes of earlier releases. */
   readonly #older = new WeakSet<Link>();
 
   constructor(deps: ClientComponentDeps, leader: LeaderTracker) {
@@ -63,7 +62,6 @@ export class ReplyModes {
     );
   }
 
-  /** Called when the session of this process has opened. */
   begin(session: string | undefined): void {
     if (session === this.#session) return;
     this.#session = session;
@@ -185,7 +183,7 @@ export class ReplyModes {
     return reply.ok ? reply.value : null;
   }
 
-  /** Notes that a node does not support the modes of C10. Then all other voters have to reply, too. */
+  /** The node does not support the modes of C10, so all other voters have to reply, too. */
   #markOlder(link: Link): void {
     if (this.#older.has(link)) return;
     this.#older.add(link);

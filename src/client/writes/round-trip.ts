@@ -12,7 +12,6 @@ export class RoundTripEstimator {
    * sample.
    */
   leastMs = 0;
-  /** The moving average of the round trips. */
   smoothedMs = 0;
   #deviationMs = 0;
   #leader: NodeId | null = null;

@@ -47,7 +47,6 @@ export class ProcessSession {
     return this.#id;
   }
 
-  /** Whether the session belongs to this process alone. */
   get isNamed(): boolean {
     return this.#id !== undefined;
   }
@@ -79,7 +78,7 @@ export class ProcessSession {
   }
 
   /**
-   * Closes the session, because another process has used some of its numbers. `isForgottenOwnResponse`: the nodes have evicted the
+   * Closes the session, because another process has used some of its numbers. `isForgotten`: the nodes have evicted the
    * session, so the next one needs another id.
    */
   close({ isForgotten }: { readonly isForgotten: boolean }): void {
@@ -110,7 +109,6 @@ export class ProcessSession {
     return this.#unacknowledged.filter((first) => first >= oldest).length;
   }
 
-  /** Takes the numbers for a request with this many commands. */
   take(commands: number, oldest: bigint = this.#next): RequestNumbers {
     if (this.#id !== undefined) this.#advancePast(0n);
     const first = this.#next;

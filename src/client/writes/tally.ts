@@ -61,7 +61,6 @@ export interface TallyResult {
   readonly invalid: readonly { readonly node: NodeId; readonly reason: string }[];
 }
 
-/** The part of a client's `Trust` that counting needs. */
 interface ReplyVerifier {
   readonly check: (message: ClientReply | ReadReply | SharedReply) => Check;
   readonly faults: Trust['faults'];
@@ -164,7 +163,7 @@ function agreeing(tally: ReplyTally, statement: ReplyStatement): readonly Counte
   return replies.filter(({ signed }) => isSameReply(signed.statement, statement));
 }
 
-/** Compares all fields that have to agree (C3). */
+/** C3: compares all fields that have to agree. */
 export function isSameReply(a: ReplyStatement, b: ReplyStatement): boolean {
   return (
     a.epoch === b.epoch &&

@@ -14,7 +14,6 @@ interface PlotData {
 }
 
 let drawn: PlotData = { axis: { fromMs: 0, toMs: 1 }, samples: [] };
-/** The sample under the cursor. */
 let shown: PerformanceSample | undefined;
 
 /** Called when the plots have been redrawn. */

@@ -117,7 +117,6 @@ function certificateTexts({
   });
 }
 
-/** Says how many more faults the cluster can tolerate. */
 function describeTolerance({ node, reserve, protocol }: ClusterOverview): string {
   const { mayStop, mayLie, healthy } = reserve;
   if (mayStop < 0) return `${mayStop === -1 ? 'One' : -mayStop} of them must come back`;

@@ -34,7 +34,6 @@ export interface ClusterView extends Membership {
   readonly unanswered: ReadonlyMap<NodeId, NoAnswerReason>;
 }
 
-/** The cluster as one of its nodes sees it. */
 export function singleNodeView(report: StatusReport, membership: Membership): ClusterView {
   const reports = new Map([[report.core.id as NodeId, report]]);
   return { ...membership, reports, unanswered: new Map() };
@@ -170,7 +169,6 @@ export function isNodeUp(view: ClusterView, id: NodeId): boolean {
   return !view.unanswered.has(id) && isConfirmed(view, id, isRecent);
 }
 
-/** Whether other nodes have recently received a message from the node. */
 function hasRecentContact(view: ClusterView, id: NodeId): boolean {
   return isConfirmed(view, id, (report) => hasLiveLink(report, id));
 }

@@ -18,7 +18,6 @@ export interface ClusterEvent {
   readonly detail: Readonly<Record<string, string | number | null>>;
 }
 
-/** An event that the node remembers. */
 export interface NumberedEvent extends ClusterEvent {
   /** Counts from 1 each time the node starts. */
   readonly number: number;

@@ -97,7 +97,6 @@ export interface ClusterOverview extends ReportedFields {
 }
 
 const KEY_CHARACTERS = 32;
-/** The most clients that an overview lists. */
 const CLIENTS_SHOWN = 100;
 /** A node counts as ready with up to this many unapplied entries, because applying them takes only a moment. */
 const READY_LAG_MAX = 1_024;

@@ -26,7 +26,6 @@ const SYNCS_PER_COMMIT = 2;
 /** For how long `why slow` mentions that a slow leader was replaced. */
 const RECENT_MS = 600_000;
 
-/** A node's disk and processor measurements between two views. */
 interface NodeLoad {
   readonly node: NodeId;
   readonly syncMs: number | null;
@@ -107,7 +106,7 @@ export function lastSlowLeader({
   return null;
 }
 
-/** The measurements of each node that is in both views. */
+/** Skips nodes that are missing in either view. */
 function measureNodes(
   view: ClusterView,
   earlier: ClusterView,
@@ -128,9 +127,7 @@ export function requestsExecutedBetween(view: ClusterView, earlier: ClusterView)
   return Math.max(0, ...measureNodes(view, earlier).map(({ commits }) => sampleCount(commits)));
 }
 
-/**
- * The slowest disk for which a quorum has to wait: that of the q-th fastest running voter, where q is the quorum size.
- */
+/** The disk of the q-th fastest running voter, where q is the quorum size. */
 function slowestNeeded(
   view: ClusterView,
   paces: readonly NodeLoad[],

@@ -71,7 +71,6 @@ function diagnoseDivergence(view: ClusterView): Diagnosis | null {
   return { code: 'diverged', text: describeDivergence(view, nodes), detail: { nodes } };
 }
 
-/** Describes the missing signatures for the entry after `committed`. */
 function describeMissingSignatures(view: ClusterView, committed: number): Omit<Diagnosis, 'code'> {
   const { voters } = view.configuration;
   const index = committed + 1;

@@ -47,7 +47,6 @@ export class AdminPort {
   readonly #monitor: NodeMonitor;
   /** Created at the first scrape, because its observer of garbage collections starts running at once. */
   #metrics: PrometheusMetrics | null = null;
-  /** What the node is doing before it is open. */
   #opening = 'the node checks its log and its state';
 
   constructor(options: AdminPortOptions, deps: AdminPortDeps) {

@@ -15,7 +15,7 @@ const RETRY_MS = 1_000;
 export class EventStreams {
   /** Identifies this run of the node. Events of earlier runs are forgotten. */
   readonly #run: string;
-  /** The events that the node remembers, the newest last. */
+  /** The newest last. */
   readonly kept: NumberedEvent[] = [];
   #count = 0;
   readonly #streams = new Set<ServerResponse>();

@@ -151,7 +151,6 @@ const GAUGES: Readonly<
   ],
 };
 
-/** The name and help text for each counter. */
 const COUNTERS: Readonly<Record<keyof ReportCounters, readonly [string, string]>> = {
   framesIn: ['frames_received', 'Frames that came from peers and clients'],
   framesOut: ['frames_sent', 'Frames that were sent to peers and clients'],

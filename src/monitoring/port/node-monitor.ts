@@ -34,7 +34,7 @@ export class NodeMonitor {
   readonly events: EventStreams = new EventStreams(Date.now());
   readonly history: PerformanceHistory = new PerformanceHistory();
   readonly #options: NodeMonitorOptions;
-  /** The last data from the node. Null until the node is open, which may take long (D6). */
+  /** Null until the node is open, which may take long (D6). */
   seen: MetricsInput | null = null;
   /** The last views, the oldest first. */
   #views: readonly ClusterView[] = [];

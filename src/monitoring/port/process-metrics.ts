@@ -29,7 +29,6 @@ function gauge(name: string, help: string, value: number | readonly MetricSample
 }
 
 export class ProcessMetrics {
-  /** The durations of garbage collections, by kind. */
   readonly #collections = new Map<string, { readonly counts: number[]; sum: number }>();
   readonly #observer = new PerformanceObserver((list) => {
     for (const { duration, detail } of list.getEntries() as GcEntry[])
