@@ -5,12 +5,13 @@ import { EtcdError } from '../../src/etcd/api/errors.ts';
 import { messageFromJson } from '../../src/etcd/api/messages/from-json.ts';
 import { messageToJson } from '../../src/etcd/api/messages/json.ts';
 import { GRPC_STATUS } from '../../src/etcd/api/status.ts';
+import type { ObservedEtcdServer } from '../../src/tools/simulator/checkers/etcd-answers.ts';
 import type { EtcdHistoryChecker } from '../../src/tools/simulator/checkers/etcd-history.ts';
 import type { EtcdModelItem } from '../../src/tools/simulator/checkers/etcd-model.ts';
 import type { SimEtcdServer, SimEtcdStream } from '../../src/tools/simulator/etcd/endpoint.ts';
 import { grpcFrame, GrpcClient, type GrpcStatus } from '../etcd/api/grpc-client.ts';
 
-type Served = Pick<SimEtcdServer, 'name' | 'told' | 'mayReplaceState' | 'call' | 'stream'>;
+type Served = ObservedEtcdServer & Pick<SimEtcdServer, 'call' | 'stream'>;
 
 const METHODS: ReadonlyMap<string, RpcMethod> = new Map(
   loadRpcMethods().map((method) => [`${method.service}.${method.call}`, method]),

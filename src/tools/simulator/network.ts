@@ -9,7 +9,6 @@ import { isSnapshotFrame } from '../../wire/snapshot.ts';
 import type { VirtualTimeScheduler } from './scheduler.ts';
 
 export interface NetworkFaults {
-  /** How many of a thousand frames are lost. */
   readonly lossPerMille: number;
   readonly duplicatePerMille: number;
   readonly delayMsMin: number;

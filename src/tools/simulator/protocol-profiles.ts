@@ -27,7 +27,6 @@ export interface ProtocolProfile {
   readonly storms: readonly number[];
   /** The longest pauses of a client between two requests, of which one is drawn. */
   readonly thinksMsMax: readonly number[];
-  /** How many of the voters may be faulty. */
   readonly toleratedFaults: FaultModel;
   /** Whether the protocol tolerates rogue clients. */
   readonly hasRogueClients: boolean;

@@ -34,7 +34,6 @@ export interface SimContext {
   /** Whether checkers observe the run. False in the playground's lessons and free play. */
   readonly isChecked: boolean;
   readonly random: Random;
-  /** The generator for traitors. */
   readonly traitorRandom: Random;
   readonly scripts?: SimRuntime['scripts'];
   readonly scheduler: VirtualTimeScheduler;

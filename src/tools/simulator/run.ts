@@ -93,7 +93,6 @@ export function formatReplayCommand(seed: number, fixed: SimPlanOverrides): stri
   return `npm run sim -- --seed ${seed}${optionsOf(fixed)}`;
 }
 
-/** The command-line options for the overrides. */
 function optionsOf({
   protocol,
   nodes,

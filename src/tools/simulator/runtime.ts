@@ -4,7 +4,6 @@ import type { ScriptAttacksByProtocol } from './adversary/script.ts';
 import type { SimCluster } from './world.ts';
 
 export interface EtcdWorkload {
-  /** How many calls were answered. */
   readonly answered: number;
   /** Describes what the clients still wait for; empty once everything was answered. */
   readonly missing: readonly string[];

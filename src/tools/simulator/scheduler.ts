@@ -60,7 +60,6 @@ export class VirtualTimeScheduler {
     return event;
   }
 
-  /** Runs the next event. */
   step(): void {
     const event = this.#take();
     this.#nowMs = event.atMs;

@@ -1,5 +1,6 @@
 /**
- * Records the actions of each node in order. If a seed fails, the last ones are printed, and all are written to a file.
+ * Records the recent actions of each node in order. If a seed fails, the last ones are printed, and all that were kept
+ * are written to a file.
  */
 const KEPT = 20_000;
 const SHOWN = 120;

@@ -31,7 +31,6 @@ import { SimTangaroa } from './tangaroa.ts';
 import { SimTrace } from './trace.ts';
 import { keyValueAndEtcdMachine } from './two-services.ts';
 
-/** The virtual time between two polls of all nodes' status. */
 const POLL_INTERVAL_MS = 100;
 /** An operator starts a new node within this time after it was added. */
 const INSTALL_MS_MAX = 1_000;

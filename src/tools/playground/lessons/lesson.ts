@@ -9,7 +9,6 @@ import type { PlaygroundAction, ClientName, PlaygroundSetup } from '../run/setup
 
 export type ClusterScenes = Readonly<Record<ProtocolName, ClusterScene>>;
 
-/** An event that a lesson step waits for, with a predicate that detects it. */
 export interface ExpectedEvent {
   readonly text: string;
   readonly isSeen: (scenes: ClusterScenes) => boolean;
@@ -42,7 +41,6 @@ export function currentScenes(run: PlaygroundRun): ClusterScenes {
   return { raft: sceneOf('raft'), tangaroa: sceneOf('tangaroa') };
 }
 
-/** Tracks the current step of a lesson, and advances its run. */
 export class LessonProgress {
   readonly lesson: Lesson;
   readonly #run: PlaygroundRun;
@@ -55,7 +53,6 @@ export class LessonProgress {
     this.#run = run;
   }
 
-  /** The zero-based index of the current step. */
   get number(): number {
     return this.#beganMs.length - 1;
   }
@@ -64,12 +61,10 @@ export class LessonProgress {
     return this.lesson.steps[this.number] as LessonStep;
   }
 
-  /** The index of the step that was running at this time. */
   numberAt(ms: number): number {
     return this.#beganMs.findLastIndex((beganMs) => beganMs <= ms);
   }
 
-  /** The start time of the current step or an earlier one. */
   beganMs(number: number): number {
     return this.#beganMs[number] ?? 0;
   }

@@ -105,7 +105,6 @@ export class PlaygroundApp {
     bindKeyboardShortcuts({ clock: this.#clock, next: () => this.#next() });
   }
 
-  /** Shows the route in a URL fragment. */
   open(hash: string): void {
     if (hash === this.#link && hash !== '') return;
     this.#link = hash;
@@ -185,12 +184,10 @@ export class PlaygroundApp {
     });
   }
 
-  /** Scrolls to the text of the step. */
   #showText(): void {
     if (this.#guide.getBoundingClientRect().top < 0) this.#guide.scrollIntoView();
   }
 
-  /** Skips to the end of the step. */
   #skip(): void {
     const { stage } = this.#player;
     this.#do(async () => {
@@ -235,7 +232,7 @@ export class PlaygroundApp {
     });
   }
 
-  /** Updates the URL, so that it always reproduces the current run. */
+  /** The URL must always reproduce the current run. */
   #keepLink(stage: PlaybackRun, atMs: number): void {
     if (stage.type !== 'run') return;
     const { setup, actions } = stage.run;

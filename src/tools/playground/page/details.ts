@@ -39,7 +39,7 @@ export class MessageDetailsPanel {
     this.element.replaceChildren(el('p', { class: 'hint' }, HINT), this.#legend);
   }
 
-  /** Updates the legend with the abbreviations of all messages shown so far. */
+  /** The legend lists the abbreviations of all messages shown so far. */
   explainLetters(parts: readonly RecordedCluster[]): void {
     const all = new Map<string, Set<string>>();
     for (const { watcher } of parts)
@@ -52,8 +52,8 @@ export class MessageDetailsPanel {
 
   explain(chosen: SelectedMessage): void {
     this.#chosen = chosen;
-    const { from, to, explanation: said, broken } = chosen.flight;
-    const { name, says, signer, why, rule } = said;
+    const { from, to, explanation, broken } = chosen.flight;
+    const { name, says, signer, why, rule } = explanation;
     this.#open(
       el('h3', {}, `${name} from ${from} to ${to}`),
       el('p', { class: 'says' }, `“${says}”`),

@@ -4,7 +4,6 @@ import type { RecordedFrame } from '../run/record.ts';
 export const PICTURE_SIZE = { width: 360, height: 336 } as const;
 export const NODE_RADIUS = 27;
 const CENTRE = { x: PICTURE_SIZE.width / 2, y: 148 } as const;
-/** The radius of the ring of nodes. */
 const RADIUS = 102;
 const CLIENTS_Y = 314;
 /** Messages are drawn this far to the right of their link, so that the two directions do not overlap. */

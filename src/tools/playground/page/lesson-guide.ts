@@ -7,7 +7,6 @@ export interface LessonGuideDeps {
   readonly play: () => void;
   readonly next: () => void;
   readonly skip: () => void;
-  /** Shows the step again. */
   readonly again: () => void;
   readonly open: (lesson: string) => void;
   readonly playOn: () => void;

@@ -6,7 +6,7 @@ const app = new PlaygroundApp(elementById('app'));
 app.open(location.hash);
 addEventListener('hashchange', () => app.open(location.hash));
 
-/** The longest wait for an animation frame. Some browsers never deliver one, for example headless ones. */
+/** Some browsers never deliver an animation frame, for example headless ones. */
 const PICTURE_MS = 100;
 
 let lastMs = performance.now();

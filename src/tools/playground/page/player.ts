@@ -35,7 +35,6 @@ export class RunPlayer {
     return this.#stage;
   }
 
-  /** Switches to another run, at this time. */
   show(stage: PlaybackRun, atMs: number): void {
     this.#stage = stage;
     this.#shownMs = atMs;

@@ -81,7 +81,6 @@ function readRequest(
   return isValidPlaygroundValue(value) ? { type, client, node, key, value } : null;
 }
 
-/** A key is a single word. */
 export function isValidPlaygroundKey(key: string): boolean {
   return key.length > 0 && [...key].length <= TEXT_LIMITS.keyMax && !/\s/u.test(key);
 }

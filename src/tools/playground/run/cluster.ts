@@ -19,7 +19,6 @@ import type { PlaygroundAction, StartAttackAction, PlaygroundSetup } from './set
 import { CLIENT_NAMES } from './setup.ts';
 import { ClusterRecorder } from './recorder.ts';
 
-/** The additional delay of messages on a slow link. */
 const SLOW_MS = 150;
 
 export class PlaygroundCluster {
@@ -28,7 +27,6 @@ export class PlaygroundCluster {
   readonly #world: SimCluster;
   readonly #random: Random;
   readonly #clients: PlaygroundClient[] = [];
-  /** The attacks that are active now. */
   readonly #lying = new Set<StartAttackAction>();
   readonly #lies: readonly StartAttackAction[];
   readonly #cut = new Set<string>();
@@ -72,12 +70,10 @@ export class PlaygroundCluster {
     return lie.attacks[this.protocol] !== null;
   }
 
-  /** The time of the next event. */
   get nextMs(): number {
     return this.#world.scheduler.nextMs ?? Infinity;
   }
 
-  /** Runs all events up to this time. */
   runTo(ms: number): Promise<void> {
     return this.#world.run(ms);
   }

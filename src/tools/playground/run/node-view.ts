@@ -17,7 +17,6 @@ import type {
   ElectionTimerView,
 } from './scene.ts';
 
-/** How many entries of each log the picture can show. */
 const BLOCKS = 24;
 
 export type CoreView = Pick<

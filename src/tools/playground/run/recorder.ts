@@ -27,7 +27,6 @@ const UNKNOWN: CoreView = {
   timer: null,
   convicted: [],
 };
-/** A node as it was last seen. */
 interface CachedNodeView {
   readonly steps: number;
   readonly core: CoreOfEitherProtocol | null;
@@ -41,7 +40,7 @@ export class ClusterRecorder {
   readonly record: ClusterRecording = new ClusterRecording();
   readonly #world: SimCluster;
   readonly #surroundings: ClusterRecorderDeps;
-  /** The texts of entries by their names. */
+  /** The descriptions of entries by their hashes. */
   readonly #texts = new Map<string, string>();
   readonly #seen = new Map<NodeId, CachedNodeView>();
   #scene: ClusterScene | null = null;

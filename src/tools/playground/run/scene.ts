@@ -10,7 +10,6 @@ export type EntryPhase = 'accepted' | 'prepared' | 'committed';
 export interface LogEntryView {
   readonly index: number;
   readonly term: number;
-  /** A short description of the entry's content. */
   readonly text: string;
   /**
    * The name by which nodes identify the entry: in Tangaroa a hash of the entry and everything below it, in Raft its
@@ -84,7 +83,7 @@ export interface ClusterScene {
   readonly slow: readonly string[];
 }
 
-/** Finds the leader of the highest term among the running nodes, or null. */
+/** The leader of the highest term among the running nodes, or null. */
 export function findLeaderView({ nodes }: ClusterScene): NodeView | null {
   const leaders = nodes.filter(({ role, isUp }) => role === 'leader' && isUp);
   return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
@@ -106,7 +105,6 @@ export function findDivergedIndexes({ nodes }: ClusterScene): readonly number[] 
   return [...splits].sort((a, b) => a - b);
 }
 
-/** Whether this node has committed an entry with this text. */
 export function hasCommittedEntry(node: NodeView | undefined, text: string): boolean {
   const log = node?.log ?? [];
   return log.some((block) => block.phase === 'committed' && block.text === text);

@@ -18,7 +18,6 @@ export class RecordedSeedRun {
   readonly replay: string;
   readonly watcher: ClusterRecorder;
   readonly #world: SimCluster;
-  /** Resolves with the result when the run has ended. */
   readonly outcome: Promise<SimRunResult | SimFailure>;
   isOver = false;
 

@@ -35,7 +35,6 @@ export class RuleViolationDetector {
     });
   }
 
-  /** Returns the rule that a faulty node violates with this frame, or null. */
   check({ frame }: Pick<FrameInFlight, 'frame'>): RuleViolation | null {
     if (this.#last?.frame !== frame) this.#last = { frame, broken: this.#findViolation(frame) };
     return this.#last.broken;

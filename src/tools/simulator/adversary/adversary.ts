@@ -106,7 +106,6 @@ export class TangaroaAdversary implements SimAdversary {
       : null;
   }
 
-  /** How often each attack acted. */
   get exercised(): ReadonlyMap<string, number> {
     const sums = new Map<string, number>();
     for (const traitor of this.#traitors.values())

@@ -67,7 +67,7 @@ export type AttackTrigger =
   | { readonly type: 'terms'; readonly every: number; readonly rest: number }
   /** Active while the node's commit index is in every other block of `length` indexes. */
   | { readonly type: 'indexes'; readonly length: number }
-  /** Active whenever `isTriggerActive` returns true. */
+  /** Active whenever `isOn` returns true. */
   | { readonly type: 'switch'; readonly isOn: () => boolean }
   /** Alternately active and inactive. */
   | { readonly type: 'spells'; readonly onMs: number; readonly offMs: number };

@@ -26,7 +26,6 @@ import type {
 export interface ByzantineWrapper<M> {
   wrapCore(honest: Core<M>): Core<M>;
   wrapLinks(links: Links): Links;
-  /** Wraps the links for the exchange of snapshots. */
   wrapSharing(links: Links): Pick<Links, 'sendToPeer'>;
   /** Called when the process ends. */
   ended(): void;
@@ -36,7 +35,6 @@ interface ByzantineHostDeps<M> {
   readonly scheduler: AttackScheduler;
   readonly random: Random;
   readonly context: WireContext;
-  /** For the trace: describes what the traitor did. */
   readonly trace: (what: string) => void;
   readonly encode: (message: M) => Uint8Array;
   /** Decodes a frame that the traitor's host is about to send; null if it is invalid. */
@@ -242,7 +240,6 @@ export abstract class ByzantineHost<
     };
   }
 
-  /** Called when the process ends. */
   ended(): void {
     this.#links = null;
   }

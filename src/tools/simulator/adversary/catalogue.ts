@@ -68,7 +68,6 @@ const ALL = [
 const BY_NAME = new Map(ALL.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === ALL.length, 'an attack has a name of its own, or it never runs');
 
-/** Returns an attack by its name; throws if it does not exist. */
 export function getAttackByName(name: string): AttackKind {
   const kind = BY_NAME.get(name);
   if (kind !== undefined) return kind;

@@ -87,7 +87,6 @@ export class TraitorCoordinator {
     return this.#configurations.get(epoch) ?? this.configuration;
   }
 
-  /** The entry and the configuration with which the newest epoch began. */
   get genesis(): { readonly entry: Entry; readonly configuration: Configuration } {
     return { entry: this.#began, configuration: this.configuration };
   }

@@ -83,7 +83,6 @@ export class MessageForger {
     );
   }
 
-  /** The epoch and term of a statement. */
   #in(term: number): { readonly epoch: Epoch; readonly term: Term } {
     return { epoch: this.#coordinator.epoch, term: term as Term };
   }

@@ -17,7 +17,7 @@ import type {
   VoteStatement,
 } from '../../../consensus/model/statement.ts';
 
-/** For each kind, this many of the newest items are remembered. */
+/** For each kind, at least this many of the newest items are remembered. */
 const KEPT = 256;
 
 export interface OverheardHeader {
@@ -96,7 +96,6 @@ export class OverheardTraffic {
     keep(this.replies, reply);
   }
 
-  /** The replies to the query with this nonce. */
   repliesTo(nonce: string): readonly ReadReply[] {
     return this.replies.filter(({ signed }) => signed.statement.nonce === nonce);
   }

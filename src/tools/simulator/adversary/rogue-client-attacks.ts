@@ -32,7 +32,6 @@ function commandsOf(rogue: RogueClient, most = 3): readonly Uint8Array[] {
   return Array.from({ length: rogue.random.between(1, most) }, () => commandOf(rogue));
 }
 
-/** Sends a request to one node or to all. */
 function sendSomewhere(rogue: RogueClient, request: ClientRequest): void {
   if (rogue.random.chance(1, 2)) rogue.send(rogue.random.pick(rogue.nodes), request);
   else rogue.sendToAll(request);

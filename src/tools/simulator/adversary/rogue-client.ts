@@ -32,7 +32,6 @@ export interface RogueClientDeps {
 
 export type RequestOverrides = Partial<RequestStatement>;
 
-/** The longest pause between two attacks. */
 const PAUSE_MS = 600;
 
 export class RogueClient {

@@ -69,7 +69,6 @@ export function attacksFromScript(
 
 type MessageHook = Exclude<keyof ScriptHooks, 'onTick'>;
 
-/** A script on one node. */
 class ScriptRun<M extends PeerMessage | RaftMessage> {
   readonly #script: AttackScript;
   readonly #onError: ScriptErrorHandler;

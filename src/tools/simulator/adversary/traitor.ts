@@ -14,7 +14,6 @@ export interface TraitorDeps {
   readonly coordinator: TraitorCoordinator;
   readonly scheduler: AttackScheduler;
   readonly random: Random;
-  /** For the trace: describes what the traitor did. */
   readonly trace: (what: string) => void;
 }
 

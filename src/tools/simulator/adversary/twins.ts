@@ -13,7 +13,6 @@ export interface TwinRouterDeps {
   readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
   readonly coordinator: TraitorCoordinator;
-  /** The nodes that have a twin. */
   readonly twinned: ReadonlySet<NodeId>;
 }
 
@@ -24,7 +23,6 @@ export class TwinRouter {
   /** By peer and kind of message: the twin to which the peer talks. */
   readonly #sides = new Map<string, Side>();
   #untilMs = 0;
-  /** How many frames were withheld from one of the twins. */
   kept = 0;
 
   constructor(deps: TwinRouterDeps) {

@@ -33,7 +33,6 @@ export type MembershipChanger = (
 
 type Lists = Pick<Configuration, 'voters' | 'target' | 'standbys' | 'suspended'>;
 
-/** The changed fields of some members' records. */
 type MemberUpdates = ReadonlyMap<NodeId, Partial<Member>>;
 const NOTHING: MemberUpdates = new Map();
 
@@ -112,7 +111,6 @@ function some<T>(
   return taken;
 }
 
-/** Replaces `leaving` random voters by `joining` random new nodes. */
 export function replaceRandomVoters(leaving: number, joining: number): MembershipChanger {
   return (present, deps) => {
     const gone = some(present.voters, leaving, deps);
@@ -124,7 +122,6 @@ export function replaceRandomVoters(leaving: number, joining: number): Membershi
   };
 }
 
-/** Replaces the given voters by the given new nodes. */
 export function replaceVoters(
   gone: readonly NodeId[],
   coming: readonly NodeId[],

@@ -16,10 +16,7 @@ export class CertificateChecker implements InvariantChecker {
   readonly #outsiderOf: (epoch: Epoch) => ProofVerifier;
   checked = 0;
 
-  /**
-   * `outsider` verifies with public keys alone. Pass one verifier, or a function that returns the verifier of each
-   * epoch.
-   */
+  /** `verifier` has only public keys. Pass one, or a function that returns the verifier of each epoch. */
   constructor(outsider: ProofVerifier | ((epoch: Epoch) => ProofVerifier)) {
     this.#outsiderOf = typeof outsider === 'function' ? outsider : () => outsider;
   }

@@ -41,7 +41,6 @@ export class CheckerSet<M, S> {
     this.#all.push(checker);
   }
 
-  /** Counts of what the checkers have checked, for the summary. */
   get tallies(): Readonly<Record<string, number>> {
     return Object.assign({}, ...this.#all.map(({ tallies = {} }) => tallies)) as Record<
       string,

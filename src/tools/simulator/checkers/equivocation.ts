@@ -40,7 +40,6 @@ export class EquivocationChecker implements InvariantChecker<PeerMessage> {
   readonly name = 'equivocation';
   readonly #candidateOf: CandidateOf;
   readonly #records = new Map<NodeId, TermRecord>();
-  /** How many contradictions the checker has found. */
   found = 0;
 
   constructor(options: { readonly candidateOf: CandidateOf }) {
@@ -58,7 +57,9 @@ export class EquivocationChecker implements InvariantChecker<PeerMessage> {
   received(node: NodeId, _from: NodeId, message: PeerMessage, status: CoreStatus): void {
     const known = this.#records.get(node);
     const isSameTerm = known?.epoch === status.epoch && known.term === status.term;
-    const record = isSameTerm ? known : { epoch: status.epoch, term: status.term, said: new Map() };
+    const record: TermRecord = isSameTerm
+      ? known
+      : { epoch: status.epoch, term: status.term, said: new Map() };
     this.#records.set(node, record);
     const statement = extractStatement(message, isSameTerm);
     if (statement === null || !this.#counts(node, statement.signed, record)) return;

@@ -16,7 +16,6 @@ export interface ObservedEtcdServer {
   readonly name: string;
   /** W13: whether the server reads a single node's state, which that node may later replace. */
   readonly mayReplaceState: boolean;
-  /** The highest revision in any response of this server. */
   told: number;
 }
 

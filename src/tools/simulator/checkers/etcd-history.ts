@@ -35,14 +35,12 @@ export class EtcdHistoryChecker implements InvariantChecker {
   readonly #written = new Map<string, number>();
   /** The values that must never be written, with the reason. */
   readonly #refused = new Map<string, string>();
-  /** When the leases were last renewed. */
   readonly #renewedMs = new Map<bigint, number>();
   readonly #revoked = new Set<bigint>();
   /** The highest revision up to which a prepared entry compacts. */
   #compacting = 0;
   /** Responses that reported a revision as compacted before the model had executed the compaction. */
   readonly #calledCompacted: { readonly revision: number; readonly is: string }[] = [];
-  /** How many answers and events were checked. */
   readonly tallies = { 'etcd answers': 0, 'etcd events': 0 };
 
   /** W21: `open` decrypts the sealed values of a command. */
@@ -107,7 +105,6 @@ export class EtcdHistoryChecker implements InvariantChecker {
     return true;
   }
 
-  /** Called when the model reaches this revision. */
   reached(revision: number): void {
     for (const { key, value } of this.model.events[revision] ?? []) {
       if (value === null) continue;
@@ -188,7 +185,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
     if (unknown !== undefined)
       throw new InvariantViolation(
         this.name,
-        `a program was told of revision ${unknown}, and the last one is ${this.model.revision}`,
+        `a program saw revision ${unknown}, and the last one is ${this.model.revision}`,
       );
   }
 }

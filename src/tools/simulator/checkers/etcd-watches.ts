@@ -30,7 +30,7 @@ export class EtcdWatchChecker {
     const { who, at, keys } = this.#watch;
     const { history } = this.#answers;
     const from = this.next;
-    const is = `${who} at ${at.name} hears of the revisions ${from} to ${upTo}: ${toComparableJson(events)}`;
+    const is = `${who} at ${at.name} receives the revisions ${from} to ${upTo}: ${toComparableJson(events)}`;
     if (upTo < from && events.length > 0)
       throw new InvariantViolation('etcd watches', `${is}, again`);
     if (upTo < from - 1)

@@ -18,7 +18,6 @@ export class LocalReadChecker implements InvariantChecker {
   readonly name = 'local reads';
   readonly #lives = new Map<NodeId, { life: number; told: number }>();
   readonly #states = new Map<number, AppliedEntry>();
-  /** How many answers were checked. */
   checked = 0;
 
   applied(_node: NodeId, applied: AppliedEntry): void {

@@ -138,7 +138,7 @@ export class LinearizabilityChecker implements InvariantChecker {
       const ahead = answer.index - this.#highest;
       if (made === undefined && ahead > 0 && ahead <= limits.acceptAheadMax) continue;
       if (made !== undefined && isSame(made, answer)) continue;
-      const told = `${name} was told of entry ${answer.index}, and was executed in ${made?.index}`;
+      const told = `${name} was answered with entry ${answer.index}, and was executed in ${made?.index}`;
       throw new InvariantViolation(this.name, `${told}: ${textOf(answer.results, made?.results)}`);
     }
   }

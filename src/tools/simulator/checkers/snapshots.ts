@@ -31,7 +31,6 @@ export class SnapshotChecker implements InvariantChecker {
   readonly name = 'snapshots';
   readonly #signed = new Map<Hash, number>();
   readonly #disks = new Map<NodeId, Disk>();
-  /** The entries that honest nodes have committed, by index. */
   readonly #committed = new Map<number, Entry>();
   /** The index at which each epoch has ended. */
   readonly #ends = new Map<number, number>();

@@ -8,7 +8,7 @@ import type {
   RecoveredState,
   StoreRecord,
 } from '../../../consensus/model/record.ts';
-import type { Entry as LogEntry } from '../../../consensus/model/entry.ts';
+import type { Entry } from '../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage } from '../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
@@ -109,7 +109,7 @@ export class SpecificationChecker implements InvariantChecker {
       this.#fail(rule, says, `${node} tells clients about entry ${statement.index}`);
   }
 
-  committed(node: NodeId, entries: readonly LogEntry[]): void {
+  committed(node: NodeId, entries: readonly Entry[]): void {
     this.#tracker.learn(entries);
     const last = entries.at(-1);
     if (last !== undefined) this.#committed.set(node, this.#tracker.entryOf(last.hash));

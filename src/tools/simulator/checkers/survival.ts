@@ -25,7 +25,6 @@ export interface DurabilityCheckerOptions {
 export class DurabilityChecker implements InvariantChecker {
   readonly name = 'survival';
   readonly #optionsOf: (epoch: Epoch) => DurabilityCheckerOptions;
-  /** The nodes that durably hold each entry. */
   readonly #holders = new Map<Hash, Set<NodeId>>();
   /** The entries that honest nodes have reported as committed, by index. */
   readonly #committed = new Map<number, { readonly hash: Hash; readonly epoch: Epoch }>();

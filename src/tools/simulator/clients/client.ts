@@ -35,7 +35,6 @@ import { KeyValueWorkload } from './workload.ts';
 export interface SimClientDeps {
   readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
-  /** The longest pause between two requests. */
   readonly thinkMsMax: number;
   readonly habits: WorkloadProfile;
   /**
@@ -66,7 +65,6 @@ export interface SimClientDeps {
 /** An honest client as the other parts of the cluster see it. */
 export interface HonestClient {
   readonly id: ClientId;
-  /** The number of answered requests. */
   readonly answered: number;
   /** Whether all requests were answered. */
   readonly idle: boolean;
@@ -77,7 +75,6 @@ export interface HonestClient {
 }
 
 const RETRY_MS = 400;
-/** The longest delay of a repeated request. */
 const LATE_MS = 2_000;
 
 interface InFlightRequest {
@@ -164,12 +161,12 @@ export class SimClient implements HonestClient {
     const { session } = this.#numbering;
     const { cluster, makeRead, send, repliesEarly } = this.#deps;
     if (session === undefined || !repliesEarly) return;
-    const { nodes, repliesNeeded: believed } = cluster;
+    const { nodes, repliesNeeded } = cluster;
     const drawn = Number.parseInt(session.slice(0, 4), 16);
     const isSparing = drawn % 3 > 0;
     const first = drawn % nodes.length;
     for (const [at, node] of nodes.entries()) {
-      const replies = (at + first) % nodes.length < believed;
+      const replies = (at + first) % nodes.length < repliesNeeded;
       const query = encodeReplyModeQuery(
         !isSparing ? 'early' : replies ? 'early-shared' : 'early-spared',
       );
@@ -324,11 +321,11 @@ export class SimClient implements HonestClient {
     const { nodes, repliesNeeded: needed } = this.#deps.cluster;
     // The signature was checked when the message arrived.
     const check = (): 'valid' => 'valid';
-    const { agreed: believed } = countReply(flight.replies, nodes, message, {
+    const { agreed } = countReply(flight.replies, nodes, message, {
       check,
       faults: () => needed - 1,
     });
-    if (believed !== null) this.#accept(flight, believed);
+    if (agreed !== null) this.#accept(flight, agreed);
   }
 
   #accept({ request, frame, calls }: InFlightRequest, reply: ClientReply): void {

@@ -85,7 +85,6 @@ export class SimClients {
     }
   }
 
-  /** How often each attack of a rogue client has run. */
   get exercised(): ReadonlyMap<string, number> {
     const sums = new Map<string, number>();
     for (const { exercised } of this.#rogues)

@@ -102,7 +102,7 @@ export class LibraryWorkloadClient implements HonestClient {
       this.answered++;
     } catch (error) {
       if (!(error instanceof TangaroaError)) throw error;
-      if (!receipt) throw new InvariantViolation('answers', `a program is told: ${error.message}`);
+      if (!receipt) throw new InvariantViolation('answers', `a call fails: ${error.message}`);
     }
   }
 

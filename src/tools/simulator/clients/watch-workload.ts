@@ -12,7 +12,6 @@ const TTLS_MS = [50, 400, 3_000];
 export class WatchWorkload {
   readonly #world: SimCluster;
   readonly #shown: ReadValueChecker;
-  /** The last answer of each watch. */
   readonly #last = new Map<string, GetAnswer>();
   #values = 0;
 

@@ -25,7 +25,6 @@ export interface KeyedCommand {
 
 /** Drawn once for each client. */
 export interface WorkloadProfile {
-  /** The most requests in flight. */
   readonly inFlightMax: number;
   readonly commandsMax: number;
   /** How many of eight commands use a counter key, which is only incremented and read. */
@@ -60,7 +59,6 @@ export class KeyValueWorkload {
     this.#random = random;
   }
 
-  /** Draws the commands of one request. */
   request(): readonly KeyedCommand[] {
     const { countersOfEight, commandsMax } = this.#profile;
     const count = this.#random.between(1, commandsMax);

@@ -17,7 +17,7 @@ export interface SimEtcdClientDeps {
 
 interface CheckedCall extends ObservedEtcdCall {
   readonly at: SimEtcdServer;
-  /** Resolves when the program stops waiting for the answer. */
+  /** Resolves when the client stops waiting for the answer. */
   readonly patience?: Promise<void>;
 }
 
@@ -97,7 +97,7 @@ export async function tryEtcdCall(work: Promise<unknown>): Promise<boolean> {
     if (error.status !== 'INTERNAL') return false;
     throw new InvariantViolation(
       'etcd answers',
-      `a program is told of an internal error: ${error.message}`,
+      `a program gets an internal error: ${error.message}`,
     );
   }
 }

@@ -18,13 +18,11 @@ export const ALL_WORKLOAD_KEYS: KeySelector = keysWithPrefix(WORKLOAD_KEY_PREFIX
 /** Three values of this size do not fit into one page of a response. */
 const LARGE_BYTES = 400_000;
 const LARGE_KEYS = 3;
-/** The longest deadline of a call that the client cancels early. */
 const SOON_MS = 100;
 /** The pause before a retry, as in real client libraries. */
 export const ETCD_RETRY_MS = 200;
 
 export interface EtcdWorkloadProfile {
-  /** The longest pause between two calls. */
   readonly thinkMsMax: number;
   readonly hasLargeValues: boolean;
   /**
@@ -54,7 +52,6 @@ export class EtcdWorkloadClient {
     this.#isPaused = true;
   }
 
-  /** Makes calls until it is paused. */
   async run(): Promise<void> {
     const { random, servers, sleep } = this.#deps;
     while (!this.#isPaused) {
@@ -66,7 +63,6 @@ export class EtcdWorkloadClient {
       for (const { name } of servers()) await this.#retryUntilAnswered(name);
   }
 
-  /** Retries a call to a server until it succeeds. */
   async #retryUntilAnswered(name: string): Promise<void> {
     for (;;) {
       const server = this.#deps.servers().find((each) => each.name === name);

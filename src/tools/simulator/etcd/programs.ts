@@ -63,11 +63,11 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
     },
     get missing() {
       const { revision, leases } = history.model;
-      const lagging = watchers.filter(({ receivedRevision: heard }) => heard < revision);
+      const lagging = watchers.filter((one) => one.receivedRevision < revision);
       return [
         ...[...busy].map((name) => `${name} waits for an answer`),
         ...lagging.map(
-          ({ name, receivedRevision: heard }) => `${name} has heard up to ${heard} of ${revision}`,
+          (one) => `${one.name} has received revision ${one.receivedRevision} of ${revision}`,
         ),
         ...[...leases].map(([lease, { ttl }]) => `the lease ${lease} of ${ttl} s lives on`),
       ];

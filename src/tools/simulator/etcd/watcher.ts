@@ -16,7 +16,6 @@ import { ALL_WORKLOAD_KEYS, ETCD_RETRY_MS } from './program.ts';
 
 /** The longest time that the client sometimes takes to consume a response. */
 const SLOW_MS = 1_000;
-/** The longest time between two requests for progress. */
 const PROGRESS_MS = 1_000;
 
 export class EtcdWatchClient {

@@ -9,7 +9,6 @@ import { SimDisk } from './disk.ts';
 import { SimSnapshotDisk } from './part-disk.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 
-/** An earlier copy of a data directory. */
 interface Backup {
   readonly log: DiskImage;
   readonly state: DiskImage;
@@ -20,7 +19,6 @@ interface Backup {
 export class SimDataDirectory {
   readonly log: SimDisk;
   readonly state: SimDisk;
-  /** The parts of snapshots. */
   readonly parts: SimSnapshotDisk;
   /** The counter of writes never loses data here. A node compares its log with it to detect lost writes. */
   readonly mark: LogWriteCounter & { writes: number } = {
@@ -53,7 +51,6 @@ export class SimDataDirectory {
     this.parts.close();
   }
 
-  /** Called when the directory is deleted. */
   close(): void {
     this.log.close();
     this.state.close();
@@ -97,7 +94,6 @@ export class SimDataDirectory {
     this.#isOld = this.#backup !== null;
   }
 
-  /** Whether the next start uses an old copy. */
   get isOld(): boolean {
     return this.#isOld;
   }

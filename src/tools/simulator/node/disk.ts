@@ -92,7 +92,6 @@ export class SimDisk {
     this.#unsynced = [];
   }
 
-  /** Returns a copy of the whole content. */
   async image(): Promise<DiskImage> {
     await this.#level.open();
     return await this.#level.iterator().all();

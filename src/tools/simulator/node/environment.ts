@@ -16,7 +16,6 @@ export interface SimPeer {
 }
 
 export interface SimNodeEnvironment extends SimContext {
-  /** Makes the machine that every node runs. */
   makeMachine(): RawMachine;
   readonly protocol: SimProtocol;
   readonly network: SimNetwork;
@@ -27,7 +26,7 @@ export interface SimNodeEnvironment extends SimContext {
   wallMs(): number;
   /** Whether checkers observe the honest nodes. */
   readonly isChecked: boolean;
-  /** Whether more nodes are faulty than the protocol tolerates. Then it guarantees nothing. */
+  /** With more faulty nodes than it tolerates, the protocol guarantees nothing. */
   readonly isBetrayed: boolean;
   isHonest(node: NodeId): boolean;
   isHonestClient(client: ClientId): boolean;

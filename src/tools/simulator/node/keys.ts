@@ -23,7 +23,6 @@ export class SimNodeKeys {
   #present: KeyPair;
   /** Created on first use, because most runs change no key, and finding a valid one takes a while. */
   #next: KeyPair | null = null;
-  /** All keys that the node ever had. */
   readonly #known: KeyPair[];
 
   /** `first`: the key in the genesis; null for a node that joins later. */

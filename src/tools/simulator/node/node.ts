@@ -63,7 +63,6 @@ export class SimNode {
   driftPpm = 0;
   /** How many steps the node's cores have taken. A core's state only changes by a step. */
   steps = 0;
-  /** Longest sync in milliseconds. */
   syncMsMax: number;
 
   constructor(options: SimNodeOptions, world: SimNodeEnvironment) {
@@ -101,7 +100,7 @@ export class SimNode {
     return this.up && this.#process?.host?.isCatchingUp === false;
   }
 
-  /** The core; null unless the node runs. */
+  /** Null unless the node runs. */
   get core(): CoreOfEitherProtocol | null {
     return this.#process?.core ?? null;
   }
@@ -226,7 +225,7 @@ export class SimNode {
     process.peerConnected(peer);
   }
 
-  /** K4: the first entry of the log, as the last process knew it. */
+  /** K4: the index of the log's first entry, as the last process knew it. */
   get logFrom(): number {
     return this.#process?.logFrom ?? 1;
   }
@@ -267,7 +266,6 @@ export class SimNode {
     if (this.up) this.#directory.log.failure = failure;
   }
 
-  /** Copies the data directory for a later restart. */
   backUp(): void {
     this.#work(() => this.#directory.backUp());
   }

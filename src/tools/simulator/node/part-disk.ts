@@ -10,7 +10,6 @@ import type { VirtualTimeScheduler } from '../scheduler.ts';
 export interface SimSnapshotDiskDeps extends SimDiskOptions {
   readonly scheduler: VirtualTimeScheduler;
   readonly digest: HashFunction;
-  /** Whether writes fail now. */
   readonly hasFailed: () => boolean;
 }
 

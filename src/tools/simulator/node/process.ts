@@ -72,12 +72,12 @@ export class SimProcess {
     return this.#isAlive;
   }
 
-  /** The core; null unless the process runs. */
+  /** Null unless the process runs. */
   get core(): CoreOfEitherProtocol | null {
     return this.#isAlive ? (this.#running?.running ?? null) : null;
   }
 
-  /** The epochs that the links know; null until the log is open. */
+  /** Null until the log is open. */
   get epochs(): EpochHistory | null {
     return this.#known;
   }
@@ -87,12 +87,12 @@ export class SimProcess {
     return this.#isAlive ? this.#progress : null;
   }
 
-  /** K4: the first entry of the log. */
+  /** K4: the index of the log's first entry. */
   get logFrom(): number {
     return (this.#store?.base?.header.index ?? 0) + 1;
   }
 
-  /** The host; null until the log is open. */
+  /** Null until the log is open. */
   get host(): Host | null {
     return this.#host;
   }
@@ -151,7 +151,6 @@ export class SimProcess {
     const links = simulatedProcessLinks(this.#deps, known, this);
     const surroundings = {
       ...ports,
-      place,
       watch,
       store,
       epochs,
@@ -178,7 +177,7 @@ export class SimProcess {
       const options = { self, configuration: configurationIn(recovered.genesis) };
       if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
       this.#running?.ended();
-      this.#running = protocol.run({ ...surroundings, options, recovered, onSettled });
+      this.#running = protocol.run({ ...surroundings, place, options, recovered, onSettled });
       return this.#running.replica;
     };
     const onEmptied = (): void => progress.stateEmptied();
@@ -236,7 +235,6 @@ export class SimProcess {
     return (level, code, text, detail = {}) => reports(level, { code, text, detail });
   }
 
-  /** G5: the proofs of the epochs after `epoch`. */
   proofsAfter(epoch: Epoch): readonly EpochProof[] {
     return this.#known?.proofsAfter(epoch) ?? [];
   }
@@ -273,7 +271,6 @@ export class SimProcess {
     });
   }
 
-  /** Notifies the host that the link to a peer is up. */
   peerConnected(peer: NodeId): void {
     this.#host?.peerConnected(peer);
     this.#host?.peerTakesSnapshots(peer);

@@ -15,7 +15,6 @@ import {
   withSignedStep,
 } from './rules.ts';
 
-/** How many of a node's earlier signatures a report lists. */
 const REPORTED_SIGNATURES = 6;
 
 const KINDS = { configuration: 'end', term: 'term', batch: 'batch' } as const;

@@ -60,7 +60,7 @@ test('an answer shows the state that its header names', () => {
   expect(() => answered(3, showing(item('1', 2, 1)))).toThrow('the header names revision 3');
   // It may come before any node has executed the entry.
   answered(4, showing(item('2', 3, 2)));
-  expect(() => run.history.finished()).toThrow('was told of revision 4, and the last one is 3');
+  expect(() => run.history.finished()).toThrow('saw revision 4, and the last one is 3');
   expect(() => run.put('3')).toThrow('the header names revision 4');
 });
 

@@ -72,9 +72,11 @@ test('an answer names the executed result and its position in the log', () => {
     checker.finished();
   };
   expect(told(found)).not.toThrow();
-  expect(told({ ...found, results: written.results })).toThrow(/linearizable: request 2 was told/u);
-  expect(told({ ...found, index: 1 })).toThrow(/told of entry 1, and was executed in 2/u);
-  expect(told({ ...found, index: 4 })).toThrow(/told of entry 4, and was executed in 2/u);
+  expect(told({ ...found, results: written.results })).toThrow(
+    /linearizable: request 2 was answered with/u,
+  );
+  expect(told({ ...found, index: 1 })).toThrow(/with entry 1, and was executed in 2/u);
+  expect(told({ ...found, index: 4 })).toThrow(/with entry 4, and was executed in 2/u);
 });
 
 test('C7: a client may learn of a commit before any node does, but only for one of the next entries', () => {
@@ -84,7 +86,7 @@ test('C7: a client may learn of a commit before any node does, but only for one 
     checker.finished();
   };
   expect(told(2)).not.toThrow();
-  expect(told(1_000)).toThrow(/told of entry 1000, and was executed in undefined/u);
+  expect(told(1_000)).toThrow(/with entry 1000, and was executed in undefined/u);
 });
 
 test('a request sent after another one was answered comes later in the log', () => {

@@ -13,7 +13,6 @@ import type { Traitor } from '../traitor.ts';
 
 /** More revisions than a run has. */
 const AHEAD = 1_000;
-/** How long an old answer is repeated. */
 const OLD_MS = 1_000;
 /** Honest nodes answer the same query within this time. */
 const LATE_MS = 8;

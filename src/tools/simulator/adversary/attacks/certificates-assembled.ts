@@ -47,7 +47,6 @@ interface AcceptedChain {
   readonly responses: readonly Response[];
 }
 
-/** Finds the chain of the term that enough honest voters have accepted. */
 function findAcceptedChain(me: Traitor, term: number): AcceptedChain | null {
   const responses = honestResponses(me, term);
   const tried = new Set<Hash>();
@@ -108,7 +107,6 @@ export function assemblePrepareCertificate(
   return reached === null ? null : certify(me, reached.chain, { ...reached, term });
 }
 
-/** How many terms back an attack looks for certificates. */
 const TERMS_BACK = 4;
 
 /** All overheard and assembled certificates of terms below `belowTerm`, lowest rank first. */

@@ -137,7 +137,6 @@ const withheld: AttackKind = {
   },
 };
 
-/** How many terms back the attack searches for a certificate. */
 const TERMS_BACK = 3;
 
 /**

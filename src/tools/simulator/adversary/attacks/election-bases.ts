@@ -67,7 +67,6 @@ interface Candidacy {
   redrawAtMs: number;
 }
 
-/** The settings that distinguish the attacks `low-base` and `two-bases`. */
 interface BaseAttackVariant {
   readonly name: string;
   readonly tries: string;

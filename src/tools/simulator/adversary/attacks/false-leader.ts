@@ -18,7 +18,6 @@ import { buildFetchResponse } from './leader-chain.ts';
 
 export interface FalseLeaderOptions {
   readonly term: number;
-  /** The entry that the chain builds on. */
   readonly base: OverheardHeader;
   /** The bundle for the entry of kind `term`. If null, the term begins without such an entry. */
   readonly bundle: VoteBundle | null;

@@ -15,7 +15,6 @@ import { throttle } from '../pace.ts';
 
 type Answer = Pick<EntriesBody, 'entries' | 'headers'> & Partial<EntriesBody>;
 
-/** How many entries an answer makes up. */
 const MADE_UP = 5;
 
 function junk(me: Traitor, what: string): Hash {

@@ -88,7 +88,6 @@ function withHeader(
     withChanges(entry, parent, me, { header: change(entry.header, parent) });
 }
 
-/** The rewrites that make an entry invalid, by the name of the defect. */
 export const INVALID_ENTRY_REWRITES: ReadonlyMap<string, EntryRewrite> = new Map<
   string,
   EntryRewrite

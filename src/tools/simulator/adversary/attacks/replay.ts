@@ -6,7 +6,6 @@ import { nodeIdOfAddress } from '../../network.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 
-/** A frame that was sent over a link. */
 interface RecordedMessage {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -16,7 +15,6 @@ interface RecordedMessage {
 /** How many messages of each kind are kept: the first ones, and a sample of all later ones. */
 const KEPT_PER_KIND = 40;
 
-/** A sample of all messages since the first term. */
 class MessageSample {
   readonly #me: Traitor;
   readonly #byKind = new Map<PeerMessage['kind'], RecordedMessage[]>();

@@ -37,7 +37,6 @@ const selective: AttackKind = {
   },
 };
 
-/** Drops only certain kinds of messages. */
 const mute: AttackKind = {
   name: 'mute',
   tries: 'never sends one or two kinds of messages (votes, Responses, fetch answers …)',

@@ -87,7 +87,6 @@ function misquoted(me: Traitor): PeerMessage | null {
   return me.forge.body(me.id, { kind: 'entries', body });
 }
 
-/** Accuses honest nodes with statements that they really signed. */
 const falseEvidence: AttackKind = {
   name: 'false-evidence',
   tries: 'accuses honest nodes with genuine statements that contradict nothing (V1, V3, M1)',

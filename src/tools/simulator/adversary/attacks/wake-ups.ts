@@ -6,7 +6,6 @@ import type { Traitor } from '../traitor.ts';
 
 /** The indexes of all queries in a subscription. No subscription in these runs has more. */
 const ALL: readonly number[] = Array.from({ length: 8 }, (_, place) => place);
-/** How many false notifications follow each true one. */
 const TIMES = 20;
 const EVERY_MS = 50;
 

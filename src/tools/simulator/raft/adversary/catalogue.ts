@@ -21,7 +21,6 @@ export const RAFT_ATTACKS: readonly RaftAttackKind[] = [
 const BY_NAME = new Map(RAFT_ATTACKS.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === RAFT_ATTACKS.length, 'an attack has a name of its own, or it never runs');
 
-/** Returns an attack by its name; throws if it does not exist. */
 export function getRaftAttackByName(name: string): RaftAttackKind {
   const kind = BY_NAME.get(name);
   if (kind !== undefined) return kind;

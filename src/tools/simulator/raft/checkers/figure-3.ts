@@ -126,7 +126,6 @@ export class LeaderCompletenessChecker implements InvariantChecker<RaftMessage> 
   readonly #logs = new Logs();
   readonly #leaders = new Map<Term, ElectedLeader>();
   readonly #committed: CommittedEntry[] = [];
-  /** How many elections were checked. */
   checked = 0;
 
   get tallies(): Readonly<Record<string, number>> {
