@@ -63,6 +63,7 @@ const below = (a: Value, b: Value): boolean =>
 const earlier = (a: Revision, b: Revision): boolean =>
   a.index < b.index || (a.index === b.index && a.order < b.order);
 
+/** C2: a session. */
 class Session {
   /** The requests whose results a client may still ask for, by each of their numbers. */
   readonly used: Map<bigint, ExecutedRequest> = new Map<bigint, ExecutedRequest>();

@@ -235,6 +235,7 @@ export class SimProcess {
     return (level, code, text, detail = {}) => reports(level, { code, text, detail });
   }
 
+  /** G5: the proofs of the epochs after `epoch`. */
   proofsAfter(epoch: Epoch): readonly EpochProof[] {
     return this.#known?.proofsAfter(epoch) ?? [];
   }
