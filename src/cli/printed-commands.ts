@@ -20,7 +20,6 @@ const FOR_FILES = /\btangaroa seal (?:new|rotate)\b/gu;
 const FOR_ADMINISTRATORS =
   /\btangaroa (?:change (?:set|cancel|submit)|member (?:replace|rotate-key|remove)|client (?:add|replace|role|remove))\b/gu;
 
-/** Formats flags for a shell, and omits those that are undefined. */
 function formatFlags(flags: Readonly<Record<string, string | undefined>>): string {
   return Object.entries(flags)
     .flatMap(([flag, value]) => (value === undefined ? [] : [` --${flag} ${shellQuote(value)}`]))

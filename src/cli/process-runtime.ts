@@ -13,10 +13,8 @@ import { describeFailure } from './report-error.ts';
 import { isUnderNpm, stopOnSignals } from './stop.ts';
 import type { OutputSink, CliRuntime } from './runtime.ts';
 
-/** The width of a terminal that does not report its width. */
 const COLUMNS = 100;
 
-/** Makes a sink for standard output or standard error. `onError`: called for each failed write. */
 function standardSink(fd: 1 | 2, onError: (error: unknown) => void): OutputSink {
   const stream: NodeJS.WriteStream = fd === 1 ? process.stdout : process.stderr;
   const isTerminal = isatty(fd);

@@ -33,7 +33,6 @@ export interface CliRuntime {
   serve(work: () => Promise<void>): Promise<void>;
   /** Registers a callback that runs synchronously when the process exits, for whatever reason. */
   onExit(callback: () => void): void;
-  /** Lowers the scheduling priority of this process. */
   lowerPriority(): void;
   readonly entry: string;
   /** The command with which the user ran this program. Commands in messages begin with it. */

@@ -74,7 +74,7 @@ export async function waitForAbort(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }
 
-/** Repeats `work` until `stop` is aborted. An error after the abort is ignored, because stopping is the normal end. */
+/** An error after the abort is ignored, because stopping is the normal end. */
 export async function repeatUntilAborted(
   stop: AbortSignal,
   everyMs: number,

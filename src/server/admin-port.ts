@@ -35,7 +35,6 @@ export async function openAdminPort(
   return admin;
 }
 
-/** Returns a cached lookup of the prefixes for which the node has sealing keys. */
 function cachedSealingPrefixes(directory: string): () => readonly string[] {
   let known: readonly string[] = [];
   let readMs = -Infinity;
@@ -52,10 +51,7 @@ function cachedSealingPrefixes(directory: string): () => readonly string[] {
   };
 }
 
-/**
- * Reports the state of the node's components on the admin port. `missing`: returns why the node cannot serve
- * applications yet.
- */
+/** `missing`: returns why the node cannot serve applications yet. */
 export function connectAdminPort(
   admin: AdminPort,
   parts: NodeComponents,

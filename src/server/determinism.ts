@@ -14,7 +14,6 @@ interface CheckedCommand {
 const watched = new AsyncLocalStorage<CheckedCommand>();
 let isSet = false;
 
-/** Throws if a machine's command is running; otherwise does nothing. */
 function refuse(call: string, instead: string): void {
   const command = watched.getStore();
   if (command === undefined) return;

@@ -31,10 +31,9 @@ import { openNodeFiles } from './node-files.ts';
 export type StartupPrediction =
   /** `timeMs`: the timestamp of the last committed entry. */
   | { readonly type: 'opens'; readonly timeMs: number }
-  /** The node is running, and uses its files. */
   | { readonly type: 'runs' }
   /** The files have damage that the node repairs when it starts, alone or with the help of peers (D6). */
-  | { readonly type: 'mends'; readonly reason: string }
+  | { readonly type: 'repairs'; readonly reason: string }
   /** Only a program that embeds this state machine can start the node. */
   | { readonly type: 'needs-machine'; readonly name: string; readonly timeMs: number }
   | { readonly type: 'refuses'; readonly reason: string };
@@ -80,7 +79,7 @@ export async function predictStartup(
     if (failure instanceof DiskError && failure.code === 'data-locked') return { type: 'runs' };
     if (!(failure instanceof PathError || failure instanceof LogError)) throw failure;
     const reason = errorText(failure).replaceAll(copy, path);
-    return { type: failure instanceof DamagedDatabaseError ? 'mends' : 'refuses', reason };
+    return { type: failure instanceof DamagedDatabaseError ? 'repairs' : 'refuses', reason };
   } finally {
     await rm(copy, { recursive: true, force: true });
   }
@@ -111,7 +110,7 @@ async function openCopy(copy: string, identity: NodeIdentity): Promise<StartupPr
     if (!(error instanceof LostEntriesError) || isRaft) throw error;
     damage = `${error.record} is lost, and peers are asked for it`;
   }
-  if (damage !== null) return { type: 'mends', reason: damage };
+  if (damage !== null) return { type: 'repairs', reason: damage };
   return own === undefined
     ? { type: 'opens', timeMs }
     : { type: 'needs-machine', name: own, timeMs };

@@ -5,7 +5,7 @@ import type { EtcdFormatVersion } from '../etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../etcd/machine/machine.ts';
 import type { Log } from '../replica/ports.ts';
 import { keyValueMachine } from '../key-value/machine.ts';
-import type { FormatVersion as KeyValueEdition } from '../key-value/value.ts';
+import type { FormatVersion } from '../key-value/value.ts';
 import type { Machine } from '../machine/api.ts';
 import { toRawMachine, type MachineErrorReporter } from '../machine/framed.ts';
 import type { RawMachine } from '../machine/raw.ts';
@@ -39,7 +39,7 @@ export function createHostedMachine(
   const ofService = (): RawMachine =>
     service === 'etcd'
       ? etcdMachine(edition as EtcdFormatVersion)
-      : keyValueMachine(edition as KeyValueEdition);
+      : keyValueMachine(edition as FormatVersion);
   const chosen =
     machine === undefined
       ? ofService()

@@ -46,7 +46,6 @@ function watchProcess(): void {
   };
 }
 
-/** Wraps a machine. `onError` is called for errors that the machine's work did not handle. */
 export function catchUnawaitedErrors(machine: RawMachine, onError: OnError): RawMachine {
   watchProcess();
   // Runs outside of the machine's async context, so that errors while logging do not count as the machine's.

@@ -9,7 +9,7 @@ import { RemovalDetector } from './removal-detector.ts';
 import type { NodeSnapshots } from './snapshots.ts';
 
 export interface MakeHostDeps extends HostComponentDeps {
-  /** The snapshots of the node; null in plain Raft. */
+  /** Null in plain Raft. */
   readonly kept: NodeSnapshots | null;
 }
 

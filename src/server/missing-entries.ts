@@ -43,7 +43,6 @@ export class LostEntryFetcher {
   #pending: { readonly peer: NodeId; readonly body: FetchEntriesBody } | null = null;
   #nextAtMs = 0;
   #attempts = 0;
-  /** The number of requests without a useful answer. */
   #failures = 0;
   #end: { readonly found: () => void; readonly failed: (error: unknown) => void } | null = null;
 
@@ -52,8 +51,8 @@ export class LostEntryFetcher {
     this.#deps = deps;
     this.#server = new FetchServer({
       store,
-      // The request names the hash of the last wanted entry. This hash proves all entries below it, so no certificate
-      // is needed.
+      // The request names the hash of its last entry. This hash proves all entries below it, so no certificate is
+      // needed.
       epochs: { configuration: newest.configuration, endAbove: () => null },
       mayRead: (peer, epoch) => newest.isListedSince(peer, epoch),
       accounts: new PeerRateLimiter(),

@@ -54,7 +54,6 @@ export interface NodeComponents {
   readonly serveAt: (addresses: readonly string[]) => void;
   /** Sets the status of the client with which the etcd API writes, for the status report. */
   readonly useClient: (client: OwnClientStatus) => void;
-  /** The TLS options with which the node was started. */
   readonly tls: NodeTlsOptions;
 }
 
@@ -64,7 +63,7 @@ export interface NodeComponentDeps extends NodeFilesDeps {
   readonly stop: AbortSignal;
 }
 
-/** Opens and starts all components. After an error, the caller must close `data`. */
+/** After an error, the caller must close `data`. */
 export async function openNodeComponents(
   data: NodeData,
   options: Pick<ServerOptions, 'listen' | 'tls'> & { readonly machine: RawMachine },
@@ -233,7 +232,7 @@ function explainListenError(isListed: boolean): (error: unknown) => never {
   };
 }
 
-/** Starts the host, and waits until the node takes part in the cluster. `stop` aborts the wait. @throws RemovedError */
+/** Waits until the node takes part in the cluster. `stop` aborts the wait. @throws RemovedError */
 async function startHost(host: Host, stop: AbortSignal): Promise<void> {
   const end = (): void => void host.stop().catch(() => undefined);
   host.start();

@@ -62,7 +62,6 @@ export function inheritedVoters({ configuration }: SourceCluster): readonly Plan
     .map(({ id, address }) => ({ id, address }));
 }
 
-/** Whether `directory` contains the genesis document of the old cluster. */
 export async function isDirectoryOfCluster(
   { genesis }: SourceCluster,
   directory: string,

@@ -49,7 +49,6 @@ type ProtocolOverride<M extends AnyPeerMessage> = (
   honest: ConsensusProtocol<M>,
 ) => ConsensusProtocol<M>;
 
-/** The node for which a replica is built. */
 type Member = Pick<NodeData, 'self' | 'genesis'> & { readonly keys: NodeKeyLookup };
 
 /** Uses the protocol that the genesis document names. */

@@ -13,7 +13,6 @@ import type { SnapshotManager } from '../replica/snapshots/snapshots.ts';
 import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
 import type { HostComponentDeps } from './host-parts.ts';
 
-/** Thrown when a node that was removed from the cluster tries to start. */
 export class RemovedError extends Error {
   override readonly name = 'RemovedError';
 }

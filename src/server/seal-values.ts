@@ -20,7 +20,6 @@ import type { ServiceName } from '../wire/service.ts';
 const PAGE_ITEMS = 128;
 /** The most attempts for one value, if other clients keep overwriting it with values that need sealing. */
 const TRIES_MAX = 4;
-/** A summary names at most this many of the values that could not be sealed. */
 const NAMED_MAX = 100;
 
 interface StoredValue {

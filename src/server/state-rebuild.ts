@@ -152,7 +152,6 @@ export class StateRebuildMonitor {
   readonly #stopTimer: () => void;
   #hasEnded = false;
   #reportedMs = -Infinity;
-  /** The report or the deletion in progress. */
   #working: Promise<void> | null = null;
 
   /** Returns null if no rebuild is in progress. */

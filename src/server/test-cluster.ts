@@ -120,7 +120,6 @@ export async function startTestCluster(
 }
 
 const REPEAT_MS = 1_000;
-/** The log codes that report faults of a state machine. */
 const MACHINE_FAULT_CODES = ['command-failed', 'late-access', 'query-timeout', 'unawaited-error'];
 
 /**

@@ -78,7 +78,6 @@ async function isForOtherKey(file: string, clientKey: string): Promise<boolean> 
   return named !== null && !clientKey.startsWith(named);
 }
 
-/** Writes a new key and its owner's certificate. */
 async function writeCertified(
   file: string,
   owner: Omit<CertificateSubject, 'publicKey'>,

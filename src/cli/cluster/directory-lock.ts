@@ -17,7 +17,6 @@ const RENEW_MS = 1_000;
 /** A lock is stale after several missed renewals, because a busy machine may delay some. */
 const STALE_AFTER_MS = 5_000;
 
-/** Returns whether this call created the directory. */
 function make(directory: string): boolean {
   try {
     mkdirSync(directory, { mode: 0o700 });
@@ -51,7 +50,6 @@ export interface DirectoryLock {
   release(): void;
 }
 
-/** Renews a newly acquired lock until it is released. */
 function hold(lock: string, shown: string): DirectoryLock {
   let ownMs = renewedAt(lock);
   const isHeld = (): boolean => renewedAt(lock) === ownMs;

@@ -31,7 +31,6 @@ export async function fetchEvidence(session: CliSession): Promise<EvidenceView> 
   };
 }
 
-/** Warns on standard error if some nodes did not answer, because their evidence is missing. */
 export async function warnIfNodesMissing(
   { cluster }: EvidenceView,
   { err }: CliRuntime,
@@ -43,17 +42,13 @@ export async function warnIfNodesMissing(
     );
 }
 
-/** @throws CliError `not-found` if the protocol has no evidence */
+/** @throws CliError `not-found` */
 export function requireEvidenceSupport({ signs }: EvidenceView): void {
   const reason = 'the protocol is plain Raft: its nodes sign nothing, so there is no evidence';
   if (!signs) throw new CliError('not-found', reason, { code: 'no-evidence' });
 }
 
-/**
- * Returns the proven evidence, for commands that need some.
- *
- * @throws CliError `unavailable` if no node answers, `not-found` if there can be no evidence
- */
+/** @throws CliError `unavailable` if no node answers, `not-found` if there can be no evidence */
 export async function fetchProvenEvidence(session: CliSession): Promise<readonly HeldEvidence[]> {
   const view = await fetchEvidence(session);
   const { reports, nodes } = view.cluster;
@@ -105,7 +100,6 @@ export function pickEvidence(
   throw new CliError('usage', what, { code: 'ambiguous-id', hint });
 }
 
-/** The message and exit code for each way in which evidence or a receipt can fail verification. */
 export const VERIFICATION_FAILURES = {
   unreadable: { text: 'cannot be read', exit: 'input' },
   'other-cluster': { text: 'is not judged', exit: 'damaged' },

@@ -35,7 +35,6 @@ export function listConfigurations(
   return [genesis.configuration, ...epochs.map(({ entry }) => configurationIn(entry))];
 }
 
-/** All configurations that the session's client has verified. */
 export function knownConfigurations({ client, cluster }: CliSession): ConfigurationList {
   return listConfigurations(cluster.genesis, client.epochs);
 }

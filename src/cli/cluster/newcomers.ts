@@ -39,10 +39,7 @@ export function joinFromArgument({ client, cluster }: CliSession): string {
   return `${(up ?? voting[0])?.address}/${clusterFingerprint(cluster.genesis, client.epochs)}`;
 }
 
-/**
- * The instruction to copy or fetch the cluster's public files. `answer`: the file with the new member's certificate, if
- * it needs one.
- */
+/** `answer`: the file with the new member's certificate, if it needs one. */
 export function copyFilesInstruction(
   { join, name }: Newcomer,
   session: CliSession,
@@ -147,7 +144,7 @@ export async function instructionsAfterChange(
   return steps;
 }
 
-/** The instructions for one new node or client. This issues nothing, so it can be repeated. */
+/** This issues nothing, so it can be repeated. */
 export function newMemberInstructions(newcomer: Newcomer, session: CliSession): readonly string[] {
   const { directory } = session.cluster;
   const answer = certificateAnswerPath(directory, newcomer.name);

@@ -29,7 +29,7 @@ export interface PartyFiles {
   /** The join requests without duplicates, each with the name of its file. */
   readonly requests: readonly (JoinRequest & { readonly file: string })[];
   /** The signatures that `restore` has appended, each with its file and line for messages. */
-  readonly consents: readonly (readonly [place: string, text: string])[];
+  readonly consents: readonly (readonly [location: string, text: string])[];
 }
 
 /** @throws CliError */
@@ -170,7 +170,6 @@ function clientsOf(
   });
 }
 
-/** Warnings that a party should read before it accepts this genesis. */
 export function genesisWarnings(
   { requests }: PartyFiles,
   { document, configuration }: Genesis,
@@ -191,7 +190,6 @@ export function genesisWarnings(
   ];
 }
 
-/** The fields in which the genesis of another party differs, each as a phrase. */
 export function genesisDifferences(own: Genesis, other: Genesis): readonly string[] {
   const viewOf = ({ configuration, document }: Genesis) => {
     const { name, protocol, service = 'key-value', edition = 1, createdMs } = document;

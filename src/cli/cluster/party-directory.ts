@@ -171,7 +171,6 @@ export async function savePublicFiles(
   return former;
 }
 
-/** Describes a cluster as JSON and as text, so that the user can check it before trusting it. */
 export function describeCluster(
   { keys }: PartyDirectory,
   genesis: Genesis,

@@ -109,7 +109,6 @@ export function normalizeNodeAddress(text: string): string {
   return formatAddress(address);
 }
 
-/** Normalizes a node's address, so that duplicates can be detected. */
 function canonicalAddress({ address }: PlannedNode): string {
   return address.replace(/^localhost\.?:/u, '127.0.0.1:').replace(/\.:/u, ':');
 }
@@ -207,7 +206,7 @@ export function clusterParameterFlags(): readonly Option[] {
   ];
 }
 
-/** The flags that describe a cluster. `known`: an existing cluster provides the values of missing flags. */
+/** `known`: an existing cluster provides the values of missing flags. */
 export function newClusterFlags(known = false): readonly Option[] {
   const flags = [
     new Option('--name <name>', "the cluster's name").default('tangaroa'),
@@ -235,7 +234,7 @@ export function newClusterFlags(known = false): readonly Option[] {
   return known ? flags.map((flag) => flag.default(undefined)) : flags;
 }
 
-/** The nodes that the flags describe. `known`: the nodes to use if there is no such flag. */
+/** `known`: the nodes to use if no flag describes any. */
 export function nodesFromFlags(
   { address, nodes, host, port }: CliFlags,
   known: readonly PlannedNode[] | null = null,

@@ -41,7 +41,6 @@ export interface NodeStatusRow {
 
 export interface ClusterStatus extends ClusterView {
   readonly protocol: ProtocolName;
-  /** All members. */
   readonly nodes: readonly NodeStatusRow[];
   /** The highest commit index that f+1 nodes report. */
   readonly committed: number;

@@ -21,7 +21,7 @@ export const NO_CERTIFICATES_REASON = 'it has no certificates, and answers witho
 const RATE_LIMITED_REASON =
   'it accepts no connections from this address for now, because too many did not authenticate: see what else runs here, and whether its key or certificate is refused';
 
-/** Whether any node answers without TLS. The probe only sends a Hello, so the answer is not authenticated. */
+/** The probe only sends a Hello, so the answer is not authenticated. */
 async function isPlain({ genesis, configuration }: ClusterFiles): Promise<boolean> {
   const hello: HelloFrame = {
     kind: 'hello',
@@ -43,7 +43,6 @@ async function diagnose(cluster: ClusterFiles): Promise<string> {
   return (await isPlain(cluster)) ? NO_CERTIFICATES_REASON : RATE_LIMITED_REASON;
 }
 
-/** Replaces "closed before TLS" in the nodes' reports with the diagnosed cause. */
 export async function explainTlsInReports(
   reports: readonly NodeReport[],
   cluster: ClusterFiles,
@@ -71,7 +70,6 @@ function withReason(error: TangaroaError, reason: string): TangaroaError {
   });
 }
 
-/** Replaces "closed before TLS" in a command's error with the diagnosed cause. */
 export async function explainTlsInError(error: CliError, cluster: ClusterFiles): Promise<CliError> {
   if (!error.message.includes(CLOSED_BEFORE_TLS_MESSAGE)) return error;
   const reason = await diagnose(cluster);

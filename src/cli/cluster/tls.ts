@@ -21,7 +21,7 @@ export function nodeTlsFromFlags({ flags, cwd }: CliContext): NodeTlsOptions {
   return { files, plain: flags.plain, wantsCertificates: flags.clientCertificates };
 }
 
-/** The files that the flags name; undefined without these flags. @throws CliError if one of them is missing */
+/** Undefined without these flags. @throws CliError if one of them is missing */
 function tlsFiles(
   { tlsCa, tlsCert, tlsKey }: Partial<CliFlags>,
   cwd: string,

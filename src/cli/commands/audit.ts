@@ -31,7 +31,6 @@ Examples:
   $ tangaroa audit cluster/n3
 `;
 
-/** The result of an audit, as JSON fields and as lines of text. */
 type AuditOutput = readonly [JsonObject, readonly string[]];
 
 function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Backup): AuditOutput {

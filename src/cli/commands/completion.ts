@@ -22,7 +22,6 @@ interface Entry {
   readonly words: readonly (readonly [word: string, description: string])[];
 }
 
-/** The command and all of its subcommands, parents first. */
 function entriesOf(command: Command, path: readonly string[] = []): readonly Entry[] {
   const { commands, registeredArguments } = command;
   const words = [
@@ -35,7 +34,6 @@ function entriesOf(command: Command, path: readonly string[] = []): readonly Ent
   return [{ path, names, options, words }, ...below];
 }
 
-/** The names of a flag, the long one first. */
 function flagsOf({ long, short }: Option): readonly string[] {
   return [long, short].filter((name) => typeof name === 'string');
 }
@@ -52,7 +50,6 @@ function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-/** Maps the aliases of a command to its first name. */
 function pathCases(entries: readonly Entry[]): string {
   const commands = entries.filter(({ path }) => path.length > 0);
   const cases = commands.map(({ path, names }) => {

@@ -142,7 +142,6 @@ async function printSuggestions({
   );
 }
 
-/** Imports records, waits until all nodes have applied the same index, and compares their states. */
 async function importAll(
   running: DevContext,
   session: CliSession,
@@ -184,10 +183,7 @@ async function run(running: DevContext, source: InputSource | null): Promise<voi
   await supervisor.ended();
 }
 
-/**
- * Describes whether the running voters still form a quorum. It probes their ports, because the user may have restarted
- * some by hand.
- */
+/** Probes the voters' ports, because the user may have restarted some by hand. */
 async function describeSurvivors({ genesis, configuration }: ClusterFiles): Promise<string> {
   const { voters, members } = configuration;
   const quorum = quorumSize(voters.length, faultModelOf(genesis.document.protocol));

@@ -116,7 +116,7 @@ function summary(evidence: HeldEvidence): string {
   return `${describeEquivocation(evidence)}\n\n${formatFields(fields)}`;
 }
 
-/** Reads and verifies all evidence in a file. A single invalid line is an error. */
+/** A single invalid line is an error. */
 async function readEvidenceFile(cli: CliContext, file: string): Promise<HeldEvidence[]> {
   const cluster = await findCluster(cli.flags.cluster, cli.cwd);
   const all: HeldEvidence[] = [];

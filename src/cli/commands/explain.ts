@@ -19,7 +19,6 @@ import { LOG_CODES } from '../log-codes.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { wrapText } from '../output/text.ts';
 
-/** The codes and their meanings, by the part of the program that uses them. */
 const SOURCES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'exit codes of tangaroa': Object.fromEntries(
     Object.entries(EXIT_CODE_MEANINGS).map(([name, text]) => [
@@ -60,10 +59,7 @@ function explain(cli: CliContext, code: string | undefined): Promise<void> {
   return cli.out.write(sections.join('\n'));
 }
 
-/**
- * Explains an error code of the operating system, in upper or lower case. Messages end with `(EACCES)`, and JSON errors
- * have `eacces`.
- */
+/** Ignores case, because messages end with `(EACCES)`, and JSON errors have `eacces`. */
 function explainSystemCode(code: string | undefined): readonly string[] {
   const known = [...getSystemErrorMap().values()].filter(([name]) => name === code?.toUpperCase());
   return known.map((row) => `errors of the operating system:\n${rowOf(row)}`);

@@ -34,7 +34,6 @@ Examples:
   $ tangaroa import records.jsonl --from-line 20001
 `;
 
-/** Adds a hint to the error that stopped an import: which lines were imported, and where to continue. */
 function withResume({ failure, mayBeIn }: ImportResult): unknown {
   const known = toKnownError(failure?.error);
   if (failure === null || !(known instanceof CliError)) return known;

@@ -48,7 +48,6 @@ async function readAnyKey(file: string): Promise<KeyFile> {
   }
 }
 
-/** Describes the node or client that has this key in the newest stored configuration. */
 function listedAs(key: KeyFile, { configuration }: ClusterFiles): string {
   const { members, clients, epoch } = configuration;
   const own = deriveKeyPair(key.secretKey).publicKey;

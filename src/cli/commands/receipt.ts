@@ -37,7 +37,6 @@ Examples:
   $ curl https://example.org/price.json | tangaroa receipt verify - --of price --max-age 5m
 `;
 
-/** Describes a single operation, which may be part of a transaction. */
 function describeOperation(
   command: KeyValueOperation,
   answer: OperationAnswer,

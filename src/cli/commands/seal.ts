@@ -139,7 +139,6 @@ function noKey(cli: SealCli, prefix: string): CliError {
 }
 
 interface ClusterSealing {
-  /** The prefixes that the newest configuration seals. */
   readonly sealed: readonly string[];
   /** The ids of the sealing keys that the first page of values under the prefix uses. */
   readonly keyIds: readonly string[];

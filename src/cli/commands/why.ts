@@ -53,7 +53,7 @@ async function fetchView(session: CliSession): Promise<ClusterView> {
   return view;
 }
 
-/** Explains the cause of a problem, or says that no cause was found. */
+/** Returns the cause, and the text to print if there is none. */
 function answerTo(
   question: Question,
   { name, cluster, flags: { look: lookMs } }: CliSession,
@@ -106,10 +106,7 @@ function answerTo(
   }
 }
 
-/**
- * Describes how many requests are pending. It omits a count of zero, because clients may still be trying to reach the
- * nodes.
- */
+/** Omits a count of zero, because clients may still be trying to reach the nodes. */
 function waitingText(view: ClusterView): string {
   const waiting = highestConfirmed(view, ({ core }) => core.pending);
   return waiting === 0 ? '' : `, and ${pluralize(waiting, 'request')} wait`;

@@ -48,7 +48,7 @@ function nodesHere({ directory, genesis, configuration }: ClusterFiles): readonl
   });
 }
 
-/** Refuses flags that contradict the existing cluster, because `dev` cannot change it. */
+/** `dev` cannot change an existing cluster. */
 function refuseOtherFlags(
   { genesis, directory }: ClusterFiles,
   nodes: readonly Member[],
@@ -81,8 +81,8 @@ function formatDevCommand(dir: string, flags: CliFlags): string {
     .map(([flag, value]) =>
       value === true ? ` --${flag}` : ` --${flag} ${shellQuote(`${value}`)}`,
     );
-  const place = dir === DEFAULT_CLUSTER_DIRECTORY ? '' : ` --dir ${shellQuote(dir)}`;
-  return `tangaroa dev${given.join('')}${place} --port 0`;
+  const dirFlag = dir === DEFAULT_CLUSTER_DIRECTORY ? '' : ` --dir ${shellQuote(dir)}`;
+  return `tangaroa dev${given.join('')}${dirFlag} --port 0`;
 }
 
 /**
@@ -159,7 +159,6 @@ async function refuseTakenPorts(
   }
 }
 
-/** Whether any process listens on a node's address, including the node itself. */
 export async function isAddressInUse({ address }: { readonly address: string }): Promise<boolean> {
   const place = parseAddress(address);
   return place !== null && !(await isPortFree(place.host, place.port));

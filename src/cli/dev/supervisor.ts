@@ -32,7 +32,6 @@ export interface NodeSupervisorOptions {
   readonly onDeath: (node: SupervisedNode, error: CliError) => Promise<void>;
 }
 
-/** The environment of a node, without `dev`'s own TANGAROA_* variables. */
 function childEnvironment(env: CliRuntime['env']): NodeJS.ProcessEnv {
   const kept = Object.entries(env).filter(
     ([name]) => !name.startsWith('TANGAROA_') || name === 'TANGAROA_DEBUG',
@@ -123,7 +122,6 @@ export class NodeSupervisor {
     });
   }
 
-  /** Resolves when all nodes have ended. */
   async ended(): Promise<void> {
     for (const child of this.#children)
       await new Promise((resolve) => {

@@ -28,7 +28,7 @@ export interface ExaminedNode extends NodeIdentity {
   readonly directory: string;
 }
 
-/** Reads the files that all other checks need. @throws DiskError, KeyFileError */
+/** @throws DiskError, KeyFileError */
 export async function readExaminedNode(directory: string): Promise<ExaminedNode> {
   return { directory, ...(await readNodeIdentity(directory)) };
 }
@@ -43,7 +43,6 @@ const OUTDATED = 'an earlier release wrote the state, which may hold deleted key
 const REBUILD =
   'restart the node with this release: it rebuilds the state, or logs why it cannot (rebuild-postponed)';
 
-/** Checks whether a node could start from these files. */
 export async function checkNodeFiles(
   node: ExaminedNode,
 ): Promise<readonly [DoctorFinding, ...DoctorFinding[]]> {
@@ -56,13 +55,13 @@ async function judgeFiles(
   { directory, self, known, epochsDamage }: ExaminedNode,
   prediction: StartupPrediction,
 ): Promise<DoctorFinding> {
-  const wouldStart = prediction.type !== 'refuses' && prediction.type !== 'mends';
+  const wouldStart = prediction.type !== 'refuses' && prediction.type !== 'repairs';
   if (wouldStart && (await isStateFromEarlierRelease(directory)))
     return warningFinding('files', OUTDATED, REBUILD);
   switch (prediction.type) {
     case 'refuses':
       return faultFinding('files', prediction.reason, REFUSED);
-    case 'mends':
+    case 'repairs':
       return warningFinding(
         'files',
         prediction.reason,

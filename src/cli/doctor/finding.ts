@@ -3,7 +3,7 @@ export interface DoctorFinding {
   readonly check: string;
   readonly verdict: 'ok' | 'warning' | 'fault';
   readonly text: string;
-  /** Advice for the user; null if all is well. */
+  /** Null if the check passed. */
   readonly advice: string | null;
 }
 

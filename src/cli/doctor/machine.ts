@@ -15,7 +15,6 @@ const FREE_BYTES_MIN = 1_073_741_824;
 /** Two databases have up to 1,000 open tables each; the rest is for connections. */
 const FILES_MIN = 4_096;
 
-/** Reports that the data directory cannot be written. Then `doctor` cannot copy the node's files to check them. */
 export function unwritableDiskFinding(directory: string, error: unknown): DoctorFinding {
   return faultFinding(
     'disk',
@@ -24,10 +23,7 @@ export function unwritableDiskFinding(directory: string, error: unknown): Doctor
   );
 }
 
-/**
- * Checks the sync latency and the free space. `heartbeatMs`: if a sync takes longer than this, the node delays every
- * entry.
- */
+/** `heartbeatMs`: if a sync takes longer than this, the node delays every entry. */
 export async function checkDisk(directory: string, heartbeatMs: number): Promise<DoctorFinding> {
   const [medianMs, worstMs] = await timeSyncs(path.join(directory, `doctor.${process.pid}.tmp`));
   const { bavail, bsize } = await statfs(directory);

@@ -31,7 +31,6 @@ import { faultFinding, okFinding, warningFinding } from './finding.ts';
 import type { DoctorFinding } from './finding.ts';
 import { portInUseFinding } from './ports.ts';
 
-/** A member of the cluster, and the result of dialing it. */
 interface ProbedPeer extends NodeProbeResult {
   readonly id: NodeId;
   readonly address: string;
@@ -126,7 +125,6 @@ async function dial(
   return { id, address, isWelcome, ...found };
 }
 
-/** The finding for a failure to listen on the node's address. */
 function judgeListening(error: unknown, isRunning: boolean): DoctorFinding {
   if (!(error instanceof ListenError)) throw error;
   return error.code === 'address-in-use'
@@ -181,10 +179,7 @@ const TRUST =
   'docs/tls.md says how nodes come to trust another authority, or get another certificate';
 const LATER = 'start the others, and try again';
 
-/**
- * The advice if a peer belongs to another cluster. A node that has run cannot just get another genesis, because its log
- * is bound to its cluster.
- */
+/** A node that has run cannot get another genesis, because its log is bound to its cluster. */
 function otherClusterAdvice({ directory }: ExaminedNode): string {
   const hasRun = existsSync(join(directory, WRITE_COUNTER_FILE));
   const right = hasRun ? 'start the directory that was made for it' : 'copy its genesis.json';

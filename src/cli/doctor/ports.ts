@@ -30,7 +30,7 @@ export async function checkPorts(
   return found;
 }
 
-/** `runs`: whether the node is running, and may itself use the port. */
+/** A running node may itself use the port. */
 export function portInUseFinding(check: string, where: string, runs: boolean): DoctorFinding {
   const text = `${where} is taken by another process`;
   return runs

@@ -115,7 +115,6 @@ export class JsonFieldReader {
     return { ...(ttlMs && { ttlMs }), ...(expiresAtMs !== undefined && { expiresAtMs }) };
   }
 
-  /** Reads a value: bytes, or a counter in the field `counter`. */
   value(): Value | null {
     const bytes = this.bytes('value', limits.valueBytesMax);
     const counter = this.int64('counter');

@@ -16,7 +16,6 @@ export interface ReadLinesOptions {
   /** The name of the input in messages. */
   readonly name: string;
   readonly bytesMax: number;
-  /** Advice for the user if a line is too long. */
   readonly advice?: string;
 }
 

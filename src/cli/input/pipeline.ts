@@ -32,18 +32,15 @@ export interface ImportDeps {
 export interface ImportResult {
   readonly records: number;
   readonly bytes: number;
-  /** How many lines of the source were read. */
   readonly lines: number;
   /** The line that failed, and why. Everything before it was acknowledged. Null if all records were imported. */
   readonly failure: { readonly line: number; readonly error: unknown } | null;
-  /** Whether any record was written, or may have been written. */
   readonly mayBeIn: boolean;
 }
 
 class Window implements ImportResult {
   readonly #put: ImportDeps['put'];
   readonly #options: ImportOptions;
-  /** The writes in flight, by key. */
   readonly #inFlight = new Map<string, Promise<void>>();
   #bytesInFlight = 0;
   records = 0;
@@ -101,7 +98,6 @@ class Window implements ImportResult {
   }
 }
 
-/** Blank lines are skipped; anything else that is not a record is an error. */
 async function addLine(window: Window, { number, text }: InputLine, file: string): Promise<void> {
   if (text === '') return;
   const record =

@@ -66,11 +66,7 @@ export async function readInputBytes(source: InputSource, bytesMax: number): Pro
   return Buffer.concat(chunks);
 }
 
-/**
- * Reads a whole source as text.
- *
- * @throws CliError `input` if it is too large, or in another encoding
- */
+/** @throws CliError `input` if it is too large, or in another encoding */
 export async function readInputText(source: InputSource, bytesMax: number): Promise<string> {
   const decoded = decodeText(await readInputBytes(source, bytesMax));
   if (decoded.ok) return decoded.text;

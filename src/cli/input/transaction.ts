@@ -45,7 +45,6 @@ function operationOf(fields: JsonFieldReader): Operation {
   }
 }
 
-/** Reads each item of a list. An error names the item. */
 function each<T>(
   fields: JsonFieldReader,
   name: string,

@@ -35,7 +35,6 @@ export class ChangeProgressPrinter extends ProgressLine {
   /** The joint epoch of a change of voters that is in progress. */
   #joint: number | null = null;
 
-  /** `history`: returns the configurations that are known when a step is printed. */
   constructor(cli: CliContext<Partial<CliFlags>>, history: () => ConfigurationList) {
     super(cli.err);
     this.#cli = cli;

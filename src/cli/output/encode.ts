@@ -20,7 +20,6 @@ export function displayBytes(bytes: Uint8Array, notation: ByteEncoding): string 
   );
 }
 
-/** A key and its value, as `get`, `scan` and receipts print them. */
 export function itemJson({ key, value, revision, expiresAtMs }: Item): JsonObject {
   const fields = { expiresAtMs, revision: formatRevision(revision) };
   return { ...bytesAsJsonField('key', key), ...valueAsJsonField(value), ...fields };

@@ -37,7 +37,6 @@ export const RULES_BY_EVIDENCE_KIND: Readonly<
   },
 };
 
-/** What evidence proves, and what it does not. */
 const MEANING =
   'It proves that the key of this node signed both. Either the node lies, or somebody else has its key, or its data was set back to an older copy and it forgot what it had signed (D1). It does not say which, and it says nothing of any other node.';
 const ADVICE =
@@ -50,7 +49,6 @@ const CELL = 40;
 const SHOWN_HEADERS = 4;
 const YEAR_10000: number = Date.UTC(10_000, 0);
 
-/** The fields of a statement, in the order in which they are shown. */
 const FIELDS = {
   'append-entries': ['sequence', 'previous', 'head'],
   'append-entries-response': ['accepted', 'prepared'],
@@ -60,7 +58,7 @@ function hashText(hash: string): string {
   return `${fingerprint(hash)}…`;
 }
 
-/** Shows two statements side by side. Fields may differ; `≠` marks those that must not. */
+/** Fields may differ; `≠` marks those that must not. */
 function sideBySide(evidence: ProvenEvidence, style: TextStyler): string {
   const { body, hashes, kind, culprit, epoch, term, index } = evidence;
   const row = (label: string, first: string, second: string, isForbidden = false): string => {
@@ -104,10 +102,7 @@ const CHAIN = [
   leftColumn('parent'),
 ];
 
-/**
- * Formats a chain of headers as a table. `top`: the hash of the last header. The hash of each other header is the
- * `parent` of the next.
- */
+/** `top`: the hash of the last header. The hash of each other header is the `parent` of the next. */
 function chainTable(headers: readonly EntryHeader[], top: string, style: TextStyler): string {
   const rows = headers.map(({ index, kind, timestamp, parent }, at) => {
     // A faulty leader may sign any number as its clock, even one that is not a valid date.

@@ -104,7 +104,6 @@ export function heldEvidenceJson(evidence: HeldEvidence): JsonObject {
   return { ...evidenceSummaryJson(evidence), hashes, heldBy };
 }
 
-/** The content of a piece of evidence, with the rules that it breaks. */
 export function evidenceJson(evidence: HeldEvidence): JsonObject {
   const { body, kind, hashes, heldBy } = evidence;
   return {

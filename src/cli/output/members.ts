@@ -41,10 +41,6 @@ export function membersTable(
   return formatItemTable(MEMBERS, lines, style, widthMax);
 }
 
-/**
- * The notes below the table of members: faulty nodes, nodes that cannot be removed (each reason once), and standbys
- * that can replace a voter.
- */
 export function memberNotes(cluster: ClusterStatus): readonly string[] {
   const { nodes, configuration } = cluster;
   const { deadAfterMs, voters, suspended } = configuration;

@@ -27,7 +27,6 @@ export class ProgressLine implements AsyncDisposable {
     );
   }
 
-  /** Clears the line, so that a message can follow. */
   async clear(): Promise<void> {
     if (this.#drawnMs === -Infinity) return;
     this.#drawnMs = -Infinity;
@@ -39,7 +38,6 @@ export class ProgressLine implements AsyncDisposable {
   }
 }
 
-/** Shows how many records were imported or exported. */
 export class RecordProgressBar extends ProgressLine {
   readonly #startedMs = this.nowMs();
 

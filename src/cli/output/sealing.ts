@@ -70,7 +70,6 @@ export function sealingNotes({ prefixes, problem }: SealingStatus): readonly str
   ];
 }
 
-/** A note for each missing sealing key that left one of these values sealed. */
 export function missingSealingKeyNotes(items: readonly Pick<Item, 'value'>[]): readonly string[] {
   const ids = items.flatMap(({ value }) =>
     typeof value === 'bigint' ? [] : (parseSealed(value)?.keyId ?? []),

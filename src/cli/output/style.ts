@@ -15,7 +15,6 @@ export function chooseTextStyler(
   return isTerminal && !isRefused ? coloured : plainStyle;
 }
 
-/** The length of a text on the screen, without its colour codes. */
 export function visibleLength(text: string): number {
   return [...stripVTControlCharacters(text)].length;
 }

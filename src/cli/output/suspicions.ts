@@ -9,7 +9,6 @@ export interface UnprovenSuspicion {
   /** The nodes that report it; empty if this command itself found it. */
   readonly by: readonly string[];
   readonly text: string;
-  /** Additional fields for the JSON output. */
   readonly detail: JsonObject;
 }
 
@@ -34,7 +33,7 @@ export function collectSuspicions({ nodes }: ClusterStatus): readonly UnprovenSu
 /** S1: the highest term that each voter asks for, and the nodes that report this. */
 function termRequestsIn(lines: readonly NodeStatusRow[]): readonly UnprovenSuspicion[] {
   const reported = lines.flatMap(({ id, report }) =>
-    (report?.core.suspicions ?? []).map((suspicion) => ({ ...suspicion, teller: id })),
+    (report?.core.suspicions ?? []).map((suspicion) => ({ ...suspicion, reporter: id })),
   );
   const voters = [...new Set(reported.map(({ voter }) => voter))].sort();
   return voters.map((about) => {
@@ -44,7 +43,7 @@ function termRequestsIn(lines: readonly NodeStatusRow[]): readonly UnprovenSuspi
     const reason = newest[0]?.reason ?? '';
     return {
       about,
-      by: newest.map(({ teller }) => teller),
+      by: newest.map(({ reporter }) => reporter),
       text: `asks for term ${grouped(wanted)}: ${REASONS.get(reason) ?? reason}`,
       detail: { type: 'wants-term', wanted, reason },
     };
@@ -68,7 +67,6 @@ export function confirmedTermRequests(cluster: ClusterStatus): readonly Unproven
   return termRequestsIn(confirmed);
 }
 
-/** Reports a node if other nodes have no link to it, or receive nothing from it. */
 function silence(
   { id }: NodeStatusRow,
   lines: readonly NodeStatusRow[],

@@ -18,7 +18,6 @@ export function rightColumn(title: string, leftOut: number = Infinity): TableCol
   return { title, align: 'right', leftOut };
 }
 
-/** A column, and the function that returns its text for an item. */
 export type ItemColumn<T> = readonly [TableColumn, (item: T, style: TextStyler) => string];
 
 export function formatItemTable<T>(

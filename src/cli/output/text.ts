@@ -23,7 +23,6 @@ export function wrapText(text: string, width: number, label = ''): string {
   return joinLines(pieces.map((piece, at) => (at === 0 ? label : indent) + piece.trimEnd()));
 }
 
-/** Writes each field as `name:  value` on its own line, with aligned values. */
 export function formatFields(fields: JsonObject): string {
   const width = Math.max(...Object.keys(fields).map((name) => name.length)) + 2;
   const entries = Object.entries(fields);
@@ -45,7 +44,6 @@ export async function printResult(
   if (notes.length > 0) await cli.err.write(expandCommands(joinLines(notes), cli));
 }
 
-/** Converts 12_345 ms to `12.3 s`. */
 export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }
@@ -54,7 +52,6 @@ export function perSecondRate(count: number, ms: number): number {
   return ms <= 0 ? 0 : Math.round((count * 1000) / ms);
 }
 
-/** Formats a count with its noun: `1 record`, `2 records`. */
 export function pluralize(count: number, noun: string): string {
   return `${groupDigits(count)} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -50,7 +50,6 @@ export class EtcdMemberDirectory {
   readonly #client: Pick<TangaroaClient, 'statusAll'>;
   readonly #own: string;
   readonly #configuration: () => Configuration;
-  /** The scheme of the URLs: `https` if links between nodes use TLS. */
   readonly #scheme: () => 'http' | 'https';
   /** The last known addresses of each node. They are kept while a node is down, because it usually returns there. */
   readonly #etcdAddresses = new Map<string, readonly string[]>();
@@ -68,7 +67,6 @@ export class EtcdMemberDirectory {
     this.#configuration = configuration;
   }
 
-  /** Sets the addresses where this node's own API listens. */
   setOwnAddresses(addresses: readonly string[]): void {
     this.#etcdAddresses.set(this.#own, addresses);
   }

@@ -22,7 +22,7 @@ export interface NodeProxyDeps {
   readonly askStatus: () => void;
 }
 
-/** Converts errors of the state reader. K6: the state is missing while the node installs a snapshot from its peers. */
+/** K6: the state is missing while the node installs a snapshot from its peers. */
 function asClientError(error: unknown): unknown {
   if (error instanceof QueryTimeout)
     return clientError('timeout', error.message, { retryable: true });
@@ -34,7 +34,6 @@ export class NodeProxy implements EtcdBackend {
   readonly #deps: NodeProxyDeps;
   readonly #listeners = new Set<(progress: Progress) => void>();
   readonly #shared: SharedProgress;
-  /** Calls that wait for the same status. */
   readonly #statusWaiters: ((status: EtcdNodeStatus) => void)[] = [];
   #reported: Progress;
   /** Caches the current revision and the compactions for as long as queries see the same state. */

@@ -7,7 +7,6 @@ const STATES_REPLACED = 2;
 const COUNT = 3;
 
 export class SharedProgress {
-  /** The shared memory, for the other thread. */
   readonly buffer: SharedArrayBuffer;
   readonly #numbers: BigInt64Array;
 
