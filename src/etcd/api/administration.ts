@@ -20,7 +20,6 @@ export const ETCD_STORAGE_VERSION = '3.6.0';
 const SERVING = 1;
 const NOT_SERVING = 2;
 const SERVICE_UNKNOWN = 3;
-/** How often the server checks its own health while a client watches it. */
 const HEALTH_POLL_MS = 1_000;
 /** The values of `AlarmRequest.action`. */
 const GET = 0;
@@ -114,8 +113,8 @@ async function healthOf(service: string, { state }: AdministrationDeps): Promise
 }
 
 /**
- * The active alarms of a node. NOSPACE clears when space is freed (Q2). CORRUPT clears when the node has repaired its
- * state, which it does automatically (K6).
+ * NOSPACE clears when space is freed (Q2). CORRUPT clears when the node has repaired its state, which it does
+ * automatically (K6).
  */
 export function activeAlarms({
   isFull,

@@ -19,7 +19,6 @@ export interface HistoryCompactorDeps {
   readonly cluster: CommandProposer;
   readonly log: EtcdLogger;
   readonly time: ServerClock;
-  /** Returns the role of the node's client. */
   readonly ownRole: () => string | null;
 }
 

@@ -50,12 +50,10 @@ export class EtcdError extends Error {
     this.mayHaveWritten = mayHaveWritten;
   }
 
-  /** The gRPC status code. */
   get code(): number {
     return GRPC_STATUS[this.status];
   }
 
-  /** The HTTP status in the JSON API. */
   get httpStatus(): number {
     const status = HTTP_STATUS[this.status];
     const isRepeated = this.mayHaveWritten && RETRIED_BY_HTTP.includes(status);
@@ -82,7 +80,6 @@ export function isEtcdError(error: unknown, name: keyof typeof ERRORS): error is
   return error instanceof EtcdError && error.message === etcdError(name).message;
 }
 
-/** Converts a rejection code of the state machine to an etcd error. */
 export function rejectionToEtcdError(code: string): EtcdError {
   // The server has checked all other rules, so the machine can only reject a query as invalid for having too many
   // operations.
@@ -120,7 +117,7 @@ export function etcdErrorMessage(error: unknown): string {
 /** A command that was sent may still be executed, even if some nodes refused it with one of these codes. */
 const REFUSALS: readonly string[] = ['overloaded', 'forbidden', 'unknown-client'];
 
-/** Converts an error that a call threw; null if it is a bug of this server. */
+/** Null if the error is a bug of this server. */
 export function asEtcdError(error: unknown): EtcdError | null {
   if (error instanceof EtcdError) return error;
   if (!(error instanceof TangaroaError)) return null;

@@ -16,7 +16,7 @@ export class LiveCalls {
   #isStopping = false;
   #onIdle: () => void = () => undefined;
 
-  /** Called when a call begins. @throws EtcdError if there are too many */
+  /** @throws EtcdError if there are too many calls */
   enter(call: LiveCall): void {
     if (this.#calls.size >= limits.apiCallsMax) throw etcdError('busy');
     this.#calls.add(call);

@@ -47,7 +47,7 @@ export interface EtcdServerOptions extends Omit<EtcdServiceOptions, 'time'> {
 export interface EtcdServer {
   /** `host:port` of each endpoint. Port 0 is replaced by the assigned port. */
   readonly addresses: readonly string[];
-  /** Checks again which roles clients have. It ends the connections of clients whose role has changed or ended. */
+  /** Ends the connections of clients whose role has changed or ended. */
   checkRoles(): void;
   /**
    * W20: stops accepting calls, and resolves when those in progress are answered. It ends them after `answerMs`. The

@@ -38,7 +38,6 @@ const TOO_SLOW = 'etcdserver: the connection is too slow, and other calls need t
 
 interface PendingReservation {
   readonly bytes: number;
-  /** The call continues once fewer bytes than this are in use. */
   readonly below: number;
   readonly untilMs: number;
   readonly resolve: () => void;
@@ -140,7 +139,6 @@ export class MemoryReservation {
 export class MemoryPool {
   readonly bytesMax: number;
   readonly time: ServerClock;
-  /** The calls that hold memory. */
   readonly shares: Set<MemoryReservation> = new Set();
   /** How often the pool has checked for idle callers. It only checks while calls are waiting. */
   checks = 0;

@@ -1,5 +1,5 @@
 /** The interfaces through which the etcd server uses its node (W9). */
-import type { Answer as Reply } from '../../client/api.ts';
+import type { Answer } from '../../client/api.ts';
 import type { CallOptions } from '../../client/ports.ts';
 import type { EtcdAnswer, EtcdDataQuery } from '../machine/query.ts';
 
@@ -32,7 +32,7 @@ export interface EtcdBackend {
    * Answers from a state that contains everything that was committed before this call. Without this function, the
    * server first asks the cluster how far the log is committed (W11).
    *
-   * @throws Rejected, Exhausted, TangaroaError
+   * @throws Rejected, ReadBudgetExhausted, TangaroaError
    */
   newest?(query: EtcdDataQuery): Promise<EtcdAnswer>;
   /** Called when the cluster has executed a command of this server, at this log index and revision. */
@@ -41,7 +41,7 @@ export interface EtcdBackend {
    * Queries the machine in a state that contains at least the entry `applied`. Queries that need not wait are answered
    * at once.
    *
-   * @throws Rejected, Exhausted, TangaroaError
+   * @throws Rejected, ReadBudgetExhausted, TangaroaError
    */
   ask(query: EtcdDataQuery): EtcdAnswer | Promise<EtcdAnswer>;
   readonly progress: BackendProgress;
@@ -58,8 +58,8 @@ export interface EtcdBackend {
 
 /** Sends commands and reads to the cluster, with the key of the node's own client (W1). */
 export interface ClusterClient {
-  propose(command: Uint8Array, options?: CallOptions): Promise<Reply>;
-  read(query: Uint8Array, options?: CallOptions): Promise<Reply>;
+  propose(command: Uint8Array, options?: CallOptions): Promise<Answer>;
+  read(query: Uint8Array, options?: CallOptions): Promise<Answer>;
   /** Q4: the configuration's prefixes that accept only sealed values. */
   readonly known?: { readonly sealed: readonly string[] };
 }

@@ -157,7 +157,6 @@ function byEnd(a: Uint8Array | null, b: Uint8Array | null): number {
   return compareBytes(b, a);
 }
 
-/** Truncates a page before the key `end`. */
 function keysUpTo(
   answer: AnswerOfType<'range'>,
   end: Uint8Array | null,
@@ -217,7 +216,6 @@ export function historyPageEnd({ next, revision }: AnswerOfType<'history'>): Wri
   return next !== null && next.revision <= revision ? next : endOfRevision(revision);
 }
 
-/** Truncates a history before the write `end`. */
 function historyUpTo(
   answer: AnswerOfType<'history'>,
   end: WriteId,

@@ -195,8 +195,8 @@ export class QuorumStateReader {
       if (found === null) return await this.#ordered(query);
       this.learn({ revision: found.revision });
       const { revision } = this.#known;
-      // W12: the agreed prefix may end early. The answer must say so, or watches would not get the rest until the next
-      // write.
+      // W12: the agreed prefix may end early. The answer must show this, or watches would not get the rest until the
+      // next write.
       return found.revision < revision
         ? { ...found, revision, next: historyPageEnd(found) }
         : found;

@@ -10,7 +10,6 @@ import { openGateway, type Gateway, type GatewayOptions } from './open.ts';
 /** How often the gateway checks for a new genesis document while no quorum serves it. */
 const CHECK_INTERVAL_MS = 2_000;
 
-/** What a gateway reads from the folder of its cluster. */
 export interface GatewayFiles extends Omit<GatewayOptions, 'listen'> {
   /** Stores newer epochs, so that the next start begins with them (L4). */
   readonly keepEpochs: (epochs: readonly EpochProof[]) => Promise<void>;

@@ -14,7 +14,6 @@ import { RecentHistory } from './recent-history.ts';
  * The minimum interval between queries for the next entry. Under constant writes, each would be answered at once (L2).
  */
 const PACE_MS = 5;
-/** The delay after a query that the cluster did not answer. */
 const PAUSE_MS = 250;
 
 export interface GatewayNodeDeps {

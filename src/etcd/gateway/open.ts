@@ -21,7 +21,6 @@ import { ClusterStatusCache } from './cluster-status.ts';
 import { GatewayNode } from './gateway-node.ts';
 import { isServedByQuorum, quorumChangeLogger } from './quorum.ts';
 
-/** How often the gateway checks if its client has learned a newer configuration. */
 const EPOCH_CHECK_MS = 250;
 /** How often the gateway reads the term and the certificates again. */
 const REFRESH_MS = 10_000;

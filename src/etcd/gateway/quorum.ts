@@ -18,7 +18,6 @@ export function isServedByQuorum({
   return isQuorum(voters, new Set(serving));
 }
 
-/** Whether the nodes belong to another cluster than this client, as after a restore. */
 async function isWrongCluster(client: Client): Promise<boolean> {
   const asked = client.read(NOTHING, { timeoutMs: TIMEOUT_MS });
   return asked.then(
@@ -27,7 +26,7 @@ async function isWrongCluster(client: Client): Promise<boolean> {
   );
 }
 
-/** Returns a function that logs whether the cluster serves the gateway, if that has changed since the last call. */
+/** The returned function logs only if the state has changed since its last call. */
 export function quorumChangeLogger(client: Client, log: Log): () => Promise<void> {
   let logged = 'served';
   return async () => {

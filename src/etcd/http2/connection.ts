@@ -111,7 +111,7 @@ export class Http2Connection {
     this.#wake();
   }
 
-  /** Reads bytes of the client. @returns the client's failure, if it ended the connection */
+  /** Returns the client's failure, if it ended the connection. */
   read(chunk: Buffer): Http2Failure | null {
     try {
       if (this.#isOver) return null;
@@ -249,7 +249,7 @@ export class Http2Connection {
     }
   }
 
-  /** The stream; null if it has ended. @throws Http2Failure if it has not begun */
+  /** Null if the stream has ended. @throws Http2Failure if it has not begun */
   #findStream(id: number): ServerStream | null {
     if (id === 0 || id > this.#newest)
       throw new Http2Failure(HTTP2_ERROR_CODE.protocol, `stream ${id} has not begun`);
@@ -283,7 +283,6 @@ export class Http2Connection {
     return undefined;
   }
 
-  /** Handles a frame for a stream that has ended. */
   #onLate({ stream }: Http2Frame, isLast: boolean): void {
     if (!this.#abandoned.has(stream))
       throw new Http2Failure(HTTP2_ERROR_CODE.streamClosed, `stream ${stream} has ended`, stream);
@@ -363,7 +362,6 @@ export class Http2Connection {
     else this.#sender.advance();
   }
 
-  /** Handles control frames, which carry neither a request nor data. */
   #onControlFrame({ type, flags, stream: id, payload }: Http2Frame): void {
     this.#spend(1);
     const isAck = (flags & FRAME_FLAG.ack) !== 0;

@@ -1,4 +1,4 @@
-/** Codes of RFC 9113, section 7, that tell a peer why a connection or a stream ends. */
+/** The error codes of RFC 9113, section 7: why a connection or a stream ends. */
 export const HTTP2_ERROR_CODE = {
   noError: 0,
   protocol: 1,

@@ -57,11 +57,10 @@ export function unpaddedPayload({ type, flags, payload }: Http2Frame): Buffer {
 
 /** Splits a peer's bytes into frames, regardless of chunk boundaries. */
 export class FrameReader {
-  /** The beginning of the next frame. */
   #begun: Buffer = NO_BYTES;
   #hasPreface: boolean;
 
-  /** Only a client sends the preface, so a reader of a server's frames expects none. */
+  /** Only a client sends the preface. */
   constructor({ expectsPreface = true }: { readonly expectsPreface?: boolean } = {}) {
     this.#hasPreface = !expectsPreface;
   }

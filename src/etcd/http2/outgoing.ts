@@ -41,7 +41,6 @@ export class OutgoingResponse {
     this.#taken.push({ left: this.bytes, taken });
   }
 
-  /** Moves `length` bytes of the body into the writer. */
   move(length: number, writer: FrameWriter): void {
     let left = length;
     while (left > 0) {
@@ -71,7 +70,6 @@ export class OutgoingResponse {
     while ((this.#taken[0]?.left ?? 1) <= 0) this.#taken.shift()?.taken();
   }
 
-  /** Drops the rest of the response, because the stream has closed. */
   drop(): void {
     this.#pieces.length = this.bytes = 0;
     for (const { taken } of this.#taken.splice(0)) taken();
@@ -80,7 +78,6 @@ export class OutgoingResponse {
 
 export class StreamScheduler {
   readonly writer: FrameWriter;
-  /** Returns the number of bytes in the transport's write buffer. */
   readonly #backlog: () => number;
   readonly #onSent: (stream: OutgoingResponse) => void;
   /** How much the peer accepts on all streams together. */

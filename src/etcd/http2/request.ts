@@ -44,7 +44,7 @@ export function parseRequestHeaders(
   return request;
 }
 
-/** Checks the headers after a body. @throws Http2Failure */
+/** @throws Http2Failure */
 export function checkTrailers(
   headers: readonly (readonly [name: string, value: string])[],
   stream: number,

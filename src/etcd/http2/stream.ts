@@ -4,7 +4,6 @@ import type { OutgoingResponse } from './outgoing.ts';
 
 export interface StreamReceiver {
   onData(chunk: Buffer): void;
-  /** The request is complete. */
   onEnd(): void;
   /** The stream is over: the answer is sent, the client has cancelled the stream, or the connection is lost. */
   onClose(): void;
@@ -26,7 +25,7 @@ const NO_RECEIVER: StreamReceiver = {
 export class ServerStream {
   readonly id: number;
   readonly #link: StreamConnection;
-  /** This field and those below are for the connection only. */
+  /** For the connection only, like the fields below except `receiver` and `isClosed`. */
   readonly outgoing: OutgoingResponse;
   receiver: StreamReceiver = NO_RECEIVER;
   isClosed = false;

@@ -22,10 +22,7 @@ function operationsPerCount(edition: EtcdFormatVersion): number {
   return edition === 1 ? 1 : TRANSACTION_OPERATIONS_MAX / limits.operationsPerRequestMax;
 }
 
-/**
- * Charges the most that the command can use to the budgets of its request and its entry. Returns null, or the error for
- * the command.
- */
+/** Charges the most that the command can use. Returns null, or the error for the command. */
 export function chargeCommand(
   command: EtcdCommand,
   context: RawContext,

@@ -74,7 +74,6 @@ export class RevisionWriter {
     return true;
   }
 
-  /** Ends the command after its last write. */
   end(): void {
     if (this.#place === 0) return;
     const { compacted, swept } = this.#before;

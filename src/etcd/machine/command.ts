@@ -88,8 +88,8 @@ const ttl: Codec<number> = withCheck(u53, (seconds) =>
 );
 
 /**
- * The prefix of a lease follows the other fields. It is only written if there is one, and edition 1 does not support
- * it.
+ * The prefix of a lease follows the other fields. It is only written if there is one, and format version 1 does not
+ * support it.
  */
 const optionalPrefix: Codec<string | undefined, EtcdFormatVersion> = {
   write: (writer, name) => name && leasePrefixCodec.write(writer, name),
@@ -97,7 +97,6 @@ const optionalPrefix: Codec<string | undefined, EtcdFormatVersion> = {
     edition === 1 || reader.remaining === 0 ? undefined : leasePrefixCodec.read(reader, null),
 };
 
-/** The codec of a command that edition 1 does not support. */
 function sinceEdition2<T extends object>(
   fields: Parameters<typeof struct<T, EtcdFormatVersion>>[0],
 ): Codec<T, EtcdFormatVersion> {
@@ -105,7 +104,7 @@ function sinceEdition2<T extends object>(
   return {
     write: layout.write,
     read: (reader, edition) => {
-      if (edition === 1) throw new DecodeError('a command of a later edition');
+      if (edition === 1) throw new DecodeError('a command of a later format version');
       return layout.read(reader, edition);
     },
   };

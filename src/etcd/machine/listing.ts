@@ -100,7 +100,7 @@ export class RangePageBuilder {
   }
 
   #findBefore(key: Uint8Array, newest: NewestWrite): Result<PastVersion> {
-    const search = { context: this.#context, portion: this.#budget };
+    const search = { context: this.#context, budget: this.#budget };
     const past = findVersionBefore(this.#at, key, newest, this.#resume, search);
     this.#resume = null;
     return past;

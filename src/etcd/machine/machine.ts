@@ -230,8 +230,9 @@ export function readRevisionState({ state }: Pick<RawQueryContext, 'state'>): Re
 }
 
 /**
- * Answers a query from this process, without encoding. `state` comes from `readRevisionState`. @throws Rejected,
- * Exhausted
+ * Answers a query from this process, without encoding. `state` comes from `readRevisionState`.
+ *
+ * @throws Rejected, ReadBudgetExhausted
  */
 export function answerLocalQuery(
   query: EtcdDataQuery,

@@ -2,7 +2,7 @@
  * A transaction may write each key only once, because otherwise a read at its revision would have two answers. As in
  * etcd, this depends on the keys that the transaction names, whichever branches run and whether or not the keys exist.
  * Etcd has two exceptions, in which the last write to the key counts: a deletion of all keys from a certain one on
- * (since edition 2), and a nested transaction that deletes keys which an earlier one has put (since edition 3).
+ * (since format version 2), and a nested transaction that deletes keys which an earlier one has put (since version 3).
  */
 import { toBinaryString } from '../../base/bytes.ts';
 import type { EtcdOperation, EtcdFormatVersion } from './transaction-layout.ts';
@@ -39,8 +39,8 @@ class WrittenKeys {
   }
 
   /**
-   * Adds the keys that a nested transaction writes. Returns false if the nested transaction puts a key that is written
-   * already. Before edition 3 it may not delete a key that was put, either.
+   * Adds the keys of a nested transaction. Returns false if it puts a key that is written already. Before format
+   * version 3 it may not delete a key that was put, either.
    */
   join(branches: readonly WrittenKeys[], edition: EtcdFormatVersion): boolean {
     const isFree = branches.every(
@@ -70,8 +70,8 @@ function isIn(key: string, { start, end }: Range): boolean {
 }
 
 /**
- * The order in which edition 3 examines the operations of a branch, as etcd does. So it compares a deletion with all
- * puts except those of earlier nested transactions.
+ * The order in which format version 3 examines the operations of a branch, as etcd does. So it compares a deletion with
+ * all puts except those of earlier nested transactions.
  */
 const ORDER = { delete: 0, transaction: 1, put: 2 } as const;
 
@@ -102,7 +102,7 @@ export function writesKeyTwice(
   branches: readonly (readonly EtcdOperation[])[],
   edition: EtcdFormatVersion,
 ): boolean {
-  // Edition 1 does not look into a branch with a single operation, even if that operation is a transaction.
+  // Format version 1 skips a branch with a single operation, even if that is a transaction.
   const isSimple = ([first, second]: readonly EtcdOperation[]): boolean =>
     second === undefined && (edition === 1 || first?.type !== 'transaction');
   return branches.some(

@@ -1,6 +1,6 @@
 /**
  * W3: finds keys as they were at an old revision. The writes to a key form a chain, in which each write names the one
- * before. Marks form a sparse index by key and revision, so that a node can enter a long chain near the wanted
+ * before. Marks form a sparse index by key and revision, so that a node can enter a long chain near the requested
  * revision.
  */
 import { equalBytes } from '../../base/bytes.ts';
@@ -29,7 +29,7 @@ function markOf(key: Uint8Array, id: WriteId): Uint8Array {
   return new ByteWriter(2 + key.length + named.length).u16(key.length).raw(key).raw(named).finish();
 }
 
-/** Sets or deletes the mark of a write. Called when a write is made, and when its record is deleted. */
+/** Called when a write is made, and when its record is deleted. */
 export function updateWriteMark(
   state: RawStore,
   key: Uint8Array,
@@ -48,7 +48,7 @@ export type PastVersion =
 
 interface Search {
   readonly context: RawQueryContext;
-  readonly portion: PageBudget;
+  readonly budget: PageBudget;
 }
 
 /** Finds a key as it was before `at`. `resume` is the write at which the previous page stopped. */
@@ -59,14 +59,14 @@ export function findVersionBefore(
   resume: WriteId | null,
   search: Search,
 ): PastVersion | Promise<PastVersion> {
-  const { context, portion } = search;
-  portion.read();
+  const { context, budget } = search;
+  budget.read();
   if (isEarlierWrite(newest, at))
     return newest.isDeleted ? { type: 'none' } : { type: 'found', write: null };
   const from = resume ?? newest;
   if (context.findMark === null) return goBack(at, from, Infinity, search);
   const past = goBack(at, from, STEPS, search);
-  if (past.type !== 'more' || portion.isExhausted) return past;
+  if (past.type !== 'more' || budget.isExhausted) return past;
   return nearest(at, key, past.from, search).then((near) => goBack(at, near, Infinity, search));
 }
 
@@ -78,15 +78,15 @@ async function nearest(
   at: WriteId,
   key: Uint8Array,
   from: WriteId,
-  { context, portion }: Search,
+  { context, budget }: Search,
 ): Promise<WriteId> {
-  portion.seek();
+  budget.seek();
   const range = { start: markOf(key, at), end: markOf(key, from) };
   const found = (await context.findMark?.(range)) ?? null;
   if (found === null) return from;
   const near = parseHistoryRecordKey(found.subarray(2 + key.length));
   const write = findWrite(context.state, near);
-  portion.lookUp(write?.value?.length ?? 0);
+  budget.lookUp(write?.value?.length ?? 0);
   return write !== null && equalBytes(write.key, key) ? near : from;
 }
 
@@ -95,13 +95,13 @@ function goBack(
   at: WriteId,
   from: WriteId,
   steps: number,
-  { context, portion }: Search,
+  { context, budget }: Search,
 ): PastVersion {
   let id: WriteId | null = from;
   for (let step = 0; id !== null; step++) {
-    if (portion.isExhausted || step === steps) return { type: 'more', from: id };
+    if (budget.isExhausted || step === steps) return { type: 'more', from: id };
     const write = findWrite(context.state, id);
-    portion.lookUp(write?.value?.length ?? 0);
+    budget.lookUp(write?.value?.length ?? 0);
     if (write === null) return { type: 'none' };
     if (isEarlierWrite(write, at))
       return write.value === null ? { type: 'none' } : { type: 'found', write };

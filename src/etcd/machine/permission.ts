@@ -69,7 +69,7 @@ export function mayCompact(role: string): boolean {
   return hasDuty(role, 'compactor') || permitsAccesses(role, [accessToAllKeys('write')]);
 }
 
-/** Whether a role permits a command. The rights to leases are checked where the leases are looked up. */
+/** The rights to leases are checked where the leases are looked up. */
 export function permitsCommand(role: string, command: EtcdCommand): boolean {
   if (role === 'writer' || role === 'admin') return true;
   // Nodes of all releases must give the same result for the role `reader`.
@@ -93,9 +93,8 @@ export function permitsCommand(role: string, command: EtcdCommand): boolean {
 }
 
 /**
- * Whether a role permits a query. `isOrdered` says that the query is ordered in the log. Nodes of all releases must
- * give the same answer to such queries (W7), and earlier releases show the history only to clients that may read all
- * keys.
+ * `isOrdered`: the query is ordered in the log. Nodes of all releases must give the same answer to such queries (W7),
+ * and earlier releases show the history only to clients that may read all keys.
  */
 export function permitsQuery(role: string, query: EtcdQuery, isOrdered: boolean): boolean {
   if (isPlainRole(role)) return true;
@@ -123,7 +122,7 @@ export function readableKeyFilter(role: string): (key: Uint8Array) => boolean {
 
 type LeaseScope = Pick<StoredLease, 'prefix'>;
 
-/** P4: whether a role permits the use of a lease. It must permit this access to all keys with the lease's prefix. */
+/** P4: the role must permit this access to all keys with the lease's prefix. */
 export function mayUseLease(
   role: string,
   access: AccessMode,

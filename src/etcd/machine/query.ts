@@ -32,7 +32,7 @@ import {
   type WriteId,
 } from './write.ts';
 
-/** Long answers are paginated. Each page says where the next one begins. */
+/** Long answers are paginated. Each page names the start of the next one. */
 export type EtcdQuery =
   /** Asks only for the index up to which a quorum has applied the log (W11). */
   | { readonly type: 'nothing' }
@@ -73,7 +73,6 @@ export interface Lease extends StoredLease {
   readonly lease: bigint;
 }
 
-/** Every query except `nothing`. */
 export type EtcdDataQuery = Exclude<EtcdQuery, { readonly type: 'nothing' }>;
 
 /** The answer to `nothing` is empty, so that it is equal on all nodes, however much they have applied. */
@@ -213,7 +212,7 @@ const answer: Codec<EtcdAnswer> = union('type', QUERY_CODE, ANSWERS, 'no answer'
 const STATE_BYTES = 1 + 3 * 8;
 const stateLayout: Codec<RevisionState> = struct(stateFields);
 
-/** The state to which an encoded answer belongs; never throws. */
+/** Never throws. */
 export function decodeRevisionState(encoded: Uint8Array): DecodeResult<RevisionState> {
   return decode(encoded.subarray(1, STATE_BYTES), (reader) => stateLayout.read(reader, null));
 }
@@ -222,7 +221,7 @@ export function answerBytesAfterState(encoded: Uint8Array): Uint8Array {
   return encoded.subarray(STATE_BYTES);
 }
 
-/** Writes an answer. Null is the answer to `nothing`. */
+/** Null is the answer to `nothing`. */
 export function etcdAnswerWriter(one: EtcdAnswer | null): WriteFunction {
   return (writer) => (one === null ? writer : answer.write(writer, one));
 }

@@ -36,7 +36,7 @@ export function valueReadCost(valueBytes: number): number {
   return 1 + Math.floor(valueBytes / READ_BYTES);
 }
 
-/** Counts a lookup as reads of the entry. The store itself counts the rows of scans. @throws Exhausted */
+/** The store itself counts the rows of scans. @throws ReadBudgetExhausted */
 export function chargeLookup(reads: number, { budget }: Pick<RawQueryContext, 'budget'>): void {
   if (budget.begin(0, reads) !== null) throw new ReadBudgetExhausted(STATE_KEY);
 }
@@ -78,7 +78,6 @@ export async function scanExistingKeys(
 export class PrefetchedRanges {
   readonly #context: RawQueryContext;
   readonly #pages: ReadonlyMap<KeySelector, KeyPage>;
-  /** How many of the `RECORD_READS_MAX` reads are left. */
   #left: number;
 
   constructor(

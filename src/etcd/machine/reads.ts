@@ -27,7 +27,7 @@ import { endOfRevision, type KeyWrite } from './write.ts';
 type Of<T extends EtcdQuery['type']> = Extract<EtcdQuery, { readonly type: T }>;
 type AnswerOf<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
-/** Checks that the state contains this revision. Below `compacted`, parts of the history may be missing. */
+/** Below `compacted`, parts of the history may be missing. */
 function checkReadable(revision: number, { revision: newest, compacted }: RevisionState): void {
   if (revision > newest) throw new Rejected('future-revision', String(newest));
   if (revision < compacted) throw new Rejected('compacted', String(compacted));

@@ -83,7 +83,7 @@ export const NEWEST_WRITE_RECORD: Layout<NewestWrite> = {
   }),
 };
 
-/** The fields of a write's record. Its id is in the record's key. */
+/** A write's id is in its record's key. */
 type StoredWrite = Omit<KeyWrite, keyof WriteId>;
 
 export const WRITE_RECORD: Layout<StoredWrite> = {
@@ -147,7 +147,6 @@ export function leaseAttachmentKey(lease: bigint, of: Uint8Array): Uint8Array {
   return new ByteWriter(9 + of.length).u8(RECORD_PREFIX.attached).i64(lease).raw(of).finish();
 }
 
-/** The range of all keys of a lease, or of those from `from` on. */
 export function leaseAttachmentRange(lease: bigint, from: Uint8Array = new Uint8Array()): KeyRange {
   const { end } = prefixRange(leaseAttachmentKey(lease, new Uint8Array()));
   return { start: leaseAttachmentKey(lease, from), end };
@@ -164,7 +163,6 @@ export function newestRecordRange(start: Uint8Array, end: Uint8Array | null): Ke
     : { start: newestRecordKey(start), end: newestRecordKey(end) };
 }
 
-/** The key that a record of the newest write belongs to; the inverse of `newestRecordKey`. */
 export function parseNewestRecordKey(record: Uint8Array): Uint8Array {
   return record.subarray(1);
 }

@@ -32,7 +32,7 @@ export function readLiveWrite(state: RawReader, id: WriteId): PresentWrite {
   throw new DamagedState(`write ${id.revision}.${id.place}`, 'its key exists, and it has no value');
 }
 
-/** The write with this id, or null if it was compacted. */
+/** Null if the write was compacted. */
 export function findWrite(state: RawReader, id: WriteId): KeyWrite | null {
   const at = historyKeyWriter(id);
   const record = state.find(at);

@@ -60,13 +60,13 @@ export interface Transaction {
 export type EtcdOperation = PutOperation | DeleteOperation | Transaction;
 
 /**
- * The format version, or edition, determines which commands a machine executes. The genesis names it, because all nodes
- * must execute the same commands, and nodes of the first release know only edition 1. Edition 3 differs from 2 in which
- * of its own puts a transaction may delete (`overlap.ts`).
+ * Determines which commands a machine executes. The genesis names it (`edition`), because all nodes must execute the
+ * same commands, and nodes of the first release know only version 1. Version 3 differs from 2 in which of its own puts
+ * a transaction may delete (`overlap.ts`).
  */
 export type EtcdFormatVersion = 1 | 2 | 3;
 
-/** How deep transactions may be nested. Since edition 2 this is as deep as in etcd. */
+/** How deep transactions may be nested. Since format version 2 this is as deep as in etcd. */
 const DEPTH_MAX: Readonly<Record<EtcdFormatVersion, number>> = {
   1: 8,
   2: limits.operationsPerTransactionMax,
@@ -99,7 +99,7 @@ function some<T, C>(item: Codec<T, C>, what: string): Codec<readonly T[], C> {
   return list(item, { min: 0, max: limits.operationsPerTransactionMax, what });
 }
 
-/** The context says how many more levels may be nested in the transaction. */
+/** The context is the number of further levels that may be nested in the transaction. */
 const transaction: Codec<Transaction, number> = {
   write: (writer, one) => body.write(writer, one),
   read: (reader, depth) => {
@@ -134,7 +134,6 @@ const body: Codec<Transaction, number> = struct<Transaction, number>({
   else: operations,
 });
 
-/** The codec of a top-level transaction. */
 export const transactionCodec: Codec<Transaction, EtcdFormatVersion> = {
   write: (writer, one) => transaction.write(writer, one),
   read: (reader, edition) => transaction.read(reader, DEPTH_MAX[edition]),

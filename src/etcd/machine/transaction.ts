@@ -20,7 +20,6 @@ export interface ResolvedTransaction {
   readonly operations: readonly (PutOperation | DeleteOperation | ResolvedTransaction)[];
 }
 
-/** The newest write to an existing key, as far as compares need it. */
 type ComparedFields = Pick<KeyWrite, 'version' | 'created' | 'revision' | 'lease'>;
 
 interface KeyLookup<N extends ComparedFields> {
@@ -105,7 +104,7 @@ export function runTransaction(
     for (const operation of operations) {
       if (operation.type === 'judged') runOne(operation);
       else if (operation.type === 'put') {
-        // Since edition 2 only the number of operations bounds the puts.
+        // Since format version 2 only the number of operations bounds the puts.
         if (edition === 1) keys++;
         puts.push(operation.key);
         change.put(operation, (newest) => ranges.value(newest));
@@ -125,8 +124,8 @@ export function runTransaction(
 }
 
 /**
- * This transaction's puts in a range that is being deleted. The range was read before they were made. Before edition 3
- * only a range without an end could contain any.
+ * This transaction's puts in a range that is being deleted. The range was read before they were made. Before format
+ * version 3 only a range without an end could contain any.
  */
 function putsIn(
   keys: KeySelector,

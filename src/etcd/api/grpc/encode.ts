@@ -30,7 +30,6 @@ export interface EncodedMessage {
   readonly ownBytes: number;
 }
 
-/** Encodes the parts as one message with its length prefix. */
 export function encodeMessageParts(
   type: protobuf.Type,
   parts: readonly (ProtoMessage | SharedMessagePart)[],
@@ -52,7 +51,6 @@ function joined(length: number, encoded: readonly Uint8Array[]): EncodedMessage 
   return { buffers: length <= COPIED_BYTES_MAX ? [Buffer.concat(all)] : all, ownBytes: length };
 }
 
-/** The tag and length that precede a nested message. */
 function headOf(type: protobuf.Type, field: string, length: number): Uint8Array {
   const id = type.fields[field]?.id ?? 0;
   return protobuf.Writer.create()
@@ -78,7 +76,7 @@ export class MeasuredMessage {
   readonly #keptBytesMax: number;
   length = 0;
 
-  /** The bytes that are kept in memory are charged to `share`. */
+  /** The bytes that are kept are charged to `memory`. */
   constructor(
     type: protobuf.Type,
     portions: ChunkedMessage,
@@ -130,7 +128,6 @@ export class MeasuredMessage {
     if (this.#keptBytes > this.#keptBytesMax || this.#share.isScarce) this.drop();
   }
 
-  /** Releases the buffered bytes. */
   drop(): void {
     if (this.#kept !== null) this.#share.give(this.#keptBytes);
     this.#kept = null;

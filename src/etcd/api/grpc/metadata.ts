@@ -28,7 +28,7 @@ export function parseGrpcTimeout(header: string | undefined): number | null {
  */
 const MESSAGE_CHARACTERS_MAX = 1_000;
 
-/** Encodes a status message. All characters except printable ASCII get a percent encoding. */
+/** Percent-encodes `%` and all characters outside printable ASCII. */
 export function encodeStatusMessage(text: string): string {
   return text
     .slice(0, MESSAGE_CHARACTERS_MAX)

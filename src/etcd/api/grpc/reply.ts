@@ -53,7 +53,6 @@ export class GrpcResponseWriter {
     });
   }
 
-  /** Ends a call that succeeded, with its last message if there is one. */
   end(last: EncodedMessage | null = null): void {
     if (this.#isGone) return;
     this.#isOver = true;

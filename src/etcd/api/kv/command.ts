@@ -69,10 +69,7 @@ export function toTransaction(request: InboundProto<'TxnRequest'>): Transaction 
   };
 }
 
-/**
- * Flattens the operations of both branches, including nested ones. A nested transaction without operations is kept,
- * because it still compares.
- */
+/** Covers both branches. A nested transaction without operations is kept, because it still compares. */
 export function flattenOperations(
   request: InboundProto<'TxnRequest'>,
 ): readonly InboundProto<'RequestOp'>[] {

@@ -12,7 +12,6 @@ export interface RangeReadOptions {
   readonly at: WriteId | null;
   readonly limit: number;
   readonly withValues: boolean;
-  /** Whether to count all keys beyond the limit. */
   readonly isCounting?: boolean;
 }
 
@@ -24,7 +23,7 @@ export interface RangeReadResult {
   readonly count: number;
 }
 
-/** @throws EtcdError if the wanted state was compacted, or lies in the future */
+/** @throws EtcdError if the requested state was compacted, or lies in the future */
 export async function* readRangePages(
   view: RevisionView,
   wanted: RangeReadOptions,

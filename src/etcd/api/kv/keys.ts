@@ -3,10 +3,7 @@ import { prefixRange } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
 import type { KeySelector } from '../../machine/write.ts';
 
-/**
- * The range that `key` and `end` describe. An empty end means the single key, and an end of one zero byte means all
- * keys from `key` on.
- */
+/** An empty end means the single key, and an end of one zero byte means all keys from `key` on. */
 export function toKeySelector(key: Uint8Array, end: Uint8Array): KeySelector {
   if (end.length === 0) return { isRange: false, key };
   const isOpen = end.length === 1 && end[0] === 0;
@@ -28,7 +25,6 @@ export function nextPossibleKey(key: Uint8Array): Uint8Array {
   return next;
 }
 
-/** Narrows a range so that it begins at `start`. */
 export function withRangeStart(keys: KeySelector, start: Uint8Array): KeySelector {
   return keys.isRange ? { ...keys, start } : keys;
 }

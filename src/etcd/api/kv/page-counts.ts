@@ -5,7 +5,7 @@
 import type { KeySelector, WriteId } from '../../machine/write.ts';
 import { nextPossibleKey } from './keys.ts';
 
-/** The size of the cache. After an eviction, the keys are counted again. */
+/** After an eviction, the keys are counted again. */
 const LISTS_MAX = 1_024;
 
 export interface CountedState {

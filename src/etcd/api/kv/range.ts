@@ -181,8 +181,8 @@ export function singleKeyQuery(request: InboundProto<'RangeRequest'>): RangeQuer
 }
 
 function limitOf({ limit }: InboundProto<'RangeRequest'>): number {
-  const wanted = limit.toNumber();
-  return wanted > 0 ? wanted : Infinity;
+  const count = limit.toNumber();
+  return count > 0 ? count : Infinity;
 }
 
 /** @throws EtcdError if the request asks for a single value, which is sealed and cannot be opened here (W21) */

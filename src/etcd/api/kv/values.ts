@@ -18,7 +18,7 @@ export async function readWrites(
   return found;
 }
 
-/** Reads the values of these writes, page by page. @throws EtcdError if one was compacted */
+/** @throws EtcdError if a write was compacted */
 export async function* readValues(
   view: RevisionView,
   writes: readonly KeyWrite[],

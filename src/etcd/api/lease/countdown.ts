@@ -20,7 +20,6 @@ const GRACE_READINGS = 2;
 
 interface RenewalAge {
   readonly renewed: number;
-  /** How many readings showed this renewal. */
   readonly readings: number;
 }
 
@@ -44,7 +43,7 @@ export class LeaseExpirer {
     this.#deps = deps;
   }
 
-  /** The remaining seconds of a lease, as this server has counted. */
+  /** The remaining seconds of a lease, by this server's count. */
   left({ lease, renewed, ttl }: Lease): number {
     const counted = this.#counted.get(lease);
     return counted?.renewed === renewed ? Math.max(0, ttl - counted.readings) : ttl;

@@ -83,7 +83,7 @@ function invalid(type: string, name: string, value: ParsedJson): EtcdError {
   return new EtcdError('INVALID_ARGUMENT', text);
 }
 
-/** Converts JSON values to numbers and bytes, by the rules of protobuf for Go, which etcd's gateway uses. */
+/** Numbers and bytes follow the rules of protobuf for Go, which etcd's gateway uses. */
 
 const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/u;
 /** The most decimal digits of a 64-bit number. */

@@ -33,7 +33,6 @@ const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const WORD = /true|false|null/y;
 const WORDS: Readonly<Record<string, ParsedJson>> = { true: true, false: false, null: null };
 
-/** The first 100 characters of a value, for error messages. */
 export function jsonExcerpt(value: ParsedJson): string {
   const shown = JSON.stringify(value, (_, each: unknown) => {
     if (each instanceof JsonNumber) return Number(each.text);

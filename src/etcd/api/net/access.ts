@@ -6,7 +6,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { AccessMode as AccessTo, Role } from '../../../base/role.ts';
+import type { AccessMode, Role } from '../../../base/role.ts';
 import { mayCompact, permitsAccesses, accessToAllKeys } from '../../machine/permission.ts';
 import { etcdError } from '../errors.ts';
 import { resourcesOfCall } from './call-resources.ts';
@@ -15,12 +15,11 @@ import { resourcesOfCall } from './call-resources.ts';
 export type CertificateRoleLookup = (certificate: X509Certificate) => Role | null;
 
 export interface AccessControlDeps {
-  /** Returns the current role of the node's own client. */
   readonly ownRole: () => Role | null;
   /** Null if the server has no TLS listener. */
   readonly roleOf: CertificateRoleLookup | null;
   readonly mayUseLease: (
-    wanted: { readonly role: string; readonly access: AccessTo },
+    wanted: { readonly role: string; readonly access: AccessMode },
     lease: bigint,
   ) => Promise<boolean>;
 }

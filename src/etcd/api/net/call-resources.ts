@@ -63,13 +63,13 @@ function queue({
 }
 
 function leader({
-  leader: place,
+  leader: entry,
 }: {
   readonly leader: InboundProto<'LeaderKey'> | null;
 }): CallResources {
-  if (place === null) return NOTHING;
-  const keys = [accessToKeys('write', { isRange: false, key: place.key })];
-  return { keys, leases: leases('write', place.lease.toBigInt()) };
+  if (entry === null) return NOTHING;
+  const keys = [accessToKeys('write', { isRange: false, key: entry.key })];
+  return { keys, leases: leases('write', entry.lease.toBigInt()) };
 }
 
 function onLease(access: AccessMode): (request: { readonly ID: Int64 }) => CallResources {

@@ -29,10 +29,7 @@ export interface RequestHead {
   readonly socket: Socket;
 }
 
-/**
- * Refuses cross-origin requests. Any web page could otherwise use this port with the rights of its visitor. @throws
- * EtcdError
- */
+/** Any web page could otherwise use this port with the rights of its visitor. @throws EtcdError */
 function refuseCrossOrigin({ headers: { origin, host }, socket }: RequestHead): void {
   if (origin === undefined || isOwn(origin, host, socket instanceof TLSSocket)) return;
   const text = `web pages may not use this port, and the header Origin names the page ${origin}`;

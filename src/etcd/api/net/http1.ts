@@ -99,7 +99,6 @@ export class Http1Server implements HttpProtocolServer {
     (request, response) => this.#answer(request, response),
   );
   readonly #webSockets: WebSocketGateway;
-  /** The connections, with the number of their requests that are not answered yet. */
   readonly #connections = new Map<Socket, number>();
   #isLeaving = false;
   #isClosing = false;

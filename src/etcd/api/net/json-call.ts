@@ -20,10 +20,8 @@ import { JsonRequestReader, type JsonRequestSource } from './json-requests.ts';
 import type { LeaderGuard } from './leader-guard.ts';
 import { localEndpointOf } from './listener.ts';
 
-/** An answer is sent in pieces of this size. */
 const PART_CHARACTERS = 65_536;
 
-/** The client's side of a JSON call. */
 export interface JsonCallTransport extends JsonRequestSource {
   readonly socket: Socket;
   /** Whether the connection carries only one call at a time. */
@@ -32,10 +30,8 @@ export interface JsonCallTransport extends JsonRequestSource {
   readonly timeoutMs: number | null;
   /** Whether the call fails when this node has no leader. */
   readonly wantsLeader: boolean;
-  /** Calls `taken` when the text is flushed. */
   write(text: string, taken: () => void): void;
   end(text: string): void;
-  /** Aborts an incomplete response. */
   cut(): void;
 }
 
@@ -219,8 +215,8 @@ class JsonCall implements EtcdCaller, LiveCall {
   }
 
   /**
-   * `isReserved` says that the call has reserved memory for a long response. If it needs that memory and none is free,
-   * nothing is sent, and `wait` resolves once it is reserved.
+   * `isReserved`: the call has reserved memory for a long response. If it needs that memory and none is free, nothing
+   * is sent, and `wait` resolves once it is reserved.
    */
   async #stream(
     portions: ChunkedMessage,
@@ -269,7 +265,6 @@ class Fields {
   }
 }
 
-/** Serialises a chunked message as JSON (see `chunked-message.ts`). */
 export async function* streamJsonText(
   type: protobuf.Type,
   portions: ChunkedMessage,

@@ -27,7 +27,6 @@ export class JsonRequestReader {
   /** Whether the requests ended because the server is stopping, and not because the client had no more. */
   isInterrupted = false;
 
-  /** Large requests are charged to `share`. */
   constructor(source: JsonRequestSource, share: MemoryReservation) {
     this.#source = source;
     this.#share = share;

@@ -34,7 +34,7 @@ export interface EtcdListenerDeps {
   /** Called with each connection, before anything is read from it. */
   readonly enter: (connection: Socket) => void;
   readonly log: EtcdLogger;
-  /** The addresses of a host name. Default: as the system resolves it. */
+  /** Default: the system's resolver. */
   readonly resolve?: typeof resolveName;
 }
 
@@ -218,7 +218,7 @@ async function bind(
   }
 }
 
-/** Calls back with the protocol that the first bytes show; with null if the connection ends before them. */
+/** Calls back with null if the connection ends before its first bytes. */
 function detectProtocol(socket: Socket, found: (protocol: 'http1' | 'http2' | null) => void): void {
   const timer = setTimeout(() => socket.destroy(), SILENCE_MS);
   const lost = (): void => {

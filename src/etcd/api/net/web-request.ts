@@ -17,7 +17,6 @@ export interface WebRequest {
   readonly isGone: boolean;
   /** Sets the status and headers, which are sent with the first part of the body. */
   begin(status: number, headers: Readonly<Record<string, string>>): void;
-  /** Calls `taken` when the text is flushed. */
   write(text: string, taken: () => void): void;
   end(text: string): void;
   /** Aborts the response, so that the client does not mistake it for a complete one. */

@@ -32,7 +32,7 @@ export class WebSocketGateway {
     this.#deps = deps;
   }
 
-  /** Accepts or refuses a WebSocket upgrade. `head` holds the bytes that arrived after the request. */
+  /** `head`: the bytes that arrived after the upgrade request. */
   accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const { gateway, log } = this.#deps;
     try {

@@ -18,7 +18,6 @@ import type { ReadFreshness } from '../state/view.ts';
 import type { WatchHub } from '../watch/hub.ts';
 import { waitForWrite } from './next-write.ts';
 
-/** The TTL in seconds for requests without a lease. */
 const TTL = 60;
 
 export interface LockQueueDeps {

@@ -8,7 +8,6 @@ const NOTHING = encodeQuery({ type: 'nothing' });
 export class CommitIndexReader {
   readonly #client: Pick<ClusterClient, 'read'>;
   readonly #time: ServerClock;
-  /** The query in flight. `#next` is the one that follows it. */
   #asked: Promise<number> | null = null;
   #next: Promise<number> | null = null;
   #answeredMs: number;

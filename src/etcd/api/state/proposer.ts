@@ -58,7 +58,7 @@ export class CommandProposer {
     return isHidden ? this.#compareHere(command, caller) : this.#send(command, caller);
   }
 
-  /** W21: executes a transaction that compares sealed values. */
+  /** W21: nodes cannot compare sealed values. */
   async #compareHere(
     transaction: Transaction,
     caller: Partial<EtcdCaller>,
@@ -128,7 +128,7 @@ const COMMAND_BYTES_MAX: number = limits.requestBytesMax - 4_096;
 /** etcd's limit for a request, 1.5 MiB. */
 const TRANSACTION_BYTES_MAX = 1_572_864;
 
-/** Sends transactions that are larger than a request of the cluster, in pieces (W5). */
+/** W5: sends transactions that are larger than a request of the cluster, in pieces. */
 class LargeTransactionSender {
   /**
    * Settles when the current transaction has been sent. The machine stores the pieces of only one transaction per

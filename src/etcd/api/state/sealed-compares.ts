@@ -52,7 +52,7 @@ async function evaluateLocally(
   return { judged, revision, found };
 }
 
-/** Which branches a transaction would take now, in the form of the machine's answer to a `resolveBranches` query. */
+/** Which branches a transaction would take now, as in the machine's answer to a `judge` query. */
 export async function evaluateBranches(
   view: RevisionView,
   transaction: Transaction,

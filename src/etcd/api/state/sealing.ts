@@ -26,7 +26,6 @@ export function unsealErrorOf({ value }: Pick<KeyWrite, 'value'>): EtcdError | n
   return new EtcdError('FAILED_PRECONDITION', `etcdserver: ${value.error.message}`);
 }
 
-/** Whether the value could not be opened only because its sealing key is missing. */
 export function lacksSealingKey({ value }: Pick<KeyWrite, 'value'>): boolean {
   return value instanceof UnopenedValue && value.error instanceof MissingKeyError;
 }

@@ -37,7 +37,7 @@ const SMALL: ReadonlySet<EtcdDataQuery['type']> = new Set(['state', 'judge']);
 /** The caller for the server's background work, which is never cancelled. */
 const SERVER: Pick<EtcdCaller, 'isOver'> = { isOver: false };
 
-/** Limits the number of queries in flight. Further queries wait in order. */
+/** Queries beyond the limit wait in order. */
 class QuerySemaphore {
   readonly #most: number;
   #asked = 0;
@@ -52,7 +52,6 @@ class QuerySemaphore {
     else await new Promise<void>((resolve) => this.#queue.push(resolve));
   }
 
-  /** Hands the slot to the next waiting query, if there is one. */
   leave(): void {
     const next = this.#queue.shift();
     if (next === undefined) this.#asked--;
@@ -66,7 +65,6 @@ export class EtcdStateReader {
   /** Accounts for the bytes that were read until clients have received them. */
   readonly pool: MemoryPool;
   readonly #time: ServerClock;
-  /** Seals and opens values (W21). */
   readonly sealing: ValueSealing;
   readonly #stop: () => void;
   /** Calls that wait until the node has applied an entry, in no particular order. */
@@ -102,7 +100,6 @@ export class EtcdStateReader {
     return this.#node.progress;
   }
 
-  /** Calls `listener` after each change of `progress`, until the returned function is called. */
   watch(listener: (progress: BackendProgress) => void): () => void {
     return this.#node.watch(listener);
   }

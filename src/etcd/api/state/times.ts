@@ -31,7 +31,6 @@ export const REAL_SERVER_CLOCK: ServerClock = {
 
 export const CALL_TIMEOUT_MS = 7_000;
 
-/** Rejects with the error from `late` if `wait` has not settled within the timeout. */
 export async function raceWithTimeout<T>(
   time: ServerClock,
   timeoutMs: number,
@@ -49,7 +48,7 @@ export async function raceWithTimeout<T>(
   }
 }
 
-/** Resolves after `ms`, or at once when `signal` fires. */
+/** Resolves early when `signal` aborts. */
 export function sleepOnClock(time: ServerClock, ms: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve();
   return new Promise((resolve) => {

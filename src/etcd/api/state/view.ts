@@ -15,7 +15,6 @@ export type ReadFreshness =
   /** Serializable: the state contains everything that this server has returned to its clients. No quorum is needed. */
   | 'known';
 
-/** The state behind a view. */
 interface ViewSource {
   readonly pool: MemoryPool;
   readonly progress: BackendProgress;

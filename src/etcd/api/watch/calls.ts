@@ -101,7 +101,7 @@ class WatchStream {
     hub.add(watch, revision);
   }
 
-  /** Says why the watch is refused; null if it is valid. */
+  /** Null if the watch is valid. */
   #refusalOf(keys: KeySelector, wanted: bigint, start: Int64): string | null {
     if (!permitsAccesses(this.#exchange.role, [accessToKeys('read', keys)])) return NOT_ALLOWED;
     if (isEmpty(keys)) return 'mvcc: watcher range is empty';

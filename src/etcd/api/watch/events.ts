@@ -46,7 +46,7 @@ export class SharedWatchEvents {
     this.#share = pool.open(() => undefined);
   }
 
-  /** Called when all watches have been served. */
+  /** Called when all watches have been served, and after each sent response. */
   close(): void {
     if (--this.#unsent === 0) this.#share.close();
   }

@@ -23,7 +23,6 @@ import type { EtcdWatch } from './watch.ts';
 /** The interval between progress notifications for an idle watch that has requested them. */
 const PROGRESS_MS = 5_000;
 const RETRY_MS = 100;
-/** How often a watch that lacks a sealing key tries again. */
 const KEY_MS = 1_000;
 export const NO_WATCH_ID = -1n;
 
@@ -37,7 +36,6 @@ export interface WatchHubDeps {
 interface ProgressRequest {
   /** The revision that all watches have to reach first. */
   readonly revision: number;
-  /** The stream's current watches, by id. */
   readonly watches: ReadonlyMap<bigint, EtcdWatch>;
 }
 
@@ -58,7 +56,6 @@ export class WatchHub {
   readonly #wantProgress = new Set<EtcdWatch>();
   readonly #progressRequests = new Map<WatchOutbox, ProgressRequest>();
   readonly #stop: () => void;
-  /** Runs while a watch wants progress reports. */
   #ticker: (() => void) | null = null;
   #size = 0;
   #isDue = false;
@@ -129,7 +126,6 @@ export class WatchHub {
     this.#progressRequests.delete(outbox);
   }
 
-  /** Wakes the dispatch loop. */
   kick(): void {
     this.#isDue = true;
     this.#wake();
@@ -297,7 +293,6 @@ export class WatchHub {
     void watch.outbox.send({ header, watch_id, canceled: true, cancel_reason });
   }
 
-  /** Cancels a watch whose history was compacted. */
   #cancel(watch: EtcdWatch, compacted: number): void {
     this.remove(watch);
     const header = this.#deps.headers.of(Math.max(this.#head - 1, compacted));

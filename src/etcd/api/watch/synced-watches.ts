@@ -5,7 +5,6 @@
 import type { KeyWrite } from '../../machine/write.ts';
 import type { EtcdWatch } from './watch.ts';
 
-/** Keys as strings, one character per byte. */
 const nameOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
 
 export class SyncedWatches {
@@ -43,7 +42,6 @@ export class SyncedWatches {
     if (watches?.size === 0) this.#byKey.delete(name);
   }
 
-  /** The writes that each watch wants, in their order. */
   wanted(writes: readonly KeyWrite[]): Map<EtcdWatch, KeyWrite[]> {
     const wanted = new Map<EtcdWatch, KeyWrite[]>();
     const offer = (watches: Iterable<EtcdWatch>, write: KeyWrite): void => {
