@@ -48,7 +48,6 @@ export function subnetOf(origin: string): string {
     : origin.replace(/^(\d+\.\d+\.\d+)\.\d+$/u, '$1.0/24');
 }
 
-/** The reasons why a node cannot listen, by code. */
 export const LISTEN_ERRORS = {
   'bad-address': 'the address is not `host:port`',
   'address-in-use':
@@ -73,7 +72,6 @@ export class ListenError extends Error {
   }
 }
 
-/** Converts an error of the operating system to a ListenError. */
 export function toListenError(address: string, cause: NodeJS.ErrnoException): ListenError {
   const [code, message] = describe(address, cause);
   return new ListenError(code, address, message, cause);

@@ -10,9 +10,7 @@
 import { limits } from '../base/limits.ts';
 import { subnetOf } from './address.ts';
 
-/** The fraction of each charge that expires per second. */
 const DECAY_PER_SECOND = 1 / 8;
-/** Charges below this amount are deleted. */
 const NEGLIGIBLE = 0.01;
 
 export class ConnectionAdmission {
@@ -23,10 +21,7 @@ export class ConnectionAdmission {
   /** The extra attempts that the addresses of disconnected peers have used in this second. */
   #triesForPeers = 0;
 
-  /**
-   * Admits or refuses a connection. Returns null if it is refused, otherwise a function to call once the other end has
-   * authenticated.
-   */
+  /** Returns null if the connection is refused, otherwise a function to call once it has authenticated. */
   admit(address: string, isPeerMissing: () => boolean): (() => void) | null {
     const quota = this.#known.has(address) ? this.#knownQuota : this.#unknownQuota;
     if (quota.take(address))

@@ -17,7 +17,6 @@ export class ClientLinks {
   readonly #log: Log;
   /** The connections of each client, in order of arrival. Clients without a connection are not here. */
   readonly #clients = new Map<ClientId, Set<Connection>>();
-  /** The number of connections of all clients. */
   connections = 0;
 
   constructor(deps: { readonly log: Log }) {
@@ -64,7 +63,6 @@ export class ClientLinks {
     return connections.filter((connection) => connection.send(frame, bound)).length;
   }
 
-  /** Closes the links of all clients that are not in `clients`. */
   retainOnly(clients: ReadonlySet<ClientId>): void {
     for (const client of [...this.#clients.keys()])
       if (!clients.has(client)) this.close(client, 'this client was removed');
@@ -97,11 +95,11 @@ export class ClientLinks {
   }
 }
 
-/** Ends the connection that has been idle longest, because it may be half open. */
+/** The connection that has been idle longest may be half open. */
 function evictLongestIdle(connections: ReadonlySet<Connection>): void {
   [...connections]
     .reduce((a, b) => (a.lastHeardMs <= b.lastHeardMs ? a : b))
-    .terminate('a newer connection took its place');
+    .terminate('replaced by a newer connection');
 }
 
 /** How many seconds the received part of an incomplete frame would take to arrive at the last second's rate. */

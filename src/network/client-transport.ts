@@ -142,8 +142,8 @@ function credentialsOf({ ca, cert, key }: ClientTls): TlsDialOptions['credential
 }
 
 /**
- * The PEM blocks with the wanted label, in any encoding of the file. A file without such blocks is returned unchanged,
- * so that OpenSSL reports the error.
+ * The PEM blocks with this label, in any encoding of the file. A file without any is returned unchanged, so that
+ * OpenSSL reports the error.
  */
 function blocksIn(file: string | Uint8Array, wanted: string): string | Buffer {
   const blocks = pemBlocks(typeof file === 'string' ? utf8(file) : file);

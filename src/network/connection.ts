@@ -36,7 +36,7 @@ export interface KeepaliveOptions {
   readonly silenceMs: number;
 }
 
-/** WebSocket close codes (RFC 6455, 7.4.1). */
+/** RFC 6455, 7.4.1. */
 export const CLOSE_CODES = { leaving: 1001, policy: 1008 } as const;
 
 /** A close frame's reason holds 123 bytes of UTF-8. Our reasons are ASCII. */
@@ -62,7 +62,7 @@ export class Connection {
   readonly origin: string;
   readonly ended: Promise<void>;
   handlers: ConnectionHandlers;
-  /** How many frames were dropped because the queue was full. */
+  /** Frames that were dropped because the queue was full. */
   dropped = 0;
   lastHeardMs: number;
   /** Bytes of incomplete frames that arrived between the last two checks. */
@@ -71,7 +71,7 @@ export class Connection {
   readonly #socket: Socket;
   readonly #nowMs: () => number;
   readonly #roundTrips = new RoundTripTimer();
-  /** The reason why this end began to close the connection, or null. */
+  /** Null until this end begins to close the connection. */
   #closeReason: string | null = null;
   #corked = false;
   #pause: NodeJS.Timeout | undefined;
@@ -161,7 +161,7 @@ export class Connection {
     if (this.#isOpen && this.#ws.bufferedAmount <= PONG_QUEUE_BYTES_MAX) this.#ws.pong(payload);
   }
 
-  /** Sends the queued frames and a close frame. If the other end does not answer in time, the connection is ended. */
+  /** Sends the queued frames and a close frame, and ends the connection if no answer comes in time. */
   close(code: number, reason: string): void {
     if (!this.#isOpen) return;
     this.#closeReason ??= reason;
@@ -169,7 +169,6 @@ export class Connection {
     if (code === CLOSE_CODES.policy) this.#discardInput();
   }
 
-  /** Ends the connection at once. */
   terminate(reason: string): void {
     this.#closeReason ??= reason;
     this.#ws.terminate();
@@ -250,7 +249,6 @@ export class Connection {
     }, pauseMs);
   }
 
-  /** Stops decoding the data of a rejected connection, and ends it after `DISCARDED_BYTES_MAX` more bytes. */
   #discardInput(): void {
     let bytes = 0;
     this.#socket.removeAllListeners('data');

@@ -25,16 +25,16 @@ export interface DialerOptions {
   readonly peer: NodeId;
   /** Called before each attempt. Returns false if there is a link, or if the other end should dial. */
   readonly isWanted: () => boolean;
-  /** Called before each attempt. Returns the peer's address. */
+  /** Called before each attempt. */
   readonly address: () => Address;
 }
 
 export interface DialerDeps extends Pick<HandshakeFactory, 'initiate' | 'context'> {
   readonly log: Log;
   readonly nowMs: () => number;
-  /** A random number in [0, 1), uniformly distributed. */
+  /** Uniformly distributed in [0, 1). */
   readonly chance: () => number;
-  /** This node's TLS settings; null without TLS. */
+  /** Null without TLS. */
   readonly tls: () => NodeTls | null;
   /** Whether the newest known configuration demands encrypted links. */
   readonly isEncrypted: () => boolean;
@@ -49,7 +49,7 @@ export class Dialer {
   readonly #options: DialerOptions;
   readonly #deps: DialerDeps;
   #ws: WebSocket | null = null;
-  /** When the handshake was complete, or null. */
+  /** Null until the handshake is complete. */
   #upSinceMs: number | null = null;
   /** Ends an attempt that takes too long, or starts the next one. */
   #timer: NodeJS.Timeout | undefined;
@@ -68,7 +68,7 @@ export class Dialer {
     this.#deps = deps;
   }
 
-  /** Starts dialing. Further calls have no effect. */
+  /** Further calls have no effect. */
   start(): void {
     if (!this.#isStarted) this.#dial();
     this.#isStarted = true;
@@ -99,7 +99,7 @@ export class Dialer {
     );
   }
 
-  /** Stops dialing. An established link stays open, because its owner closes it. */
+  /** An established link stays open, because its owner closes it. */
   stop(): void {
     this.#isStopped = true;
     clearTimeout(this.#timer);
@@ -151,7 +151,7 @@ export class Dialer {
   }
 }
 
-/** Exponential backoff with jitter: between half and all of `redialDelayMs`. `chance` is a random number in [0, 1). */
+/** Exponential backoff with jitter: between half and all of the delay. `random` is in [0, 1). */
 export function dialDelayMs(failures: number, chance: number): number {
   return backoffMs(REDIAL_BACKOFF, failures) * (0.5 + chance / 2);
 }

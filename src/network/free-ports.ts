@@ -19,7 +19,7 @@ export function isPortFree(host: string, port: number): Promise<boolean> {
   });
 }
 
-/** Different free ports, chosen at random, so that programs which search at the same time find different ones. */
+/** The ports are distinct and random, so that concurrent searches find different ones. */
 export async function findFreePorts(host: string, count: number): Promise<number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {

@@ -32,7 +32,6 @@ export interface HandshakeFactory {
   /** `channel`: see `AcceptorOptions`. */
   readonly accept: (channel: string | null) => HandshakeAcceptor;
   readonly initiate: (acceptor: NodeId, channel: string | null) => HandshakeInitiator;
-  /** The context for decoding frames of a handshake. */
   readonly context: WireContext;
 }
 

@@ -38,14 +38,13 @@ export class PeerClocks {
     this.#deps = deps;
   }
 
-  /** This node's time, for its peers. */
   encode(): Uint8Array {
     const bytes = Buffer.alloc(TIME_BYTES);
     bytes.writeUIntBE(Math.max(0, Math.round(this.#deps.clock.now().wallMs)), 0, TIME_BYTES);
     return bytes;
   }
 
-  /** Handles the payload of a pong. Returns false if it contains no time, as in an answer to a ping. */
+  /** Returns false if the payload contains no time, as in an answer to a ping. */
   onPong(peer: NodeId, payload: Uint8Array): boolean {
     if (payload.length !== TIME_BYTES) return false;
     const peerMs = Buffer.from(payload).readUIntBE(0, TIME_BYTES);

@@ -24,14 +24,13 @@ export interface Peer {
   upSinceMs: number;
   /** The key with which the peer last proved its name. */
   key: PublicKey | null;
-  /** Since when there has been no connection. */
   missingSinceMs: number;
   /** The source address of the peer's last connection. Until the first one, it is the address in the configuration. */
   origin: string;
   lastHeardMs: number | null;
   /** The features that the peer has announced over this link. */
   knows: Set<PeerFeature>;
-  /** The dashboard port that the peer has announced for its listed host. */
+  /** The admin port that the peer has announced for its listed host. */
   adminPort?: number | undefined;
 }
 
@@ -89,7 +88,7 @@ export class Peers {
     }
   }
 
-  /** Returns a peer's record, and creates it if necessary. A peer that is not listed must have authenticated. */
+  /** Creates the record if necessary. A peer that is not listed must have authenticated. */
   of(id: NodeId): Peer {
     const peer = this.all.get(id) ?? this.#make(id);
     this.all.set(id, peer);

@@ -136,7 +136,7 @@ export class LinkServer {
     return (this.#demultiplexer ??= options && new TlsDemultiplexer(options, { ownerOf, secured }));
   }
 
-  /** @throws ListenError if it cannot listen on the address */
+  /** @throws ListenError */
   async listen(at: Address): Promise<void> {
     this.#listener.listen({ host: at.host, port: at.port, exclusive: true });
     await once(this.#listener, 'listening').catch((error: Error) => {
@@ -145,7 +145,7 @@ export class LinkServer {
     this.#listener.on('error', (error) => this.#deps.log('error', 'listen', errorText(error)));
   }
 
-  /** The port on which this node listens. If any free port was requested, this is the real one. */
+  /** The real port, also if any free one was requested. */
   get port(): number {
     return (this.#listener.address() as AddressInfo).port;
   }
@@ -220,7 +220,6 @@ export class LinkServer {
     this.#keyed.emit('connection', socket);
   }
 
-  /** Called when the TLS handshake on an admitted socket is complete. */
   #secured(secure: Socket): void {
     const { remoteAddress, remotePort } = secure;
     const pending = [...this.#pending.values()].find(

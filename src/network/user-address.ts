@@ -6,7 +6,7 @@ import { domainToASCII } from 'node:url';
 import { ListenError } from './address.ts';
 import type { Address } from './address.ts';
 
-/** An invalid address. The message says what is expected instead. */
+/** The message says what is expected instead. */
 export class AddressError extends Error {
   override readonly name = 'AddressError';
 }
@@ -31,7 +31,6 @@ export function parseUserAddress(text: string): Address {
 
 const LOOPBACK = '127.0.0.1';
 
-/** Whether only programs on the same machine can reach the host. */
 export function isLoopback(host: string): boolean {
   return /^(?:127\.|::1$|(?:.+\.)?localhost\.?$)/u.test(host);
 }

@@ -31,7 +31,7 @@ const AT_ONCE = 4;
  * That would make the clients of a distant cluster wait for many round trips.)
  */
 export class DialLimiter {
-  /** The queue for each address, in order of arrival. The first `AT_ONCE` connections in it have started. */
+  /** The queue for each address, in order of arrival. The first `CONCURRENT_DIALS` in it have started. */
   readonly #all = new Map<string, Set<() => void>>();
 
   /** Calls `begin` when a slot is free. Returns a function that releases the slot, or cancels the wait. */
@@ -48,7 +48,6 @@ export class DialLimiter {
   }
 }
 
-/** Shared by all connections of this process. */
 const dialLimiter = new DialLimiter();
 
 /**
@@ -112,7 +111,6 @@ export function rawDataToBytes(data: RawData): Uint8Array {
     : new Uint8Array(buffer);
 }
 
-/** Explains why a connection could not be made. */
 export function describeDialError(error: NodeJS.ErrnoException): string {
   return describeTlsError(error) ?? describeNetworkError(error.code ?? '') ?? errorText(error);
 }

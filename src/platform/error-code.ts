@@ -14,7 +14,7 @@ export function errorCodes(error: unknown): readonly string[] {
   );
 }
 
-/** The outermost code, or 'unknown error'. */
+/** The outermost code. */
 export function errorCode(error: unknown): string {
   return errorCodes(error)[0] ?? 'unknown error';
 }

@@ -6,7 +6,7 @@ import type { Log } from '../replica/ports.ts';
 
 const STANDARD_ERROR = 2;
 
-/** The size of the buffer for lines that cannot be written yet. Lines beyond it are dropped and counted. */
+/** Lines that cannot be written yet are buffered. Those beyond the limit are dropped and counted. */
 const KEPT_BYTES_MAX = 1_048_576;
 const RETRY_MS = 50;
 

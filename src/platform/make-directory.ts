@@ -6,7 +6,7 @@ import process from 'node:process';
 import { errorCode, PathError } from './error-code.ts';
 import { syncDirectory } from './replace-file.ts';
 
-/** Creates a directory and its parents. Node's `recursive` option would report ENOENT on a read-only file system. */
+/** Node's `recursive` option would report ENOENT on a read-only file system. */
 export async function makeDirectories(path: string, mode = 0o777): Promise<void> {
   await mkdir(path, { mode }).catch(async (error: unknown) => {
     const isThere = errorCode(error) === 'EEXIST' && (await stat(path)).isDirectory();
@@ -22,7 +22,7 @@ export function temporaryName(kind: 'copies' | 'new'): string {
   return `tangaroa.${process.pid}.${kind}`;
 }
 
-/** Whether another running process has this id. In containers, successive commands often get the same id. */
+/** In containers, successive commands often get the same process id. */
 function isOtherProcess(pid: number): boolean {
   if (pid === process.pid) return false;
   try {

@@ -10,7 +10,7 @@ import type { HashFunction, Hash, PublicKey } from '../consensus/model/ids.ts';
 import type { Ed25519, NativeEd25519 } from '../crypto/ed25519.ts';
 import { withEncodingChecks } from '../crypto/ed25519.ts';
 
-/** SHA-256 of `bytes`, 64 lower-case hexadecimal digits. */
+/** SHA-256, as 64 lower-case hexadecimal digits. */
 export const nativeDigest: HashFunction = (bytes) => hash('sha256', bytes, 'hex') as Hash;
 
 /** Random bytes for keys and nonces. Not a Buffer, which would be a view of a shared pool. */
@@ -44,8 +44,8 @@ export function loadSodium(): NativeEd25519 | null {
 }
 
 /**
- * Caches the result of `make`, which costs as much as a verification. The cache is by identity, because a configuration
- * reuses the arrays of its keys.
+ * `make` costs as much as a verification. The cache is by identity, because a configuration reuses the arrays of its
+ * keys.
  */
 function memoizeByKey<T>(make: (key: Uint8Array) => T): (key: Uint8Array) => T {
   const known = new WeakMap<Uint8Array, T>();

@@ -6,7 +6,7 @@
 import { TokenBucket } from '../base/token-bucket.ts';
 import type { Log } from '../replica/ports.ts';
 
-/** The rate limits of one log code: for each peer or client, and in total. */
+/** The limits of one log code. */
 export const LOG_RATE_LIMITS = {
   ofOne: { max: 64, perSecond: 4 },
   ofAll: { max: 1_024, perSecond: 64 },

@@ -56,7 +56,7 @@ async function writeBeside(
 
 const UNFINISHED = '.new';
 
-/** Whether this is the temporary name that a replacement file has until it is complete. */
+/** Whether this is the temporary name of an incomplete replacement. */
 export function isUnfinishedFile(name: string): boolean {
   return /\.\d+\.new$/u.test(name);
 }

@@ -6,7 +6,6 @@ import type { ReplyModeRegistry } from './reply-kinds.ts';
 
 interface WaitingRead {
   readonly read: ReadRequest;
-  /** The query waits until the entry at this index is applied. */
   readonly index: number;
   readonly untilMs: number;
 }
@@ -50,7 +49,6 @@ export class AwaitedReads {
     return true;
   }
 
-  /** The node has applied the entry `index`. */
   applied(index: number): void {
     if (index >= this.#lowest) this.#release((waiting) => waiting.index <= index);
   }

@@ -7,7 +7,6 @@
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 
-/** Weight of the newest event-loop delay in the average. */
 const DELAY_WEIGHT = 0.1;
 /** A node stays busy for this long after the event loop was last late. */
 const BUSY_MS = 1_000;
@@ -25,19 +24,17 @@ const TOLERANCE = 1.25;
 const FREE_SHARE = 0.1;
 /** The longest wait. A client closes a connection on which it receives nothing for 15 s. */
 const WAIT_MS_MAX = 10_000;
-/** How often a waiting client is checked. */
 const RECHECK_MS = 25;
 
 class Account {
   usedUs = 0;
   chargedMs = 0;
-  /** The cost of the client's last request. */
   requestUs = 0;
   /** Charges in advance, for requests that are not executed yet. */
   expectedUs = 0;
 }
 
-/** Accounts of all clients. Times are monotonic milliseconds. */
+/** Times are monotonic milliseconds. */
 export class ClientFairScheduler {
   readonly #accounts = new Map<ClientId, Account>();
   /** The usage at which a new or idle client starts, so that idle time is not saved up. */
@@ -45,7 +42,6 @@ export class ClientFairScheduler {
   /** The usage of all clients since the last check. */
   #spentUs = 0;
   #updatedMs = 0;
-  /** The average delay of the event loop. */
   #lateMs = 0;
   #busyUntilMs = -Infinity;
   /** Whether the node is busy and more than one client is active. */

@@ -39,7 +39,6 @@ export class ClientResponder {
     this.#deps = deps;
   }
 
-  /** Stops sending permanently. */
   close(): void {
     this.#isOpen = false;
   }
@@ -106,7 +105,7 @@ export class ClientResponder {
     this.refuse(statement.client, { code: 'overloaded', first: statement.first, detail });
   }
 
-  /** Signs and sends the answer to a read. `digest`: the digest of the result, if it is known. */
+  /** `digest`: the digest of the result, if it is known. */
   readReply(
     { statement }: Pick<ReadRequest, 'statement'>,
     applied: LogIndex,

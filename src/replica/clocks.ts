@@ -65,13 +65,13 @@ const UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** The duration in the largest unit that gives at least 2: `90 min`, `12 s`. */
+/** Uses the largest unit that gives at least 2: `90 min`, `12 s`. */
 function span(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['ms', 1];
   return `${Math.round(ms / size)} ${unit}`;
 }
 
-/** Describes the difference in a sentence without the final full stop. */
+/** Returns a sentence without the final full stop. */
 export function describeClockSkew(difference: ClockDifference): string {
   const { node, aheadMs: ms, others, isOutvoted, allowedMs } = difference;
   const by = span(Math.abs(ms));

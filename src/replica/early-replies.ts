@@ -16,7 +16,6 @@ export interface EarlyRepliesDeps extends Pick<
 }
 
 interface AnsweredEntry {
-  /** The hash of the entry. */
   readonly hash: Hash;
   readonly term: Term;
   readonly digests: Set<Hash>;

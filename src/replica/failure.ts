@@ -22,7 +22,6 @@ export class HostFailure extends Error {
   }
 }
 
-/** Returns a rejection handler that wraps the error in a HostFailure with this code. */
 export function rethrowAsHostFailure(code: HostFailureCode): (error: unknown) => never {
   return (error) => {
     throw new HostFailure(code, errorText(error), error);

@@ -54,7 +54,7 @@ export interface FetchServerDeps {
 
 export class FetchServer {
   readonly #deps: FetchServerDeps;
-  /** The fetch state of each peer, in round-robin order. */
+  /** In round-robin order. */
   readonly #lanes = new Map<NodeId, PeerFetchState>();
   #serving = 0;
 

@@ -40,7 +40,7 @@ export class GroupCommitWriter {
     return this.#state !== 'writing' && this.#waiting.length === 0;
   }
 
-  /** How many records wait for the end of the present write. */
+  /** How many records wait for the current write to end. */
   get waiting(): number {
     return this.#waiting.length;
   }

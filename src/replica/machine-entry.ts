@@ -37,11 +37,7 @@ export function requestsOf({ header, content }: Entry): readonly ClientRequest[]
   return content.kind === 'batch' ? content.requests : [];
 }
 
-/**
- * Converts an entry for the machine. `configuration`: the configuration of the entry's epoch.
- *
- * @throws Error if the entry cannot be read
- */
+/** `configuration`: that of the entry's epoch. @throws Error if the entry cannot be read */
 export function toMachineEntry(
   entry: Entry,
   configuration: Configuration,
@@ -92,7 +88,7 @@ function removedBy(
   return clients.flatMap(({ id }) => (roleIn(id) === null ? [id] : []));
 }
 
-/** The executed requests for the core: one for each request of the entry, in order. */
+/** One for each request of the entry, in order. */
 export function toExecutedRequests(
   entry: Entry,
   outcomes: readonly RequestOutcome[],

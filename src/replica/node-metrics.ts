@@ -106,7 +106,6 @@ export function recordSlowLeader(
   log('warn', 'slow-leader-replaced', text, { ...slowness });
 }
 
-/** Counts the outcomes of one entry. */
 export function recordExecution(
   { counters, commits }: NodeMetrics,
   { timestamp }: EntryHeader,

@@ -12,7 +12,6 @@ interface OutboxDeps<M> extends Pick<ReplicaComponentDeps, 'links' | 'counters'>
 }
 
 export class Outbox<M> {
-  /** The recipients of broadcasts. */
   #all: readonly NodeId[];
   readonly #deps: OutboxDeps<M>;
   /** Messages that wait for the disk, in the order in which the core sent them. */
@@ -64,7 +63,7 @@ export class Outbox<M> {
       if (effect.after === null || effect.after <= durable) this.#transmit(effect);
   }
 
-  /** Stops sending permanently. The data that the held messages promise will never be durable. */
+  /** The data that the held messages promise will never be durable, so they are dropped. */
   close(): void {
     this.#isOpen = false;
     this.#held = [];
@@ -73,7 +72,6 @@ export class Outbox<M> {
   #transmit({ to, message }: Send<M>): void {
     if (!this.#isOpen) return;
     const { links, counters, wire } = this.#deps;
-    // The message is encoded once for all receivers.
     const frame = wire.encode(message);
     const peers = to === 'all' ? this.#all : [to];
     for (const peer of peers) if (links.sendToPeer(peer, frame)) counters.framesOut++;

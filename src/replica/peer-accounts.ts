@@ -23,7 +23,7 @@ const ENTRY_US = 2 * (WORK_COST_US.frame + WORK_COST_US.signatureRead + WORK_COS
 /** The cost of reading a Forward with one request, without the request's bytes. */
 const FORWARD_US = WORK_COST_US.frame + 2 * WORK_COST_US.signatureRead;
 
-/** Accounts of all peers. Times are monotonic milliseconds. */
+/** Times are monotonic milliseconds. */
 export class PeerRateLimiter {
   readonly #accounts = new Map<NodeId, TokenBucket>();
   /** The highest index for which Responses were credited. */

@@ -24,7 +24,7 @@ export interface PeerHandlerDeps<M> {
   readonly happened: (event: CoreEvent<M>) => void;
 }
 
-/** A decoded message, and the cost of decoding it. */
+/** `us`: the cost of decoding the message. */
 interface DecodedArrival<M> extends InboundPeerMessage<M> {
   readonly bytes: number;
   readonly us: number;
@@ -61,7 +61,6 @@ export class PeerHandler<M extends AnyPeerMessage> {
     return { peerFrames: this.#inbox.length, peerBytes: this.#inbox.bytes };
   }
 
-  /** Whether a frame can be handled now. */
   isReady(nowMs: number): boolean {
     return this.#inbox.hasFor((peer) => this.#mayServe(peer, nowMs));
   }

@@ -10,7 +10,6 @@ import type { VerificationResult } from '../crypto/verdict.ts';
 import type { MessageVerifier } from '../crypto/verify.ts';
 import type { DirectRequestTracker } from './reply-policy.ts';
 
-/** The fields of every message between nodes. */
 export interface AnyPeerMessage {
   readonly kind: string;
 }
@@ -20,7 +19,6 @@ export interface InboundPeerMessage<M> {
   readonly message: M;
 }
 
-/** Encodes, decodes and verifies messages between nodes. */
 export interface PeerMessageCodec<M> {
   readonly encode: (message: M) => Uint8Array;
   readonly decode: (frame: Uint8Array) => DecodeResult<M>;

@@ -38,7 +38,6 @@ export class ReadQueue {
     return this.#waiting.length + this.#running;
   }
 
-  /** Whether another read could begin now. */
   get isReady(): boolean {
     return this.#running < limits.readsAtOnceMax && this.#waiting.hasFor(this.#deps.mayServe);
   }

@@ -43,7 +43,6 @@ export class ReceiptHandler {
     this.#deps = deps;
   }
 
-  /** Caches the header of an executed entry. */
   cacheHeader({ header }: Entry): void {
     this.#headers.set(header.index, header);
     this.#headers.delete((header.index - limits.recentHeaders) as LogIndex);

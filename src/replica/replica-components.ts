@@ -28,7 +28,6 @@ import { SharedReplies } from './shared-replies.ts';
 import type { HostStatus } from './status.ts';
 import { WORK_COST_US } from './work.ts';
 
-/** The events that the components report to their replica. */
 interface ComponentCallbacks<M> {
   readonly onDurable: (ticket: WriteTicket) => void;
   readonly onApplied: (entry: Entry, outcomes: readonly RequestOutcome[]) => void;

@@ -20,7 +20,7 @@ export class ReplyModeRegistry {
   /** C8: how many queries wait until this node has applied more entries. */
   readsWaiting = 0;
 
-  /** `crowd`: the number of requests in an entry from which replies share a signature (C10). */
+  /** C10: replies share a signature if their entry has at least `threshold` requests. */
   constructor(crowd: number = limits.crowdedRequests) {
     this.#crowd = crowd;
   }
@@ -80,7 +80,7 @@ export class ReplyModeRegistry {
   }
 }
 
-/** W1: maps each client that is named after a node to that node. */
+/** W1: a node's own client has the node's name. */
 export function nodesByOwnClient({
   clients,
   members,

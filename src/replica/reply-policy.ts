@@ -7,7 +7,6 @@ export const DIRECT_REQUESTS_MAX = 65_536;
 export class DirectRequestTracker {
   readonly #digests = new Set<string>();
 
-  /** Records that a client sent this request to this node. */
   asked({ digest }: ClientRequest): void {
     this.#digests.add(digest);
     if (this.#digests.size <= DIRECT_REQUESTS_MAX) return;

@@ -29,7 +29,7 @@ export class SharedReplies {
     this.#deps = deps;
   }
 
-  /** A client sent this request to this node, so it wants a reply from this node in any case. */
+  /** A client that sends a request directly to this node gets a reply from it in any case. */
   asked(request: ClientRequest): void {
     if (this.#deps.replyPolicy === undefined) this.#asked.asked(request);
   }

@@ -23,14 +23,14 @@ export function tangaroaMessageCodec(deps: {
     checked: () => verifier.checked,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
     isNews,
-    // Only the entries of a fetch answer can be proven already (N2). All Responses are verified here, too.
+    // Only the entries of a fetch answer can be proven already (N2).
     verify: (message, proven) =>
       verifier.peerMessage(message, message.kind === 'entries' ? proven() : []),
     entries: (body) => signer.signBody({ kind: 'entries', body }),
   };
 }
 
-/** Whether a message contains data that this node needs. M6 has already dropped useless Entries and Forwards. */
+/** M6 has already dropped useless Entries and Forwards. */
 function isNews(message: PeerMessage, term: Term): boolean {
   switch (message.kind) {
     case 'append-entries':

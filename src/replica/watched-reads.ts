@@ -37,16 +37,13 @@ export interface WatchedReadsDeps extends Pick<
 > {
   readonly answers: Pick<ClientResponder, 'readReply'>;
   readonly charge: (client: ClientId, us: number) => void;
-  /** Queues a read for the client. */
   readonly readSoon: (client: ClientId, read: QueuedRead) => void;
 }
 
 export class WatchedReads {
   readonly #deps: WatchedReadsDeps;
   readonly #subscriptions = new Map<ClientId, Map<string, Subscription>>();
-  /** The queries for single keys. */
   readonly #keys = new PrefixTree<Watchers>();
-  /** The queries for all keys with a prefix. */
   readonly #prefixes = new PrefixTree<Watchers>();
   /** The watchers that are already marked for the current entry, which may write many keys with the same prefix. */
   readonly #marked = new Set<Watchers>();
@@ -68,12 +65,8 @@ export class WatchedReads {
     // A client repeats its subscription over a new link, because notifications may have been lost.
     const earlier = ofClient.get(nonce);
     if (earlier !== undefined) this.#remove(client, earlier);
-    const {
-      subscriptionsPerClientMax: watchQuestionsPerClientMax,
-      watchedBytesMax,
-      watchedMs,
-    } = limits;
-    if (ofClient.size >= watchQuestionsPerClientMax) return false;
+    const { subscriptionsPerClientMax, watchedBytesMax, watchedMs } = limits;
+    if (ofClient.size >= subscriptionsPerClientMax) return false;
     if (this.#bytes + read.query.length > watchedBytesMax) return false;
     const open = new Map(watched.entries());
     const untilMs = this.#deps.nowMs() + watchedMs;

@@ -7,7 +7,7 @@ export const WORK_COST_US = {
   frame: 25,
   /** A byte that is read from a socket, copied, decoded and collected as garbage. */
   byteRead: 0.0085,
-  /** Checking a signature. */
+  /** Verifying a signature. */
   signature: 70,
   /** Decoding a signature, or finding it in the signature cache. */
   signatureRead: 9,

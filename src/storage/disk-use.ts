@@ -10,7 +10,7 @@ import type { NodeData } from './node-data.ts';
 
 const INTERVAL_MS = 10_000;
 
-/** The size of a folder's files. Files that are deleted in the meantime do not count. */
+/** Files that are deleted in the meantime do not count. */
 export async function directorySize(folder: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(folder).catch(() => []))
@@ -26,7 +26,6 @@ export async function measureDisk(path: string): Promise<DiskUsage> {
   };
 }
 
-/** Measures the size regularly, until `stop` is called. */
 export class DiskGauge {
   /** Null before the first measurement, and for a node in memory. */
   use: DiskUsage | null = null;

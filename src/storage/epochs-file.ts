@@ -33,7 +33,7 @@ function noEpochs(genesis: Genesis): VerifiedEpochs {
   return requireValidEpochs(genesis, [], { digest: nativeDigest, ed25519: nodeEd25519() });
 }
 
-/** Reads the proofs of epochs. A damaged file counts as missing. @throws DiskError */
+/** A damaged file counts as missing. @throws DiskError */
 export async function readEpochsFileLeniently(
   path: string,
   genesis: Genesis,

@@ -8,7 +8,7 @@ import { STATE_RECORDS_RANGE } from '../machine/layout.ts';
 import type { FrozenState } from '../replica/snapshots/ports.ts';
 import type { StateDatabase } from './restore-state.ts';
 
-/** The ranges must be read one after another. A batch of rows ends early when it has `roundBytes`. */
+/** The ranges must be read one after another. A batch of rows ends early when it has `batchBytes`. */
 export function openFrozenState(
   database: Pick<StateDatabase, 'iterator'>,
   roundBytes: number,

@@ -69,7 +69,7 @@ function innerOf(snapshot: DatabaseSnapshot): LevelSnapshot {
   return (snapshot as RegisteredSnapshot).inner;
 }
 
-/** Reads a database. A thread that does not write it gets `snapshots` from `SafeLevelDb.addReader`. */
+/** A thread that does not write the database gets `snapshots` from `SafeLevelDb.addReader`. */
 export class SafeLevelDbReader implements AsyncDisposable {
   readonly #level: RawLevelDb;
   readonly #snapshots: LevelDbSnapshotTracker;
@@ -120,14 +120,12 @@ export class SafeLevelDbReader implements AsyncDisposable {
   }
 }
 
-/** Reads and writes a database. */
 export class SafeLevelDb extends SafeLevelDbReader {
   readonly #level: RawLevelDb;
   readonly #tableBytes: number;
   /** The snapshots of each thread. */
   readonly #readers: Set<LevelDbSnapshotTracker>;
   #memtableBytes = 0;
-  /** The size of the memtable at which the next flush is attempted. */
   #flushAtBytes: number;
   /** The running flush that the memtable's size triggered. It occupies a libuv thread, so only one runs at a time. */
   #flushing: Promise<void> | null = null;
@@ -188,7 +186,7 @@ export class SafeLevelDb extends SafeLevelDbReader {
     };
   }
 
-  /** Deletes a range. classic-level's own `clear` would hold a snapshot while it writes. */
+  /** classic-level's own `clear` would hold a snapshot while it writes. */
   async clear(range: DatabaseKeyRange): Promise<void> {
     const keys = this.iterator({ ...range, values: false, highWaterMarkBytes: CLEAR_ROUND.bytes });
     try {

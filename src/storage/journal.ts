@@ -54,7 +54,7 @@ export function checkJournal(bytes: Uint8Array): JournalCheck {
   return { isDamaged, end: unreadable ?? bytes.length, badSequences };
 }
 
-/** A checksum as LevelDB stores it (util/crc32c.h). */
+/** The checksum as LevelDB stores it (util/crc32c.h). */
 export function storedChecksum(bytes: Uint8Array): number {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
@@ -66,7 +66,6 @@ const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** CRC-32C (Castagnoli). */
 export function crc32c(bytes: Uint8Array): number {
   let crc = 0xffff_ffff;
   for (let i = 0; i < bytes.length; i++)

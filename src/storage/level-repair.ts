@@ -17,14 +17,13 @@ const REPAIR = `
   process.stdin.on('close', () => process.kill(process.pid, 'SIGKILL')).resume();
   require(process.argv[1]).ClassicLevel.repair(process.argv[2]).then(() => process.exit());
 `;
-/** The exit code with which Node ends after a rejected promise. */
 const REJECTED = 1;
 /** Signals that come from outside the process, and so do not indicate a damaged table. */
 const ENDED: readonly unknown[] = ['SIGHUP', 'SIGINT', 'SIGKILL', 'SIGTERM'];
 /** LevelDB's repair moves the files that it has replaced to this folder. */
 export const LEVELDB_LOST_DIRECTORY = 'lost';
 
-/** Repairs a database. Tables in which nothing can be read are moved to `lost/`. */
+/** Tables in which nothing can be read are moved to `lost/`. */
 export async function repairDatabase(path: string, Level: typeof ClassicLevel): Promise<void> {
   const outcome = await tryRepair(path);
   if (outcome === 'repaired') return;

@@ -5,13 +5,11 @@
 import type { DatabaseIterator, DatabaseKeyRange } from '../machine/database.ts';
 
 export interface ScanRange extends DatabaseKeyRange {
-  /** Returns the pairs from the last to the first. */
   readonly reverse?: boolean;
 }
 
 export interface LogDatabase {
   iterator(range: ScanRange): DatabaseIterator;
-  /** Deletes all pairs of a range. */
   clear(range: DatabaseKeyRange): Promise<void>;
   /** Frees the space of deleted pairs now, instead of at LevelDB's next compaction. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
@@ -27,7 +25,7 @@ export interface LogBatch {
   write(options: { readonly sync: boolean }): Promise<void>;
 }
 
-/** How many pairs are read at once. LevelDB returns fewer if they are large. */
+/** LevelDB returns fewer rows if they are large. */
 const SCAN_BATCH_ROWS = 32;
 
 /** Converts LevelDB's Buffers to plain arrays. A Buffer's `slice` and equality behave differently. */
@@ -48,7 +46,6 @@ export async function readLogValue(
   return null;
 }
 
-/** The pairs of a range in order, a few at a time. */
 export async function* scanLogRange(
   database: LogDatabase,
   range: ScanRange,

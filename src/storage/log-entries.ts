@@ -18,7 +18,6 @@ export interface StoredEntry<T extends HashedHeader> {
   readonly bytes: number;
 }
 
-/** Decodes an entry's record, or part of it. */
 export type EntryDecoder<T extends HashedHeader> = (record: Uint8Array) => DecodeResult<T>;
 
 export async function* scanEntries<T extends HashedHeader>(

@@ -46,7 +46,6 @@ export class LaterLogError extends LogError {
   }
 }
 
-/** The error for a record that this release cannot decode. */
 export function undecodableRecordError(record: string, reason: string): LogError {
   return isOfLaterRelease(reason)
     ? new LaterLogError(record, reason)
@@ -94,7 +93,6 @@ export class OwnerMismatchError extends LogError {
   }
 }
 
-/** Advice for a node that halted, by the code of the reason. */
 const AFTER_HALT: Readonly<Record<string, string>> = {
   'restored-copy': 'remove the directory, and let the node return under a new key',
 };

@@ -29,7 +29,6 @@ interface Disk {
   readonly state: MemoryDatabase;
   readonly parts: MemoryParts;
   readonly keys: NodeKeys;
-  /** The number of writes to the log. */
   writes: number;
   isInUse: boolean;
 }

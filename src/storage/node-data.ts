@@ -11,7 +11,7 @@ import type { NodeKeys } from './node-keys.ts';
 import type { StateDatabase } from './restore-state.ts';
 
 export interface NodeData extends AsyncDisposable {
-  /** The path that messages name. */
+  /** The path for messages. */
   readonly path: string;
   readonly genesis: Genesis;
   readonly self: NodeId;

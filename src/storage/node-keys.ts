@@ -35,7 +35,6 @@ export class NodeKeys {
   #next: KeyPair;
   /** The requested keys, by file name. */
   readonly #requested = new Map<string, KeyPair>();
-  /** Serialises changes to the files. */
   #changing: Promise<unknown> = Promise.resolve();
 
   private constructor(path: string | null, name: string, present: KeyPair, next: KeyPair) {
@@ -45,7 +44,7 @@ export class NodeKeys {
     this.#next = next;
   }
 
-  /** Opens the keys of a data directory. @throws KeyFileError */
+  /** @throws KeyFileError */
   static async open(path: string): Promise<NodeKeys> {
     // A crash may have interrupted `settle` between its renames.
     if (!existsSync(join(path, NODE_KEY_FILE)) && existsSync(join(path, OLD)))
@@ -164,7 +163,6 @@ async function requestedIn(path: string): Promise<readonly string[]> {
   return (await readdir(path)).filter((name) => REQUESTED.test(name));
 }
 
-/** Erases all keys in a data directory. */
 export async function eraseKeys(path: string): Promise<void> {
   for (const name of [...NODE_KEY_FILES, ...(await requestedIn(path))])
     await erase(join(path, name));

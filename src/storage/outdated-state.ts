@@ -1,7 +1,7 @@
 /**
  * D8: the files with which a node replaces a state that an earlier release has written.
  *
- *     state/GUARDED     a copy of LevelDB's `LEVELDB_CURRENT_FILE`, which changes at each opening. So the two differ if a release
+ *     state/GUARDED     a copy of LevelDB's `CURRENT`, which changes at each opening. So the two differ if a release
  *                       without D7 has opened the state last, also after a downgrade.
  *     state.old-4711/   the replaced state, which ends with entry 4711
  */
@@ -21,7 +21,7 @@ export interface ArchivedState {
 
 /** Call this before the state is opened. */
 export async function isStateFromEarlierRelease(directory: string): Promise<boolean> {
-  // If `LEVELDB_CURRENT_FILE` is missing or unreadable, opening the database will find that the state is new or damaged.
+  // If `CURRENT` is missing or unreadable, opening the database will find that the state is new or damaged.
   const read = (name: string): Promise<string | null> =>
     readFile(join(directory, 'state', name), 'latin1').catch(() => null);
   const current = await read(LEVELDB_CURRENT_FILE);

@@ -32,17 +32,13 @@ export interface SeekingIterator extends DatabaseIterator {
 export interface StateDatabase extends MachineDatabase {
   clear(range: DatabaseKeyRange): Promise<void>;
   iterator(options: IteratorOptions): SeekingIterator;
-  /** Compacts the tables with keys from `start` to `end`. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
 }
 
 const ALL: DatabaseKeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
 const BATCH_BYTES = 4_194_304;
 
-/**
- * Flushes LevelDB's memtable, because the next start does not read the state's journals. The range is empty, so no
- * tables are compacted.
- */
+/** The next start does not read the state's journals. The range is empty, so no tables are compacted. */
 export async function flushMemtable(database: Pick<StateDatabase, 'compactRange'>): Promise<void> {
   await database.compactRange?.(ALL.lt, ALL.lt);
 }
@@ -59,7 +55,7 @@ export interface RestoreStateDeps {
   readonly onEmptied?: () => void;
 }
 
-/** Restores the state. Returns false if a part is missing. */
+/** Returns false if a part is missing. */
 export async function restoreState(
   { header, stateDigest, parts }: SnapshotManifest,
   hash: Hash,

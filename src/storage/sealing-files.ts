@@ -59,7 +59,7 @@ interface UnusableFile {
   readonly prefix?: string | undefined;
 }
 
-/** The result of `read`; null after a file system error. */
+/** Null after a file system error. */
 function attempt<T>(read: () => T): T | null {
   try {
     return read();

@@ -69,7 +69,7 @@ export function compactingReader(
   const { nowMs } = deps;
   /** The time that all scans have lost since the last compaction. */
   let lostMs = 0;
-  /** The duration of the last compaction. Scans must lose as much time before the next one. */
+  /** Scans must lose as much time as the last compaction took before the next one begins. */
   let priceMs = LOST_MS_MIN;
   let compacting: Promise<void> = Promise.resolve();
 
@@ -122,7 +122,6 @@ export function compactingReader(
   };
 }
 
-/** Reads only the keys of a batch. */
 async function probe(database: ReadableTables, { gte, lt, size }: ScanBatch): Promise<Rows> {
   const options = { gte, lt, values: false, highWaterMarkBytes: PROBE_BYTES };
   const iterator = database.iterator(options);

@@ -19,7 +19,6 @@ import {
   writePem,
 } from './files.ts';
 
-/** The files in which the certificates of an answer are installed. */
 export interface CertificateDestinations {
   /** The authorities that the node or client trusts. */
   readonly ca: string;
@@ -112,7 +111,7 @@ export async function installCertificate(
     .map(({ subject }) => quoteValue(subject));
 }
 
-/** The PEM label of one root's signature over another root. Earlier releases ignore such blocks. */
+/** One root's signature over another root. Earlier releases ignore such PEM blocks. */
 const ENDORSEMENT_LABEL = 'TANGAROA TRUSTED ROOT';
 
 /** Signs, with the root key `key`, that the owner of `certificate` should also trust the root `other`. */

@@ -26,7 +26,7 @@ export interface CertificateSubject extends Pick<CertificateOwner, 'kind' | 'nam
   readonly clientKey?: string | undefined;
 }
 
-/** Creates a root. `domain` is a SPIFFE trust domain. */
+/** `domain` is a SPIFFE trust domain. */
 export async function createRootAuthority(domain: string): Promise<CertificateAndKey> {
   const { key, publicKey } = generateTlsKeyPair();
   const subject = `Root of ${domain}`;

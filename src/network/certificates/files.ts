@@ -48,7 +48,7 @@ export async function writePem(path: string, ...parts: readonly string[]): Promi
   });
 }
 
-/** The certificates and the secret key in a file. A missing part is an empty string. */
+/** A missing part is an empty string. */
 export async function readCertificateAndKey(path: string): Promise<CertificateAndKey> {
   const blocks = await readFile(path).then(pemBlocks, (error: unknown) => {
     if (errorCode(error) === 'ENOENT') return [];
@@ -59,7 +59,7 @@ export async function readCertificateAndKey(path: string): Promise<CertificateAn
   return { certificate: of('CERTIFICATE'), key: of('PRIVATE KEY') };
 }
 
-/** Writes the files of a new root. @throws TlsError */
+/** @throws TlsError */
 export async function writeRootAuthority(
   directory: string,
   { certificate, key }: CertificateAndKey,
@@ -68,7 +68,7 @@ export async function writeRootAuthority(
   await writePem(join(directory, ROOT_CERTIFICATE_FILE), certificate);
 }
 
-/** Reads the root of a cluster; null if the cluster has none. @throws TlsError if the root's key is not here */
+/** Null if the cluster has no root. @throws TlsError if the root's key is not here */
 export async function readRootAuthority(directory: string): Promise<CertificateAndKey | null> {
   const { certificate: all } = await readCertificateAndKey(join(directory, ROOT_CERTIFICATE_FILE));
   if (all === '') return null;

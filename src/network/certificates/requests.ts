@@ -89,7 +89,7 @@ function isHost(text: string): boolean {
   }
 }
 
-/** Issues the certificate, and returns the answer. */
+/** Returns the answer, in PEM. */
 export async function issuePendingCertificate({
   candidate,
   root,

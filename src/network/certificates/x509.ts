@@ -46,7 +46,6 @@ const OID = {
   extensionRequest: '1.2.840.113549.1.9.14',
 } as const;
 
-/** The general name of type URI. */
 const URI = 6;
 
 /** A certificate and its secret key, each in PEM. */
@@ -55,7 +54,6 @@ export interface CertificateAndKey {
   readonly key: string;
 }
 
-/** The data that the owner of a new key asks an authority to certify. */
 export interface CertificateRequestFields {
   /** A display name, not a host name. */
   readonly subject: string;
@@ -79,7 +77,7 @@ export function generateTlsKeyPair(): { readonly key: string; readonly publicKey
   };
 }
 
-/** Issues a certificate. If `signer` has no certificate, the new one is signed by its own key. */
+/** If `signer` has no certificate, the new one is self-signed. */
 export async function issueCertificate(
   order: CertificateTemplate,
   signer: CertificateAndKey | Pick<CertificateAndKey, 'key'>,
@@ -122,7 +120,7 @@ export async function createCertificateRequest(
   return derToPem('CERTIFICATE REQUEST', request.toSchema(true).toBER());
 }
 
-/** Reads a request. Returns null if it is invalid, or not signed by the key that it names. */
+/** Returns null if the request is invalid, or not signed by the key that it names. */
 export async function parseCertificateRequest(
   pem: string,
 ): Promise<CertificateRequestFields | null> {

@@ -20,7 +20,6 @@ import type { ReloadingCredentials } from './reloading-credentials.ts';
 import { describeOwnerMismatch } from './owner.ts';
 import type { CertificateOwner } from './owner.ts';
 
-/** A node's TLS settings. */
 export interface NodeTls {
   readonly credentials: ReloadingCredentials;
   /** For a cluster's migration to TLS: the node dials without TLS, and accepts links with and without it. */

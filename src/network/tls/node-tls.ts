@@ -26,7 +26,7 @@ interface TlsOwner {
   readonly known: EpochHistory;
 }
 
-/** Opens a node's TLS settings. Returns null if the node has no certificates. @throws TlsError */
+/** Returns null if the node has no certificates. @throws TlsError */
 export async function openNodeTls(
   { path, self, known }: TlsOwner,
   { files, plain = false, wantsCertificates = false }: NodeTlsOptions,

@@ -58,9 +58,9 @@ export function spiffePrefixOf(certificate: X509Certificate): string | null {
 }
 
 /**
- * W14: the name of the client that owns a certificate with the URI prefix `family`; null if there is none. A node's
- * authority must not certify clients, or the node could impersonate them. So every authority in the chain up to a
- * `trusted` one is checked. A socket returns the chain that it received only on the first call.
+ * W14: the name of the client that owns a certificate with this `uriPrefix`; null if there is none. A node's authority
+ * must not certify clients, or the node could impersonate them. So every authority in the chain up to a `trusted` one
+ * is checked. A socket returns the chain that it received only on the first call.
  */
 export function findCertifiedClient(
   certificate: X509Certificate,
@@ -104,7 +104,6 @@ export function isIssuer(authority: X509Certificate, certificate: X509Certificat
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }
 
-/** The prefix of the subject of a node's authority. */
 export const NODE_AUTHORITY_PREFIX = 'Authority of node';
 
 /**
@@ -153,7 +152,7 @@ export function matchesCurrentKey(
   );
 }
 
-/** Removes the final dot of an absolute name, which TLS and certificates omit (RFC 6066, 3). */
+/** TLS and certificates omit the final dot of an absolute name (RFC 6066, 3). */
 export function stripTrailingDot(host: string): string {
   return host.replace(/\.$/u, '');
 }

@@ -10,7 +10,7 @@ export interface PemBlock {
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[^-]|-(?!----))*)-----END \1-----/gu;
 const LINE = /.{1,64}/gu;
-/** The first byte of every certificate in DER. No text begins with it. */
+/** The first byte of every certificate in DER. */
 const SEQUENCE = 0x30;
 
 /** The blocks in their order. A file of bare DER counts as one certificate. */
@@ -29,7 +29,7 @@ export function pemBlocks(file: Uint8Array): readonly PemBlock[] {
   }));
 }
 
-/** The certificates that can be read, in their order. */
+/** Skips certificates that cannot be read. */
 export function parseCertificates(file: Uint8Array): readonly X509Certificate[] {
   return pemBlocks(file).flatMap(({ label, pem }) => {
     try {

@@ -18,7 +18,7 @@ export interface ReloadingCredentialsDeps {
 
 export class ReloadingCredentials {
   readonly #files: TlsFiles;
-  /** The present owner. Its address may change while the node runs. */
+  /** A function, because the owner's address may change while the node runs. */
   readonly #ownerNow: () => CertificateOwner;
   readonly #deps: ReloadingCredentialsDeps;
   readonly #listeners = new Set<(credentials: TlsCredentials) => void>();

@@ -12,7 +12,6 @@ import type { CheckpointTracker, CertifiedSnapshot } from './checkpoints.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
 import { UpgradeGate } from './upgrade-gate.ts';
 
-/** A snapshot whose checkpoint entry is committed. */
 export interface CheckpointedSnapshot extends CertifiedSnapshot {
   readonly entryIndex: LogIndex;
 }

@@ -10,7 +10,6 @@ type HeaderServerDeps = Pick<SnapshotManagerDeps, 'store' | 'links' | 'charge'>;
 
 export class HeaderServer {
   readonly #deps: HeaderServerDeps;
-  /** The peers for which headers are being read. */
   readonly #serving = new Set<NodeId>();
   /** The lowest header that each peer has received since the last truncation. */
   readonly #lowest = new Map<NodeId, number>();

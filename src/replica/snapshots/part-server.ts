@@ -9,7 +9,7 @@ type PartServerDeps = Pick<SnapshotManagerDeps, 'parts' | 'links' | 'clock' | 'c
 
 export class SnapshotPartServer {
   readonly #deps: PartServerDeps;
-  /** The parts that each peer has requested, the oldest first. */
+  /** The oldest request of each peer comes first. */
   readonly #asked = new Map<NodeId, Set<Hash>>();
   #isServing = false;
   #stateBytes = 0;

@@ -38,7 +38,6 @@ export class SnapshotChunker {
     return length >= this.#max || (length >= this.#min && isBoundaryKey(key)) ? this.end() : [];
   }
 
-  /** Whether the last record has ended a part. */
   get isBetweenParts(): boolean {
     return this.#writer.length === 0;
   }
@@ -105,7 +104,6 @@ export class SnapshotPartWriter {
     return true;
   }
 
-  /** The key at which the next range begins. */
   get #next(): Uint8Array {
     return this.ranges.at(-1)?.lt ?? STATE_RECORDS_RANGE.gte;
   }
@@ -161,7 +159,6 @@ function isBoundaryKey(key: Uint8Array): boolean {
   return (hash >>> 0) % BOUNDARY_MODULUS === 0;
 }
 
-/** Reads the records of a snapshot from its parts, in their order. */
 export class SnapshotRecordReader {
   /** The beginning of a record that continues in the next part. */
   #rest: Uint8Array = new Uint8Array();
@@ -187,7 +184,6 @@ export class SnapshotRecordReader {
     return records;
   }
 
-  /** Whether every record has ended. */
   get isAtEnd(): boolean {
     return this.#rest.length === 0;
   }

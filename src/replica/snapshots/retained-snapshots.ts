@@ -48,7 +48,6 @@ export class RetainedSnapshots {
   }
 }
 
-/** The digests of a snapshot's files. */
 export function snapshotFileDigests(own: LocalSnapshot | null): readonly Hash[] {
   return own === null ? [] : [own.snapshot, ...own.manifest.parts];
 }

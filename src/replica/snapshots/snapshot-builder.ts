@@ -47,11 +47,9 @@ export class SnapshotBuilder {
    */
   #grown = { entries: 0, bytes: 0, seen: 0 };
   #stateBytes = 0;
-  /** The snapshot in progress, or null. */
   #present: {
     readonly index: LogIndex;
     readonly writer: SnapshotPartWriter;
-    /** Whether the snapshot reads the whole state. */
     readonly isWhole: boolean;
   } | null = null;
 
@@ -70,7 +68,6 @@ export class SnapshotBuilder {
     return this.#present?.writer.bytes ?? 0;
   }
 
-  /** The index of the snapshot in progress. */
   get index(): LogIndex | null {
     return this.#present?.index ?? null;
   }
@@ -82,7 +79,6 @@ export class SnapshotBuilder {
     this.#grown = { entries: 0, bytes: 0, seen: 0 };
   }
 
-  /** Called after this entry is applied. */
   applied(entry: Entry, stateDigest: Hash, isOrdered = false): void {
     this.#grown.entries++;
     this.#grown.bytes += entry.payload.length;
@@ -98,7 +94,7 @@ export class SnapshotBuilder {
     this.#begin(entry, stateDigest, !isOrdered || this.#present?.isWhole === true);
   }
 
-  /** Begins a snapshot of the state after this entry. `isWhole`: it reuses no parts. */
+  /** `readsAll`: the snapshot reuses no parts. */
   #begin(entry: Entry, stateDigest: Hash, isWhole: boolean): void {
     const position = positionOf(entry);
     this.#grown = { entries: 0, bytes: 0, seen: 0 };
@@ -180,7 +176,6 @@ export class SnapshotBuilder {
 }
 
 interface Growth {
-  /** The number of entries since the last snapshot. */
   readonly entries: number;
   readonly bytes: number;
   /** The size of the state at the last snapshot. */

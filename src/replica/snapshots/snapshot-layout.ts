@@ -48,7 +48,7 @@ export class SnapshotLayout {
     this.#writtenAt = [this.#begun];
   }
 
-  /** Begins a snapshot. `isWhole`: it reads the whole state, and reuses no parts. */
+  /** With `readsAll`, the snapshot reuses no parts. */
   begin(isWhole: boolean): SnapshotBuildPlan {
     const since = ++this.#begun;
     const known = (range: SnapshotRange, at: number): SnapshotRange =>
@@ -71,7 +71,6 @@ export class SnapshotLayout {
     return last;
   }
 
-  /** The index of the range that contains this key. */
   #find(key: Uint8Array): number {
     let [at, beyond] = [0, this.#ranges.length];
     while (beyond - at > 1) {

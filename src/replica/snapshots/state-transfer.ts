@@ -60,7 +60,6 @@ export class StateTransfer {
     this.#required = stable;
   }
 
-  /** Ends the transfer, and clears its failure counts. */
   reset(): void {
     this.download?.end();
     this.#present = null;

@@ -52,7 +52,7 @@ export class UpgradeGate {
   #warn(peers: readonly NodeId[]): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const text = `this node does not truncate its log: upgrade ${formatList(peers)}. An hour after a quorum is upgraded, it goes on without nodes of earlier releases`;
+    const text = `this node does not truncate its log: upgrade ${formatList(peers)}. An hour after a quorum is upgraded, it proceeds without nodes of earlier releases`;
     this.#deps.log('warn', 'upgrade-needed', text, { peers });
   }
 }
